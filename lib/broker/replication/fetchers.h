@@ -20,9 +20,9 @@
 // bytes, and nothing is fetched while the journal's write queue is full.
 //
 // After an error, only the affected partition backs off. The backoff doubles from 2 ms up to replica.fetch.backoff.ms
-// (K-R36). It starts low, because a new leader often needs only a moment to learn of its election. If a leader is
-// unreachable, the whole session backs off in the same way. The controller may then elect the unreachable broker as the
-// leader of some partition. That shows that the broker is alive, so the session's backoff ends at once.
+// (K-R36). The first delay is short, because the error often comes from a new leader that is about to learn of its
+// election. If a leader is unreachable, the whole session backs off in the same way. The session's backoff ends early
+// if that broker wins an election for a partition that this broker follows, because only live brokers are elected.
 //
 // A throttled replica outside the ISR needs permission from the throttle, called a turn, for each fetch. All such
 // replicas wait for their turns in one queue, even if they follow different leaders. A waiting replica is
@@ -56,7 +56,8 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
 
   // Call it on the partition's strand (its serial executor) when the replica's fetch position may have changed.
   void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
-  // Sets this broker's epoch. The call ignores kNoBrokerEpoch, so that a broker keeps fetching while it shuts down.
+  // Sets this broker's epoch. A broker that is shutting down passes kNoBrokerEpoch. This method ignores that value, so
+  // that fetching continues during the shutdown.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Sends no more requests, and drops later responses.
   void Stop();
@@ -70,8 +71,10 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     bool writing = false;  // the fetched records are being written to disk
     bool repairs = false;  // the replica is replacing its corrupt records with the leader's
     int32_t leader_epoch = -1;
-    Offset responded_from = kNoOffset;  // the fetch offset of the last response
-    int errors = 0;                     // consecutive non-empty or failed responses for that offset
+    Offset responded_from = kNoOffset;  // the fetch offset that the last response answered
+    // Determines the backoff. Counts the consecutive responses for `responded_from` that had an error, records or a
+    // diverging epoch. Records count too, because a second response with the same records means no progress.
+    int errors = 0;
     Instant backoff_until;
     Turn turn = Turn::kNone;              // the throttle's permission to fetch
     Offset leader_watermark = kNoOffset;  // the high watermark in the last response

@@ -24,8 +24,8 @@ constexpr absl::Duration kMetadataWaitMax = absl::Seconds(15);
 
 // A proposal is a leader's request to the controller for a new ISR. After the controller has accepted it, the leader
 // waits for the metadata to show the change. This function returns how long to wait before sending the proposal again.
-// The wait grows with `leaders`, the number of partitions that this broker leads, because more changes take longer to
-// apply. Repeating a proposal early would only add to that work.
+// `leaders` is the number of partitions that this broker leads. All of them may change their ISR at once, and the
+// metadata then takes longer to catch up. So the wait grows with `leaders`.
 absl::Duration MetadataWait(size_t leaders) {
   return std::clamp(kMetadataWaitPerLeader * leaders, kResendBackoffMax, kMetadataWaitMax);
 }
@@ -221,8 +221,8 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
     std::erase_if(round->entries, [&](const Round::Entry& entry) {
       mutex_.AssertHeld();
       const PartitionId& id = entry.partition->id();
-      // Stop tracking a replica that has reported that it isn't a leader. But the replica may have become the leader
-      // since that report. In that case OnChange has added it to due_ again, so keep it.
+      // Stop tracking a replica that wasn't leading when SendDue checked it. Keep the replica if OnChange has put it
+      // into due_ again, because it may have become the leader since that check.
       if (!entry.leads && !due_.contains(id)) leaders_.erase(id);
       return !entry.proposal.has_value() || !MayPropose(id, *entry.proposal, round->sent_at);
     });

@@ -22,10 +22,10 @@
 // * The request is lost, or there is no controller. IsrProposals retries after a backoff, or as soon as a new
 //   controller is known.
 //
-// While a proposal is pending, the leader's high watermark waits for the proposed members too. IsrProposals normally
-// reports a refusal to the leader, which then stops waiting for them. But an earlier request with the same proposal may
-// have got no response, and may still reach the controller. That request could add a follower to the ISR after all. So
-// IsrProposals withholds the refusal as long as such a request may be in flight.
+// While a proposal to add a follower is pending, the high watermark already waits for that follower. The wait ends when
+// the leader learns of a refusal. But suppose that request 1 times out, and its retry, request 2, is refused. Request 1
+// may still reach the controller and add the follower, so the high watermark must keep waiting. IsrProposals therefore
+// doesn't tell the leader about a refusal while an unanswered request may still be in flight.
 //
 // IsrProposals also polls every leader twice per replica.lag.time.max.ms. These polls detect followers that have
 // stopped fetching, because such followers trigger no call to OnChange.
@@ -120,9 +120,9 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   int failures_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive failed requests
   Instant dormant_not_before_ QUORATE_GUARDED_BY(mutex_);
   int dormant_refusals_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive requests with refusals
-  // A request for dormant partitions that got no response may still reach the controller until this time. Any of those
-  // partitions may have been opened since, and its leader has then taken over the proposal. So IsrProposals withholds
-  // refusals from all leaders until this time.
+  // Until this time, an unanswered request with proposals for dormant partitions may still reach the controller.
+  // Meanwhile, no leader is told about a refusal. This applies to open partitions too, because a partition may have
+  // been opened after that request was sent.
   Instant dormant_uncertain_until_ QUORATE_GUARDED_BY(mutex_);
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };

@@ -53,7 +53,7 @@ struct TxnOffsetCommitResponse;
 
 namespace quorate::broker {
 
-// A response together with the bytes that its views point into.
+// A decoded response. Some of its fields point into the received bytes, and `frame` keeps those bytes alive.
 template <typename Response>
 struct Received {
   std::shared_ptr<const Response> response;
@@ -101,9 +101,9 @@ class ReplicaChannel {
 
 // ---- Consumer channel -----------------------------------------------------------------------------------------------
 //
-// The requests that an in-process consumer, which runs inside this broker's process, sends to other brokers. If a
-// partition has no replica on this broker, the consumer fetches it from its leader. The consumer also sends its offset
-// and membership requests to the group's coordinator. Errors are reported as in ReplicaChannel.
+// A consumer that runs inside this broker's process uses this interface to reach other brokers. If a partition has no
+// replica on this broker, the consumer fetches from the partition's leader. The consumer also sends its offset and
+// membership requests to the group's coordinator. Errors are reported as in ReplicaChannel.
 //
 // Implementations are thread-safe. `done` runs exactly once, on any thread, possibly before the call returns.
 

@@ -3,8 +3,8 @@
 // Limits the byte rate of throttled replication (KIP-73). A broker has one Throttle for the records that it sends as a
 // leader, and one for the records that it fetches as a follower.
 //
-// The size of a transfer is known only after the transfer. So the caller then charges its bytes to the throttle, as a
-// debt. The debt shrinks over time, at the throttle's rate. The next transfer may begin once the debt is zero. The
+// The size of a transfer isn't known in advance, so the caller reports it afterwards, with Charge. The bytes become a
+// debt, which shrinks over time at the throttle's rate. The next transfer may begin once the debt is zero. The
 // caller passes the rate in each call, so a new rate applies to the existing debt, too.
 //
 // Thread-safe. The caller supplies the current time.
@@ -22,8 +22,8 @@ namespace quorate::broker {
 
 class Throttle {
  public:
-  // An idle throttle builds up credit. The credit is limited to kBurst multiplied by the rate. A single transfer should
-  // not exceed that limit.
+  // An idle throttle builds up credit, but no more than the bytes that the rate allows in kBurst: 100 kB at 1 MB/s. A
+  // single transfer should not exceed that size.
   static constexpr absl::Duration kBurst = absl::Milliseconds(100);
   // The longest delay that Wait returns. The caller then checks again, because the rate may have changed.
   static constexpr absl::Duration kWaitMax = absl::Seconds(1);
@@ -33,7 +33,7 @@ class Throttle {
     return std::max<int64_t>(static_cast<int64_t>(static_cast<double>(rate) * absl::ToDoubleSeconds(time)), 1);
   }
 
-  // Returns the time until the next check, or zero if a transfer may begin.
+  // Returns zero if a transfer may begin. Otherwise returns how long the caller should wait before it asks again.
   absl::Duration Wait(Instant now, int64_t rate) {
     const MutexLock lock(mutex_);
     Pay(now, rate);

@@ -45,8 +45,8 @@ Offset EndOfSlices(const std::vector<BufferSlice>& slices) {
 }
 
 // Builds an empty batch that ends at `end`. If the last records of the leader's log are lost, the leader sends this
-// batch to move a follower past them. The leader can't wait for a producer's next batch to do that. The ISR may be
-// below min.insync.replicas, and then producers can't write until this follower has caught up.
+// batch to move a follower past the lost offsets. A producer's next batch would have the same effect, but may never
+// come: if the ISR is below min.insync.replicas, producers can't write until this follower has caught up.
 BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
   const auto batch =
       std::make_shared<const std::string>(wire::EmptyBatch(end.value() - 1, LeaderEpochAt(replica, end - 1)));
@@ -105,9 +105,9 @@ void FetchPartition::Update(const wire::FetchRequest::FetchPartition& requested,
 }
 
 bool FetchPartition::HasHigherOffsets() const {
-  // A throttled follower that gets no records can't advance its high watermark or its log start offset. Both may stay
-  // below the leader's values. Don't count that difference as a change, because a change ends the wait of a fetch. A
-  // follower without a session reports the same low values in every request, so it would fetch in a busy loop.
+  // Returning true makes the leader respond at once. Avoid that while the throttle withholds a follower's records.
+  // Without the records, the follower can't raise its high watermark or its log start offset to the leader's values. If
+  // it has no fetch session, each of its requests reports the same low values, so it would fetch in a busy loop.
   if (throttle_rate_ != partition::kUnthrottled && bytes_ == 0) return false;
   return result_.high_watermark > last_sent_watermark_ || result_.log_start_offset > last_sent_start_;
 }
@@ -206,8 +206,8 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     if (meets_damage())
       plan = replica.PlanRead({gap_end, requested_.current_leader_epoch, -1, params.stable_only, params.may_follow});
   }
-  // Confirm that this replica still leads before returning OFFSET_OUT_OF_RANGE. The consumer may have read further from
-  // a newer leader, and the error would make the consumer reset a valid position.
+  // Before returning OFFSET_OUT_OF_RANGE, confirm that this replica is still the leader. A newer leader may have a
+  // longer log, in which the consumer's offset is valid. The error would then make the consumer reset a valid offset.
   if (plan.error == wire::kOffsetOutOfRange && params.follower == kNoNode && from > replica.end()) {
     return place_->partition->ConfirmError(plan.error, [self = shared_from_this(), owner](wire::ErrorCode error) {
       self->result_ = Failure(self->requested_.partition, error);
@@ -253,7 +253,7 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     return owner->OnEntryRead();
   }
   if (!PassThrottle(owner, replica, budget)) return owner->OnEntryRead();
-  // The wait begins before the read, so that records which arrive during a disk read aren't missed.
+  // Register for a wake-up before reading, so as not to miss records that arrive during a disk read.
   if (params.accumulates) WaitHere(owner, plan);
   budget.bytes = std::min(budget.bytes, max_bytes());
   if (budget.bytes == 0 && !budget.first) {
@@ -356,7 +356,7 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
           self->ChargeThrottle(owner->context());
           return owner->OnEntryRead();
         }
-        // There is no batch below the limit. Read again: that read finds any newer records, or else registers a wait.
+        // There is no batch below the limit. Read again, to find newer records or to start waiting for them.
         self->nothing_below_ = limit;
         self->Read(owner, budget);
       });

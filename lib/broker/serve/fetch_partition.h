@@ -83,7 +83,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // Returns the bytes that count toward the request's min_bytes. Normally this is the size of the result's records. If
   // some records didn't fit into the read's budget, it is the whole budget.
   [[nodiscard]] uint64_t available() const { return available_; }
-  // Whether the read left records behind for lack of space. If so, waiting can't make the result larger. The value is
+  // Whether some records didn't fit into the read's budget. If so, waiting can't make the result larger. The value is
   // reliable only if FetchParams::accumulates is set.
   [[nodiscard]] bool is_full() const { return is_full_; }
   // Whether the partition has records, but the response had no space for even the first batch.
@@ -115,9 +115,9 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   // `has_aborted` is set for a read_committed consumer if aborted records may lie at or after the fetch offset.
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted);
-  // Puts the slices (buffers of record batches) into the result, and lists their aborted transactions. Use this method
-  // if the slices come from disk. Also use it if the replica may have dropped some aborted transactions from memory, so
-  // that the log must be searched for them. Any thread may call it.
+  // Puts the slices (buffers of record batches) into the result, and lists their aborted transactions. If the replica
+  // has dropped some of those transactions from memory, this method finds them in the log. Any thread may call it, so
+  // it also serves the callback of a disk read.
   void TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices);
 
   // Reports a failed read to the Partition. Returns true if the read hit a damaged range. The caller should then plan
@@ -145,8 +145,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // The offset at which the read starts. Normally this is the fetch offset. If the fetch offset lies in a damaged
   // range, the read starts after that range.
   Offset read_from_;
-  // The first offset of a damaged range, if the last read reached that range without finding a batch. The next read
-  // resets this field.
+  // Set if the last read found no batch between the fetch offset and a damaged range. That gap ends at this offset,
+  // where the damaged range begins. The next read resets this field.
   Offset gap_end_ = kNoOffset;
   std::shared_ptr<Place> place_;  // null if the partition is still to be looked up
 };

@@ -84,10 +84,10 @@ void FetchSession::Begin(Call call) {
   const bool selects = context_->options.rack_aware_reads && params_.follower == kNoNode && !request.rack_id.empty();
   params_.image = selects ? table_->image() : nullptr;
   params_.client_rack = std::move(request.rack_id);
-  // Normally the session doesn't reread a partition that had no new records. It registers a wake-up, a callback that
-  // runs when records arrive for this client. The ACLs, the isolation level and the kind of client (follower or
-  // consumer) determine which records those are. If one of them has changed, the old wake-ups may never run. So reread
-  // every partition.
+  // Normally the session rereads an idle partition only after a wake-up, a callback that runs when new records become
+  // visible to this client. Visibility depends on the ACLs, the isolation level and the kind of client (follower or
+  // consumer). If one of these three has changed, records may have become visible without a wake-up, so reread every
+  // partition.
   //
   // Also reread every partition if the request can't wait. Such a request must see records that were just acknowledged,
   // even if the wake-up for those records hasn't arrived yet.
@@ -128,7 +128,8 @@ void FetchSession::Turn() {
   while (request_.has_value() && reading_ == nullptr) {
     const EntryPtr entry = TakeFromQueue();
     if (entry == nullptr) return Decide();
-    // Respond instead of rereading: a partition that keeps growing would otherwise be read for ever.
+    // If the response is ready and already has records of this partition, send it instead of reading the partition
+    // again. Without this check, a partition that keeps growing would be reread for ever.
     if (entry->bytes() > 0 && IsComplete()) {
       Queue(entry);
       return SendResponse();
@@ -191,9 +192,8 @@ void FetchSession::SendResponse() {
 }
 
 // Ends the current request. Each partition that had records or changes is queued to be read again for the next request,
-// even if this response included it. The reason is that the client may miss the response. The client's fetch position
-// then stays the same. An incremental request lists only the positions that have changed, so the client would never ask
-// for this partition again.
+// in case the client misses this response. Such a client wouldn't ask for the partition again: its fetch position stays
+// the same, and an incremental request lists only the positions that have changed.
 FetchSession::Call FetchSession::EndRequest() {
   if (timer_ != Executor::kNoTimer) context_->executor->Cancel(std::exchange(timer_, Executor::kNoTimer));
   // Partitions whose records didn't fit go first next time (K-F1).
@@ -310,9 +310,8 @@ void FetchSession::OnRead(const EntryPtr& entry) {
   if (response_budget() != nullptr) charge_.Set(response_bytes_);
   if ((entry->is_full() && throttled_) || entry->result().preferred_read_replica >= 0) urgent_ = true;
   // Respond to a follower as soon as the high watermark rises, because consumers that read from the follower need the
-  // new value (KIP-392). The same goes for the log start offset. Only a value above the follower's own value counts as
-  // a change. The follower's value may stay above the leader's for a long time. If that counted too, a follower without
-  // a session would get every response at once, and would fetch in a busy loop.
+  // new value (KIP-392). The same goes for the log start offset. Don't respond early if the leader's value is lower
+  // than the follower's. That state can last a long time, and a follower without a session would fetch in a busy loop.
   const bool has_changes = params_.follower != kNoNode && entry->HasHigherOffsets();
   if (has_changes || entry->result().error_code != wire::kNone || entry->result().diverging_epoch.end_offset >= 0)
     urgent_ = true;
@@ -347,7 +346,7 @@ constexpr int16_t kFetchVersionWithSessions = 7;
 constexpr absl::Duration kIdleMin = absl::Minutes(2);  // a session unused for this long may be evicted
 constexpr absl::Duration kWaitMax = absl::Minutes(5);  // caps max_wait_ms, since the client may be gone
 constexpr size_t kSessionPartitionsMax = 100'000;      // the most partitions in one session
-// A response frame holds at most 2 GiB. This limit leaves space for an oversized first batch and the partition headers.
+// Caps max_bytes at 1 GiB. A response may take 2 GiB, which leaves space for an oversized first batch and the headers.
 constexpr int32_t kFetchBytesMax = 1 << 30;
 constexpr int32_t kLastEpoch = INT32_MAX;
 

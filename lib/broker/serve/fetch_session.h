@@ -126,7 +126,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   std::vector<EntryPtr> queue_;             // entries before `queue_begin_` have been taken
   size_t queue_begin_ = 0;
   std::optional<Call> request_;    // the current request
-  std::vector<Call> next_;         // requests that wait for the read in flight
+  std::vector<Call> next_;         // requests that arrived during the current partition read
   std::vector<EntryPtr> read_;     // the partitions read for the current request, in order
   uint64_t response_bytes_ = 0;    // the record bytes gathered for the current request
   uint64_t available_ = 0;         // the sum of FetchPartition::available over `read_`
@@ -157,7 +157,7 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
   FetchSessionCache(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table, Random* random)
       : context_(std::move(context)), table_(std::move(table)), random_(random) {}
 
-  // Handles a Fetch request for Replicas::Fetch: waits up to MaxWaitMs for MinBytes, and keeps the fetch session.
+  // Implements Replicas::Fetch. Finds or creates the request's session, and waits up to max_wait_ms for min_bytes.
   void Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
              ResponseCallback<wire::FetchResponse> respond);
   void Stop();

@@ -119,8 +119,9 @@ void SearchTime(journal::Journal* journal, journal::PartitionKey key, Offset sta
   SearchNextPart(std::move(search));
 }
 
-// Finds the largest timestamp by reading every batch header. This slow path is needed in two cases. The journal may not
-// know the newest timestamp of some part of the log. Or the record with the newest timestamp may have been deleted.
+// Finds the largest timestamp by reading every batch header. This slow path is needed in two cases:
+// * The journal doesn't know the newest timestamp of some part of the log.
+// * The journal's newest timestamp belongs to a record outside [`start`, `limit`), such as a deleted record.
 void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit,
                      const OnSkip& on_skip, Done done) {
   auto largest = std::make_shared<int64_t>(-1);
@@ -284,7 +285,7 @@ void HandleListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
             if (FillFromState(query, replica, slot, &limit)) return pending->Done();
             const std::optional<int64_t> time =
                 query.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(query.timestamp);
-            // If the partition has only one replica, skip damaged records, as Fetch does.
+            // With only one replica, damaged records have no copy to be repaired from. Skip them, as Fetch does.
             const bool is_sole = replica.assignment().replicas.size() == 1;
             SearchOffset(journal, key, replica.start(), limit, time, is_sole,
                          [pending, slot](absl::StatusOr<FoundOffset> found) {

@@ -19,8 +19,8 @@
 namespace quorate::broker {
 namespace {
 
-// How long a refused batch is remembered. The producer will retry that batch, but its later batches may already be in
-// flight. If they arrive within this time, they can be refused too, so that they aren't appended before the retry.
+// How long a refused batch is remembered. When batch 1 is refused, the producer may already have sent batch 2. If
+// batch 2 arrives within this time, it can be refused too, so that it isn't appended before the retry of batch 1.
 constexpr absl::Duration kRefusalMemory = absl::Seconds(5);
 constexpr size_t kRefusalsMax = 10'000;
 constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(250);
@@ -75,8 +75,9 @@ bool ReportsLogStart(wire::ErrorCode error) {
   }
 }
 
-// The error for a Produce while quorate.version is below kRecordsLevel. Some brokers may still run a release that
-// stores no records, and the records would be lost if such a broker became the leader.
+// Returns the error that a Produce gets while the cluster's feature level quorate.version is below kRecordsLevel. At
+// such a level, a broker may still run an old release that can't store records. If that broker became the leader, any
+// accepted records would be lost.
 wire::BatchError TooEarly(const MetadataImage& image) {
   const absl::Status early = metadata::RequireQuorateVersion(image, kRecordsLevel, "Taking records");
   return {wire::kUnsupportedVersion, std::string(early.message()), {}};

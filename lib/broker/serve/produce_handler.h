@@ -75,15 +75,15 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
   // Handles a Produce request for Replicas::Produce. `frame` owns the bytes that the request's records point into.
   void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
                std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond);
-  // Fails the requests that wait for the disk. The caller must close the PartitionTable first. Stop passes the waiting
-  // requests to the table as usual, and relies on the closed table to refuse them.
+  // Fails the requests that are waiting for the disk. The caller must close the PartitionTable first, because Stop
+  // processes those requests normally and relies on the closed table to refuse them.
   void Stop();
 
  private:
   struct Call {
     std::string listener;
     Instant deadline;
-    // A write that waits only for the local disk doesn't time out before this time, even if `deadline` is earlier.
+    // A write that is waiting only for the local disk may continue past `deadline`, until this time.
     Instant flush_deadline;
     int16_t version = 0;
     wire::ProduceRequest request;

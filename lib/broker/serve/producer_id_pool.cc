@@ -54,7 +54,7 @@ void ProducerIdPool::OnBlock(absl::StatusOr<ProducerIdBlock> block) {
     if (has_some) next_ = *block;
     waiting.swap(waiting_);
   }
-  // After a failure, the pool doesn't retry by itself. The next call to Next() requests a block again.
+  // After a failure, the pool doesn't retry by itself. It requests a block again when a producer next asks for an id.
   for (Done& done : waiting) {
     if (has_some) {
       Next(std::move(done));

@@ -84,8 +84,8 @@ AclOperation ParseAclOperation(absl::string_view text) {
   return AclOperation::kUnknown;
 }
 
-// Whether --cluster is ignored. Kafka's tool ignores it unless the pattern type is literal. This command does the same,
-// so that a script written for Kafka's tool doesn't grant more rights in quorate than in Kafka.
+// Whether --cluster is ignored. kafka-acls.sh honours --cluster only if the pattern type is literal. This command does
+// the same, so that a script written for Kafka doesn't grant more rights in quorate than in Kafka.
 bool SkipsCluster(const AclsArgs& args) {
   return args.cluster && !args.idempotent && !args.list && args.pattern_type != AclPatternType::kLiteral;
 }
