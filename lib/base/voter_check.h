@@ -43,8 +43,8 @@ std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
 // voter 1 at localhost, …". Treat a finding only as a warning, because an address that looks remote may be another name
 // of the same machine.
 //
-// `reader` is the node that uses the voter set. A local address of that node causes no finding. Pass kNoNode to check
-// all voters.
+// `reader` is the node that uses the voter set. Its own address may be local, because a node doesn't connect to itself.
+// Pass kNoNode to check the addresses of all voters.
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
 // Like FindLocalAddress, but finds only wildcard addresses. Treat a finding of this function as an error.
 std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);

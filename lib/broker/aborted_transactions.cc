@@ -13,9 +13,9 @@
 namespace quorate::broker {
 namespace {
 
-// Finds the commit or abort marker of each transaction in a Fetch response. The search starts with an empty producer
-// state, which tracks each producer's transactions. It replays the response's batches into that state. If transactions
-// are still open at the end of the response, the search goes on with the log's later batches.
+// Finds the commit or abort marker of each transaction in a Fetch response. The search replays the response's batches
+// into `producers`, which starts empty and tracks each producer's transactions. If transactions are still open at the
+// end of the response, the search goes on with the log's later batches.
 struct MarkerSearch {
   void Observe(const partition::BatchInfo& batch) {
     producers.Observe(batch, 0);
@@ -91,11 +91,13 @@ void AbortedInResponse::AddForgotten(journal::Journal* journal, journal::Partiti
   if (batches_.empty() || begin_ >= forgotten.below) return std::move(done)(absl::OkStatus());
   const auto search = std::make_shared<MarkerSearch>();
   for (const partition::BatchInfo& batch : batches_) search->Observe(batch);
-  // The replica has dropped some aborted transactions from memory. Their markers lie below `forgotten.below`, and at
-  // most `forgotten.length` offsets after their first records. So the search can stop at the nearer of these bounds.
+  // The search needs only the markers of the aborted transactions that the replica has dropped from memory. It stops at
+  // the lower of two bounds:
+  // * `end_ + forgotten.length`, because none of these transactions spans more than `forgotten.length` offsets.
+  // * `forgotten.below`, because all of their markers lie below that offset.
   //
-  // A marker may be lost. Then only the producer's next batch shows that the transaction has ended. The search covers
-  // one more offset (the + 1), so that it sees a batch that begins right at the bound.
+  // The + 1 includes a batch that begins exactly at the bound. That batch matters if disk damage has destroyed a
+  // marker, because then only the producer's next batch shows that the transaction has ended.
   const Offset to = search->open.empty() ? end_ : std::min(end_ + forgotten.length, forgotten.below) + 1;
   const Offset limit = std::min(to, replica.end());
   if (limit > replica.durable()) return std::move(done)(absl::UnavailableError("the markers aren't on disk yet"));

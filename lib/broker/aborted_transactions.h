@@ -63,11 +63,12 @@ std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, parti
 // damaged part of this replica's log, and `batches` are the leader's replacement. Replicas compact their logs
 // independently, so either the leader or this replica may have removed a marker.
 //
-// The function makes two adjustments:
-// - An aborted transaction may end inside `range`, but the leader has removed its marker. The function then rebuilds
-//   the marker and adds it to `batches`.
-// - In a compacted topic, an aborted transaction may end after `range`. This replica may have removed its marker, and
-//   the repair wouldn't restore it. So the function drops that transaction's records from `batches`.
+// The function handles two cases:
+// - An aborted transaction ends inside `range`, and the leader has removed the abort marker. The function rebuilds the
+//   marker and adds it to `batches`.
+// - The topic is compacted, and an aborted transaction ends after `range`. This replica may have removed the abort
+//   marker. The repair would then restore the records but not the marker, which lies outside `range`. So the function
+//   drops the transaction's records from `batches`.
 void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRange range,
                         std::vector<BufferSlice>* batches);
 

@@ -72,8 +72,8 @@ void AffectedPartitions::Add(const MetadataImagePtr& before, const MetadataImage
   const MutexLock lock(mutex_);
   newest_ = now;
   if (delta.everything) {
-    // Restart the sweep, which is the scan of all partitions that this node replicates. The sweep's position is an
-    // index into the previous image, so it is invalid in the new image.
+    // Any partition may have changed, so restart the sweep (the scan of all partitions that this node replicates). A
+    // running sweep can't continue, because its position is an index into the previous image.
     sweep_ = {.everything = true};
     again_ = {};
     ++round_;

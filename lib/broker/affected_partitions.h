@@ -12,8 +12,8 @@
 // topics come next. Partitions that are shared with a broker that joined or left are scanned last. A partition may be
 // found more than once.
 //
-// A topic is unused on this node if none of its partitions is open or has a log here. The scan normally skips the
-// partitions of an unused topic, which takes a few nanoseconds each. It reports such a partition in only two cases:
+// A topic is unused on this node if none of its partitions is open or has a log here. The scan spends only a few
+// nanoseconds on each partition of an unused topic, and reports such a partition in only two cases:
 // * The partition must be opened at once, without waiting for a request (see MayBeDormant).
 // * This node leads the partition, and must add a broker to its ISR.
 //
@@ -35,8 +35,8 @@
 
 namespace quorate::broker {
 
-// A partition is dormant while no broker has opened it. Replicated partitions may be dormant only from this level of
-// the feature quorate.version on. At this level, a leader that opens a partition tells its followers to open it too.
+// The lowest level of the feature quorate.version at which a replicated partition may stay dormant, that is, unopened
+// on all brokers. At this level and above, a leader that opens a partition tells its followers to open it too.
 inline constexpr int16_t kDormancyLevel = 2;
 
 // Whether a replica that has no log on this node can stay closed until a request arrives for it.

@@ -66,8 +66,8 @@ class PeerContact {
   std::map<NodeId, Instant> probed_at_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Counts each follower's stalls. A follower stalls when it holds up a partition's high watermark until a timeout
-// expires. The count is reset when the follower makes progress. Thread-safe.
+// Counts how often each follower has stalled. A stall means that the follower kept a partition's high watermark from
+// advancing until a timeout expired. The count is reset when the follower makes progress. Thread-safe.
 class FollowerStalls final : public partition::StallCounts {
  public:
   void OnStall(NodeId follower) override {
@@ -131,8 +131,8 @@ struct BrokerContext {
   std::shared_ptr<FollowerStalls> stalls = std::make_shared<FollowerStalls>();
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
-  // True once the feature quorate.version has reached the level kQuorateVersionElr. From that level on, the metadata
-  // say which leader elections may have lost committed records.
+  // Whether the metadata identifies lossy leader elections: those that may have lost committed records, such as unclean
+  // elections. True once the feature quorate.version has reached the level kQuorateVersionElr.
   std::atomic<bool> knows_lossy_elections{false};
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }

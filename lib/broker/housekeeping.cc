@@ -63,9 +63,9 @@ void Housekeeping::Check(const MetadataImage& image, const journal::KnownPartiti
   if (partition != nullptr) ForgetProducers(partition.get(), settings);
   if (partition == nullptr) RaiseSoleWatermark(image, known);
   if (settings.delete_old) Retain(known.key, settings);
-  // A partition that hasn't been opened since the restart may still have records that are due for compaction.
-  // Compaction must stop before the first open transaction. An unopened partition has no producer state in memory, so
-  // compaction finds the open transactions by reading the segments.
+  // A partition that hasn't been opened since the broker started may still have records that are due for compaction.
+  // Compaction must stop at the last stable offset, but an unopened partition doesn't have that offset in memory. So
+  // pass the high watermark as the limit. Compaction then finds the ongoing transactions by reading the segments.
   if (settings.compact && partition == nullptr) Compact(known.key, settings, known.high_watermark);
 }
 
@@ -82,9 +82,10 @@ void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal:
 
 // Expires the partition's idle producers.
 //
-// This call has a useful side effect. A refused request can create a Partition object without opening its log. Check()
-// doesn't call RaiseSoleWatermark for such a partition, so its high watermark may still be too low. Partition::Do opens
-// the log, and that raises the high watermark if the partition has only one replica.
+// As a side effect, Partition::Do opens the log. If the partition has only one replica, opening also raises the high
+// watermark to the log end offset, so that retention can proceed. Check() relies on this side effect. It skips
+// RaiseSoleWatermark whenever a Partition object exists, although a rejected request can create that object without
+// opening the log.
 void Housekeeping::ForgetProducers(Partition* partition, const partition::Settings& settings) {
   partition->Do(
       [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),
@@ -101,7 +102,8 @@ void Housekeeping::Retain(const journal::PartitionKey& key, const partition::Set
     const PartitionId id{TopicId(key.topic), key.partition};
     const std::shared_ptr<Partition> partition = start.ok() ? self->table_->FindIfOpen(id) : nullptr;
     if (partition == nullptr) return;
-    // A replica that is being opened may have read the old log start offset, so pass it the new one.
+    // Pass the new log start offset to the replica. Even a replica that is still opening needs it, because that replica
+    // may already have read the old offset from disk.
     partition->Do([start = *start](partition::Replica& replica, partition::Effects* out) {
       if (replica.open()) replica.AdvanceLogStart(start, out);
     });

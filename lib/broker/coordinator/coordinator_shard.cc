@@ -321,8 +321,9 @@ void CoordinatorShard<OfGroups>::CarryOutEffects(groups::Effects effects, const 
   }
   if (effects.marker.has_value()) Append(MakeMarkerBatch(*effects.marker, context_->broker->WallMs()), std::nullopt);
   for (groups::Reply& reply : effects.responses) {
-    // Before fencing a static member, confirm that this broker is still the leader. Another broker may have become the
-    // coordinator and given the member a new id. This broker wouldn't know that id, so it would fence a valid member.
+    // Before fencing a static member, confirm that this broker still leads the partition. Another broker may have
+    // become the coordinator and given the member a new member id. This broker would still expect the old id, and
+    // would fence a valid member.
     const bool needs_leader_check = OfGroups::FencesInstance(reply.response);
     if (reply.after_log) {
       SendAfterLog(reply.token, std::move(reply.response), needs_leader_check);
@@ -427,8 +428,7 @@ void CoordinatorShard<Kind>::CheckLog() {
       return read(replica.start(), replica.end(), replica.assignment().replicas.size() == 1);
     }
     // WaitForData calls `again` when the high watermark passes `after`, or when the replica's role changes. If the
-    // replica doesn't lead yet, only the change of role matters. In that case `after` is an offset that is never
-    // reached.
+    // replica doesn't lead yet, `after` is INT64_MAX, so that only a change of role ends the wait.
     const Offset after = leads ? replica.end() - 1 : Offset(INT64_MAX);
     partition->WaitForData(ReadLimit::kHighWatermark, after, std::move(again));
   });

@@ -9,16 +9,17 @@
 //        → active: requests, time and metadata changes go to the coordinator
 //        → idle: an append has failed, so the state in memory is ahead of the log and must be loaded again
 //
-// The shard also reloads a coordinator that breaks an invariant (base/invariant.h). It drops the records and responses
-// that the coordinator has just produced, so the log stays correct. Unlike other broken invariants, this one doesn't
-// stop the node. If the node stopped, another broker would become the coordinator, and clients would send it the same
-// requests. One bug would then take down every broker in turn.
+// The shard also reloads the coordinator if one of the coordinator's invariant checks fails (base/invariant.h). To keep
+// the log correct, the shard first discards the records and responses that the coordinator has just produced.
+// Elsewhere a failed check stops the node, but here the node keeps running. If it stopped, another broker would become
+// the coordinator and get the same requests. One bug would then take down every broker in turn.
 //
 // Requests that arrive during loading wait briefly.
 //
-// The shard appends the coordinator's records even while the ISR is below min.insync.replicas. The coordinator has
-// already changed its state in memory, so refusing the append would force a reload. The records are committed once
-// enough replicas are in sync again. The requests that wait for those records may time out before then.
+// While the ISR is below min.insync.replicas, the shard rejects requests that only write, such as OffsetCommit. The
+// coordinator may still produce records, for example during a rebalance. The shard appends these records, because the
+// coordinator has already changed its state in memory, and refusing the append would force a reload. The records are
+// committed once enough replicas are in sync again. The requests that wait for them may time out before then.
 //
 // Thread-safe. Response callbacks run on the strand, and may send further requests.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARD_H_
@@ -68,8 +69,8 @@ struct OfGroups {
   static constexpr absl::string_view kLostEvent = "group_records_lost";
   static constexpr absl::string_view kLostEffect =
       "groups may resume from earlier offsets, or have no committed offsets";
-  // Whether to keep the coordinator loaded even if no request arrives. A coordinator's timeouts fire only while it is
-  // loaded, so set this if they must fire promptly.
+  // Whether to keep the coordinator loaded even if no request arrives. Set this flag if the coordinator's timeouts must
+  // fire promptly. They can't fire while the coordinator is unloaded.
   static constexpr bool kAlwaysLoaded = false;
 
   // Returns a copy of the request that is just complete enough for Refuse to build an error response. The copy omits
@@ -177,7 +178,8 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   void Resign(wire::ErrorCode error);
   // Call this after topics were created or deleted, or got more partitions.
   void OnTopicsChanged();
-  // `verification` is set if the request writes in a transaction.
+  // `verification` is set for an offset commit that is part of a transaction. It shows that the transaction coordinator
+  // has confirmed the transaction.
   void Handle(Caller caller, Request request, ResponseCallback<Response> respond, Verification verification);
 
  private:
@@ -211,9 +213,9 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
     const std::shared_ptr<CoordinatorShard> self = this->shared_from_this();
     strand_.Enter(std::move(task));
   }
-  // Wraps `run` in a callback that executes it on the strand. A new generation begins whenever the shard loads or drops
-  // a coordinator. The callback does nothing if the generation has changed since this call. `run` gets the shard as an
-  // argument and must not capture it, because the callback may outlive the shard.
+  // Returns a callback that executes `run` on the strand. The callback does nothing if the shard has begun a load or
+  // dropped its coordinator in the meantime. Both events increment generation_. `run` gets the shard as an argument and
+  // must not capture it, because the callback may outlive the shard.
   template <typename F>
   auto InThisGeneration(F run) {
     return [weak = this->weak_from_this(), generation = generation_, run = std::move(run)](auto... arguments) mutable {
@@ -255,7 +257,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   void RefuseHeld(wire::ErrorCode error);
   // Drops the coordinator, and fails the requests that wait for it.
   void Drop(wire::ErrorCode error);
-  // Like Drop, but also logs `why`, fails the held requests, and backs off before the next load.
+  // Like Drop, but also logs `why`, fails the requests in held_, and backs off before the next load.
   void Fail(wire::ErrorCode error, absl::string_view why);
   void OnTime();
   void ArmTimer();

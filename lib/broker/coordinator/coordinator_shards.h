@@ -6,8 +6,8 @@
 //
 // A shard must load its partition's log before it can serve requests:
 // * A transaction coordinator is loaded as soon as this broker becomes the leader.
-// * A group coordinator is loaded equally early if its partition has followers. The leadership may have moved here from
-//   another broker, and that broker's clients are then about to arrive.
+// * A group coordinator whose partition has followers is also loaded at once. The previous leader may have been another
+//   broker, and the groups' members will then soon send their requests to this broker.
 // * Any other group coordinator is loaded when its first request arrives, or when a periodic timer fires. The timer is
 //   needed because old offsets must expire even if no request arrives.
 //
@@ -46,9 +46,9 @@ class CoordinatorShards : public std::enable_shared_from_this<CoordinatorShards<
   void Start() { LoadAllLater(); }
   // Call this after the PartitionTable has received the same `delta`.
   void OnMetadata(const MetadataDelta& delta);
-  // Sets the epoch of this broker's registration. No shard starts before the broker is unfenced in that epoch. Until
-  // then, the broker's metadata may be incomplete. A coordinator would mistake a missing topic for a deleted topic,
-  // and would drop the topic's committed offsets.
+  // Sets the epoch of this broker's registration. Shards start only after the broker is unfenced in that epoch, because
+  // until then its metadata may lack some topics. A group coordinator that started earlier would treat those topics as
+  // deleted, and would drop their committed offsets.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Pending and later requests fail with NOT_COORDINATOR.
   void Stop();

@@ -177,9 +177,9 @@ void NodeTransactions::DescribeProducers(const wire::DescribeProducersRequest& r
 namespace {
 
 // The coordinator sends a transaction's commit or abort markers in rounds, until every partition has its marker. The
-// timeout of the first round is about as long as a leader failover takes. Each further round doubles the timeout. The
-// reason is that every retry appends another marker to the partition. With a fixed timeout, the retries could add
-// markers faster than a slow disk writes them.
+// timeout of the first round is about as long as a leader failover takes. Each further round doubles the timeout. Every
+// retry appends another marker to the partition, so with a fixed timeout, markers could pile up faster than a slow disk
+// writes them.
 constexpr absl::Duration kFirstMarkerTimeout = absl::Seconds(2);
 constexpr int kMarkerTimeoutDoublingsMax = 4;
 constexpr absl::Duration kMarkersLateAfter = absl::Minutes(1);
@@ -226,9 +226,9 @@ void MarkerWriter::SendRound(const std::shared_ptr<Job>& job) {
         markers.commit,         {},
         job->coordinator_epoch, static_cast<int8_t>(markers.bumps_epoch ? transactions::kBumpsEpochs : 0)};
     for (auto& [name, indexes] : markers.partitions) {
-      // Skip the partitions that are missing from the metadata. Each partition existed when it was added to the
-      // transaction, by this broker or by an earlier coordinator. This broker's metadata are at least as new as the
-      // metadata that were used then. So a missing partition has been deleted, and needs no marker.
+      // A partition that is missing from the metadata has been deleted, and needs no marker. Stale metadata can't be
+      // the cause: the coordinator that added the partition to the transaction saw it in its own metadata, and this
+      // broker's metadata is at least as new.
       const std::optional<TopicInfo> topic = image->FindTopic(name);
       indexes.erase(indexes.lower_bound(topic.has_value() ? topic->partition_count : INT32_MIN), indexes.end());
       for (const int32_t index : indexes) {
