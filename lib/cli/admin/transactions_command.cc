@@ -130,7 +130,7 @@ TableOrError AbortOneTransaction(AdminClient& admin, const TransactionsArgs& arg
 void WarnOfUnknownBroker(const Context& context, AdminClient& admin, NodeId broker) {
   const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
   if (!cluster.ok() || std::ranges::count(cluster->brokers, broker, &BrokerDescription::id) > 0) return;
-  Warn(context, absl::StrCat("there is no broker ", broker.value(), "; quorate brokers lists them"));
+  Warn(context, absl::StrCat("there is no broker ", broker.value(), "; run 'quorate brokers' to list the brokers"));
 }
 
 absl::StatusOr<std::vector<TopicPartition>> PartitionsToSearch(AdminClient& admin, const TransactionsArgs& args) {

@@ -32,8 +32,8 @@ bool IsNumber(const Json& entry, const char* key, int64_t min, int64_t max) {
 
 std::string ShownJson(const Json& value) { return value.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
-// Finds the first error in a JSON text. It uses the SAX interface of nlohmann::json. The library's parser callback
-// would be simpler, but it takes quadratic time on a list of objects.
+// Finds the first error in a JSON text, using the SAX interface of nlohmann::json. Passing a callback to Json::parse
+// would be simpler, but parsing a list of objects would then take quadratic time.
 class JsonChecker final : public nlohmann::json_sax<Json> {
  public:
   [[nodiscard]] const std::string& problem() const { return problem_; }

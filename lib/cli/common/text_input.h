@@ -49,7 +49,8 @@ inline absl::string_view WithoutTrailingCommas(absl::string_view list) {
   return list.substr(0, list.find_last_not_of(", ") + 1);
 }
 
-// Reads up to `size` bytes as soon as some are available. Returns 0 at the end, and nullopt on timeout.
+// Reads up to `size` bytes as soon as some are available. Returns the number of bytes read, 0 at the end of the input,
+// or nullopt on timeout.
 using ReadInput = std::function<absl::StatusOr<std::optional<size_t>>(char* to, size_t size, absl::Duration timeout)>;
 
 class LineReader {

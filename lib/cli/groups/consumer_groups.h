@@ -102,7 +102,7 @@ std::string StateRemark(const GroupDescription& group);
 
 // ---- Offset reset ---------------------------------------------------------------------------------------------------
 //
-// Parses the options that say where to reset offsets to: a time, a duration, or a file of offsets that --export wrote.
+// Parses the target of --reset-offsets: a time, a duration, or a file of offsets that --export wrote.
 //
 // The functions keep no state and have no side effects.
 

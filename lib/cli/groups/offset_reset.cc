@@ -1,5 +1,5 @@
-// Resets or deletes a group's committed offsets. This file also parses the options that say where to reset the offsets
-// to: a time, a duration or a CSV file.
+// Resets or deletes a group's committed offsets. This file also parses the target of a reset: a time, a duration or a
+// CSV file.
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
@@ -222,9 +222,9 @@ absl::StatusOr<std::optional<int64_t>> TargetTimestamp(const GroupsArgs& args, c
   return std::optional(std::max<int64_t>(0, absl::ToUnixMillis(*time)));
 }
 
-// Looks up the log offsets that the reset needs, for all groups together. This takes up to three ListOffsets calls, and
-// an offline partition delays each call by several seconds. A partition that fails in one call is therefore left out of
-// the later calls.
+// Looks up the log offsets that the reset needs, for all groups together. This takes up to three ListOffsets calls. A
+// partition that fails in one call is left out of the later calls, because an offline partition would delay each of
+// them by several seconds.
 absl::StatusOr<LogOffsetsByPartition> LookUpLogOffsets(AdminClient& admin, const ResetScopes& scopes,
                                                        std::optional<int64_t> timestamp) {
   LogOffsetsByPartition logs;

@@ -60,7 +60,8 @@ class RecordSource {
 
   // Returns the next message, which holds a record or an error. Returns null if no message arrives within `timeout`.
   RdOwned<rd_kafka_message_t> Next(absl::Duration timeout);
-  // Lets the group commit past the records that Next has returned. Call it once those records are written out.
+  // Marks the records that Next has returned as consumed, so that the next offset commit includes them. Call it only
+  // after those records have been written to the output.
   void StoreOffsets();
 
  private:
@@ -118,8 +119,8 @@ void RecordSource::StoreOffsets() {
 }
 
 absl::Status RecordSource::Subscribe() {
-  // Request metadata only to detect an unreachable cluster early. A missing topic is no error, because librdkafka waits
-  // for it after subscribing.
+  // This metadata request serves only to detect an unreachable cluster early. A missing topic isn't an error, because
+  // librdkafka waits for the topic after subscribing.
   const auto topics = client_->Topics({{selection_.topic}}, selection_.timeout);
   if (!topics.ok()) return topics.status();
   const RdOwned<rd_kafka_topic_partition_list_t> wanted(rd_kafka_topic_partition_list_new(1));
@@ -240,8 +241,8 @@ absl::StatusOr<RecordFormat> MakeFormat(const ConsumerArgs& args, const std::vec
   for (const char* key : {"key.deserializer", "value.deserializer"}) {
     const ClientProperty* property = FindProperty(of_client, key);
     if (property == nullptr || property->value.empty()) continue;
-    // Ignore a deserializer among the client's properties, as Kafka's tool does. Warn instead of failing, so that the
-    // user can reuse an application's properties file.
+    // As in Kafka's tool, a deserializer that is set as a client property has no effect. Warn instead of failing, so
+    // that the user can reuse an application's properties file.
     Warn(context, absl::StrCat(key, " has no effect among the client's properties; pass it with --formatter-property"));
   }
   for (const std::string& path : args.formatter_files) {
@@ -348,8 +349,8 @@ class StopWatcher {
       while (event == Signals::Event::kTimeout) event = signals_->Wait(absl::InfiniteDuration());
       if (event == Signals::Event::kWoken) return;
       exit_code_ = 128 + signals_->last_signal();
-      // A second signal ends the process at once. SIGHUP is an exception, because a closing terminal sends it
-      // repeatedly.
+      // A second signal ends the process at once. SIGHUP doesn't count as a second signal, because a terminal sends it
+      // repeatedly while closing.
       do {
         event = signals_->Wait(kGrace);
       } while (event == Signals::Event::kStop && signals_->last_signal() == SIGHUP);
@@ -415,7 +416,8 @@ class Printer {
       if (message != nullptr && IsFatalJoinError(message->err)) {
         Write();
         return Fail(context_, rd_kafka_message_errstr(message.get()),
-                    "Check the consumer's properties against the group's members and the brokers' group.* settings");
+                    "The consumer's properties must be compatible with those of the group's other members, and with "
+                    "the brokers' group.* settings");
       }
       if (message != nullptr && !record) Complain(*message);
       if (record && output_.size() < kOutputBytes && count_ % kRecordsPerTimeoutCheck != 0) continue;

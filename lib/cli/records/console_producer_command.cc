@@ -193,7 +193,7 @@ int Report(const ProducerArgs& args, const Context& context, const Deliveries& d
                  << '\n';
   }
   for (const auto& [reason, line] : done.reasons) {
-    Fail(context, absl::StrCat("the record of line ", line, " wasn't written: ", reason));
+    Fail(context, absl::StrCat("the record from line ", line, " wasn't written: ", reason));
   }
   if (done.failed > 1)
     Fail(context, absl::StrCat(done.failed, " of ", done.failed + done.written, " records weren't written"));

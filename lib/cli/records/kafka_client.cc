@@ -49,9 +49,10 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
         return Bad(absl::StrCat(setting.where, ": '", setting.key, "' isn't a property that this client knows"));
       }
       // An unknown property in a file is only a warning, as in Kafka's tools, because other programs may share the
-      // file. The warning quotes the property's name only if the line looks like a real property. Other lines may be
-      // part of a secret. For example, if a multi-line private key lacks its continuation backslashes, each of its
-      // lines is parsed as a property.
+      // file.
+      //
+      // If the line doesn't look like a real property, the warning omits the name, which may be part of a secret. For
+      // example, if a multi-line private key lacks its continuation backslashes, each line is parsed as a property.
       if (setting.value.empty() || !absl::StrContains(setting.key, '.')) {
         Warn(context, absl::StrCat(setting.where, " isn't a known property, and has no effect"));
       } else {
@@ -83,8 +84,8 @@ absl::StatusOr<std::vector<KafkaSetting>> SettingsOf(const Context& context, con
   return settings;
 }
 
-// Checks whether the user has forgotten to configure TLS or a login that the port requires. librdkafka reports this
-// mistake only as a closed connection. AdminClient can name the cause, so this function connects with an AdminClient.
+// Checks whether the port requires TLS or a SASL login that the user hasn't configured. librdkafka reports such a
+// mismatch only as a closed connection. AdminClient can name the cause, so this function connects with an AdminClient.
 // Returns OK if it finds no mismatch.
 absl::Status FindProtocolMismatch(rd_kafka_t* client, const std::string& servers, absl::Duration timeout) {
   std::array<char, 32> protocol{};
@@ -97,8 +98,8 @@ absl::Status FindProtocolMismatch(rd_kafka_t* client, const std::string& servers
   const absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(std::move(options));
   if (!admin.ok()) return absl::OkStatus();
   const absl::Status status = (*admin)->DescribeCluster().status();
-  // This admin client never logs in, so every SASL listener returns an error to it. That error reveals a mistake only
-  // if the user hasn't configured SASL for librdkafka either.
+  // This admin client never logs in, so a SASL listener refuses it even if the user's settings are correct. The refusal
+  // therefore counts as a mismatch only if the user hasn't configured SASL.
   const bool lacks_login =
       KafkaErrorOf(status) == kafka_errors::kIllegalSaslState && !absl::StrContains(protocol.data(), "sasl");
   return lacks_login || absl::StrContains(status.message(), "expects TLS") ? status : absl::OkStatus();
@@ -292,9 +293,9 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
     if (refused_) return Unreachable();
     if (left > part) {
       const absl::Status trouble = Unreachable();
-      // Skip FindProtocolMismatch if the port was closed during the first step, because the check would only delay the
-      // warning. After later steps, always run the check. The port may have opened by then, even if `trouble` still
-      // says "Connection refused".
+      // If the first step fails with "Connection refused", the port is closed, and FindProtocolMismatch would only
+      // delay the warning. After a later step, always run the check, because `trouble` may be left over from an earlier
+      // attempt and the port may be open by now.
       if (reported || !absl::StrContains(trouble.message(), "Connection refused")) {
         const absl::Status mismatch = FindProtocolMismatch(client_, servers_, std::min(left - part, part));
         if (!mismatch.ok()) return mismatch;
