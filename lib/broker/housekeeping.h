@@ -40,8 +40,7 @@ class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
   void ForgetProducers(Partition* partition, const partition::Settings& settings);
   void Retain(const journal::PartitionKey& key, const partition::Settings& settings);
 
-  // Compacts the open partitions, once per log.cleaner.backoff.ms. That interval is compaction_check_interval, unless
-  // it was changed at run time. The unopened partitions are compacted by CheckAll.
+  // Compacts the open partitions, once per log.cleaner.backoff.ms. CheckAll compacts the unopened partitions.
   void CheckCompacted();
   void CompactAll();
   void Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable);

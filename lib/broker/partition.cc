@@ -186,8 +186,8 @@ void Partition::CarryOut() {
   }
 }
 
-// `replica_` is the partition's state machine. After a broken invariant, it can't be trusted. So the function drops its
-// pending effects (writes and responses), resets it, and closes it. The closed replica refuses all further requests.
+// Stops the partition if an invariant has broken, because the state machine `replica_` can't be trusted then. Pending
+// writes and responses are dropped. The state machine is reset and closed, and refuses all further requests.
 bool Partition::StopIfBroken() {
   absl::Status broken = InvariantScope::Take();
   if (broken.ok()) return false;
@@ -413,7 +413,7 @@ void Partition::OpenLog() {
   if (state_ != State::kUnopened) return;
   QUORATE_INVARIANT(!replica_.open() && !closed_, "end=", replica_.end().value());
   state_ = State::kOpening;
-  // The log may exist already; then this call does nothing.
+  // Create does nothing if the log already exists.
   context_->journal->Create(key(), topic_, [self = shared_from_this(), generation = generation_](absl::Status status) {
     if (!status.ok()) self->OnWritten(std::move(status), generation, nullptr);
   });

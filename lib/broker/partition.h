@@ -63,8 +63,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] journal::PartitionKey key() const { return {id_.topic.value(), id_.partition}; }
 
   // Sets the partition's metadata. Call it before other threads can see this object, so that no request finds the
-  // partition without metadata. This broker may have sent an ISR change to the controller before it opened the
-  // partition. If that change is still pending, pass it in `proposed`, and the replica takes it over.
+  // partition without metadata.
+  //
+  // This broker may have asked the controller for an ISR change before this object existed. If that change is still
+  // pending, pass it in `proposed`. The replica then treats the change as its own proposal.
   void Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
                std::optional<partition::IsrProposal> proposed = std::nullopt);
 

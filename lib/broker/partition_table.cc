@@ -328,8 +328,8 @@ bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& in
 // replays the metadata log, an old image may name it as the leader in an outdated leader epoch. The ISR may have grown
 // since that image. If the broker acted as the leader, it could acknowledge writes that the newer ISR members lack.
 //
-// An open replica records each leader epoch in its log, and so it can recognize an outdated epoch. That isn't enough,
-// because a dormant partition records no epochs.
+// The partition's own log can't always reveal that an epoch is outdated. The log lists only the leader epochs in which
+// the partition was open, and the partition may have been dormant in the newer epochs.
 //
 // A partition with only one replica normally needn't wait, because it can't have another leader. It waits only if it
 // may have been reassigned while this broker was down.
@@ -393,9 +393,9 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     std::vector<TopicId> deleted = delta.topics_transient;
     // Drop deleted topics from names_ at once: a new topic may have the name already.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
-      // A deleted topic's partitions are normally found in the old image. But the old image doesn't assign the topic's
-      // strays to this broker, so they would be missed. While this broker may still have strays, RemoveStoredOf
-      // therefore looks for the topic's partitions in the journal.
+      // The deleted topic's logs must be removed. The table normally finds them through this broker's assignments in
+      // the old image, but a stray has no assignment. So RemoveStoredOf searches the journal for the topic's logs as
+      // long as strays may exist. That is the case until stored_names_ is cleared.
       if (!stored_names_.empty()) {
         deleted.push_back(gone.id);
       } else if (stored_topics_.contains(gone.id)) {
@@ -505,9 +505,10 @@ bool PartitionTable::UpdateSome() {
   return true;
 }
 
-// Finds partitions that a metadata change has affected, and adds them to the queue to_update_. While that queue is
-// long, the function normally adds nothing. The queue is first in, first out, whereas `affected_` returns the most
-// urgent partitions first. With a long queue, a partition with a new leader would wait behind many less urgent updates.
+// Moves partitions that a metadata change has affected from `affected_` to the queue to_update_.
+//
+// The function keeps that queue short, so that an urgent update, such as a leader change, doesn't wait behind many
+// others. The backlog stays in `affected_`, which returns the most urgent partitions first.
 void PartitionTable::TakeAffected() {
   bool check_all_partitions = false;
   {
@@ -558,9 +559,10 @@ void PartitionTable::Update(const PartitionId& id) {
     }
   }
   // The eligible leader replicas (ELR) have left the ISR, but the controller may still elect them. That is safe only if
-  // the high watermark doesn't advance while the ISR is below min.insync.replicas. That setting may just have risen, so
-  // apply the topic's settings before the new assignment. With the old minimum, the leader could commit records that
-  // the ELR lack. Electing one of those replicas would then lose the records.
+  // the high watermark stands still while the ISR is smaller than min.insync.replicas.
+  //
+  // Suppose that min.insync.replicas has just been raised. A leader that still used the old value could commit records
+  // that the ELR lack, and electing an ELR member would lose those records. So apply the topic's settings first.
   if (is_ours && !info->elr.empty()) UpdateSettings(id.topic);
   if (is_ours) return partition->Assign(*info, std::move(peers));
   if (partition != nullptr) {

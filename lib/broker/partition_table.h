@@ -5,12 +5,11 @@
 // partitions' logs are kept by the journal, this broker's storage layer.
 //
 // A partition is dormant, and costs nothing, until the first request for it creates its Partition object. That request
-// may come from a client, from a follower, or from the leader (wakeups.h). There is one exception. A replicated
-// partition may already have a log here, and that log must be kept in sync with the other replicas. So this partition
-// is opened as soon as it appears in the metadata.
+// may come from a client, from a follower, or from the leader (wakeups.h). But a replicated partition that already has
+// a log on this broker is opened without a request, because its log must be kept in sync with the other replicas.
 //
-// A background task opens these partitions and removes deleted ones, a few at a time. Lookups don't wait for that task:
-// they always find exactly the topics of the newest metadata.
+// After a metadata change, a background task opens such partitions and removes deleted partitions, a few at a time.
+// Lookups reflect the newest metadata at once, even if that task is still running.
 //
 // Thread-safe. Partitions are called without the lock held.
 #ifndef QUORATE_BROKER_PARTITION_TABLE_H_
@@ -49,8 +48,8 @@ namespace quorate::broker {
 //
 // A proposal is a request to the controller for a new ISR. A partition may wake (be opened) while its proposal is in
 // flight. The controller may already have accepted the proposal, so the high watermark must wait for the proposed
-// members (K-R22). This class therefore keeps each proposal until newer metadata supersede it. If the partition wakes
-// before then, its replica takes over the proposal.
+// members (K-R22). To tell a waking partition who these members are, this class keeps each proposal until newer
+// metadata supersede it.
 //
 // Not thread-safe. PartitionTable calls this class with the table's mutex held. The same mutex is held when a Partition
 // is created.
@@ -67,8 +66,8 @@ class DormantIsrs {
   // Queues a partition whose ISR may lack an active broker.
   void Add(const PartitionId& id) { due_.push_back(id); }
   [[nodiscard]] bool has_due() const { return !due_.empty(); }
-  // Checks up to `checks` partitions, and returns their proposals. Each proposal is returned once, unless Repeat
-  // requests it again.
+  // Examines queued partitions, and returns their proposals. `checks` limits the number of partitions examined. Each
+  // proposal is returned once, unless Repeat requests it again.
   std::vector<Entry> Take(const MetadataImage& image, size_t checks,
                           absl::FunctionRef<bool(const PartitionId&)> is_awake);
   // Queues the partition again after a failed proposal. Set `is_void` if the controller can't apply that proposal any
@@ -92,13 +91,14 @@ class DormantIsrs {
   std::deque<PartitionId> order_;  // keys of pending_, oldest first; may include keys that pending_ has dropped
 };
 
-// The first level of quorate.version at which all brokers store records.
+// Topics accept records once the cluster's quorate.version feature has reached this level.
 inline constexpr int16_t kRecordsLevel = 1;
 
 // The background task updates at most this many partitions in one run, called a slice. Between slices, the executor can
 // run its timers.
 inline constexpr int kPartitionsPerSlice = 100;
-// How many partitions a slice checks for changes. The limit is higher because a check costs about 1% of an update.
+// How many partitions a slice checks for changes. This limit is higher than kPartitionsPerSlice, because checking a
+// partition costs about 1% as much as updating it.
 inline constexpr size_t kChecksPerSlice = 2000;
 
 // A topic's settings, in the form that request handlers use.
@@ -128,7 +128,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   LookupResult Find(const TopicId& topic, int32_t index);
 
   [[nodiscard]] MetadataImagePtr image() const;
-  // Whether all brokers store records: level 1 of quorate.version (docs/manual/operations.md).
+  // Whether the cluster's quorate.version has reached kRecordsLevel (docs/manual/operations.md).
   [[nodiscard]] bool takes_records() const { return takes_records_.load(std::memory_order_relaxed); }
   // All Partitions that exist now.
   [[nodiscard]] std::vector<std::shared_ptr<Partition>> Partitions() const;
@@ -151,13 +151,13 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // The newest image, if it shows this broker as unfenced in its current broker epoch; otherwise null.
   [[nodiscard]] MetadataImagePtr ImageIfUnfenced() const;
 
-  // Returns whether the partition is a stray, and claims the partition if so. A partition is a stray if its log is
-  // stored here but unused, and this broker never saw its topic being deleted. The caller then moves that log aside. A
+  // Returns whether the partition is a stray: its log is on this broker's disk but unused, and this broker has seen no
+  // deletion of its topic. The call also claims a stray, so that the caller can move the log to a separate directory. A
   // claimed partition can't be opened until ReleaseStrays, even if it is assigned to this broker again.
   [[nodiscard]] bool ClaimStray(const journal::PartitionKey& key);
-  // Releases the partitions that ClaimStray claimed. Set `are_set_aside` if their logs have been moved. A new topic may
-  // have the same name as a stray's topic, and so need the same directories. The table opens such a topic only after a
-  // call with `are_set_aside`.
+  // Releases the partitions that ClaimStray claimed. Set `are_set_aside` if their logs have been moved. Until the logs
+  // are moved, the table doesn't open a new topic with the same name as a stray's topic. Both topics would use the same
+  // directories.
   void ReleaseStrays(bool are_set_aside);
 
   // Whether a reassignment has removed this broker's replica, but the replica's log still exists (lifecycle/strays.h).

@@ -22,8 +22,8 @@
 
 namespace quorate::broker {
 
-// Saves one partition's snapshots. A snapshot is taken at the replica's log end offset, and the journal must have the
-// batches up to that offset. So pass all of the replica's batches to the journal before calling any method.
+// Saves one partition's snapshots. Any method may save a snapshot at the replica's log end offset. So before calling a
+// method, pass all batches below that offset to the journal.
 class ProducerSnapshots {
  public:
   ProducerSnapshots(journal::Journal* journal, journal::PartitionKey key) : journal_(journal), key_(key) {}
@@ -32,8 +32,8 @@ class ProducerSnapshots {
   void OnAppended(const partition::Replica& replica, uint64_t bytes);
   // Saves an extra snapshot if the partition has producers and the log has grown since the newest snapshot.
   //
-  // Call Flush before the log start offset advances, because the broker can't replay deleted batches. Also call Flush
-  // before the replica closes, because retention deletes batches from closed logs too.
+  // The broker can't rebuild the producer state from deleted batches. So call Flush before the log start offset
+  // advances. Also call Flush before the replica closes, because retention may delete batches while the log is closed.
   void Flush(const partition::Replica& replica);
 
  private:

@@ -189,8 +189,8 @@ class Replicas {
   virtual void OnControllerChanged() = 0;
 
   // Completes all pending requests, accepts no more, and runs `done` once everything is synced. Call Stop after the
-  // controller has moved this broker's partitions to other leaders (Lifecycle::BeginControlledShutdown). Until the
-  // call, the follower replicas on this broker keep fetching.
+  // controller has moved this broker's partitions to other leaders (Lifecycle::BeginControlledShutdown). The follower
+  // replicas on this broker keep fetching until Stop is called.
   virtual void Stop(absl::AnyInvocable<void()> done) = 0;
 };
 

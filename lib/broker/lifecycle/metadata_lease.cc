@@ -56,11 +56,11 @@ void MetadataLease::OnBarrier(Grant grant, const absl::StatusOr<Offset>& barrier
     }
   }
   if (barrier.ok() && CurrentImage() != nullptr) return RunWaiting();
-  // The lease, which proves that this broker's metadata are current, isn't valid yet. So retry later.
+  // This broker can't yet prove that its metadata are current, so it retries later.
   //
-  // `barrier` is the quorum's response to a request for the committed offset of the metadata log. If that request
-  // succeeded, this broker usually only needs time to apply the log up to that offset. Retry after half of
-  // kRenewInterval in that case. The response is then still recent enough, so Renew needn't ask the quorum again.
+  // If `barrier` is ok, it holds the committed offset of the metadata log, as reported by the quorum. The broker then
+  // usually just needs time to apply the log up to that offset. Renew can reuse the offset for kRenewInterval without
+  // asking the quorum again, so the retry comes after half of that interval.
   const absl::Duration backoff = barrier.ok() ? kRenewInterval / 2 : kRenewInterval;
   context_->executor->PostAt(context_->clock->Now() + backoff, [weak = weak_from_this()] {
     if (const std::shared_ptr<MetadataLease> self = weak.lock()) self->Renew();

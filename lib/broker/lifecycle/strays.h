@@ -1,11 +1,12 @@
 // File: broker/lifecycle/strays.h
 //
-// A broker may store a partition that the metadata don't assign to it. If the broker never saw that partition being
-// deleted, the partition is called a stray. The topic may have been deleted during a long outage of the broker, and
-// then the records are garbage. Or the metadata log may have been reformatted, and then the records may still be
-// needed. The broker can't tell these cases apart. So it logs a warning, and sets the stray aside: it moves the records
-// to a separate directory. A periodic sweep deletes that directory after quorate.stray.delete.delay.ms, which is
-// infinite by default.
+// A stray is a partition that is on this broker's disk, although the metadata don't assign it to this broker. The
+// broker has seen no deletion of the topic, and can't tell these two causes apart:
+// * The topic was deleted during a long outage of the broker. The records are garbage.
+// * The metadata log was reformatted. The records may still be needed.
+//
+// So the broker logs a warning and sets the stray aside: it moves the records to a separate directory. A periodic sweep
+// deletes that directory after quorate.stray.delete.delay.ms, which is infinite by default.
 //
 // The delay is measured in this process's running time, so a jump of the wall clock can't cause an early deletion.
 //
@@ -63,8 +64,8 @@ class Strays : public std::enable_shared_from_this<Strays> {
 // show all of the partition's replicas in sync.
 //
 // There is one exception. The partition may have had a leader election that could lose committed records, such as an
-// unclean election. If the removed replica's log ends before that election, it may hold the last copy of those records.
-// So the log isn't deleted. At its next startup, the broker treats the log as a stray.
+// unclean election. If the removed replica's last leader epoch is older than that election, its log may hold the last
+// copy of the lost records. So the log isn't deleted. At its next startup, the broker treats the log as a stray.
 //
 // All methods run on the context's executor.
 

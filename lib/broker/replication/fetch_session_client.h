@@ -68,8 +68,8 @@ class FetchSessionClient {
   // Whether a partition has an unsent change while this follower is in that partition's ISR. Producers may be waiting
   // until the leader gets that change.
   [[nodiscard]] bool has_urgent_changes() const { return is_urgent_; }
-  // The total number of partitions listed in the requests that are in flight. It measures the cost of sending another
-  // request now: that request would supersede the others, and the leader might have to read these partitions again.
+  // The total number of partitions listed in the requests that are in flight. The higher this number, the more a new
+  // request costs: it supersedes the requests in flight, and the leader may have to read their partitions again.
   [[nodiscard]] size_t partitions_in_flight() const { return partitions_in_flight_; }
   [[nodiscard]] size_t size() const { return partitions_.size(); }
   // Whether the next request is incremental.

@@ -44,10 +44,10 @@ using partition::Replica;
 // two, and 64 times as long with three.
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
-// The delay before the next request is also at least this duration times the number of partitions in the requests in
-// flight. This protects the leader while a follower is catching up. When a new request supersedes an earlier one, the
-// leader discards the records that it has read for the earlier request. Without the delay, the leader could read the
-// same records over and over.
+// The delay also depends on how many partitions the requests in flight list. For example, 1000 partitions mean a delay
+// of at least 20 ms. This protects the leader while a follower is catching up. When a new request supersedes an earlier
+// one, the leader discards the records that it has read for the earlier request. Without the delay, the leader could
+// read the same records over and over.
 constexpr absl::Duration kGatherPerPartitionInFlight = absl::Microseconds(20);
 // The backoff after a failed request is at least this duration times the number of partitions in the session. A retry
 // lists every partition, so it is costly to build. The longer backoff limits the CPU time that a follower spends on a
@@ -58,7 +58,7 @@ constexpr int32_t kRepairWaitMs = 20;
 
 // The throttle learns the size of a fetch only from the response. If it counted no bytes until then, all waiting
 // replicas would get a turn before the first response arrives. So the throttle counts some bytes in advance, called a
-// deposit, when it grants a turn. The deposit is the number of bytes that the throttled rate allows in this duration.
+// deposit, when it grants a turn. The deposit is the throttled rate times kTurnDeposit: at 1 MB/s, it is 10 kB.
 constexpr absl::Duration kTurnDeposit = absl::Milliseconds(10);
 
 int64_t DepositOf(int64_t rate, const ReplicasOptions& options) {
@@ -296,8 +296,8 @@ void Fetchers::OnChange(const std::shared_ptr<Partition>& partition, const Repli
   }
   if (is_lost) RequestOffsets(leader);
   SendDue(leader);
-  // If the replica has changed leaders, check whether a request to the former leader is due. Fetchers sends no request
-  // to a leader while a replica is writing that leader's records. This replica may have been the last such writer.
+  // Requests to a leader are held back while any replica is still storing records fetched from that leader. This
+  // replica may have been holding back a request to its former leader, so send that request now.
   if (former_leader != leader && former_leader != kNoNode) SendDue(former_leader);
 }
 
@@ -579,10 +579,10 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       const auto follower = followers_.find(partition);
       if (!requested.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
-      // `errors` determines the backoff. Despite its name, it counts more than error codes. It counts each consecutive
-      // response for the same fetch offset that has an error, records or a diverging epoch. The leader sends the same
-      // records or diverging epoch again if the replica has rejected the records or has refused to truncate. The
-      // follower must then back off, just as after an error.
+      // `errors` determines the backoff. It counts consecutive responses at the same fetch offset that carry:
+      // * an error code;
+      // * records, which the leader sends again if the replica rejects them;
+      // * or a diverging epoch, which the leader sends again if the replica refuses to truncate.
       const bool is_quiet =
           data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
       if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;
