@@ -292,7 +292,7 @@ void AddConfigsCommand(CLI::App* app, Context* context) {
   command->add_flag("--alter", args->alter, "Change settings");
   auto entities = std::make_shared<EntityOptions>();
   AddEntityOptions(command, args.get(), entities.get());
-  command->add_option("--add-config", args->add, "With --alter: the settings; [a,b] for a value with commas")
+  command->add_option("--add-config", args->add, "With --alter: the settings; write a value with commas as [a,b]")
       ->type_name("KEY=VALUE,...");
   command->add_option("--add-config-file", args->add_file, "Like --add-config, from a Java properties file")
       ->type_name("FILE");

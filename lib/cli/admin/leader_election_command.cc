@@ -115,7 +115,7 @@ void AddLeaderElectionCommand(CLI::App* app, Context* context) {
       ->type_name("TYPE")
       ->required();
   command->add_flag("--all-topic-partitions", args->all, "All partitions that need an election");
-  command->add_option("--topic", args->topic, "The topic of one partition")->type_name("NAME");
+  command->add_option("--topic", args->topic, "With --partition: the partition's topic")->type_name("NAME");
   command->add_option("--partition", args->partition, "The partition")
       ->type_name("N")
       ->transform(WholeNumber(0, INT32_MAX));

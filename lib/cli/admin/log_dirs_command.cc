@@ -65,7 +65,7 @@ Json DirectoryAsJson(const LogDirDescription& directory, const std::vector<std::
 int RunLogDirs(const LogDirsArgs& args, const Context& context) {
   if (!args.describe) return Fail(context, "--describe is missing", "See quorate log-dirs --help");
   if (!args.connection.bootstrap_controller.empty()) {
-    return Fail(context, "controllers have no records: connect to a broker, with --bootstrap-server HOST:PORT");
+    return Fail(context, "controllers store no topic data: connect to a broker with --bootstrap-server HOST:PORT");
   }
   const auto brokers = Brokers(args.brokers);
   if (!brokers.ok()) return Fail(context, brokers.status());

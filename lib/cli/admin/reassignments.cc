@@ -117,8 +117,9 @@ bool HasCordon(const ResourceDescription& broker) {
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordons) {
   ClusterPlacement placement;
   if (absl::Status read = ReadBrokers(admin, cordons, &placement); !read.ok()) return OfRead(read);
-  // Read the reassignments before the topics, because a reassignment may complete between the two calls. In the other
-  // order, its old and new replicas would all be listed, and the old ones would seem to be permanent.
+  // Read the reassignments before the topics. During a reassignment, a partition lists both its old and its new
+  // replicas. If the topics were read first, the reassignment could complete before ListReassignments is called, and
+  // nothing would show that the old replicas are gone.
   absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
   if (!ongoing.ok()) return OfRead(ongoing.status());
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);

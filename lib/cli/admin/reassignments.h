@@ -37,8 +37,8 @@ absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordo
 bool HasCordon(const ResourceDescription& broker);
 
 // Limits replication to `rate` bytes per second on each broker. The limit covers the reassignments in `targets` and
-// those already in progress. The cluster may run Apache Kafka, which refuses to configure a broker that is down. In
-// that case, SetThrottles and ClearThrottles skip the broker with a warning.
+// those already in progress. Apache Kafka refuses to configure a broker that is down. If the cluster refuses for that
+// reason, SetThrottles and ClearThrottles skip the broker with a warning.
 absl::Status SetThrottles(AdminClient& admin, const Context& context, const ClusterPlacement& placement,
                           const ReplicaAssignments& targets, int64_t rate);
 // Deletes the throttle rates from the configuration of all brokers. Also deletes the lists of throttled replicas from

@@ -174,7 +174,7 @@ class ReplicaMover {
     // Check several times before failing, because two nodes may briefly disagree about a partition's replicas.
     constexpr int kMismatchesMax = 8;
     MoveProgress progress(context_, targets_.size());
-    Instant last_response = context_.clock->Now();  // when the progress was last readable
+    Instant last_response = context_.clock->Now();  // when the cluster last reported the moves' progress
     const auto is_outage_too_long = [&] { return context_.clock->Now() - last_response > kMoveOutageMax; };
     size_t done = 0;
     for (int mismatches = 0;; absl::SleepFor(kMovePollInterval)) {
@@ -284,7 +284,7 @@ absl::Status CheckBrokerIsKnown(NodeId broker, const ClusterPlacement& placement
       std::ranges::any_of(placement.present, is_on_broker)) {
     return absl::OkStatus();
   }
-  return Bad(absl::StrCat("there is no broker ", broker.value(), "; quorate brokers lists them"));
+  return Bad(absl::StrCat("there is no broker ", broker.value(), "; run quorate brokers to list the brokers"));
 }
 
 int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& context) {

@@ -155,7 +155,7 @@ class BalancingPass {
   }
 
  private:
-  // A topic's surplus says how many more replicas of the topic the source broker has than the destination broker.
+  // A topic's surplus is its number of replicas on the source broker minus its number on the destination broker.
   // FindMovable first searches for a topic with a surplus of at least 2, then at least 1, and finally for any topic.
   // The most unevenly spread topics therefore move first.
   static constexpr std::array<int, 3> kTopicSurpluses = {2, 1, INT32_MIN};
@@ -182,9 +182,9 @@ class BalancingPass {
   std::map<std::pair<NodeId, NodeId>, std::array<size_t, kTopicSurpluses.size()>> cursors_;
 };
 
-// Balances the preferred leaders by reordering replica lists, which copies no data. A swap happens only if the old
-// leader leads at least two more partitions than the new leader. The spread thus becomes strictly more even with every
-// swap, so the loop terminates.
+// Balances the preferred leaders by reordering replica lists, which copies no data. A partition gets a new preferred
+// leader only if the old one leads at least two more partitions than the new one. Each change makes the distribution
+// strictly more even, so the loop terminates.
 void BalancePreferredLeaders(const CountedLayout& counted, std::vector<Layout::Partition>& partitions) {
   absl::flat_hash_map<NodeId, int> leads;
   for (const NodeId broker : counted.accepting()) leads[broker] = 0;
