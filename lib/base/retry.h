@@ -3,12 +3,11 @@
 // Decides which errors allow a retry. Every retry loop in quorate uses the functions in this file, and so does
 // IsRetriable.
 //
-// A retry must be safe. It is safe if the call is idempotent, or if the error proves that the call had no effect
-// (Outcome::kNotApplied).
-//
-// A retry must also have a chance to succeed. Each error maps to a RetryCondition, which says what must change first.
-// Each caller lists the conditions under which it retries. For example, a caller lists kOtherNode if it is able to send
-// the call to another node. A caller lists kPendingOperation if it is willing to wait for other operations to finish.
+// A retry must be safe, which means that the call is idempotent, or that the error proves the call had no effect
+// (Outcome::kNotApplied). A retry must also have a chance to succeed. The functions below map each error to a
+// RetryCondition, and each caller lists the conditions under which it retries. For example, a caller lists kOtherNode
+// if it is able to send the call to another node. A caller omits kPendingOperation if it doesn't want to wait for other
+// operations to finish.
 //
 //   if (MayTryAgain(error, call.idempotent, {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode})) …
 //
@@ -29,7 +28,7 @@ namespace quorate {
 
 // Says what must change before a failed call can succeed.
 enum class RetryCondition : uint8_t {
-  kNone,              // a retry is pointless; the same call would fail again
+  kNone,              // the call itself must change
   kOtherNode,         // the caller must try another node, or the same node after an election
   kNeverThisNode,     // the caller must try another node; this node won't accept the call in this epoch
   kQueueSpace,        // a full queue must drain

@@ -5,17 +5,18 @@
 // If the strand is idle, the thread that submits a task runs the task itself. That thread is called the runner. If the
 // strand is busy, the submitting thread queues the task for the current runner, and returns. Neither case wakes a
 // sleeping thread. For example, the transport thread that reads a message also handles the message and writes the
-// response. Waking another thread for that work would cost about 40 µs, which is a sixth of the time of an fsync.
-// Unlike a plain mutex, a busy strand doesn't block the thread that submits a task.
+// response. Waking another thread for that work would cost about 40 µs, which is a sixth of the time of an fsync. A
+// plain mutex around the tasks' shared state would avoid the wake-up too. But with a mutex, a thread that finds the
+// state in use would block instead of returning.
 //
 // The runner works in rounds. A round runs the tasks that were queued when it began, and then calls the `flush` hook,
 // still inside the strand. The hook combines the output of those tasks into one write or one message, so the output is
 // batched under load.
 //
 // The runner must not be kept busy for ever by other threads' tasks. After kRoundsMax rounds, the runner therefore
-// posts a task to the fallback executor `relief`, and that task becomes the next runner. But the fallback executor may
-// be busy, or its own thread may be the one that is blocked in RunAndWait. To avoid a deadlock, a thread that is
-// blocked in RunAndWait may also become the next runner.
+// hands the strand to the fallback executor `relief`. A thread that is waiting in RunAndWait may take the strand over
+// before the fallback executor does. Without this rule, the waiting thread could wait for ever: the fallback executor
+// may be busy, or may itself run on the waiting thread.
 //
 // The object that owns the strand must stay alive until the strand's last task has finished. The `owner` callback
 // returns a reference to that object. The fallback executor holds this reference while it runs the strand. A caller of

@@ -1,5 +1,5 @@
-// `quorate metadata-quorum` is the counterpart of kafka-metadata-quorum.sh. It shows the quorum's leader and each
-// replica's progress. It also adds and removes controllers, and transfers leadership.
+// quorate metadata-quorum: kafka-metadata-quorum.sh. Shows the quorum (who leads, how far each replica is), and changes
+// it.
 #include <CLI/CLI.hpp>
 #include <cstdint>
 #include <memory>
@@ -25,8 +25,8 @@ namespace {
 
 // ---- Quorum changes -------------------------------------------------------------------------------------------------
 //
-// This section implements add-controller, remove-controller and transfer-leadership. Kafka's tool has only the first
-// two. While a voter change is pending, the command reports on stderr what the change is waiting for.
+// Changes of the quorum from the command line: kafka-metadata-quorum's add-controller and remove-controller, and
+// transfer-leadership, which Kafka doesn't have. What is waited for is told on the error stream while it lasts.
 
 struct QuorumChangeArgs {
   OutputFormat format = OutputFormat::kHuman;
@@ -39,7 +39,7 @@ struct QuorumChangeArgs {
 
 using Json = nlohmann::ordered_json;
 
-// The default timeout of add-controller. It is long because the new controller must first catch up with the leader.
+// An addition takes as long as its newcomer has to fetch.
 constexpr int64_t kAddTimeoutMs = 60'000;
 
 struct Connected {
@@ -57,7 +57,7 @@ absl::StatusOr<Connected> ConnectForChange(const ConnectionArgs& connection, con
   connected.options.on_progress = [&context, last = std::string()](const PendingVoterChange& pending) mutable {
     std::string text = PendingChangeText(pending);
     if (text == last) return;
-    *context.err << text << std::endl;  // flush, so that the user sees the line at once
+    *context.err << text << std::endl;  // now, not when the buffer is full
     last = std::move(text);
   };
   absl::StatusOr<std::unique_ptr<AdminClient>> admin = context.make_admin(*std::move(resolved));
@@ -71,16 +71,13 @@ std::string EndpointList(const Voter& voter) {
                        [](std::string* out, const Endpoint& endpoint) { out->append(endpoint.ToString()); });
 }
 
-// Prints a warning if the change results in exactly two voters. Users may not expect that such a quorum stops working
-// when either voter fails. The warning is only advice, so it is skipped if DescribeQuorum fails.
-//
-// A dry run leaves the voters unchanged. It therefore warns if the current number of voters equals `before`, which is 1
-// for an addition and 3 for a removal.
+// Two voters survive the loss of neither, which who comes from one doesn't expect. `before`: how many there are before
+// the change that is only tried. Advice: should nobody answer, it isn't given.
 void SayWhatTwoNeed(AdminClient& admin, bool dry_run, size_t before, const Context& context) {
   const absl::StatusOr<QuorumDescription> quorum = admin.DescribeQuorum();
   if (!quorum.ok() || quorum->voters.size() != (dry_run ? before : 2)) return;
   *context.err << (dry_run ? "The quorum would have two voters" : "The quorum has two voters now")
-               << ": both must be alive from then on. Add a third voter to tolerate the loss of one.\n";
+               << ": both must be alive from then on. A third one lets it survive the loss of any.\n";
 }
 
 int FailVoterChange(const Context& context, const QuorumChangeArgs& args, const absl::Status& status) {
@@ -90,10 +87,10 @@ int FailVoterChange(const Context& context, const QuorumChangeArgs& args, const 
               "controller.quorum.voters");
 }
 
-// Adds the controller whose properties file is given by --command-config. Returns the exit code.
+// The exit code. The controller to add is the one of --command-config.
 int RunAddController(const ConnectionArgs& connection, const QuorumChangeArgs& args, const Context& context) {
   if (connection.command_config.empty()) {
-    return Fail(context, "say which controller to add: --command-config FILE, where FILE is its properties file");
+    return Fail(context, "say which controller to add: --command-config FILE, with its properties");
   }
   absl::StatusOr<Voter> voter = ReadController(context, connection.command_config);
   if (!voter.ok()) return Fail(context, voter.status());
@@ -146,14 +143,13 @@ int RunRemoveController(const ConnectionArgs& connection, const QuorumChangeArgs
               {"controllerId", key.id.value()},
               {"directoryId", key.directory.ToString()},
               {"dryRun", args.dry_run}};
-    // A successful dry run means that a majority is alive without this voter, so the node is also safe to stop.
+    // Who asks before he removes is about to stop the node as well; the leader's answer is about both.
     if (args.dry_run) done["safeToStop"] = true;
     *context.out << done.dump(2) << '\n';
   } else {
     *context.out << (args.dry_run ? "DRY RUN of removing" : "Removed") << " KRaft controller " << key.id.value()
                  << " with directory id " << key.directory.ToString() << "\n";
-    // In Kafka, --unregister also deletes the controller's registration. quorate has no such registration to delete, so
-    // the flag only prints the same line as Kafka's tool.
+    // Kafka has a registration beside the voter set. Here nothing remains.
     if (args.unregister) {
       *context.out << (args.dry_run ? "DRY RUN of unregistering" : "Unregistered") << " KRaft controller "
                    << key.id.value() << "\n";
@@ -218,7 +214,7 @@ int RunDescribe(const QuorumArgs& args, const Context& context) {
 
 using RunChange = int (*)(const ConnectionArgs&, const QuorumChangeArgs&, const Context&);
 
-// Adds a subcommand that changes the quorum, and gives it the options that all such subcommands share.
+// A subcommand that changes the quorum, with what all of them have.
 CLI::App* AddChange(CLI::App* command, const std::string& name, const std::string& description, RunChange run,
                     const std::shared_ptr<QuorumArgs>& connection, const std::shared_ptr<QuorumChangeArgs>& args,
                     Context* context) {
@@ -231,28 +227,28 @@ CLI::App* AddChange(CLI::App* command, const std::string& name, const std::strin
 
 void AddChanges(CLI::App* command, const std::shared_ptr<QuorumArgs>& connection, Context* context) {
   auto add = std::make_shared<QuorumChangeArgs>();
-  AddChange(command, "add-controller", "Add a voter once it has caught up; --command-config gives its properties file",
+  AddChange(command, "add-controller", "Make the controller of --command-config a voter, once it has caught up",
             &RunAddController, connection, add, context)
-      ->add_flag("--dry-run", add->dry_run, "Only check whether the controller could be added now");
+      ->add_flag("--dry-run", add->dry_run, "Only say whether it could be done now");
 
   auto remove = std::make_shared<QuorumChangeArgs>();
-  CLI::App* removal = AddChange(command, "remove-controller", "Remove a controller from the voter set",
+  CLI::App* removal = AddChange(command, "remove-controller", "Take a controller out of the voters",
                                 &RunRemoveController, connection, remove, context);
-  removal->add_option("-i,--controller-id", remove->controller_id, "The controller's node.id")
+  removal->add_option("-i,--controller-id", remove->controller_id, "Its node.id")
       ->required()
       ->type_name("N")
       ->transform(WholeNumber(0, INT32_MAX));
-  removal->add_option("-d,--controller-directory-id", remove->directory_id, "The directory.id in its meta.properties")
+  removal->add_option("-d,--controller-directory-id", remove->directory_id, "The directory.id of its meta.properties")
       ->required()
       ->type_name("ID");
-  removal->add_flag("--unregister", remove->unregister, "Accepted for Kafka's scripts; it only adds a line of output");
+  removal->add_flag("--unregister", remove->unregister, "Also forget it, which a removal does anyway");
   removal->add_flag("--dry-run", remove->dry_run,
-                    "Only check whether the controller can safely be removed and stopped now");
+                    "Only say whether it could be done now, and whether to stop it is safe");
 
   auto transfer = std::make_shared<QuorumChangeArgs>();
-  AddChange(command, "transfer-leadership", "Make another voter the quorum's leader", &RunTransferLeadership,
-            connection, transfer, context)
-      ->add_option("--to", transfer->to, "The new leader's node.id; by default, the current leader chooses")
+  AddChange(command, "transfer-leadership", "Hand leadership of the quorum over", &RunTransferLeadership, connection,
+            transfer, context)
+      ->add_option("--to", transfer->to, "The node.id of the voter that shall lead; else whoever is best prepared")
       ->type_name("N")
       ->transform(WholeNumber(0, INT32_MAX));
 }
@@ -266,10 +262,10 @@ void AddMetadataQuorumCommand(CLI::App* app, Context* context) {
   auto args = std::make_shared<QuorumArgs>();
   AddConnectionOptions(command, &args->connection);
   CLI::App* describe = command->add_subcommand("describe", "Describe the state of the quorum");
-  // Accept options such as --bootstrap-server both before `describe`, as Kafka's tool does, and after it.
+  // As in Kafka's tool, the address comes before the word describe; here it may also come after it.
   describe->fallthrough();
   AddOutputOption(describe, &args->format);
-  describe->add_flag("--status", args->status, "The leader, its epoch and the followers' lag");
+  describe->add_flag("--status", args->status, "Who leads, which epoch, how far the followers are behind");
   describe->add_flag("--replication", args->replication, "Each replica's position and when it last fetched");
   describe->add_flag("--human-readable", args->human_readable, "With --replication: ages instead of timestamps");
   describe->callback([args, context] { context->exit_code = RunDescribe(*args, *context); });

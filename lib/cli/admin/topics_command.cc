@@ -158,8 +158,8 @@ std::string Misuse(const TopicsArgs& args) {
     return "--topics-with-overrides shows no partitions, so it doesn't go with the filters for partitions";
   }
   if (args.create && !args.replica_assignment.empty() && (args.partitions || args.replication_factor)) {
-    return "--replica-assignment already determines the number of partitions and replicas; omit --partitions and "
-           "--replication-factor";
+    return "--replica-assignment says how many partitions and replicas there are; leave --partitions and "
+           "--replication-factor out";
   }
   return "";
 }
@@ -256,10 +256,9 @@ int List(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   return kExitOk;
 }
 
-// Lists the reassignments in progress. Returns an empty result without sending a request in these cases:
-//  - All replicas are in sync. A reassignment ends once its new replicas are in sync, so none can be in progress.
-//  - The node's metadata is stale.
-//  - The node runs an earlier release. Its partition descriptions then lack the `elr` field (eligible leader replicas).
+// Lists the reassignments in progress. It sends no request if all replicas are in sync, because a reassignment ends
+// once its new replicas have joined the ISR. It also sends no request to a node of an earlier release. It recognizes
+// such a node by the missing `elr` field (eligible leader replicas) in the partition descriptions.
 OngoingReassignments FindReassignments(const std::vector<TopicDescription>& topics, AdminClient& admin) {
   const bool may_move = std::ranges::any_of(topics, [](const TopicDescription& topic) {
     return !topic.stale && std::ranges::any_of(topic.partitions, [](const PartitionDescription& partition) {

@@ -89,9 +89,8 @@ void PrintTopic(std::ostream& out, const TopicDescription& topic, const Partitio
   }
 }
 
-// A character iterator that limits backtracking, because std::regex has no limit of its own. Each comparison of two
-// iterators decrements `*steps_left`. Once that counter is negative, all iterators compare equal. The matcher then
-// appears to be at the end of the text, and stops.
+// An iterator over a text that limits the backtracking of std::regex, which has no limit of its own. Each comparison
+// uses up a step. Once the steps are gone, all iterators are equal, so the matcher sees the end of the text and stops.
 class CountingIterator {
  public:
   using iterator_category = std::bidirectional_iterator_tag;
@@ -134,7 +133,7 @@ std::optional<bool> MatchWithBacktracking(const std::string& name, const std::re
 
 bool PartitionFilter::Shows(const TopicDescription& topic, const PartitionDescription& partition, size_t adding) const {
   if (count() == 0) return true;
-  // Treat the ISR of a leaderless partition as empty, as it is in Kafka. In quorate, that ISR may still have a member.
+  // Kafka empties the ISR of a partition without a leader. quorate may still list the last member.
   const size_t in_sync = partition.leader == kNoNode ? 0 : partition.isr.size();
   if (under_replicated && in_sync + adding < partition.replicas.size()) return true;
   if (unavailable && partition.leader == kNoNode) return true;
@@ -169,8 +168,8 @@ absl::StatusOr<std::vector<std::vector<NodeId>>> ParseReplicaAssignment(const st
       int32_t id = -1;
       if (!absl::SimpleAtoi(piece, &id) || id < 0) {
         return Bad(absl::StrCat("--replica-assignment: '", piece, "' in '", part,
-                                "' isn't a broker id; separate a partition's brokers with colons, and separate "
-                                "partitions with commas, such as 1:2:3,2:3:1"));
+                                "' isn't a broker id; write the brokers of each partition between colons and the "
+                                "partitions between commas, such as 1:2:3,2:3:1"));
       }
       if (std::find(replicas.begin(), replicas.end(), NodeId(id)) != replicas.end()) {
         return Bad(absl::StrCat("--replica-assignment: partition ", partitions.size(), " names broker ", id, " twice"));
@@ -196,7 +195,7 @@ bool IsTopicName(absl::string_view text) {
 std::vector<std::string> SplitTopicList(const std::string& list) {
   std::vector<std::string> pieces;
   for (absl::string_view piece : absl::StrSplit(list, ',')) {
-    // Strip quotes too, as Kafka's tools do, because a script may leave them in the argument.
+    // Kafka's tools drop quotes that a script has passed on.
     constexpr absl::string_view kIgnored = "\"' \t\r\n";
     piece.remove_prefix(std::min(piece.size(), piece.find_first_not_of(kIgnored)));
     if (!piece.empty()) pieces.emplace_back(piece.substr(0, piece.find_last_not_of(kIgnored) + 1));
@@ -219,9 +218,8 @@ absl::StatusOr<TopicSelection> MatchTopics(const std::vector<std::string>& piece
       return Bad(absl::StrCat("--topic: a regular expression may have at most ", kExpressionBytesMax, " bytes and ",
                               kGroupsMax, " groups; separate alternatives with commas"));
     }
-    // In Java's regular expressions, \Q starts literal text. std::regex would read it as the letter Q.
-    if (absl::StrContains(piece, "\\Q"))
-      return Bad("--topic: \\Q isn't supported; to match a topic exactly, give its name");
+    // std::regex would read Java's quoting, \Q, as the letter Q.
+    if (absl::StrContains(piece, "\\Q")) return Bad("--topic: \\Q isn't supported; a plain name matches only itself");
     std::optional<std::regex> expression;
     // std::regex reports a syntax error only by an exception.
     try {

@@ -1,5 +1,4 @@
-// Handles the options that tell a command how to reach the cluster: --bootstrap-server, --bootstrap-controller,
-// --command-config and --timeout-ms.
+// How a command reaches the cluster: --bootstrap-server or --bootstrap-controller, --command-config, --timeout-ms.
 #ifndef QUORATE_CLI_COMMON_CONNECTION_H_
 #define QUORATE_CLI_COMMON_CONNECTION_H_
 
@@ -22,40 +21,37 @@ struct ConnectionArgs {
   std::string bootstrap_server;
   std::string bootstrap_controller;
   std::string command_config;
-  std::vector<std::string> more_configs;  // the --command-config files, if the command allows several
+  std::vector<std::string> more_configs;  // of commands that take --command-config several times
   int64_t timeout_ms = 15'000;
   bool timeout_given = false;
 };
 
-// Adds the connection options to `command`. --bootstrap-server and --bootstrap-controller have the same effect: each
-// names the nodes to send requests to. Both exist to match Kafka's tools, which need a separate option for controllers.
+// Controllers answer everything that brokers do, so both options mean "ask this node"; they are kept apart, as
+// Kafka has them, because a Kafka client can't be pointed at a controller's port.
 void AddConnectionOptions(CLI::App* command, ConnectionArgs* args);
 
-// Adds the connection options to a command that needs brokers, and leaves out --bootstrap-controller.
+// The same for a command that needs brokers. It has no --bootstrap-controller.
 void AddBrokerOptions(CLI::App* command, ConnectionArgs* args);
 
-// Checks the arguments and reads --command-config. Returns the servers, the security settings and the timeout.
+// Checks the arguments and reads --command-config: whom to ask, as whom, and for how long.
 absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, const ConnectionArgs& args);
-// Creates a client with the options from ResolveConnection. Sends no request.
+// The same, and makes the client. Nothing is sent yet.
 absl::StatusOr<std::unique_ptr<AdminClient>> Connect(const Context& context, const ConnectionArgs& args);
 
-// A node marks its response as `stale` if it can't reach a majority of the controllers. If `stale` is true, this
-// function warns the user that the response may be out of date.
+// `stale`, of an answer: says that it may be old.
 void WarnIfStale(const Context& context, bool stale);
-// Prints the same warning for a response that has no `stale` field. The function gets the field from an extra
-// DescribeCluster call, and prints nothing if that call fails.
+// The same after a call whose result has no `stale`. It asks the node, and ignores a failure.
 void WarnIfNodeIsStale(const Context& context, AdminClient& admin);
-// A command must not base a change on a stale response, and fails with StaleError instead. For example, a stale
-// response may still list a deleted ACL, and `acls --add` would then wrongly skip that ACL.
+// A command must not skip a change because of a stale response. StaleError is the error for such a command, and
+// RequireCurrentNode returns that error if the node's metadata may be stale.
 absl::Status StaleError();
-// Returns StaleError if the node reports that its metadata may be stale.
 absl::Status RequireCurrentNode(AdminClient& admin);
 
-// Formats a cluster id for display. If the id was derived from a cluster name, the function asks `servers` for that
-// name and returns it. For any other id, or if no server responds, the function returns the id itself.
+// The cluster id as the operator typed it. It queries the servers only for an id that was derived from a text, and
+// returns the id itself if none responds.
 std::string ClusterText(const std::vector<Endpoint>& servers, const ClientSecurity& security, const ClusterId& id);
 
-// Parses a list such as "host:9092,PLAINTEXT://[::1]:9092". An error names the invalid entry and the expected format.
+// "host:port,PLAINTEXT://[::1]:9092". The error names the entry that is wrong and what is expected.
 absl::StatusOr<std::vector<Endpoint>> ParseEndpointList(const std::string& text, const std::string& option);
 absl::StatusOr<Endpoint> ParseEndpoint(absl::string_view text, const std::string& option);
 
