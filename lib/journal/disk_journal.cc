@@ -26,7 +26,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kPurgeCheckInterval = absl::Seconds(5);
-// The purger leaves an idle journal alone unless it has more files than this. Each purge costs two catalog writes.
+// Idleness triggers a purge only if the journal has more files than this, because each purge costs two catalog writes.
 constexpr size_t kIdleFilesMax = 2;
 
 absl::Status ClosingError() {
@@ -130,8 +130,8 @@ void DiskJournal::Purger::Check(Instant previous) {
     parts_.segments->Retire();
     parts_.segments->RemoveSurplus();
   }
-  // The writer's current file can't be deleted, and the writer switches to a new file only when it writes. So if that
-  // file is retired and the writer is idle, queue an empty frame.
+  // A retired file can't be deleted while it is the writer's current file. The writer moves to a new file only when it
+  // has something to write. If the writer is idle, queue an empty frame to make it move.
   if (parts_.segments->IsLastRetired() && parts_.queue->bytes() == 0) parts_.queue->Push(WatermarksCall{});
   Schedule(now);
 }
@@ -205,8 +205,8 @@ DiskJournal::~DiskJournal() {
 bool DiskJournal::Close() {
   is_closed_ = true;
   queue_.Stop();
-  // Set the stop flags under the catalog's lock, so that no thread posts to settle_executor_ afterwards. Other threads
-  // hold that lock while they check the flags and post.
+  // Other threads hold the catalog's lock while they check a stop flag and post a task to settle_executor_. Set the
+  // flags under the same lock, so that no task is posted afterwards.
   catalog_.With([this](const Catalog& /*catalog*/) {
     settler_->Stop();
     compactor_->Stop();
@@ -469,8 +469,9 @@ std::vector<OffsetRange> DiskJournal::DamagedRanges(PartitionKey key) const {
   });
 }
 
-// Saves the partition's damaged ranges in the catalog file and in a frame. The frame becomes durable with the journal's
-// next write. The catalog file alone isn't enough: the settler may write it much later, or never if no inode is free.
+// Saves the partition's damaged ranges twice: in the catalog file, and in a frame. The frame is needed because the
+// catalog file may be written much later, or not at all if the disk has run out of inodes. The frame becomes durable
+// with the journal's next write.
 void DiskJournal::SaveDamage(const PartitionKey& key) {
   settler_->SaveCatalogs();
   if (quorate_version_ < kQuorateVersionJournal) return;

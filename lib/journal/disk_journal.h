@@ -93,8 +93,8 @@ class DiskJournal final : public Journal {
   [[nodiscard]] bool Knows(const PartitionKey& key) const { return queue_.Knows(key); }
   // Stops the threads and completes all pending calls. Returns true if any call was pending.
   //
-  // If you use the journal after Close, run Close again to complete the new calls. The destructor won't complete them,
-  // because it skips Close once the journal is closed.
+  // A call that is queued after Close stays pending until you run Close again. The destructor runs Close only if it has
+  // never run before.
   bool Close();
 
  private:
@@ -109,8 +109,8 @@ class DiskJournal final : public Journal {
   // * The journal is full, and the settler is stuck.
   // * The directory of one of the partitions is unusable.
   [[nodiscard]] absl::Status FindObstacle(const std::vector<PartitionAppend>& appends) const;
-  // Returns an error if the journal is offline or can't make progress. The error applies to every partition.
-  // AllowReserve lets a partition use the disk's reserved space, but doesn't exempt it from this error.
+  // Returns an error if the journal is offline or can't make progress. The error applies to every partition, even to
+  // those that may use the disk's reserved space (AllowReserve).
   [[nodiscard]] absl::Status CheckWriter() const;
   void WriteBrokerEpoch(int64_t broker_epoch, Done done);
   // Stops all direct writes, and then calls Settler::SettleAll.

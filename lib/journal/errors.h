@@ -43,8 +43,8 @@ inline void SetDamagedOffset(Offset offset, absl::Status* error) {
   error->SetPayload(kDamagedOffsetUrl, absl::Cord(absl::StrCat(offset.value())));
 }
 
-// Returns the offset at which Journal::Read ran into a damaged range, or kNoOffset for other errors. The result may be
-// above the offset that the caller requested, but only if there are no batches between the two offsets.
+// Returns the offset at which Journal::Read ran into a damaged range, or kNoOffset for other errors. If the read began
+// in a gap between batches, the result may be higher than the requested offset.
 inline Offset DamagedOffsetOf(const absl::Status& error) {
   const absl::optional<absl::Cord> payload = error.GetPayload(kDamagedOffsetUrl);
   int64_t offset = 0;

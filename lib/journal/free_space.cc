@@ -5,9 +5,9 @@
 // This file uses these terms:
 // * The reserve (reserve_bytes) is disk space that is normally kept free.
 // * A partition is privileged if AllowReserve was called for it. A privileged partition may use most of the reserve.
-// * A batch is new if it has no offsets yet. A producer's batch is new when it reaches the leader. The batches that a
+// * A new batch is one that the leader has received from a producer, and that has no offsets yet. The batches that a
 //   follower fetches aren't new.
-// * The last reserve is the part of the reserve that even a privileged partition can't use for new batches.
+// * The last reserve is the final quarter of the reserve, but at most 32 MiB.
 //
 // As the free space shrinks, writes stop in this order:
 // 1. Below the reserve, ordinary partitions refuse new batches.
@@ -70,9 +70,9 @@ FreeSpace::State FreeSpace::Check() {
   Refresh();
   RelockableLock lock(mutex_);
   const uint64_t wanted = state_ == State::kEnough ? options_.reserve_bytes : ResumeBytes(options_.reserve_bytes);
-  // While taken_ is below enough_below_, Check returns kEnough without looking further. So enough_below_ must never be
-  // too high. Another thread may call Take during the computation below. Read taken_ before calling Expected, so that
-  // such a call can only make enough_below_ lower.
+  // enough_below_ is the limit for the fast path at the top of this method. A limit that is too high would accept
+  // records that don't fit. Read taken_ before calling Expected: if another thread calls Take in between, the limit
+  // comes out too low, which is safe.
   const uint64_t taken = taken_;
   const uint64_t expected = Expected();
   const State state = free_ < expected + options_.reserve_bytes / 2 ? State::kNone

@@ -47,8 +47,8 @@ void Catalog::ApplyExtent(const FrameHeader& frame, const Extent& extent) {
   if (log == nullptr) return;
   unsettled_bytes -= log->RunBytes();
   log->Extend(extent, frame.high_watermark);
-  // A segment has rolled. Queue the partition for the settler, the background writer that maintains the segments. The
-  // settler records when the old segment was closed.
+  // If a segment has rolled, queue the partition for the settler, the background writer that maintains the segments.
+  // The settler records when the old segment was closed.
   if (extent.segments.size() > 1) Queue(frame.key, log, frame.position);
 }
 
@@ -118,9 +118,9 @@ void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
       break;
   }
   if (log->generation != generation) log->generation = ++generations_;
-  // A truncation, a reset or an import makes segment files obsolete, and the settler must delete those files. But the
-  // partition may have switched to direct writes, which bypass the journal, while this frame was waiting to be written.
-  // In that case, clear settled_before. This stops the direct writes, and makes the settler clean up the directory.
+  // A truncation, a reset or an import leaves obsolete segment files, which the settler must delete. While this frame
+  // was waiting to be written, the partition may have begun to write straight to its segments (`direct`). Clearing
+  // settled_before stops those direct writes, and makes the settler clean up the directory.
   const bool cuts = change.type == Change::Type::kTruncate || change.type == Change::Type::kReset ||
                     change.type == Change::Type::kImport;
   if (cuts && log->direct) log->settled_before = false;
@@ -209,9 +209,9 @@ void Catalog::QueueAll() {
 
 void Catalog::Queue(const PartitionKey& key, PartitionLog* log, uint64_t position) {
   if (std::exchange(log->queued, true)) return;
-  // UINT64_MAX means that the partition has no data in the journal. Queue such a partition at the journal's current
-  // end. The partition may append batches while it is queued, and its queued position isn't updated then. The current
-  // end protects those batches, because the journal frees nothing at or after a queued position.
+  // The journal keeps all data at or after a queued partition's position. That position is set only once, so it must
+  // also cover batches that the partition appends later. If the partition has no data in the journal yet (UINT64_MAX),
+  // use the journal's current end.
   if (position == UINT64_MAX) position = applied;
   const auto next = std::upper_bound(unsettled.begin(), unsettled.end(), position,
                                      [](uint64_t value, const Unsettled& other) { return value < other.position; });

@@ -74,8 +74,8 @@ class Catalog {
   std::map<PartitionKey, PartitionLog> partitions;
   std::vector<Removal> removals;    // oldest first
   std::deque<Unsettled> unsettled;  // oldest first
-  // Busy partitions that want to write straight to their segments, bypassing the journal. The settler must grant each
-  // request. It handles these partitions before those in `unsettled`.
+  // Busy partitions that are waiting for the settler's permission to bypass the journal and write straight to their
+  // segments. The settler handles these partitions before those in `unsettled`.
   std::set<PartitionKey> direct_requests;
   std::optional<int64_t> broker_epoch;
   uint64_t applied = 0;          // all frames below this journal position have been applied

@@ -43,9 +43,11 @@ struct WrittenCatalog {
   uint64_t replay_from = 0;
   uint64_t needs_from = 0;  // the catalog needs all journal data at or above this position
   uint64_t bytes = 0;
-  // The pinned positions, in ascending order. The journal keeps every segment file that contains one, even below
-  // WrittenCatalog::needs_from. The catalog file doesn't store this list. Instead, WriteCatalog lowers
-  // CatalogHeader::needs_from so that no pinned position lies below it.
+  // The pinned positions, in ascending order. They may lie below `needs_from`. A journal file that contains a pinned
+  // position must not be deleted.
+  //
+  // The catalog file doesn't store this list. To cover the pinned positions, the file's header stores the minimum of
+  // `needs_from` and the first pinned position.
   std::vector<uint64_t> pinned = {};
 };
 

@@ -29,8 +29,8 @@ struct Change {
     kReset = 6,            // offset
     kBrokerEpoch = 7,      // offset: the broker epoch; this type has no partition
     kReplace = 8,          // `segment` replaces all segments in [segment.base, offset). Also uses cleaned_to.
-                           // A repair stores the repaired range in two other fields: segment_base holds the first
-                           // offset, and segment_bytes holds the number of offsets (not of bytes).
+                           // If the new segment repairs corruption, two fields are reused: segment_base is the first
+                           // repaired offset, and segment_bytes is the number of repaired offsets.
     kImport = 9,           // segments; start; offset: the log end; epoch: the epoch of all batches
     kDamage = 10,          // damage: the log's corrupt offset ranges. Only recovery applies this type.
   };

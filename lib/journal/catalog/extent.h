@@ -26,8 +26,8 @@
 namespace quorate::journal {
 
 struct Extent {
-  // True if the batches were durable before the frame was written. A direct write always syncs its batches when it
-  // starts a new segment. So if this flag is false, all batches are in the last of `segments`.
+  // True if the batches were durable before the frame was written. Always true if the batches span several segments,
+  // because a direct write syncs its batches whenever it starts a new segment.
   bool is_synced = false;
   // True for the first extent after a partition switches to direct writes. In that extent, `segments` lists all of the
   // partition's segments. The full list is needed because the switch copies older batches from the journal into the

@@ -11,7 +11,7 @@
 namespace quorate::journal {
 namespace {
 
-// Checks the invariants after each change. They don't apply to a corrupt log, whose headers may say anything.
+// Checks the invariants after each change. Skips a corrupt log, because its batch headers may hold arbitrary values.
 void CheckInvariants(const PartitionLog& log) {
   if (!log.damage.empty()) return;
   QUORATE_INVARIANT(log.start <= log.high_watermark, "start=", log.start.value(),
@@ -23,8 +23,8 @@ void CheckInvariants(const PartitionLog& log) {
                     " begins_at=", log.epochs.back().start.value(), " end=", log.end.value());
   QUORATE_INVARIANT(log.runs.empty() || log.runs.back().last < log.end, "last_run=", log.runs.back().last.value(),
                     " end=", log.end.value());
-  // No record is listed both in a segment and in a run (batches still in the journal). Otherwise it would be read
-  // twice.
+  // A run is a sequence of batches that are still in the journal. A record must not be listed both in a run and in a
+  // segment, or it would be read twice.
   QUORATE_INVARIANT(log.runs.empty() || log.segments.empty() || log.segments.back().base <= log.runs.front().first,
                     "file=", log.segments.back().base.value(), " run=", log.runs.front().first.value());
   QUORATE_COSTLY_INVARIANT(std::is_sorted(log.segments.begin(), log.segments.end(),
@@ -111,8 +111,8 @@ void PartitionLog::AdvanceLogStart(Offset offset) {
   const auto first_run = std::find_if(runs.begin(), runs.end(), [&](const Run& run) { return run.last >= start; });
   if (first_run != runs.begin()) {
     runs.erase(runs.begin(), first_run);
-    // The dropped runs may also exist in a segment file, if a crash interrupted their copying from the journal. Request
-    // a sweep, which deletes every file that `segments` doesn't list.
+    // A crash may have interrupted the copying of the dropped runs from the journal to a segment file. Request a sweep
+    // to remove the partial copy. A sweep deletes every file that `segments` doesn't list.
     sweep = true;
     ++generation;
   }
@@ -141,8 +141,8 @@ void PartitionLog::Truncate(const Change& change) {
     segments.back().bytes = change.segment_bytes;
     roll = truncate_later = true;
   }
-  // Request a sweep, which deletes the files that `segments` doesn't list. A sweep is needed even if only runs are
-  // dropped, because an interrupted copy may have left their batches in such a file.
+  // Request a sweep, which deletes the files that `segments` doesn't list. Such a file may exist even if no segment was
+  // dropped: a crash may have interrupted the copying of batches from the journal to a new segment file.
   sweep = true;
   ClearDamage({new_end, end});
   std::erase_if(runs, [&](const Run& run) { return run.first >= new_end; });
@@ -223,9 +223,9 @@ void PartitionLog::AddSnapshot(const ProducerSnapshot& snapshot) {
 }
 
 void PartitionLog::DropUselessSnapshots() {
-  // After a truncation, producer state is rebuilt from the newest snapshot below the new log end. Keep the last
-  // snapshot of each segment, so that the rebuild needn't read the whole log. Of the snapshots below the log start
-  // offset, only the newest can be useful.
+  // After a truncation, producer state is rebuilt from the newest remaining snapshot and the batches that follow it.
+  // Keep the last snapshot of each segment, so that the rebuild needn't read the whole log. Of the snapshots below the
+  // log start offset, only the newest can be useful.
   constexpr size_t kNewest = 2;
   std::vector<ProducerSnapshot> kept;
   for (size_t i = 0; i < snapshots.size(); ++i) {
@@ -236,8 +236,8 @@ void PartitionLog::DropUselessSnapshots() {
                               [](Offset offset, const LogSegment& segment) { return offset < segment.base; });
     };
     const bool last_of_segment = i + 1 == snapshots.size() || segment_of(snapshots[i]) != segment_of(snapshots[i + 1]);
-    // A truncation normally stays at or above the high watermark. Keep the two snapshots nearest to the high watermark,
-    // one on each side.
+    // A truncation normally cuts the log back no further than the high watermark. Keep the nearest snapshot on each
+    // side of the high watermark, so that the rebuild after such a truncation is short.
     const bool at_watermark = (i == 0 || snapshots[i - 1].offset <= high_watermark) &&
                               (i + 1 == snapshots.size() || snapshots[i + 1].offset > high_watermark);
     if (!below_start && (newest || last_of_segment || at_watermark)) {

@@ -65,7 +65,7 @@ struct PartitionLog {
   std::vector<LogSegment> segments;
   std::vector<Run> runs;
   std::vector<ProducerSnapshot> snapshots;
-  bool sweep = false;  // the directory needs a sweep: it may hold files or bytes that this entry doesn't list
+  bool sweep = false;  // the directory needs a sweep: it may hold files or bytes that this struct doesn't list
   std::string damage;  // describes the corruption, with file and offset; empty if none is known
   std::vector<OffsetRange> damaged;  // the offsets that can't be read; sorted and disjoint
   Offset cleaned_to;                 // compaction left no duplicate keys below this offset
@@ -83,8 +83,8 @@ struct PartitionLog {
   // A segment file still holds truncated batches. The file isn't shortened yet, because a reader may still be using
   // those bytes.
   bool truncate_later = false;
-  // Set while a truncation is being written to the journal. The truncation names the file position at which the log is
-  // to end. No batch may settle meanwhile, because settling moves batches, and would make that position wrong.
+  // Set while a truncation is being written to the journal. The truncation's journal entry says at which byte to cut a
+  // segment. No batch may settle meanwhile, because settling changes the segments and would make the entry out of date.
   bool truncating = false;
   bool queued = false;    // the partition is in the settler's queue
   bool unusable = false;  // the settler's last attempt to use the directory failed (UnusableDirectories)
@@ -92,8 +92,8 @@ struct PartitionLog {
   // The DirectWriter writes a busy partition's appends straight to the active segment, bypassing the journal. This flag
   // is set while the DirectWriter waits for the settler to hand over that segment.
   bool wants_direct = false;
-  // Set while appends bypass the journal. The DirectWriter then copies `runs` and writes the active segment, in place
-  // of the settler.
+  // Set while appends bypass the journal. The DirectWriter then takes over the settler's work: it writes the active
+  // segment, and settles any batches that are still in `runs`.
   bool direct = false;
 
   // ---- Changes ----
@@ -114,7 +114,7 @@ struct PartitionLog {
   // ---- Queries ----
   // Returns true if the log has never had a record. An unused log may still have leader epochs.
   [[nodiscard]] bool IsUnused() const { return end == Offset(0) && segments.empty() && runs.empty(); }
-  // Returns the log's parts on disk, oldest first.
+  // Returns the log's parts on disk, oldest first. A part is a segment or a group of adjacent runs.
   [[nodiscard]] std::vector<LogPart> Parts() const;
   [[nodiscard]] uint64_t TotalBytes() const;
   [[nodiscard]] uint64_t RunBytes() const;              // size of the batches that are still in the journal

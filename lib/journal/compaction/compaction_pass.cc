@@ -185,9 +185,8 @@ void CompactionPass::EndPhase() {
     while (next_segment_ < job_.log.size() && EndOf(next_segment_) <= job_.cleaned_to) ++next_segment_;
     return;
   }
-  // Skip the copy phase if the keys phase collected keys from an empty range of offsets. That range ends at
-  // `keys_end_`. It begins at `cleaned_to` or at the first segment's base offset, whichever is higher. The base offset
-  // can be higher after damage or retention.
+  // The keys phase covered the offsets from `cleaned_to` up to `keys_end_`. If damage or retention has put the first
+  // segment above `cleaned_to`, the range began at that segment instead. Skip the copy phase if the range is empty.
   phase_ = keys_end_ > std::max(job_.cleaned_to, job_.log.front().base) ? Phase::kCopy : Phase::kDone;
 }
 
@@ -252,11 +251,11 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   const wire::BatchHeader& header = batch.header;
   if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
   CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
-  // A partial pass must not drop tombstones or markers. The skipped segments may hold older records, which still need
-  // them. So the pass pretends that the current time is 0, which is before every delete horizon.
+  // A partial pass must keep all tombstones and markers, because they may apply to records in the skipped segments. The
+  // pass sets now_ms to 0, so that no delete horizon appears to have passed.
   //
-  // The pass must still give new tombstones and markers the right horizon, which is computed as the current time plus
-  // the retention. The pass therefore adds the real time to the retention.
+  // A new horizon is computed as now_ms + delete_retention_ms. To keep that sum right, the real time is added to
+  // delete_retention_ms.
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
   // The first segment of a partial pass must not become empty, because its base offset shows where the damaged range

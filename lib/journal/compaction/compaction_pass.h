@@ -195,10 +195,11 @@ class CompactionPass {
 
   size_t group_begin_ = 0;
   std::unique_ptr<LogWriter> writer_;
-  // The disk has no space for the rest of the group's new segment. The pass fails only if differs_ is set too, because
-  // an unchanged group needs no new segment.
+  // Set if the disk ran out of space for the group's new segment. This is an error only if differs_ is set too.
+  // Otherwise the new segment would equal the old one, and is discarded anyway.
   bool is_out_of_space_ = false;
-  bool differs_ = false;  // the pass merges the group's segments, or has changed or dropped one of their batches
+  // Set if the new segment differs from the group: it merges several segments, or a batch was changed or dropped.
+  bool differs_ = false;
   absl::flat_hash_set<int64_t> open_data_;  // producers with retained records in their current transaction
   Change change_;
 };

@@ -11,9 +11,9 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kRetry = absl::Seconds(1);
-// A compaction pass that ran out of disk space is retried once the free space has grown noticeably. Even without more
-// space, the pass is retried after this time. By then, new records may have made more of the old records obsolete, so
-// the output may fit.
+// A compaction pass that ran out of disk space is retried after this time, or earlier if the free space grows
+// noticeably. A retry can succeed even without more space: new records make old ones obsolete, which shrinks the
+// output.
 constexpr absl::Duration kPostponeTime = absl::Minutes(2);
 
 bool IsLastSegmentClosed(const PartitionLog& log) {

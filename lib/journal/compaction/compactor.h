@@ -5,13 +5,12 @@
 // settler. The settler copies batches from the journal (the shared write-ahead log) to the segments.
 //
 // A catalog file is a checkpoint that lists every partition's segments. The two newest catalog files are kept on disk.
-// Recovery may start from either file, and replays the journal from there. If that file doesn't list a segment yet, the
-// replay takes the segment's original batches from the journal. It could then bring back records that a pass has
-// removed. A pass therefore compacts only segments that both files list.
+// Recovery may start from either file, and replays the journal from there. Suppose that a segment is newer than the
+// file from which recovery starts. The replay then takes the segment's batches from the journal, uncompacted, and would
+// bring back any records that a pass has removed. To prevent this, a pass compacts only segments that both files list.
 //
-// When the disk is full, the compactor ignores min.cleanable.dirty.ratio. It also closes the active segment, and
-// compacts it. The segment would otherwise never be compacted: appends are refused on a full disk, so the segment never
-// rolls.
+// When the disk is full, the compactor ignores min.cleanable.dirty.ratio. It also closes the active segment, so that
+// this segment can be compacted too. The segment wouldn't roll by itself, because appends are refused on a full disk.
 //
 // A pass discards its unfinished output if the pass fails, or if the partition is truncated during the pass.
 //
