@@ -41,7 +41,7 @@ namespace quorate::cli {
 // Converts a duration to the milliseconds that librdkafka takes.
 inline int Millis(absl::Duration duration) { return static_cast<int>(absl::ToInt64Milliseconds(duration)); }
 
-// The interval between checks for signals and responses.
+// The longest that a command blocks on input or on librdkafka before it checks for a signal such as Ctrl-C.
 inline constexpr absl::Duration kSignalCheckInterval = absl::Milliseconds(100);
 
 struct KafkaArgs {
@@ -52,7 +52,7 @@ struct KafkaArgs {
 };
 
 // Adds --bootstrap-server, --command-config and --command-property. Also adds their older aliases, such as
-// --producer.config. `role` is the first word of those aliases: "producer" or "consumer".
+// --producer.config. `role` is "producer" or "consumer", and becomes the first word of each alias.
 void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role);
 
 // The user's properties from files and flags, lowest precedence first.
@@ -96,7 +96,7 @@ class KafkaClient {
 
   // Creates a client, without sending any request. `defaults` are librdkafka settings that the user's properties can
   // override. The function `prepare` may install librdkafka callbacks. Each callback gets this KafkaClient as its
-  // opaque pointer, and can find its own state through the `owner` field.
+  // opaque pointer. To pass its own data to the callbacks, the caller stores a pointer in the `owner` field.
   static absl::StatusOr<std::unique_ptr<KafkaClient>> Create(const Context& context, const KafkaArgs& args,
                                                              rd_kafka_type_t type, const KafkaDefaults& defaults,
                                                              const Prepare& prepare = nullptr);
@@ -112,8 +112,10 @@ class KafkaClient {
   absl::StatusOr<KafkaTopics> Topics(const std::optional<std::vector<std::string>>& names, absl::Duration timeout);
 
   // Returns an error that says why the cluster can't be reached, such as "can't reach localhost:9092: Connection
-  // refused". The call also makes the destructor leak the librdkafka handle, because destroying the handle could
-  // deadlock. If a later metadata request succeeds, the handle is destroyed as usual.
+  // refused".
+  //
+  // Side effect: after this call, ~KafkaClient deliberately leaks the librdkafka handle, because librdkafka can
+  // deadlock if it is destroyed with an unanswered request. A later successful metadata request cancels this effect.
   [[nodiscard]] absl::Status Unreachable() const;
 
  private:

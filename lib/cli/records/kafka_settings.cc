@@ -30,8 +30,8 @@ const std::map<std::string, std::string>& Renamed() {
   return *renamed;
 }
 
-// These properties aren't passed to librdkafka. Some of them tune only the Java client. Some have no effect in Kafka's
-// console tools either. The rest are applied by quorate's commands themselves.
+// Java client properties that aren't passed to librdkafka. Most are ignored, because they tune only the Java client or
+// because Kafka's own console tools ignore them. quorate implements a few itself, such as max.block.ms.
 constexpr std::array<absl::string_view, 25> kJavaOnlyKeys = {
     "key.serializer",
     "value.serializer",
@@ -146,8 +146,8 @@ absl::StatusOr<std::vector<KafkaSetting>> SecuritySettings(const std::vector<Cli
     // Skip the ssl.* keys that aren't about the key store or the trust store. ToLibrdkafka handles those keys.
     if (!absl::StartsWith(key, "ssl.") || key == "ssl.key.password" || IsJavaSecurityKey(key)) all[key] = value;
   }
-  // librdkafka supports GSSAPI and OAUTHBEARER, but ParseClientSecurity would reject them. So hide SASL from
-  // ParseClientSecurity if one of these mechanisms is used: for example, pass SSL instead of SASL_SSL.
+  // ParseClientSecurity rejects the mechanisms GSSAPI and OAUTHBEARER, but librdkafka supports them. To avoid that
+  // rejection, pass ParseClientSecurity the protocol without its "SASL_" prefix. librdkafka still gets the full name.
   std::string& protocol = all.emplace("security.protocol", "PLAINTEXT").first->second;
   const std::string mechanism =
       absl::AsciiStrToUpper(all[all.contains("sasl.mechanism") ? "sasl.mechanism" : "sasl.mechanisms"]);

@@ -61,8 +61,8 @@ std::string FloatText(absl::string_view bytes) {
   const Bits bits = static_cast<Bits>(BigEndian(bytes));
   Float number;
   std::memcpy(&number, &bits, sizeof(number));
-  // Like Java, std::to_chars gives the shortest text that parses back to the same number. The two differ only in how
-  // they use exponents.
+  // Like Java, std::to_chars gives the shortest text that parses back to the same number. The result differs from
+  // Java's only in the use of exponent notation.
   std::array<char, 64> text;
   const auto end = std::to_chars(text.data(), text.data() + text.size(), number).ptr;
   const absl::string_view digits(text.data(), static_cast<size_t>(end - text.data()));

@@ -228,7 +228,7 @@ absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, ImageProper
   status.Update(TakeUsers("controller.user", "controller.password", properties, &users.controller));
   if (!status.ok()) return status;
   if (users.clients.size() + users.broker.size() + users.controller.size() > 0) {
-    // Discard the listener name, because every broker listener accepts the clients' accounts.
+    // Ignore Bitnami's KAFKA_CLIENT_LISTENER_NAME, because quorate accepts the client users on every broker listener.
     TakeProperty("client.listener.name", properties);
     properties->emplace("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
   }
@@ -243,9 +243,9 @@ void AddImageUsers(const ImageUsers& users, NodeOptions* options) {
     if (listener.login.has_value() && listener.login->username.empty() && !own.empty()) {
       listener.login = SaslOptions{listener.login->mechanism, own.front().username, own.front().password};
     }
-    // A SCRAM user can log in on any listener that enables the user's mechanism, which includes controller listeners.
-    // To keep clients out, a controller listener enables only the mechanism that the controllers themselves log in
-    // with. Bitnami's image does the same.
+    // SCRAM credentials are valid on every listener, so a client could log in on a controller listener that enables
+    // SCRAM. Enable only the controllers' own login mechanism there, as Bitnami's image does. If that mechanism is
+    // PLAIN, clients can't log in, because each listener has its own PLAIN accounts.
     if (is_controller && listener.login.has_value() && !users.clients.empty()) {
       listener.sasl->mechanisms = {listener.login->mechanism};
     }

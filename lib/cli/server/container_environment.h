@@ -35,8 +35,8 @@ struct KafkaVariables {
 };
 KafkaVariables ReadKafkaVariables(const Environment& environment);
 
-// Adds the container image's defaults for a node that has no configuration file. Without process.roles, the defaults
-// describe a cluster of one node.
+// Adds the container image's defaults for a node that has no configuration file. If process.roles isn't set, the
+// defaults configure a single-node cluster.
 void AddImageDefaults(std::map<std::string, std::string>* properties);
 
 // If CLUSTER_ID isn't set, the container image formats a new directory with this cluster id.
@@ -62,9 +62,8 @@ absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, std::map<st
 // Adds `users` to the accounts that the SASL listeners accept. Also sets the credentials with which this node logs in
 // to other nodes. Accounts and credentials from the JAAS configuration take precedence.
 void AddImageUsers(const ImageUsers& users, NodeOptions* options);
-// Returns the SCRAM credentials to store when a new directory is formatted. Even on a controller, the result includes
-// the client and inter-broker users. The reason is that a new cluster reads all its initial users from the controller's
-// directory.
+// Returns the SCRAM credentials of all `users`, to be stored when a new directory is formatted. A controller must store
+// the client and inter-broker users too, because a new cluster reads its initial users from a controller's directory.
 absl::StatusOr<std::vector<ScramUser>> ScramUsersOf(const ImageUsers& users, Random* random);
 
 }  // namespace quorate::cli

@@ -57,7 +57,7 @@ void PrintWelcome(const DevArgs& args, TestCluster& cluster, std::ostream& out) 
       << "  data               " << (args.directory.empty() ? "temporary; --dir keeps it" : ShownText(args.directory))
       << "\n";
   if (args.secure) {
-    out << "  security           SASL_SSL with ACLs; these files log in as the super user admin\n"
+    out << "  security           SASL_SSL with ACLs; use a file below to log in as the super user 'admin'\n"
         << "  --command-config   " << ShownText(cluster.client_properties_file()) << "\n"
         << "  kcat -F            " << ShownText(cluster.librdkafka_properties_file()) << "\n";
   }
@@ -137,7 +137,7 @@ void AddDevCommand(CLI::App* app, Context* context) {
   command->add_option("--dir", args->directory, "Keep the data in this directory [temporary]")
       ->type_name("DIRECTORY")
       ->check([](const std::string& path) { return path.empty() ? "the path is empty" : ""; });
-  command->add_flag("--secure", args->secure, "Use TLS, SASL and ACLs; makes a CA, a user and client properties");
+  command->add_flag("--secure", args->secure, "Use TLS, SASL and ACLs; creates a CA, a user and client config files");
   command->add_flag("--verbose", args->verbose, "Log more than warnings");
   command->callback([args, context] { context->exit_code = RunDev(*args, *context); });
 }

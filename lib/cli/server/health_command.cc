@@ -58,8 +58,8 @@ int RunHealth(const HealthArgs& args, const Context& context) {
     absl::SleepFor(kHealthInterval);
     problems = CheckHealth(**admin);
     if (!problems.empty() || awaited != "voter_lost") continue;
-    // A voter with a new disk is removed from the quorum and then added again. The cluster looks healthy between those
-    // two steps, so check once more after a delay.
+    // A voter that lost its disk is removed from the quorum and then added again. The cluster already looks healthy
+    // between those two steps. Wait for the second step, and check once more.
     absl::SleepFor(kVoterReplacementTime);
     problems = CheckHealth(**admin);
   }

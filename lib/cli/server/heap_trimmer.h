@@ -1,8 +1,8 @@
 // File: cli/server/heap_trimmer.h
 //
-// Returns free heap memory to the operating system when the server becomes idle. glibc doesn't release free blocks that
-// lie between blocks in use. Without trimming, the process would therefore stay at its peak size. This class belongs to
-// the command-line program, because the quorate library leaves heap trimming to the application.
+// Returns free heap memory to the operating system when the server becomes idle. On its own, glibc keeps free blocks
+// that lie between blocks in use, so the process would stay at its peak size. This class belongs to the command-line
+// program, because the quorate library leaves heap trimming to the application.
 //
 // Not thread-safe.
 #ifndef QUORATE_CLI_SERVER_HEAP_TRIMMER_H_

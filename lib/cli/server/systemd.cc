@@ -29,7 +29,7 @@ Systemd::Systemd(const Environment& environment) {
   address_ = variable("NOTIFY_SOCKET");
   if (address_.empty() || address_.size() >= sizeof(sockaddr_un::sun_path)) return;
   if (address_.front() == '@') address_.front() = '\0';  // an abstract socket
-  // Open the socket now, because a node that has run out of descriptors must still reach the watchdog.
+  // Open the socket in advance, so that the node can still ping systemd's watchdog if it runs out of file descriptors.
   socket_ = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   const std::string watched = variable("WATCHDOG_PID");
   int64_t micros = 0;

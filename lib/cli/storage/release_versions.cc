@@ -35,8 +35,7 @@ struct Feature {
 constexpr Feature kFeatures[] = {{kMetadataVersionFeature, kMetadataVersionMin, kMetadataVersionMax},
                                  {kKraftVersion, 0, 1},
                                  {kQuorateVersionFeature, kQuorateVersionMin, kQuorateVersionMax}};
-// These feature flags exist only in Kafka. quorate needs no flag for these features, because it either always enables
-// the feature or doesn't implement it.
+// These feature flags exist only in Kafka. In quorate, each of these features is either always on or not implemented.
 constexpr absl::string_view kKafkaOnlyFeatures[] = {"eligible.leader.replicas.version", "group.version",
                                                     "share.version", "streams.version", "transaction.version"};
 

@@ -3,12 +3,12 @@
 // Declares the functions that implement most of AdminClient's calls, grouped by source file. quorate/admin_client.h
 // documents them.
 //
-// Topic changes and leader elections use Kafka's APIs. They fall back to gRPC if the server runs an earlier quorate
-// release (Server::needs_rpc).
+// The calls that change topics or elect leaders use Kafka's APIs. They fall back to gRPC if the server runs an earlier
+// quorate release (Server::needs_rpc).
 //
-// Some other calls need more than Kafka's messages offer, such as a linearizable read, a timeout, an extra field or a
-// dry run. If the server runs quorate, those calls use a method of admin.proto. If the server runs Apache Kafka, they
-// use Kafka's closest API.
+// Some other calls need a feature that Kafka's API lacks: a linearizable read, a timeout, an extra field or a dry run.
+// If the server runs quorate, those calls use quorate's own admin service (admin.proto). If the server runs Apache
+// Kafka, they use Kafka's closest API.
 //
 // Any thread may call the functions. They block.
 #ifndef QUORATE_CLIENT_ADMIN_CALLS_H_
@@ -77,7 +77,7 @@ Results<ResourceResult> AlterConfigs(ClusterClient& cluster, const std::vector<R
 
 // cluster.cc
 absl::StatusOr<ClusterDescription> DescribeCluster(ClusterClient& cluster);
-// Sends Kafka's DescribeCluster once. On a controller's port, the response lists controllers instead of brokers.
+// Sends Kafka's DescribeCluster once. If `server` is a controller, the response lists controllers instead of brokers.
 absl::StatusOr<wire::DescribeClusterResponse> DescribeEndpoints(ClusterClient& cluster, const Server& server);
 Results<BrokerVersions> DescribeBrokerVersions(ClusterClient& cluster);
 Results<BrokerLogDirs> DescribeLogDirs(ClusterClient& cluster, const std::optional<std::vector<NodeId>>& ids);

@@ -20,8 +20,8 @@ namespace {
 
 using wire::ApiKey;
 
-// These APIs are used only between brokers and controllers. CompareVersions lists them only if the broker offers them,
-// so they never appear as unsupported.
+// These APIs are used only between nodes. If a broker doesn't offer one of them, CompareVersions omits the API instead
+// of listing it as unsupported.
 constexpr ApiKey kBetweenNodes[] = {ApiKey::kVote,
                                     ApiKey::kBeginQuorumEpoch,
                                     ApiKey::kEndQuorumEpoch,
@@ -106,9 +106,8 @@ absl::StatusOr<ClusterDescription> DescribeKafkaCluster(ClusterClient& cluster, 
   if (!id.ok()) return id.status();
   ClusterDescription description;
   description.cluster_id = *id;
-  // A controller's response identifies the active controller, but lists no brokers. In a broker's response,
-  // `controller_id` is just the id of a random broker. So if the server is a broker, the active controller is looked up
-  // with DescribeQuorum further below.
+  // A controller's response identifies the active controller, but lists no brokers. A broker's response lists the
+  // brokers, but its `controller_id` names a random broker. In that case, DescribeQuorum finds the controller below.
   if (!server.is_broker) {
     description.controller = NodeId(response->controller_id);
     return description;

@@ -102,9 +102,9 @@ absl::StatusOr<Route> RouteToBroker(const std::string& broker, const ClusterDesc
   return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("there is no broker '", broker, "'"));
 }
 
-// Returns the route to the Apache Kafka controller with the node id `id`. The route is needed because in Kafka, a
-// resource of type "broker" may also name a controller. If the bootstrap server isn't a Kafka controller or doesn't
-// know the id, the function returns the status that was passed as `otherwise`.
+// In Apache Kafka, a config resource of type "broker" may also name a controller. This function returns the route to
+// the controller with the node id `id`. It returns the error `otherwise` if the bootstrap server isn't a Kafka
+// controller, or if no controller has that id.
 absl::StatusOr<Route> RouteToKafkaController(ClusterClient& cluster, const std::string& id,
                                              const absl::Status& otherwise) {
   const auto attempt = [&](const Server& server) -> absl::StatusOr<Route> {
@@ -152,8 +152,8 @@ bool HasListenerTlsKey(const ResourceChange& resource) {
   });
 }
 
-// Sends one request per resource. A change to a broker's configuration goes to that broker, because Apache Kafka
-// accepts it nowhere else.
+// Sends one request per resource. A change to a broker's configuration goes to that broker, because an Apache Kafka
+// broker rejects changes to another broker's configuration.
 Results<ResourceResult> AlterEachAtKafka(ClusterClient& cluster, const Server& bootstrap,
                                          const std::vector<ResourceChange>& changes, bool validate_only) {
   const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);

@@ -235,8 +235,7 @@ Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::s
   wire::OffsetDeleteRequest request;
   request.group_id = group;
   for (const auto& [topic, indexes] : ByTopic(partitions)) {
-    // Check the name's length here rather than on the server, because a very long string can't be encoded in
-    // OffsetDelete.
+    // A very long name can't be encoded in an OffsetDelete request, so the client has to check the length itself.
     if (topic.size() > limits::kTopicNameBytesMax) {
       return MakeKafkaError(wire::kInvalidTopicException,
                             absl::StrCat("a topic name must have at most ", limits::kTopicNameBytesMax, " bytes"));

@@ -38,8 +38,8 @@ absl::Status NotInKafka(absl::string_view feature) {
   return MakeKafkaError(wire::kUnsupportedVersion, absl::StrCat("Apache Kafka has no ", feature));
 }
 
-// Sends a quorum change to the active controller. If the server runs quorate, this function calls `method` of
-// admin.proto. If the server runs Apache Kafka, it calls the function `at_kafka` instead.
+// Sends a quorum change to the active controller. If the server runs quorate, the change is sent to the admin.proto
+// method named `method`. If the server runs Apache Kafka, the callback `at_kafka` sends the change.
 absl::Status ChangeQuorum(ClusterClient& cluster, const char* method, const std::string& request,
                           const QuorumChangeOptions& options, Effect effect,
                           absl::FunctionRef<absl::Status(const Server&)> at_kafka) {

@@ -21,8 +21,8 @@ Results<ReassignmentResult> AlterReassignments(ClusterClient& cluster,
     auto& partition = request.topics[place->second].partitions.emplace_back();
     partition.partition_index = name.partition;
     if (!target.has_value()) {
-      // An entry without a target cancels the reassignment. Cancelling isn't idempotent, because a second attempt
-      // fails.
+      // An entry without a target cancels the reassignment. Cancelling isn't idempotent: a second attempt finds no
+      // reassignment in progress, and fails.
       effect = Effect::kOnce;
       continue;
     }
