@@ -139,9 +139,9 @@ namespace {
 constexpr absl::Duration kProduceTimeoutMax = absl::Seconds(30);  // Kafka's default request.timeout.ms
 constexpr size_t kBatchBytesMin = 1024;
 
-// Whether `error` means that the leader expected a different producer id, epoch or sequence. After such an error, the
-// current leader certainly doesn't have the batch, even if a former leader stored an earlier attempt. A leader that had
-// the batch would recognize the retry as a duplicate, and report success.
+// Whether `error` means that the leader expected a different producer id, epoch or sequence. Such an error proves that
+// the current leader hasn't stored any earlier attempt of the batch. If the leader had the batch, it would recognize
+// the retry as a duplicate and report success.
 bool IsProducerStateMismatch(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kUnknownProducerId;
@@ -416,7 +416,8 @@ void BatchSender::Complete(const Turn& turn, const absl::StatusOr<Offset>& resul
       // Sequences wrap around to 0.
       partition.stamp.sequence = static_cast<int32_t>((int64_t{partition.stamp.sequence} + batch->count()) & INT32_MAX);
     } else if (!result.ok() && OutcomeOf(result.status()) == Outcome::kUnknown) {
-      // The leader may or may not have this batch, so the next sequence number is unknown. A new epoch restarts at 0.
+      // The leader may or may not have this batch, so the producer can't tell which sequence number the leader expects
+      // next. Bump the epoch, which restarts the sequence at 0.
       BumpEpochLocked(&partition);
     }
     next = StartNextLocked(turn.partition);

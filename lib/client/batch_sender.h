@@ -9,8 +9,9 @@
 // producer does the same if the leader rejects a batch's sequence or epoch.
 //
 // If a partition has no batch in flight, the thread that appends a record also compresses and sends the batch. Batches
-// that had to wait are compressed and sent by the node's worker thread. They aren't sent directly from the response
-// callback, because that callback's thread also writes the journal (the broker's write-ahead log).
+// that had to wait are compressed and sent by the node's worker thread. The previous batch's response callback doesn't
+// do this work. That callback may run on the thread that writes the broker's write-ahead log, where compression would
+// delay the disk writes.
 //
 // Thread-safe. A Turn is the permission to send one batch, and only the thread that holds the Turn may touch the
 // batch's bytes. The mutex guards everything else. The mutex is never held while calling the application or sending a
@@ -116,8 +117,8 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   void SendOnWorker(const Turn& turn);
   void RetryLater(const Turn& turn);
   void Produce(const Turn& turn, const BatchPtr& batch, const TopicId& topic, NodeId leader, Instant now);
-  // Returns false if the producer has no producer id yet. In that case, it requests an id, and the turn's batch is sent
-  // once the id has arrived.
+  // Returns false if the producer has no producer id yet. In that case, this method requests an id, and the turn's
+  // batch is sent once the id has arrived.
   bool HasProducerId(const Turn& turn);
   void OnProducerId(int64_t id);
   void BumpEpochLocked(Partition* partition) QUORATE_REQUIRES(mutex_);

@@ -39,7 +39,7 @@ constexpr size_t kWaitingCallsMax = 1024;
 // A liveness check can take several attempts, because a dying process may still accept and reset connections. The check
 // ends as soon as the client connects or the peer refuses the connection.
 //
-// For this long after the start of a liveness check, the client retries quickly. Afterwards it uses the normal backoff.
+// The client retries quickly during this first part of a liveness check. Afterwards it uses the normal backoff.
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
 // The client gives up a liveness check after this time.
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
@@ -53,7 +53,7 @@ constexpr int16_t kApiVersionsVersion = 3;
 constexpr size_t kFirstResponseBytesMax = 1u << 20;
 constexpr absl::string_view kHandshakeFailureUrl = "quorate.dev/handshake-failure";
 constexpr absl::string_view kTlsFailureUrl = "quorate.dev/tls-failure";
-// The client logs in again at the first call after this fraction of the SASL session's lifetime.
+// Once this fraction of the SASL session's lifetime has passed, the next call triggers a new login.
 constexpr double kSessionUsedMax = 0.8;
 
 absl::Status Unreachable(Outcome outcome, absl::string_view why) {
@@ -579,7 +579,8 @@ void ConnectionImpl::Stop() {
   if (dial_ != nullptr) dial_->Cancel();
   if (stream_ != nullptr) stream_->Close(absl::CancelledError("this node is stopping"));
   while (dial_ != nullptr || stream_ != nullptr) closed_.Wait(mutex_);
-  // Post a task to the I/O thread and wait for it, because a callback may still be running on that thread.
+  // A callback may still be running on the I/O thread. Wait for a task posted to that thread, because the task can run
+  // only after the callback has returned.
   bool through = false;
   thread_->Post([this, &through] {
     const MutexLock inner(mutex_);

@@ -34,8 +34,8 @@ constexpr absl::Duration kFirstProbeMax = absl::Seconds(1);
 constexpr absl::Duration kRetryBackoffMin = absl::Milliseconds(20);
 constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // Kafka's default retry.backoff.ms
 constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // caps the backoff that a server suggests
-// The client retries only if enough time is left, because a retry just before the deadline would time out. The required
-// time is this constant or a quarter of the call's timeout, whichever is shorter.
+// The client retries only if at least this much time is left, because a retry just before the deadline would time out.
+// For a call with a short timeout, the threshold drops to a quarter of that timeout.
 constexpr absl::Duration kLastAttemptMin = absl::Seconds(1);
 // If a partition stays leaderless for this long, the client treats it as offline and returns the other partitions'
 // results. An ordinary leader election takes less time.
@@ -53,8 +53,7 @@ bool MayRepeat(const absl::Status& error, Effect effect) {
     return condition == kOtherNode || condition == kPendingOperation || code == wire::kNotController;
   }
   if (MayTryAgain(error, effect != Effect::kOnce, {kOtherNode, kNeverThisNode, kQueueSpace})) return true;
-  // With Effect::kNone, only the cases above are retried. The caller gets any other error at once, even a temporary
-  // one.
+  // The remaining retry rules apply only to requests that change something.
   if (effect == Effect::kNone) return false;
   if (MayTryAgain(error, effect == Effect::kIdempotent, {kPendingOperation})) return true;
   // Retry an idempotent change after a timeout. The change may need more time than a single attempt allows.
@@ -338,8 +337,8 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
   for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
     // Query every broker, even if it seems to lead no partition. The bootstrap server's metadata may be out of date.
     //
-    // Give each broker only a part of the timeout, so that a hung broker can't use up the whole timeout. The metadata
-    // lists a hung broker until the controller fences it. Its partitions get new leaders long before then.
+    // Give each broker only a part of the timeout. If a broker hangs, its partitions soon get new leaders, but the
+    // broker stays in the metadata until the controller fences it. Waiting for it could use up the whole timeout.
     const bool may_lead = MayLead(*before, id);
     Server limited = broker;
     const absl::Duration share = may_lead ? timeout_ / 3 : std::min(timeout_ / 3, kFirstProbeMax);

@@ -30,7 +30,8 @@
 namespace quorate::client {
 namespace {
 
-constexpr absl::Duration kReadGrace = absl::Seconds(35);  // added to a read's wait_max, to allow for slow lookups
+// A read may take this much longer than its wait_max, because looking up the start offset can be slow.
+constexpr absl::Duration kReadGrace = absl::Seconds(35);
 constexpr absl::Duration kFindOffsetWait = absl::Seconds(5);
 constexpr absl::Duration kLeaveWait = absl::Seconds(5);
 

@@ -38,16 +38,16 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
       : node_(std::move(node)), options_(std::move(options)), calls_(std::move(calls)) {}
 
   void Commit(const Positions& positions, const Membership& member, const TopicIds& topics, Consumer::CommitDone done);
-  // Commits without a callback. The commit is still sent if the consumer is closed in the meantime. A failure is
-  // ignored, because the next commit carries newer offsets anyway.
+  // Queues a commit that has no callback. The commit is still sent if the consumer is closed in the meantime. A failure
+  // is ignored, because the next commit carries newer offsets anyway.
   void AutoCommit(const Positions& positions, const Membership& member, const TopicIds& topics);
   // Runs `task` after all earlier commits have ended. The task may run on any thread, and is dropped if the node stops
   // first.
   void AfterCommits(Task task);
   [[nodiscard]] bool IsCommitting();
   void Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done);
-  // Call this method after PendingCalls::Close, which fails the queued commits that came from Commit(). Those failed
-  // commits are then dropped from the queue instead of being sent.
+  // Drops failed commits from the queue without sending them. Call PendingCalls::Close first: it fails all commits that
+  // Commit() has queued.
   void Close() { StartNextCommit(); }
 
  private:

@@ -41,7 +41,7 @@ absl::string_view Explanation(wire::ErrorCode error) {
     case wire::kRequestTimedOut:
       return "the request timed out at the server";
     case wire::kPolicyViolation:
-      return "the topic's configuration forbids it";
+      return "the topic's configuration forbids the request";
     case wire::kCoordinatorLoadInProgress:
       return "the coordinator is still loading";
     case wire::kCoordinatorNotAvailable:
@@ -59,9 +59,9 @@ absl::string_view Explanation(wire::ErrorCode error) {
     case wire::kGroupAuthorizationFailed:
     case wire::kClusterAuthorizationFailed:
     case wire::kTransactionalIdAuthorizationFailed:
-      return "no ACL allows it; the server's audit log names the missing right";
+      return "no ACL allows the request; the server's audit log names the missing permission";
     default:
-      return "the server refuses";
+      return "the server refuses the request";
   }
 }
 

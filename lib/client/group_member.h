@@ -65,9 +65,11 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   using TopicShapes = std::map<std::string, std::pair<TopicId, int32_t>>;
   using Step = void (GroupMember::*)();
 
-  // The method After() runs `step` after a delay. The method Then() wraps `handle` in a callback. Send() sends a
-  // request, and passes the response to `handle`. `step` and `handle` run on the worker thread, and only if `attempt_`
-  // has not changed in the meantime.
+  // These three methods arrange for a member function (`step` or `handle`) to run later on the worker thread. The
+  // function is skipped if `attempt_` has changed by then.
+  //   After(): runs `step` after a delay.
+  //   Then():  returns a callback that passes its result to `handle`.
+  //   Send():  sends a request, and passes the response to `handle`.
   void After(absl::Duration delay, Step step);
   template <typename Result>
   LocalNode::Done<Result> Then(void (GroupMember::*handle)(const absl::StatusOr<Result>&));

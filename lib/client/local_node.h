@@ -67,9 +67,8 @@ class LocalNode {
   virtual std::optional<NodeView> View() = 0;
   virtual std::optional<Instant> Now() = 0;
   // clock() returns the node's clock, and image() returns the current metadata. Both are cheaper than View, so a client
-  // can call them for every record. Unlike View, they are valid only while the node exists, and the node may be
-  // destroyed as soon as Client::Close returns. Client::Close must therefore wait until no thread is using either of
-  // them.
+  // can call them for every record. Unlike View, they must not be used after the node is destroyed, which may happen as
+  // soon as Client::Close returns. Client::Close must therefore wait until no thread is using clock() or image().
   virtual Clock& clock() = 0;
   virtual MetadataImagePtr image() = 0;
 

@@ -207,8 +207,9 @@ class AbortedTransactions {
     return batch.is_transactional() && producers_.contains(batch.producer_id);
   }
   void OnMarker(const wire::BatchHeader& marker) {
-    // Advance first. Otherwise, if this response has the marker but none of the transaction's records, the transaction
-    // would be added to `producers_` after it has already ended.
+    // The response may contain the marker but none of the transaction's records, so the transaction may still be in
+    // `coming_`. Take it out now. Otherwise the next batch would add the producer to `producers_` after the erase
+    // below, and the producer's next transaction would count as aborted.
     AdvanceTo(marker);
     producers_.erase(marker.producer_id);
   }
@@ -220,8 +221,9 @@ class AbortedTransactions {
     }
   }
 
-  std::deque<wire::FetchResponse::AbortedTransaction> coming_;
-  std::set<int64_t> producers_;
+  std::deque<wire::FetchResponse::AbortedTransaction>
+      coming_;                   // aborted transactions that start after the current batch
+  std::set<int64_t> producers_;  // producers whose current transaction is aborted
 };
 
 absl::Time TimeOf(const wire::BatchHeader& header, const wire::RecordView& record) {

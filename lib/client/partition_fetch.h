@@ -26,10 +26,10 @@ struct FetchParams {
   int32_t bytes_max = 0;
   absl::Duration wait_max;
   bool read_committed = false;
-  // `topic` is the id of the topic that `from` refers to, or zero to accept any topic with the right name.
-  // `follows_new_topic` matters if the topic has been deleted and re-created with another id. If it is true, the fetch
-  // begins at offset 0 of the new topic. If it is false, the fetch fails with OFFSET_OUT_OF_RANGE.
+  // The id of the topic that `from` refers to, or zero to accept any topic with the right name.
   TopicId topic = {};
+  // Decides what happens if the topic has been deleted and re-created with another id. If this flag is true, the fetch
+  // begins at offset 0 of the new topic. Otherwise the fetch fails with OFFSET_OUT_OF_RANGE.
   bool follows_new_topic = true;
   bool offset_only = false;                                // only resolve `from` to an offset; fetch no records
   absl::Duration missing_wait = absl::InfiniteDuration();  // how long to wait for a partition that doesn't exist

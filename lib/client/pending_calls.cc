@@ -29,7 +29,7 @@ uint64_t PendingCalls::Add(absl::Duration timeout, OnFailure fail) {
       refused = NodeStopped();
     } else if (calls_.size() >= kPendingCallsMax) {
       refused = MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                          absl::StrCat(kPendingCallsMax, " calls are in flight, which is a consumer's limit"));
+                          absl::StrCat(kPendingCallsMax, " calls are in flight, the maximum for one consumer"));
     } else {
       calls_.emplace(++last_id_, Call{std::move(fail), *now + timeout});
       WatchLocked(*now + timeout);

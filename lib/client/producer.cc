@@ -253,7 +253,7 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
   const size_t bytes = ChargeOf(record);
   Turn turn;
   {
-    const MutexLock lock(mutex_);  // blocks Close, so that the node's clock() and image() stay valid
+    const MutexLock lock(mutex_);  // Close waits for this lock, so the node's clock() and image() stay valid
     if (absl::Status refused = AdmitLocked(record, bytes); !refused.ok()) return refused;
     if (absl::Status refused = transactions_ == nullptr ? absl::OkStatus() : transactions_->Admit(done);
         !refused.ok()) {
@@ -380,8 +380,8 @@ void ProducerCore::RetryHeld(const std::string& topic) {
 absl::Status ProducerCore::CheckHeld(const NodeView& view, const std::string& topic, HeldQueue* queue,
                                      bool* create) const {
   const std::optional<TopicInfo> info = view.image->FindTopic(topic);
-  // Just after this broker has started, it is still fenced, and its metadata may be incomplete. Keep waiting during
-  // that time. An attempt to create the topic could fail anyway, because a new topic needs an unfenced broker.
+  // Just after this broker has started, it is still fenced, and its metadata may lack an existing topic. Keep waiting
+  // during that time. Don't create the topic yet either, because the creation fails if all brokers are still fenced.
   const BrokerInfo* const broker = view.image->FindBroker(node_->id());
   const bool knows_cluster = info.has_value() || (view.serves_records && broker != nullptr && !broker->fenced);
   const bool is_late = view.now >= queue->records.front().deadline;

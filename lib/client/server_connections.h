@@ -2,7 +2,7 @@
 //
 // Owns the admin client's connections, and sends requests on them without retrying.
 //
-// quorate has admin calls of its own, which admin.proto defines. They can reach a server in two ways. The client
+// quorate has admin calls of its own, which admin.proto defines. The client can send these calls in two ways. It
 // prefers QuorateAdmin, an extra API in Kafka's protocol. If the server lacks QuorateAdmin, the client uses gRPC with
 // the same TLS settings. A client with a SASL login can't fall back to gRPC. Probe() finds out which protocols a server
 // supports.

@@ -85,7 +85,7 @@ void TransactionManager::Call(std::shared_ptr<const Request> request, Retries re
 absl::Status TransactionManager::CheckStateLocked(State expected) const {
   if (!closed_.ok() || state_ == expected) return closed_;
   const char* const why = state_ == State::kIdle   ? "no transaction is open: call BeginTransaction first"
-                          : state_ == State::kOpen ? "a transaction is open already"
+                          : state_ == State::kOpen ? "a transaction is already open"
                                                    : "the previous begin, commit or abort hasn't completed";
   return MakeError(Reason::kRefused, Outcome::kNotApplied, why);
 }
