@@ -58,11 +58,11 @@ struct Key {
   int64_t min = INT64_MIN;                      // the bounds of a numeric value
   int64_t max = INT64_MAX;
   std::optional<int64_t> or_value = {};  // one extra valid value outside the bounds
-  absl::string_view allowed = {};        // the valid texts or list items, separated by ", "; empty means any
+  absl::string_view allowed = {};        // the valid strings or list items, separated by ", "; empty allows all
   bool replicas = false;                 // the value must be * or a list of partition:broker pairs
   absl::string_view documentation = {};  // one sentence
   Update update = Update::kReadOnly;
-  absl::string_view idle = {};  // why the key is accepted but has no effect here; empty if it has an effect
+  absl::string_view idle = {};  // if quorate accepts the key but ignores it, the reason; otherwise empty
 };
 
 // The explicitly set values of one resource, by key.

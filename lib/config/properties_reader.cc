@@ -49,11 +49,11 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
   for (const PropertyProblem& problem : parsed.problems) AddProblem(problem.line, problem.message);
   bool in_pem = false;
   bool follows_secret = false;
-  bool lacks_secret = false;  // the previous key has an empty value, so this line may hold that key's secret
+  bool lacks_secret = false;  // the previous key's value is empty, and may have slipped onto the current line
   for (Property& property : parsed.properties) {
     // A multi-line PEM value needs a backslash at the end of each line. Without the backslashes, the parser takes each
-    // PEM line for a configuration key. A warning would then quote the line, which may be secret. So skip the PEM
-    // lines. After "-----BEGIN", a line counts as PEM text if its supposed key has no dot, because real keys have dots.
+    // PEM line for a configuration key. The warning about that unknown key would quote the line, which may be secret.
+    // So skip the PEM lines. They follow "-----BEGIN" and, unlike real keys, contain no dot.
     const bool was_in_pem = in_pem;
     const bool is_pem_line = (in_pem && !absl::StrContains(property.key, '.')) || property.key == "-----BEGIN";
     in_pem = is_pem_line ? property.key != "-----END" : HasOpenPemBlock(property.value);

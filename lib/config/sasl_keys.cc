@@ -158,8 +158,8 @@ class SaslReader {
   }
 
  private:
-  // Looks `key` up under each prefix, and returns the first match. Marks all matches as used, so that none of them
-  // causes a warning about an unused key. A match that is overridden for this listener may still apply to another one.
+  // Looks `key` up under each prefix, and returns the first match. Also marks the later matches as used. They may
+  // apply to other listeners, so they must not cause a warning about an unused key.
   const Property* Find(const std::vector<std::string>& prefixes, absl::string_view key) {
     const Property* first = nullptr;
     for (const std::string& prefix : prefixes) {

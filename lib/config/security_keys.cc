@@ -69,7 +69,7 @@ absl::string_view WithoutListener(absl::string_view key) {
 std::string ObjectionTo(const Restriction& restriction, absl::string_view value) {
   if (value.empty() || value == restriction.harmless) return "";
   return absl::StrCat("restricts access, and this version of quorate can't enforce it: ", restriction.effect,
-                      ". To run without the restriction, take the key out");
+                      ". To run without the restriction, remove the key");
 }
 
 }  // namespace
@@ -104,7 +104,7 @@ std::string SecurityObjection(absl::string_view key, absl::string_view value) {
       !absl::StartsWith(lower, "authorizer.class")) {
     return "";
   }
-  return "is not known, and may be meant to restrict access: correct it or take it out";
+  return "is not known, and may be meant to restrict access: correct it or remove it";
 }
 
 }  // namespace quorate::config

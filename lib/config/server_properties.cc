@@ -151,8 +151,8 @@ absl::string_view ShellSyntaxIn(absl::string_view path) {
   return "";
 }
 
-// Shell syntax in a path causes a warning, not an error. The node may already have stored records in a directory with
-// that literal name, such as "~/data".
+// Shell syntax in a path causes only a warning. A node may already keep its records in a directory that is literally
+// named "~/data", and an error would stop that node from starting.
 void WarnOfShellSyntax(PropertiesReader& reader, const NodeOptions& options) {
   const auto check = [&](const char* key, const std::string& path) {
     const absl::string_view syntax = ShellSyntaxIn(path);

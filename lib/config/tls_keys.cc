@@ -55,7 +55,7 @@ constexpr absl::string_view kTlsSettings[] = {"ssl.keystore.type",
                                               "ssl.trustmanager.algorithm",
                                               "ssl.keymanager.algorithm",
                                               "ssl.protocol"};
-// These keys have no effect on a client: they select a TLS provider or a platform store, or apply only to listeners.
+// A client ignores these keys. Some select a TLS provider or a system certificate store. The rest are for listeners.
 constexpr absl::string_view kIdleClientKeys[] = {"ssl.provider",  "ssl.secure.random.implementation",
                                                  "ssl.providers", "ssl.ca.certificate.stores",
                                                  kClientAuthKey,  kMappingRulesKey};
@@ -138,7 +138,7 @@ void RefuseStrayClientAuth(PropertiesReader& reader, const NodeOptions& options)
     if (!absl::StartsWith(key, "listener.name.") || !absl::EndsWith(key, kClientAuthKey) || known.contains(key))
       continue;
     if (reader.IsRefused(key) || IsOneOf(absl::StripAsciiWhitespace(property.value), {"none"})) continue;
-    reader.Refuse(property, "names no listener of listener.security.protocol.map; write the name in lower case");
+    reader.Refuse(property, "names no listener in listener.security.protocol.map; write the name in lower case");
   }
 }
 
@@ -156,7 +156,7 @@ absl::string_view SetClientKey(absl::string_view key, absl::string_view value, T
   if (std::find(std::begin(kIdleClientKeys), std::end(kIdleClientKeys), key) != std::end(kIdleClientKeys)) return "";
   if (TlsTextField(options, key) != nullptr) return value.empty() ? "" : SetTlsKey(key, value, options);
   if (std::find(std::begin(kTlsSettings), std::end(kTlsSettings), key) == std::end(kTlsSettings)) {
-    return "is not known, or not supported: correct it or take it out";
+    return "is not known, or not supported: correct it or remove it";
   }
   const absl::string_view problem = SetTlsKey(key, value, options);
   // A cipher list that doesn't contain "TLS_" is in librdkafka's format, with OpenSSL's names. In librdkafka such a

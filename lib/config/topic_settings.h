@@ -78,7 +78,7 @@ struct TopicSettings {
 };
 
 // Computes the effective settings. An invalid value is treated as unset, so that it can't keep a broker from starting.
-// The metadata can hold an invalid value if a release with different rules has accepted that value.
+// The metadata can hold such a value if it was stored by another quorate release, which validates differently.
 TopicSettings Resolve(const Layers& layers);
 
 // The source of a value for a topic key. The numbers are those of ConfigSource in DescribeConfigs.

@@ -36,7 +36,7 @@ RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const Cont
 
 // ---- Reassignments --------------------------------------------------------------------------------------------------
 //
-// Starts and cancels partition reassignments (KIP-455). A reassignment is completed elsewhere, in
+// Starts and cancels partition reassignments (KIP-455). The code that completes a reassignment is in
 // controller/partition_change.h.
 //
 // These functions keep no state; they add their records to `draft`.

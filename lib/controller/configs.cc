@@ -256,10 +256,12 @@ bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& imag
          !image.ClusterConfigs().contains(kMinIsrKey);
 }
 
-// Sets the cluster-wide min.insync.replicas for the first time. A change of this value normally requires clearing the
-// lists of eligible leader replicas (ELR). That isn't needed here. The affected topics have had the default value of 1
-// until now. With that value, a partition's ELR is empty unless its ISR is empty. A partition with an empty ISR has no
-// leader and commits nothing, so its ELR stays valid.
+// Sets the cluster-wide min.insync.replicas for the first time.
+//
+// Unlike PrepareMinIsr, this function needn't clear the lists of eligible leader replicas (ELR). A partition has an ELR
+// only while its ISR is smaller than min.insync.replicas. Until now that value was 1 for the affected topics, so only
+// partitions with an empty ISR have an ELR. Those partitions have no leader and commit nothing, so their ELR members
+// still have all committed records.
 void PublishMinIsr(const ControllerConfig& config, Draft& draft) {
   if (!MustPublishMinIsr(config, draft.image())) return;
   draft.Add(metadata::ConfigRecord{metadata::ResourceOf(kNoNode), std::string(kMinIsrKey),

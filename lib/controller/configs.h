@@ -37,9 +37,9 @@ bool IsCordoned(const MetadataImage& image, NodeId broker);
 // be committed, so the replica still has all committed records. The controller therefore lists it as an eligible leader
 // replica (ELR, KIP-966).
 //
-// This would be unsafe if the leader used a lower min.insync.replicas than the controller, because the leader could
-// then keep committing records. So the controller takes the value only from the metadata, which the leaders see too. A
-// leader never uses a lower value than the one in the metadata.
+// The ELR would be wrong if the leader used a lower min.insync.replicas than the controller, because the leader could
+// then keep committing records. Two rules prevent this: the controller uses exactly the value in the metadata, and a
+// leader uses that value or a higher one.
 
 inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
 

@@ -38,8 +38,8 @@ std::string ReasonAgainst(const RequestedFeature& requested, const MetadataImage
   if (requested.level > present && requested.allow_downgrade) return "Can't downgrade to a newer version.";
   if (requested.name == kQuorateVersionFeature) {
     if (requested.level == present) return {};
-    return requested.level < present ? "It never falls: the log may have records that older releases can't read."
-                                     : "It rises by itself, once all nodes support the next level.";
+    return requested.level < present ? "Its level never falls: the log may have records that older releases can't read."
+                                     : "Its level rises by itself once all nodes support the next level.";
   }
   if (requested.level < kMetadataVersionMin || requested.level > kMetadataVersionMax) {
     return absl::StrCat("The controller only supports ", Levels(kMetadataVersionMin, kMetadataVersionMax), ".");

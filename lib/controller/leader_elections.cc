@@ -99,8 +99,8 @@ ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const Contr
                                  const LogReports& reports, Portion& portion, Draft& draft) {
   const auto& all = *request.partitions;
   // A request is normally processed in several steps, and each step's elections take effect at once. A request with
-  // more than kRecordsPerOperationMax partitions is an exception. It may exceed the limit on metadata records, and must
-  // then fail without any effect. So process such a request in a single step.
+  // more than kRecordsPerOperationMax partitions may turn out to need too many metadata records, and must then fail
+  // without any effect. An earlier step couldn't be undone, so such a request is processed in a single step.
   const size_t most = all.size() <= limits::kRecordsPerOperationMax ? config.slice_records : all.size();
   ElectLeadersResponse response;
   absl::btree_set<std::pair<absl::string_view, int32_t>> seen;
@@ -119,8 +119,8 @@ ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const Contr
 }
 
 // LeaderBalance scans the partitions in several steps. One step elects at most kElectionsMax leaders, and stops at that
-// limit even in the middle of a topic. A step that has checked kCheckedPartitionsMax partitions first finishes its
-// current topic, and then stops.
+// limit even in the middle of a topic. A step also stops after checking kCheckedPartitionsMax partitions, but only at
+// the end of a topic.
 constexpr size_t kElectionsMax = 500;
 constexpr size_t kCheckedPartitionsMax = 10'000;
 

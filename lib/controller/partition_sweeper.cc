@@ -47,7 +47,7 @@ bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image
 
 // When a broker's state changes, the controller checks all affected partitions. This check is called a sweep. A Scan
 // object runs one bounded step of a sweep. Most partitions need no change, so a Scan first looks at each partition's
-// compact PartitionState in place. It unpacks that state only if the sweep concerns the partition.
+// compact PartitionState in place. It builds a full PartitionInfo only if the partition may need a change.
 class PartitionSweeper::Scan {
  public:
   Scan(const ControllerConfig& config, const LogReports& reports, const MetadataImage& image)
@@ -167,7 +167,7 @@ bool PartitionSweeper::Drop(const MetadataImage& image, NodeId broker) {
 }
 
 // Queues a sweep, unless the same sweep is already queued. If a kLeaderless sweep is already queued, it restarts from
-// the beginning. The restart is needed because a partition that the sweep has passed may now have an electable replica.
+// the beginning. The restart is needed because a partition that it has already checked may now be able to get a leader.
 void PartitionSweeper::Add(Kind kind, NodeId broker) {
   const auto same = [&](const Sweep& sweep) { return sweep.kind == kind && sweep.broker == broker; };
   const auto known = std::find_if(sweeps_.begin(), sweeps_.end(), same);
