@@ -28,8 +28,8 @@ struct ReassignedPartition {
 };
 
 // Validates the target replicas. A newly added replica must be on a broker that is registered and isn't cordoned. The
-// partition's existing replicas are exempt from that check. So if two of a partition's brokers are gone, the operator
-// can replace one of them while the target still names the second.
+// partition's existing replicas are exempt from that check. For example, if the replicas are [1,2,3] and brokers 2 and
+// 3 have been unregistered, the target [1,4,3] is valid.
 absl::Status CheckTarget(const ReassignedPartition& partition, const ReplicaList& target, const MetadataImage& image) {
   if (target.empty()) return partition.Refuse("has no replica");
   absl::btree_set<NodeId> all;

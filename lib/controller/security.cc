@@ -145,7 +145,7 @@ absl::Status CheckQuotaValue(const ClientQuotaEntity& entity, const std::string&
 // Applies the quota changes of one entity, such as a user.
 //
 // `entities` is the number of entities that have quotas. This function increments it when an entity gets its first
-// quota. It doesn't decrement it when an entity loses its last quota. So the count can be too high for the rest of the
+// quota. It never decrements the count. If an entity loses its last quota, the count is too high for the rest of the
 // request, and a new entity may be refused although the final number would be within `entities_max`.
 absl::Status ChangeQuotas(const ClientQuotaChange& change, size_t entities_max, size_t& entities, Draft& draft) {
   if (absl::Status bad = CheckQuotaEntity(change.entity); !bad.ok()) return bad;

@@ -34,8 +34,9 @@ class Suspicions {
   // joins no ISR and gains no leadership.
   [[nodiscard]] bool IsSuspect(const BrokerInfo& broker, Instant now) const;
 
-  // If a scan of a suspect's partitions finds nothing to change, the caller calls DelayScan. MayScan then returns false
-  // for a while, so that further reports don't each trigger another scan.
+  // A report about a suspect makes the controller scan the suspect's partitions, to take away its leaderships and ISR
+  // memberships. If a scan finds nothing to change, the controller calls DelayScan. MayScan then returns false for a
+  // while, so that further reports don't each trigger another scan.
   [[nodiscard]] bool MayScan(const BrokerInfo& broker, Instant now) const;
   void DelayScan(const BrokerInfo& broker, Instant until) { Of(broker).next_scan = until; }
 

@@ -112,9 +112,8 @@ wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, cons
   if (plain.generation_id_or_member_epoch >= 0 || !plain.member_id.empty() || plain.group_instance_id.has_value()) {
     refused = group->CheckCommit(event, {kCommitVersionForTransactions, caller.client_id, caller.host}, plain);
   }
-  // Accept a transactional commit during a rebalance, although the partition may move to another member. The new owner
-  // can't start from an outdated offset. It sets require_stable in its OffsetFetch request, so it gets no offset until
-  // this transaction has ended.
+  // Accept a transactional commit during a rebalance. This is safe even if the partition moves to another member. The
+  // new owner sets require_stable in its OffsetFetch request, so it gets no offset until this transaction has ended.
   if (refused == wire::kRebalanceInProgress) refused = wire::kNone;
   if (refused == wire::kGroupIdNotFound && !empty()) refused = wire::kUnknownMemberId;
   const wire::OffsetCommitResponse written =

@@ -114,9 +114,9 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
   if (!HasCapacity(event, known)) return wire::kGroupMaxSizeReached;
   if (!HasCommonProtocol(request, known)) return wire::kInconsistentGroupProtocol;
   if (const wire::ErrorCode error = CheckSizes(event, request); error != wire::kNone) return error;
-  // Refuse new members once the group is too large to store in one record of __consumer_offsets. That record stores
-  // only the metadata for the chosen protocol. But metadata_bytes() counts the metadata for every protocol that a
-  // member lists, so it overestimates the record's size. The limit is multiplied by 4 to compensate.
+  // Refuse new members once the group is too large to store in one record of __consumer_offsets. A member may list
+  // several protocols, and metadata_bytes() counts its metadata for all of them. The record stores the metadata for
+  // only one protocol, so metadata_bytes() is an overestimate. The factor 4 allows for that.
   const bool too_much = known == nullptr && members_.metadata_bytes() > 4 * event.RecordBytesMax();
   return too_much ? wire::kGroupMaxSizeReached : wire::kNone;
 }
@@ -165,7 +165,7 @@ void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember*
 
 // Handles the JoinGroup of a static member that has restarted. The member gets a new member id, and requests with the
 // old id are fenced. In a stable group the member keeps its assignment without a rebalance (KIP-345). But if the leader
-// is still computing an assignment, the group rebalances, because that assignment would name the old id.
+// is still computing an assignment, that assignment will name the old id, so the group must rebalance again.
 void ClassicJoin::RejoinStatic(Event* event, const Joining& joining, const std::string& old_id) {
   const bool led = members_.leader() == old_id;
   ClassicMember* member =

@@ -12,11 +12,11 @@
 namespace quorate::groups {
 namespace {
 
-// The limit on the number of pending member ids in a group. An id is pending if the coordinator has sent it in a
+// The limit on the number of reserved member ids in a group. An id is reserved if the coordinator has sent it in a
 // MEMBER_ID_REQUIRED response, and the client hasn't joined with it yet.
 constexpr size_t kPendingMax = 10'000;
 // How long a new member may wait for its first JoinGroup response. A client may time out during that wait, and join
-// again with a new member id. Without this limit, the members that such clients leave behind would fill the group.
+// again with a new member id. Without this limit, the abandoned member ids would fill the group.
 constexpr absl::Duration kNewcomerTimeout = absl::Minutes(5);
 
 // Returns the time at which the member's session expires. A member that waits for a JoinGroup or SyncGroup response

@@ -114,7 +114,7 @@ class ClassicMembers {
   std::map<std::string, size_t, std::less<>> supporters_;  // protocol → how many members support it
   size_t metadata_bytes_ = 0;                              // the total size of all members' protocol metadata
   size_t joins_ = 0;                                       // how many members await a JoinGroup response
-  std::map<std::string, Instant> pending_;                 // issued member ids, and when they expire
+  std::map<std::string, Instant> pending_;                 // reserved member ids, and when they expire
 };
 
 }  // namespace quorate::groups

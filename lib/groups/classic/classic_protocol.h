@@ -39,7 +39,7 @@ inline bool HasValidSession(const Options& options, const wire::JoinGroupRequest
   return session >= options.session_timeout_min && session <= options.session_timeout_max;
 }
 
-// Version 0 has no rebalance timeout, so the session timeout applies.
+// JoinGroup version 0 has no rebalance timeout, so the session timeout is used instead.
 inline int32_t RebalanceTimeoutMs(const wire::JoinGroupRequest& request) {
   return request.rebalance_timeout_ms > 0 ? request.rebalance_timeout_ms : request.session_timeout_ms;
 }

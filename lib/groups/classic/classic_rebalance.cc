@@ -62,8 +62,8 @@ void ClassicRebalance::Rebalance(Event* event, const char* reason) {
 void ClassicRebalance::EndJoinPhase(Event* event) {
   if (state_ != ClassicState::kPreparing) return;
   // In the join phase, the group waits for its members to send JoinGroup. joins() counts the members that have done so.
-  // The phase ends early only when that count equals the number of members. If the count were too high, it would never
-  // be equal, and every join phase would last until its timeout.
+  // The phase ends before its timeout only when joins() equals size(). If joins() exceeded size(), every join phase
+  // would last until its timeout.
   QUORATE_INVARIANT(members_.joins() <= members_.size(), "joins=", members_.joins(), " members=", members_.size());
   const Instant now = event->now.time;
   const bool over = now >= join_ends_ || members_.empty();

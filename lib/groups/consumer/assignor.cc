@@ -96,11 +96,10 @@ constexpr Assignor kAssignors[] = {{"uniform", AssignUniformly}, {"range", Assig
 // subscriber's load is its total number of partitions. Within each topic, partitions move from the most loaded
 // subscriber to the least loaded one, until their loads differ by at most one. The loop always ends, because each move
 // reduces the sum of the squared loads. Balancing one topic takes time in proportion to its subscribers and partitions.
-// Each topic is balanced a few times.
 
-// The limit on balancing rounds. One round balances each topic once. Two or three rounds usually suffice, because
-// balancing one topic rarely unbalances another topic. If the assignment is still slightly uneven after the last round,
-// it is used as it is.
+// The limit on balancing rounds. One round balances each topic once. Balancing one topic can unbalance another topic.
+// That is rare, so two or three rounds usually suffice. If the assignment is still slightly uneven after the last
+// round, it is used as it is.
 constexpr int kRoundsMax = 64;
 
 std::vector<Partitions> AssignAlike(AssignorBoard board, absl::Span<const Subscriber> subscribers) {

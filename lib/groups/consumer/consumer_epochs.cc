@@ -63,8 +63,8 @@ MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& t
     return next;
   }
   next.epoch = target.epoch;
-  // Returns true if this member has just revoked the partition. No other member can own the partition yet, so this
-  // member may take it back.
+  // Returns true if this member has just revoked the partition. Such a partition is still recorded as this member's, so
+  // `is_free` returns false for it. This member may take it back nevertheless.
   const auto is_own = [&](const PartitionId& id) {
     const auto at = std::lower_bound(now.revoking.begin(), now.revoking.end(), OwnedPartition{id, INT32_MIN});
     return at != now.revoking.end() && at->id == id;

@@ -369,8 +369,8 @@ wire::ErrorCode ConsumerGroup::CheckCommit(Event* event, const Caller& caller,
 }
 
 // A member may send a commit just before it learns its next epoch from a heartbeat response. Such a commit carries a
-// stale epoch. The coordinator still accepts a partition's offset if the member has owned that partition ever since the
-// stale epoch.
+// stale epoch. The coordinator still accepts a partition's offset if the member already owned that partition in the
+// stale epoch, and has kept it since.
 bool ConsumerGroup::HasOwnedSinceEpoch(const wire::OffsetCommitRequest& request, const PartitionId& id) const {
   const MemberAssignmentValue& has = members_.Find(request.member_id)->has;
   const int32_t epoch = request.generation_id_or_member_epoch;
