@@ -73,8 +73,8 @@ bool Passes(const std::vector<std::string>& filter, const std::string& value) {
 constexpr absl::Duration kBackoff = absl::Milliseconds(5);
 // The number of offsets that one slice checks. Checking them takes a few milliseconds.
 constexpr size_t kOffsetsPerSlice = 20'000;
-// The minimum time for which an empty group is kept, so that a tool can still see the group in the state Empty. If
-// offsets_check_interval is shorter, that interval is the minimum instead.
+// An empty group is kept for at least min(kEmptyMin, offsets_check_interval), so that admin tools can see it in the
+// state Empty.
 constexpr absl::Duration kEmptyMin = absl::Minutes(1);
 
 bool IsExpiredGroup(const Event& event, const Group& group) {
@@ -87,8 +87,8 @@ bool IsExpiredGroup(const Event& event, const Group& group) {
 // Implements Coordinator (groups/coordinator.h). GroupTable routes requests to the groups, schedules their timers, and
 // removes unneeded groups.
 //
-// A group stays in the table while it has members, issued member ids, records in the log, or offsets. For a request
-// about a group that isn't in the table, a temporary empty group is created.
+// A group stays in the table while it has members, offsets or records in the log. It also stays while a client that has
+// received a member id has yet to join. A request for an unknown group is handled by a temporary empty group.
 //
 // One call appends at most one batch to the log. If a job needs more than one batch, later OnTime calls continue it.
 //
@@ -191,7 +191,7 @@ GroupTable::Entries::iterator GroupTable::Reschedule(Now now, Entries::iterator 
   total_members_ = total_members_ + members - std::exchange(entry.counted_members, members);
   total_offsets_ = total_offsets_ + entry.offsets.size() - std::exchange(entry.counted_offsets, entry.offsets.size());
   if (needed && wake == entry.wake) return std::next(at);
-  // The element in wakes_ points to the entry's key, so erase that element before the entry.
+  // The group's timer in wakes_ holds a view of the entry's key, so erase the timer before the entry.
   const size_t erased = wakes_.erase({entry.wake, at->first});
   QUORATE_INVARIANT(erased == (entry.wake.is_infinite() ? 0 : 1), "group=", at->first, " erased=", erased);
   if (!needed) return entries_.erase(at);
@@ -364,8 +364,8 @@ void GroupTable::Route(Event* event, const Caller& caller, uint64_t token, const
 }
 
 // Switches the group between the classic and the consumer protocol (KIP-848) when a member joins. An empty group takes
-// the new member's protocol. If a classic group has members, and they are consumers, the group is converted as soon as
-// a KIP-848 member joins (K-G9). Its members stay in the converted group.
+// the new member's protocol. A non-empty classic group of consumers switches when a KIP-848 member joins, and keeps its
+// existing members (K-G9).
 void GroupTable::SwitchKindOnJoin(Event* event, const Request& request, Entry* entry) {
   GroupKind kind = entry->group->kind();
   const auto* join = std::get_if<wire::JoinGroupRequest>(&request);

@@ -109,9 +109,10 @@ class Coordinator {
   virtual absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) = 0;
   // After the last Replay, call ReplayPending for each record that belongs to an open transaction, in log order.
   virtual absl::Status ReplayPending(int64_t producer_id, absl::string_view key, absl::string_view value) = 0;
-  // Starts the groups' timers. Each member gets a full session timeout to send a heartbeat. `image` is a view of the
-  // cluster's metadata, and must be at least as new as the metadata that made this broker the leader. An older image
-  // may lack topics that have offsets. The coordinator would treat those topics as deleted, and drop their offsets.
+  // Starts the groups' timers. Each member gets a full session timeout to send a heartbeat.
+  //
+  // `image` is a view of the cluster's metadata. It must include the change that made this broker the leader. An older
+  // image may lack a recently created topic. The coordinator would treat that topic as deleted, and drop its offsets.
   virtual void Start(Now now, MetadataImagePtr image, Effects* out) = 0;
 
   // ---- After Start ----

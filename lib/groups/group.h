@@ -42,10 +42,11 @@ struct Event {
   Effects& out;
   size_t appended_bytes = 0;
 
-  // All records of one event go into one batch, whose size is limited. The limit is split into two parts. SliceBytes()
-  // is the space for all small records together. RecordBytesMax() is the rest, and is the space for one large record.
-  // IsNearlyFull() means that the first part is used up. Append doesn't enforce the limit, so code that appends several
-  // records must check `appended_bytes` itself.
+  // All records of one event go into one batch of at most Options::batch_bytes_max. Append doesn't enforce that limit,
+  // so code that appends several records must check `appended_bytes` or IsNearlyFull() itself.
+  //
+  // IsNearlyFull() becomes true once SliceBytes() have been appended. Until then, the batch still has space for a
+  // record of the largest allowed size, RecordBytesMax().
   [[nodiscard]] size_t RecordBytesMax() const { return options.batch_bytes_max - SliceBytes(); }
   [[nodiscard]] bool IsNearlyFull() const { return appended_bytes >= SliceBytes(); }
   [[nodiscard]] size_t SliceBytes() const { return std::min<size_t>(options.batch_bytes_max / 10, 100'000); }
@@ -160,12 +161,13 @@ class StaticMembers {
     const auto found = instance_id.has_value() ? member_ids_.find(*instance_id) : member_ids_.end();
     return found == member_ids_.end() ? nullptr : &found->second;
   }
-  // The member id that a LeaveGroup refers to. Tools name members by their instance id alone.
+  // Returns the id of the member that a LeaveGroup removes. Admin tools send an empty `member_id`, and identify the
+  // member by its instance id.
   [[nodiscard]] std::string Leaving(const std::string& member_id, const InstanceId& instance_id) const {
     const std::string* const owner = MemberOf(instance_id);
     return member_id.empty() && owner != nullptr ? *owner : member_id;
   }
-  // Returns the error code for a request that names this member id and instance id.
+  // Checks that `instance_id` belongs to `member_id`. Returns NONE if it does, or if the member is dynamic.
   [[nodiscard]] wire::ErrorCode Check(const std::string& member_id, const InstanceId& instance_id) const {
     if (!instance_id.has_value()) return wire::kNone;
     const std::string* const owner = MemberOf(instance_id);

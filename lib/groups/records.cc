@@ -70,8 +70,8 @@ bool IsOffsetKey(absl::string_view key) {
 
 std::string EncodeOffsetKey(const OffsetKey& key) { return EncodeKey(RecordType::kOffset, key); }
 
-// Writes version 1 if the offset has an explicit expiry time, because no other version has that field. Only
-// OffsetCommit versions up to 4 can request an expiry time.
+// Normally writes version 4 of the record. An offset with an explicit expiry time is written as version 1, the only
+// version with that field. Only old clients set an expiry time (OffsetCommit v4 and earlier).
 std::string EncodeOffsetValue(const OffsetValue& value) {
   return EncodeValue(value, value.expire_ms >= 0 ? 1 : 4, kOffsetVersions);
 }

@@ -20,8 +20,8 @@
 
 namespace quorate::groups {
 
-// Asks the coordinator to end a producer's transaction (K-T8). The coordinator applies or discards the offsets that the
-// transaction has committed for any of its groups, and appends the COMMIT or ABORT marker.
+// Asks the group coordinator to end a producer's transaction (K-T8). The coordinator applies or discards the
+// transaction's pending offsets in all groups, and appends the COMMIT or ABORT marker.
 struct MarkerRequest {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;

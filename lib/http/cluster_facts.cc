@@ -82,7 +82,7 @@ void CheckBrokers(const std::vector<BrokerFacts>& brokers, Problems* problems) {
       problems->push_back({"broker_fenced", name + " is shutting down", "Start it again"});
     } else if (!broker.reached.ok()) {
       problems->push_back({"broker_silent", absl::StrCat(name, " doesn't respond: ", Cause(broker.reached)),
-                           "Check that it runs, and that its advertised.listeners can be reached"});
+                           "Check that the broker is running, and that its advertised.listeners can be reached"});
     }
   }
 }
@@ -110,9 +110,9 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
   }
 }
 
-// Reports each certificate that expires within 14 days. A short-lived certificate is reported only in the last fifth of
-// its lifetime: for example, a 10-day certificate in its last 2 days. Otherwise the warning would appear before the
-// automatic renewal is due.
+// Reports each certificate that expires within 14 days. For a short-lived certificate, that warning would appear before
+// its automatic renewal is due. The warning period is therefore limited to a fifth of the certificate's lifetime. For
+// example, a 10-day certificate is reported only in its last 2 days.
 void CheckCertificates(const ClusterFacts& facts, std::vector<HealthProblem>* problems) {
   constexpr absl::Duration kNoticeMax = absl::Hours(24 * 14);
   for (const CertificateFacts& certificate : facts.certificates) {
@@ -237,8 +237,8 @@ void PartitionFacts::Add(absl::string_view topic, int32_t index, const Partition
 
 DiskFacts::Space DiskFacts::space() const {
   if (free_bytes < 0) return Space::kEnough;
-  // The reserve is the disk space that a broker keeps free. After a disk has filled up, the broker accepts records
-  // again only once the free space exceeds 9/8 of the reserve. A disk therefore counts as full up to that level.
+  // A broker starts to refuse records when the free space falls to `reserve_bytes`. It keeps refusing them until the
+  // free space exceeds 9/8 of `reserve_bytes`. So the disk counts as full unless it has more free space than that.
   if (free_bytes - reserve_bytes <= reserve_bytes / 8) return Space::kFull;
   const int64_t margin = total_bytes > 0 ? total_bytes / 100 * kLowDiskPercent : reserve_bytes;
   return free_bytes - reserve_bytes < margin ? Space::kLow : Space::kEnough;

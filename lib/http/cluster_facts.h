@@ -80,9 +80,9 @@ struct DiskFacts {
   int64_t reserve_bytes = 0;  // records are refused when `free_bytes` falls to this value
 };
 
-// The validity period of one certificate of a TLS listener. For the listener's own chain, this struct describes the
-// certificate that expires first, because one expired certificate breaks the chain. For the listener's trust store, it
-// describes the certificate that expires last, because the store is usable until all its certificates have expired.
+// The validity period of a TLS listener's certificate chain or trust store. One certificate represents each:
+// * In a chain, it is the first certificate to expire, because one expired certificate breaks the chain.
+// * In a trust store, it is the last certificate to expire, because the store is usable until then.
 struct CertificateFacts {
   NodeId node = kNoNode;
   std::string listener = {};

@@ -171,8 +171,8 @@ bool Listener::Handshake(Connection* connection) {
         LogLevel::kWarning, "net",
         absl::StrCat("event=tls_handshake_failed port=", port_, " error=\"", step.status().message(), "\""));
   }
-  // After a failed handshake, don't wait for a request. But don't close the connection yet either, or the client might
-  // lose the TLS alert or the HTTP refusal. The listener discards the client's input until the client closes.
+  // The handshake has failed. If the listener closed the connection now, the client might lose the TLS alert or the
+  // HTTP 400 response. So the listener keeps the connection open, and discards input until the client closes.
   connection->tls = nullptr;
   if (connection->state != Connection::State::kWriting) connection->Respond("");
   return true;

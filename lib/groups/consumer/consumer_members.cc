@@ -54,9 +54,8 @@ ConsumerMember* ConsumerMembers::Join(Event* event, const Newcomer& newcomer, Re
     ConsumerMember* const old = &members_.at(*owner);
     const bool is_away = old->has.epoch == kEpochOfAbsence;
     if (old->id == newcomer.id && !is_away) return old;  // the member is retrying after a lost response
-    // Normally a new member may take over an instance id only after the old member has announced that it is leaving.
-    // The classic protocol has no such announcement. So if either of the two members uses the classic protocol, the new
-    // member may take over the instance id at any time.
+    // A new member normally takes over an instance id only after the old member has announced that it is leaving.
+    // The classic protocol has no such announcement, so the rule doesn't apply if either member uses that protocol.
     if (is_away || old->info.classic.has_value() || newcomer.is_classic) return TakeOver(event, old, newcomer.id);
     *refusal = {wire::kUnreleasedInstanceId,
                 absl::StrCat("Static member ", newcomer.id, " with instance id ", *newcomer.instance_id,
@@ -85,8 +84,7 @@ ConsumerMember* ConsumerMembers::Add(const std::string& id, const std::optional<
 
 // Replaces the static member `old`, whose client has stopped. The new member inherits the old member's assignment.
 ConsumerMember* ConsumerMembers::TakeOver(Event* event, ConsumerMember* old, const std::string& member_id) {
-  // An earlier join of the same client may have left a stale member behind under the new member id. Remove that stale
-  // member.
+  // The group may already have a member with the id `member_id`, left over from an earlier join of the same client.
   if (member_id != old->id && members_.contains(member_id)) Remove(event, member_id);
   ConsumerMember taken = std::move(*old);
   members_.erase(taken.id);

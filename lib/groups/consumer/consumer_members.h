@@ -35,8 +35,8 @@ struct ConsumerMember {
   MemberAssignmentValue has;  // the current assignment and the member epoch
   Partitions target;          // the target assignment
   Instant alive_until;        // the end of the session
-  // The end of the member's rebalance timeout. By this deadline, the member must have revoked the partitions that it
-  // has to give up. A member on the classic protocol must instead have sent its next JoinGroup or SyncGroup.
+  // The end of the member's rebalance timeout. For a KIP-848 member, this is the deadline for revoking partitions. For
+  // a member on the classic protocol, it is the deadline for the next JoinGroup or SyncGroup.
   Instant done_by = Instant::Infinite();
   bool is_logged = false;  // whether `info` has been written to __consumer_offsets
 };
@@ -66,7 +66,7 @@ class ConsumerMembers {
   // ---- Joining and leaving ----
   // Returns null if the member is refused.
   ConsumerMember* Join(Event* event, const Newcomer& newcomer, Refusal* refusal);
-  // Adds a member regardless of the limits.
+  // Adds a member, even if the group has reached its maximum size.
   ConsumerMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
   void Remove(Event* event, const std::string& id);
   // Removes members that have missed a deadline. Returns whether a member was removed.

@@ -15,9 +15,9 @@ namespace {
 
 // RE2's memory limit for one compiled regex. It is enough for a regex that lists a thousand topics, as in "a|b|c".
 constexpr int64_t kMemoryMax = 1 << 20;
-// The search for the topics that match a regex is split into short runs, called slices. This constant limits the work
-// in one slice. The work is counted in steps: the compiled regex's instruction count times the characters scanned. A
-// slice takes about 1 ms, or 20 ms for a deliberately slow regex.
+// The search for the topics that match a regex is split into short runs, called slices. kStepsMax limits the number of
+// steps in one slice. A step applies one instruction of the compiled regex to one character of a topic name. A slice
+// takes about 1 ms, or 20 ms for a deliberately slow regex.
 constexpr int kStepsMax = 10'000'000;
 constexpr int kNameMax = 249;
 
@@ -28,9 +28,8 @@ RE2::Options OptionsForTopics() {
   return options;
 }
 
-// A regular expression is resolved again after each metadata change. To keep searches from taking much of the
-// coordinator's time, the next search is delayed. The delay is kDelayPerSlice times the number of slices that the last
-// search took. For example, a search that took three slices delays the next search by three seconds.
+// A search must be repeated when the metadata changes. A delay between searches keeps them from taking much of the
+// coordinator's time. For example, if a search took three slices, the next search waits for 3 * kDelayPerSlice.
 constexpr absl::Duration kDelayPerSlice = absl::Seconds(1);
 
 }  // namespace
@@ -197,8 +196,8 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
 }
 
 // After a metadata change, each of the group's regular expressions needs a new search. This function runs only one
-// slice, for the first regex. That usually finishes the job, because most groups have at most one regex, and most
-// searches need only one slice. The group's timer does any remaining work later, through ContinueSearches.
+// slice of one search. That is usually enough, because most groups have at most one regex, and most searches need only
+// one slice. If work remains, the group's timer calls ContinueSearches later.
 bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
   if (checked_at_ == newest || event->now.time < next_check_) return false;
