@@ -4,8 +4,8 @@
 // once free space falls to a reserve (quorate.data.reserve.bytes). Writes resume automatically once there is more space
 // (F-D10).
 //
-// The reserve keeps the metadata log working, and leaves space to record deletions. It also leaves space to copy
-// batches from the journal (the partitions' shared write-ahead log) to their segments.
+// The reserve leaves space for the writes that must continue on a full disk: appending to the metadata log, logging
+// deletions, and copying batches from the journal (the partitions' shared write-ahead log) to their segments.
 //
 // Thread-safe. It queries the file system at most a few times a second. Between queries, it estimates the free space
 // from the bytes that callers report. While there is enough space, Check and Take need no lock.
@@ -56,9 +56,9 @@ class FreeSpace {
   void GiveBack(uint64_t bytes);  // call after deleting the files that used the borrowed bytes
 
   void AllowReserve(const PartitionKey& key);
-  // Returns true if the partition may use the reserve, and enough of the reserve is left. A leader checks each batch
-  // twice: before it assigns offsets (with `is_new`), and when it writes the batch. The first check demands more free
-  // space. The margin ensures that a batch with offsets doesn't fail the second check.
+  // Returns true if the partition may use the reserve, and enough of the reserve is left. A leader calls this method
+  // twice per batch: before it assigns offsets (with `is_new`), and when it writes the batch. The first call demands
+  // more free space than the second, so that a batch isn't refused after it has been given offsets.
   bool HasReserveFor(const PartitionKey& key, bool is_new = false);
 
  private:
@@ -75,8 +75,8 @@ class FreeSpace {
   Mutex mutex_;
   uint64_t free_ QUORATE_GUARDED_BY(mutex_) = UINT64_MAX;
   uint64_t unsettled_ QUORATE_GUARDED_BY(mutex_) = 0;
-  // Record bytes accepted between the last two queries. These bytes may not have been on disk at the last query, so
-  // they are still subtracted from `free_`.
+  // Record bytes accepted between the last two queries of the file system. Some of them may have been written after the
+  // last query, so `free_` may not reflect them. The estimate of the free space therefore subtracts them.
   uint64_t taken_before_ QUORATE_GUARDED_BY(mutex_) = 0;
   State state_ QUORATE_GUARDED_BY(mutex_) = State::kEnough;
 

@@ -26,9 +26,9 @@
 // Threads: the journal is thread-safe, but two threads must not make calls for the same partition at the same time.
 //
 // Callbacks: each callback runs once, and never inside the call that passed it. A callback may call the journal again.
-// Keep callbacks short, because the next group commit waits for them. If a method changes data, its callback runs in
-// call order, unless the method's comment says otherwise. The callbacks of Open(), Read() and SeekTime() run in any
-// order, as soon as the data has been read.
+// Keep callbacks short, because the next group commit waits for them. Methods that change data run their callbacks in
+// the order of the calls, unless a method's comment says otherwise. The callbacks of Open(), Read() and SeekTime() run
+// in any order, as soon as the data has been read.
 //
 // Errors: the journal reports every refusal as an error. If a call fails with Outcome::kNotApplied, it has changed
 // nothing. If a write or sync fails, the directory goes offline until the next start. Every later call then fails with
@@ -224,9 +224,9 @@ struct JournalOptions {
   bool direct_io = false;  // quorate.data.direct.io: direct writes may bypass the page cache
   // The settler normally copies a batch to its segment once the batch has been in the journal for this long.
   absl::Duration settle_age = absl::Seconds(10);
-  // If true, the settler waits for OnSegmentLimitsSet before it copies any batch. Otherwise it would copy recovered
-  // batches at startup without knowing their topic's segment.bytes and segment.ms. The wait ends early if the journal
-  // shuts down, repairs a segment, or runs out of disk or journal space.
+  // If true, the settler copies no batch after startup until OnSegmentLimitsSet is called. The settler then knows each
+  // topic's segment.bytes and segment.ms when it copies the recovered batches. The wait ends early if the journal shuts
+  // down, repairs a segment, or runs out of disk or journal space.
   bool waits_for_segment_limits = false;
   // quorate.data.journal.retention.ms: a journal file is replaced once its oldest batch has been in it for this long.
   absl::Duration journal_retention = absl::InfiniteDuration();
@@ -275,9 +275,11 @@ class Journal {
   // Returns the offsets that can't be read (see PartitionState::damaged). By the time a Read reports damage, the range
   // is already in this list. The list is empty for an unknown partition.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
-  // Returns the broker epoch that Open found on disk. The broker shows this epoch to the controller, as proof that its
-  // logs are complete. So the result is nullopt if the directory may have lost acknowledged records at unknown offsets.
-  // Damage at known offsets (see DamagedRanges) leaves the epoch valid, because a replica can repair such damage.
+  // Returns the broker epoch that Open found on disk. The broker sends this epoch to the controller, as proof that its
+  // logs are complete.
+  //
+  // Returns nullopt if the directory may have lost acknowledged records, and the journal can't tell which ones. Damage
+  // at known offsets (see DamagedRanges) doesn't count as such a loss, because it can be repaired from another replica.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 
   // ---- Changes. Each is on disk once it completes with OK. ----
@@ -333,9 +335,9 @@ class Journal {
   // `done` gets the offset at which the caller should continue. It doesn't always run in call order. If it gets
   // kOverloaded, try again in a moment.
   //
-  // The journal rewrites one segment at a time, and one segment may take several Repair calls. The journal finishes the
-  // segment when a call reaches the end of the damage or of the segment. It also finishes the segment if the next call
-  // doesn't come in time. DamagedRanges still lists the repaired offsets until the segment is finished.
+  // The journal rewrites one segment at a time, and one rewrite may span several Repair calls. DamagedRanges keeps
+  // listing the repaired offsets until the rewrite is finished. The journal finishes the rewrite when a call reaches
+  // the end of the damage or of the segment, or when it times out waiting for the next call.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
   // Atomically installs `log`, a copy of another broker's segments, as the partition's log. The partition must never
   // have had a record.
@@ -348,7 +350,7 @@ class Journal {
   // Reads from the tail, in memory. Returns nullopt if the batches have left the tail. The caller must then use Read.
   virtual std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) = 0;
   // Reads from the disk, so it also finds batches that have left the tail. Each returned slice is either a buffer in
-  // memory or a range of a file. Such a file has a descriptor(). The method verifies the batches, and stops before a
+  // memory or a range of a file whose descriptor() is valid. The method verifies the batches, and stops before a
   // damaged range.
   //
   // Fails with kCorruption if `from` lies inside a damaged range. Fails with kInvalidArgument if `from` is below the
@@ -372,7 +374,7 @@ class Journal {
   // * The calls that wait to be written have reached queue_bytes.
   // * The journal is more than three quarters full.
   // * The journal is more than half full, and appends have exceeded a rate limit. The limit gives the settler time to
-  //   free space. It falls as the journal fills.
+  //   free space. The fuller the journal is, the lower the allowed rate.
   [[nodiscard]] virtual bool HasQueueSpace() const = 0;
   // Like HasQueueSpace, but considers only the partition's own data directory.
   [[nodiscard]] virtual bool HasQueueSpaceFor(PartitionKey key) const = 0;

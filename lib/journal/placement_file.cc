@@ -58,8 +58,8 @@ bool ApplyPlacementLine(absl::string_view line, Placement* placement) {
 
 }  // namespace
 
-// If the last line is incomplete, the whole file counts as damaged. The line can't just be ignored as a torn write,
-// because it may have been complete and durable, and corrupted later.
+// If the last line is incomplete, the whole file counts as damaged. The cause may be a harmless torn write, but it may
+// also be later corruption of a durable line. In the second case, ignoring the line could lose track of a partition.
 std::optional<Placement> ReadPlacement(FileSystem* files, const std::string& directory) {
   const absl::StatusOr<std::unique_ptr<File>> file = files->Open(JoinPath(directory, kPlacementName), OpenMode::kRead);
   const absl::StatusOr<uint64_t> size = file.ok() ? (*file)->Size() : file.status();

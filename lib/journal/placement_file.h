@@ -6,8 +6,8 @@
 // partitions again in another directory, as empty logs. Each start rewrites the file from the contents of the data
 // directories.
 //
-// An outdated file is dangerous, because it may lack a partition. A missing file is safe, because the node then starts
-// only if all its directories are available. So if a write to the file fails, the file is deleted.
+// If a write to the file fails, the file is deleted, because an outdated file may lack a partition. A missing file is
+// safe: without the file, the node starts only if all its directories are available.
 //
 // Thread-safe. The thread `quorate-place` does the writing, with one sync for all queued changes.
 #ifndef QUORATE_JOURNAL_PLACEMENT_FILE_H_

@@ -92,9 +92,9 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
       return opened.status();
     }
   }
-  // Release 0.2 finds the partitions only if they are all in one directory. So while a downgrade to that release is
-  // possible, all new partitions go to the first directory. Move the directories that hold partitions to the front, so
-  // that the new partitions join the existing partitions.
+  // Release 0.2 supports only one data directory. While a downgrade to that release is possible, all new partitions
+  // therefore go to journals_[0]. That must be the directory with the existing partitions, so move the non-empty
+  // directories to the front.
   std::stable_partition(routing->journals_.begin(), routing->journals_.end(),
                         [](const auto& journal) { return !journal->Partitions().empty(); });
   if (absl::Status status = routing->FindRoutes(); !status.ok()) return status;
@@ -168,8 +168,8 @@ absl::Status RoutingJournal::FindAbsent(const std::optional<Placement>& stored) 
     if (std::ranges::any_of(ids_, [&](const auto& open) { return open.second == directory.id; }))
       return directory.cause;
     for (const auto& [key, partition] : stored->partitions) {
-      // Trust the placement file even if an open directory also has the partition. The open directory's copy is
-      // outdated.
+      // The partition counts as absent even if an open directory has a copy of it. The placement file names the
+      // directory with the current log, so any other copy is outdated.
       if (partition.directory == directory.id) absent_[key] = {i, partition.topic};
     }
   }
@@ -278,7 +278,7 @@ void RoutingJournal::Create(PartitionKey key, std::string topic, Done done) {
   });
 }
 
-// Erases the partition's route, but only if the partition's removal is durable. If the route were erased earlier, the
+// Erases the partition's route, but only once the partition's removal is durable. If the route were erased earlier, the
 // partition could be recreated in another directory. A crash could then leave the partition in both directories.
 void RoutingJournal::ForgetIfRemoved(const PartitionKey& key) {
   const MutexLock lock(mutex_);

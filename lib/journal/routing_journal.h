@@ -9,8 +9,8 @@
 // file, which lists the directory of every partition (placement_file.h).
 //
 // A new partition goes to the directory with the fewest partitions. Only directories that accept records are
-// candidates. Create(key) and Open(key) complete only when the placement file lists the partition. So their callbacks
-// may run in a different order than the calls.
+// candidates. Create(key) and Open(key) also wait until the placement file lists the partition. Because of that wait,
+// their callbacks may run after the callbacks of later calls.
 #ifndef QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 #define QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 
@@ -43,8 +43,7 @@ struct UnavailableDirectory {
 
 struct RoutingOptions {
   std::string placement_path = {};  // the placement file's directory; empty if the node keeps no placement file
-  // The id of the one directory that must be available. Open then tolerates other unavailable directories. If no id is
-  // set, Open fails when any directory is unavailable.
+  // If set, Open needs only the directory with this id to be available. If unset, Open needs all directories.
   std::optional<DirectoryId> required = {};
   std::vector<UnavailableDirectory> unavailable = {};  // directories that the caller already found unusable
 };

@@ -95,9 +95,10 @@ bool LogScanner::IsAtZeroTail() {
   return true;
 }
 
-// This value is added to each imported producer id, so that the id is above any id that a cluster hands out. Setting
-// bit 48 instead of adding wouldn't work for a log that is imported a second time. Such a log can contain both id 5 and
-// id 2^48 + 5, and the two ids must stay distinct.
+// This value is added to each imported producer id, so that the id is above any id that a cluster hands out.
+//
+// The value must be added, not ORed in. A log that has been imported before can contain both id 5 and id 2^48 + 5, and
+// an OR would turn them into the same id.
 constexpr int64_t kImportedIdShift = int64_t{1} << 48;
 
 void ShiftProducerId(const wire::Batch& batch, char* copy) {
@@ -205,9 +206,10 @@ absl::StatusOr<Offset> ReadCheckpointOf(FileSystem* files, absl::string_view dir
   return Offset(0);
 }
 
-// The checkpoint file is in the parent of the partition's directory, and symbolic links make that parent ambiguous.
-// First try the path as the user gave it; this works if Kafka's partition directory is a link to another disk. Then try
-// the resolved path; this works if the user gave "." or a link to Kafka's partition directory.
+// The checkpoint file is in the parent of the partition's directory. The path may contain symbolic links, so this
+// function looks in two places:
+// 1. The parent of the path as the user gave it. This is right if Kafka's partition directory links to another disk.
+// 2. The parent of the resolved path. This is right if the user gave "." or a link to Kafka's partition directory.
 absl::StatusOr<Offset> Copier::ReadCheckpoint(absl::string_view name) const {
   absl::StatusOr<Offset> given = ReadCheckpointOf(job_.files, job_.from, name);
   if (!given.ok() || *given > Offset(0)) return given;

@@ -64,8 +64,8 @@ absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
 
 // CopyLog writes the copy to this subdirectory of the data directory.
 inline constexpr absl::string_view kCopyDirectoryName = "quorate-import";
-// A compaction gives its new segments temporary names that contain the compaction's number (BASE.log.PASS.cleaned).
-// Imported segments get such names too, with this number. No compaction uses this number.
+// Imported segments get temporary names of the same form as a compaction's output: BASE.log.PASS.cleaned. PASS is
+// normally the number of the compaction pass. This value of PASS is reserved for imports.
 inline constexpr uint64_t kImportPass = 1;
 inline constexpr Epoch kImportEpoch{0};
 
@@ -73,11 +73,11 @@ inline constexpr Epoch kImportEpoch{0};
 // and aren't part of the partition's log. They become the partition's log when the caller writes the returned Change to
 // the journal (the shared write-ahead log).
 //
-// A sweep normally deletes files that belong to no log, but it spares these segments while the import is running. If
-// the node crashes before the Change is written, the partition stays empty, and a sweep after the restart deletes the
-// segments.
+// A background cleanup deletes files that belong to no log, but it skips these segments while the import is running.
+// If the node crashes before the Change is written, the partition stays empty. The cleanup then deletes the segments
+// after the restart.
 //
-// The methods block. They run on the thread `quorate-settle`, which also does the sweeps.
+// The function blocks. It runs on the thread `quorate-settle`, which also does the cleanup.
 absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, SharedCatalog* catalog,
                                  const PartitionKey& key, const CopiedLog& log);
 

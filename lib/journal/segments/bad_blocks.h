@@ -34,8 +34,8 @@ class BadBlocks {
                     std::string* out);
 
  private:
-  // The byte range and the time of a file's first failed read. A failing block counts as lost only when kLostAfter has
-  // passed since that time. The wait applies once per file: further failing blocks of the file don't wait again.
+  // The byte range and the time of a file's first failed read. No block of the file counts as lost until kLostAfter has
+  // passed since that read. If more blocks of the file fail, they don't restart the timer.
   struct Suspect {
     uint64_t position = 0;
     uint64_t length = 0;

@@ -77,8 +77,8 @@ bool DamageTracker::CheckOwner(const PartitionKey& key) {
   const PartitionDirectories directories(options_.files, options_.path);
   const absl::StatusOr<Uuid> foreign = directories.ForeignTopic(key, topic);
   if (!foreign.ok() || foreign->is_zero()) return foreign.ok();
-  // Clearing settled_before makes the settler (the background writer of segments) check the directory again. The
-  // settler then adds the suffix "-stray" to the directory before it touches any file.
+  // The directory belongs to another topic, so the settler (the background writer of segments) must not write to it.
+  // Clearing settled_before makes the settler check the directory again, and rename it with the suffix "-stray".
   catalog_->With([&](Catalog& catalog) {
     if (PartitionLog* log = catalog.Find(key)) log->settled_before = false;
   });

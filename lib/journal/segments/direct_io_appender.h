@@ -5,8 +5,8 @@
 // append rewrites the file's last partial block and is padded with zeros. Space is preallocated, so that a full disk is
 // detected before any byte is written.
 //
-// While an appender is attached, its file is therefore longer than its data. Detach() truncates the file. After a
-// crash, the background writer of segments (settler.h) truncates the file instead.
+// The padding and the preallocation make a file longer than its data. Detach() truncates the file. After a crash, the
+// background writer of segments (settler.h) truncates the file instead.
 //
 // Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_SEGMENTS_DIRECT_IO_APPENDER_H_
@@ -27,8 +27,8 @@
 
 namespace quorate::journal {
 
-// For this long after a read from a segment, writes use the page cache instead of direct I/O. A lagging consumer then
-// finds the newer batches in memory.
+// A read from a segment suggests that a consumer is lagging. For this long after such a read, writes use the page cache
+// instead of direct I/O, so that the consumer finds the newer batches in memory.
 inline constexpr absl::Duration kPageCacheTime = absl::Seconds(10);
 
 // Holds the writes that are waiting in the shared buffer, at most one per file.

@@ -14,8 +14,8 @@
 namespace quorate::journal {
 namespace {
 
-// A partition's load is the number of bytes that it appends per kWindow, divided by JournalOptions::direct_bytes. The
-// partition can count as busy once its load reaches kBusyLoad. It counts as quiet while its load is below kQuietLoad.
+// To count as busy, a partition must append at least kBusyLoad * JournalOptions::direct_bytes within one kWindow. It
+// counts as quiet while it appends less than kQuietLoad * direct_bytes per kWindow.
 constexpr uint64_t kBusyLoad = 16;
 constexpr uint64_t kQuietLoad = 4;
 constexpr absl::Duration kQuietTimeMax = absl::Seconds(5);
@@ -94,9 +94,9 @@ void DirectWriter::Count(absl::Span<const Append> appends) {
     Load& load = loads_[append.key];
     load.bytes += append.summary->bytes;
     if (std::exchange(load.last_group, groups_) != groups_) ++load.groups;
-    // Direct writes cost the partition a sync of its own. That sync is worthwhile only if the partition appends at
-    // least direct_bytes per group commit on average. FlushMode::kNone doesn't sync each commit, so in that mode only
-    // the bytes per window matter.
+    // A directly written partition needs an extra sync in each group commit. The sync pays off only if the partition
+    // appends at least direct_bytes per group commit on average. FlushMode::kNone has no such sync, so this condition
+    // doesn't apply in that mode.
     const bool is_busy = load.bytes / std::max(kBusyLoad, syncs ? load.groups : 0) >= options_.direct_bytes;
     if (is_busy && !Has(append.key)) Request(append.key, options_.clock->Now());
   }
@@ -121,8 +121,8 @@ void DirectWriter::Request(const PartitionKey& key, Instant now) {
 bool DirectWriter::CheckGrant(Stream* stream) {
   return catalog_->With([&](Catalog& catalog) {
     const PartitionLog* log = catalog.Find(stream->key);
-    // A damaged partition can't be written directly. The settler (the background writer of segments) must roll a new
-    // segment, because a repair needs the old segment to stop growing.
+    // A damaged segment must stop growing before it can be repaired. So a damaged partition goes back to the settler
+    // (the background writer of segments), which rolls a new segment.
     if (log == nullptr || !log->damage.empty()) return false;
     if (!log->direct) return log->wants_direct;
     if (!log->settled_before) return false;
@@ -147,9 +147,9 @@ bool DirectWriter::StaysBusy(Stream* stream, Instant now) const {
   const Load load = found == loads_.end() ? Load() : found->second;
   if (options_.flush == FlushMode::kJournal && 2 * load.bytes < load.groups * options_.direct_bytes) return false;
   if (load.bytes / kQuietLoad >= options_.direct_bytes) stream->busy_at = now;
-  // If a stream becomes idle while it is still catching up, stop it after only one window. Otherwise the partition's
-  // old batches would be stuck in the journal. The stream copies them only when new batches arrive, and the settler
-  // doesn't copy them while the stream exists.
+  // A stream that is catching up copies old batches out of the journal only when new batches arrive. The settler
+  // doesn't copy them while the stream exists. An idle stream would leave them stuck in the journal, so it is stopped
+  // after just one quiet window.
   if (stream->state != State::kDirect) return now - stream->busy_at <= kWindow;
   // Check that the file still exists, because writes and syncs succeed even on a removed file.
   const std::string path =
@@ -321,9 +321,9 @@ absl::Status DirectWriter::AddBatches(Stream* stream, Append* append) {
   return absl::OkStatus();
 }
 
-// Asks the kernel to start writing the new bytes to the disk. If a sync follows at once, the request covers all new
-// bytes. Otherwise it ends at a multiple of kWriteOutBytes. The request then skips the partly filled last page, which
-// the next append would dirty again.
+// Asks the kernel to start writing the new bytes to the disk. If a sync follows at once, the kernel is asked to write
+// all new bytes. Otherwise the end of the range is rounded down to a multiple of kWriteOutBytes. The rounding avoids
+// writing the partly filled last page, which the next append would dirty again.
 absl::Status DirectWriter::StartWriteOut(Stream* stream) const {
   const bool is_all = options_.flush == FlushMode::kJournal && stream->state == State::kDirect;
   const uint64_t bytes = stream->writer->segments().back().bytes;

@@ -18,9 +18,9 @@
 //    copies a few runs to the segment. Meanwhile, new batches still go to the journal. When no run is left, the stream
 //    produces its first extent. That extent also covers the copied runs, so the journal can then free their space.
 // 3. Written bytes belong to the log only once a durable extent covers them. The settler later removes uncovered bytes.
-// 4. A stream syncs its batches, and a new segment's directory entry, before the journal writes the extent.
-//    FlushMode::kNone is an exception: the stream syncs the batches just before the journal's next sync. Recovery
-//    therefore checks that the batches of the newest extents exist.
+// 4. A stream syncs its batches, and a new segment's directory entry, before the journal writes the extent. With
+//    FlushMode::kNone, the batches are synced later, just before the journal's next sync. An extent can then reach the
+//    disk before its batches, so recovery checks that the batches of the newest extents exist.
 // 5. A stream stops before the journal writes a change that may remove the active segment or the runs. A truncation is
 //    such a change.
 // 6. A failed write or sync takes the data directory offline. The exception is a write that fails for lack of space,
@@ -135,9 +135,9 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // If WriteBatches, CopyRuns or AddBatches fails, FallBack can send the new batches to the journal instead (rule 6).
-  // That is safe only if the failure hasn't harmed the batches of earlier extents. A failed sync could discard those
-  // batches, so these three methods never sync them.
+  // WriteBatches, CopyRuns and AddBatches must never sync the batches of earlier extents, because a failed sync could
+  // lose those batches. After an error from these methods, FallBack may keep the directory online and send only the new
+  // batches to the journal (rule 6). Such a loss would then go unnoticed.
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);

@@ -87,8 +87,8 @@ constexpr size_t kPartBytesMax = 4u << 20;  // the most that is read into memory
 constexpr size_t kSendFileBytesMin = 64u << 10;
 constexpr size_t kSendFileBatchBytesMin = 8u << 10;
 constexpr size_t kIdleBufferBytesMax = 8u << 20;
-// The tail is the in-memory cache of the newest batches. A read counts as near the log end if its lag in bytes is at
-// most the tail's size divided by this number.
+// A read counts as near the log end if it lags by at most tail_bytes / kNearPartsOfTail bytes. tail_bytes is the size
+// of the in-memory cache of the newest batches.
 constexpr uint64_t kNearPartsOfTail = 8;
 
 bool IsTransientError(const absl::Status& error) { return ErrnoOf(error) == EIO || IsOutOfDescriptors(error); }
@@ -281,8 +281,8 @@ LogReader::MaybeSlices LogReader::ReadRuns(const PartitionKey& key, const Source
     const absl::string_view all = **bytes;
     size_t taken = 0;
     for (absl::string_view rest = all.substr(0, CountedBytes(run, all)); const auto batch = wire::TakeBatch(&rest);) {
-      // This batch's CRC isn't checked yet, so its last offset may be corrupt. Take the end of its offsets from the
-      // next batch's base offset instead. ReadRun has verified all base offsets, with the journal entry's checksum.
+      // This batch's CRC isn't checked yet, so its last offset may be corrupt. Use the next batch's base offset as the
+      // end of the range. Base offsets can be trusted, because ReadRun has verified a checksum that covers them.
       const OffsetRange offsets{Offset(batch->header.base_offset),
                                 rest.empty() ? run.last + 1 : Offset(wire::ReadBatchHeader(rest.data()).base_offset)};
       if (offsets.end <= from) continue;
@@ -552,9 +552,9 @@ absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) con
   if (!log.has_value()) return UnknownPartitionError(key);
   PartitionState state{log->start, log->high_watermark, log->end,    log->epochs, kNoOffset,
                        {},         log->damage,         log->damaged};
-  // If a producer snapshot is lost, fall back to an older snapshot. But if the read error is transient, fail the call,
-  // so that the caller can retry. Falling back can lose information: once a producer's records are deleted, the newer
-  // snapshot may be the only record of that producer's state.
+  // Use the newest producer snapshot that can be read. After a transient read error, fail the call so that the caller
+  // can retry. Falling back to an older snapshot is a last resort: if a producer's batches have been deleted, its state
+  // may exist only in the newer snapshot.
   for (size_t i = log->snapshots.size(); i-- > 0 && state.snapshot_offset == kNoOffset;) {
     absl::StatusOr<std::string> snapshot = ReadSnapshot(key, log->topic, log->snapshots[i]);
     if (IsTransientError(snapshot.status())) return snapshot.status();
