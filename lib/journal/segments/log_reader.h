@@ -49,7 +49,7 @@ inline constexpr size_t kFarLanes = 3;  // the far lanes are numbered from 1
 struct OpenSegmentFiles {
   std::string path;
   std::shared_ptr<File> file;
-  uint64_t generation = 0;               // PartitionLog::generation at opening; a change makes the files outdated
+  uint64_t generation = 0;               // the files are outdated once PartitionLog::generation differs from this
   std::unique_ptr<File> index;           // null if there was none
   std::map<Offset, uint64_t> resume_at;  // maps the offset at which a read ended to its file position
   OffsetRange served = {};               // the latest contiguous range of offsets that was read
@@ -120,8 +120,8 @@ class LogReader {
   absl::StatusOr<std::string> ReadSnapshot(const PartitionKey& key, const std::string& topic,
                                            const ProducerSnapshot& snapshot) const;
 
-  // Returns the partitions whose segments were read since the last call. Includes only partitions whose writes bypass
-  // the journal (direct_writer.h).
+  // Some partitions bypass the journal and write straight to their segments (direct_writer.h). Returns those of them
+  // whose segments were read since the last call.
   std::set<PartitionKey> TakeDirectPartitionsRead();
   // Whether any partition's segments were read within the last `time`.
   [[nodiscard]] bool WasSegmentReadWithin(absl::Duration time) const;
@@ -130,7 +130,7 @@ class LogReader {
   void CloseObsoleteFiles();
   void CloseFilesOf(const PartitionKey& key);
   void CloseAllFiles();
-  // Sets the executor that closes the files of dropped slices. Set it to null before that executor ends.
+  // Sets the executor on which SliceFiles closes files. Call this again with null before that executor stops.
   void SetClosingExecutor(Executor* executor) { slice_files_->SetExecutor(executor); }
 
  private:
@@ -159,14 +159,14 @@ class LogReader {
   MaybeSlices ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
   MaybeSlices ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
                        size_t max_bytes) const;
-  // Reads the run's frame into `*frame`, and returns its batches. Sets `*path` and `*position` to the journal file and
-  // the position of the first batch. Returns nullopt if the run has been copied to the partition's segments, and its
-  // journal file has been recycled.
+  // Reads the frame (journal entry) that holds `run` into `*frame`, and returns the run's batches. Sets `*path` to the
+  // journal file, and `*position` to the first batch's position in that file. Returns nullopt if the journal file has
+  // been recycled; the batches are then in the partition's segments.
   absl::StatusOr<std::optional<absl::string_view>> ReadRun(const Run& run, std::string* frame, std::string* path,
                                                            uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
-  // Finds the first batch or damaged range that ends after `offset`. The caller may use only the batch's parsed header,
-  // because the batch's bytes are freed before Locate returns.
+  // Finds the first batch or damaged range that ends after `offset`. Only the header of the returned batch is valid.
+  // The batch's bytes are freed before Locate returns.
   absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenSegmentFiles& open, const Source& source,
                                                              Offset offset) const;
   // Returns null if the partition's segments have changed since `source` was looked up.

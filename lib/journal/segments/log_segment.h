@@ -31,8 +31,9 @@ struct LogSegment {
 
   // ---- In memory only ----
   uint64_t unindexed = UINT64_MAX;  // bytes after the last index entry; UINT64_MAX: unknown
-  // How many times the catalog had been saved when this segment was closed; UINT64_MAX while the segment is active. The
-  // two newest copies of the catalog are kept on disk. So after two more saves, both copies list the complete segment.
+  // The number of catalog files written before this segment was closed; UINT64_MAX while the segment is active. The
+  // disk keeps only the two newest catalog files. Once the number reaches `complete_at + 2`, both of those files were
+  // written after the segment was closed.
   uint64_t complete_at = UINT64_MAX;
 };
 
@@ -69,7 +70,8 @@ size_t IndexBytesWithin(absl::string_view index, absl::string_view suffix, const
 // The last entry at or below `offset`; nullopt if there is none.
 std::optional<IndexEntry> LookUp(File* index, Offset base, Offset offset);
 
-// `relative_offset` is the last offset of a batch whose newest record has `timestamp`. All earlier batches are older.
+// Describes one batch: `timestamp` is its largest timestamp, and `relative_offset` is its last offset minus the
+// segment's base offset. All earlier batches of the segment have smaller timestamps.
 struct TimeIndexEntry {
   int64_t timestamp = -1;
   int32_t relative_offset = 0;

@@ -204,9 +204,9 @@ absl::Status LogWriter::WriteParts(uint64_t position) {
   if (uses_direct_io()) return direct_io_->Append(parts_);
   if (absl::Status status = file_->WriteAt(position, parts_); !status.ok()) return status;
   if (!options_.starts_write_out) return absl::OkStatus();
-  // Too much writeback would slow down the journal's syncs. So allow writeback for at most two writes: the previous
-  // write and this write. StartWriteOut waits for any writeback that is already running in the given range. The first
-  // call below therefore waits for the previous write. The second call starts the writeback of this write.
+  // Limit the amount of writeback in flight, because writeback slows down the journal's syncs. StartWriteOut first
+  // waits for any writeback that is already running in the given range. The first call below uses this to wait for the
+  // previous write. The second call starts the writeback of this write.
   if (position > written_out_) {
     if (absl::Status status = file_->StartWriteOut(written_out_, position - written_out_); !status.ok()) return status;
   }
@@ -267,9 +267,9 @@ absl::Status LogWriter::FlushIndex(absl::string_view suffix, size_t entry_bytes,
 }
 
 absl::Status LogWriter::Finish() {
-  // Add the final entry to the time index if a compaction or repair wrote the segment, because that segment is
-  // complete. Kafka reads a closed segment's largest timestamp from the final entry, and uses the timestamp for
-  // retention (K-L23).
+  // A nonzero `pass` means that a compaction or repair wrote the segment. No more batches follow, so add the final
+  // entry to the time index. Kafka reads a closed segment's largest timestamp from that entry, and uses the timestamp
+  // for retention (K-L23).
   if (options_.pass != 0 && file_ != nullptr) AddTimeEntry();
   if (absl::Status status = FlushLog(); !status.ok()) return status;
   return FlushIndexes();

@@ -56,7 +56,8 @@ class LogWriter {
   absl::Status WriteSnapshot(const std::string& path, const std::string& text);
   // Writes all buffered batches and index entries to the files.
   absl::Status Finish();
-  // Creates the last segment's index files even if they are empty, so that they can replace an older segment's indexes.
+  // Creates the last segment's index files, even if they have no entries. A compaction or repair renames the new files
+  // over those of the old segment. Without new index files, the old segment's indexes would remain.
   absl::Status MakeIndexes();
   // Removes all files that this writer created.
   void RemoveAll();

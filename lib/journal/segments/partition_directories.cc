@@ -27,7 +27,8 @@ bool IsNamed(const PartitionLog& log, const std::string& name) {
   for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
     const std::optional<Offset> base = ParseOffsetFileName(name, suffix);
     if (!base.has_value()) continue;
-    // The DirectWriter may roll a segment at any time, so keep segments that the catalog doesn't list yet.
+    // With `log.direct`, another thread (the DirectWriter) appends to the partition and may roll a segment at any time.
+    // Keep such new segments, although the catalog doesn't list them yet.
     if (log.direct && (log.segments.empty() || *base > log.segments.back().base)) return true;
     return std::any_of(log.segments.begin(), log.segments.end(),
                        [&](const LogSegment& segment) { return segment.base == *base; });
@@ -91,8 +92,8 @@ absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_vi
 // Renames a directory that lies at a partition's path but doesn't belong to that partition. The directory may hold the
 // last copy of another partition, so only the operator may delete it.
 //
-// The new name ends in "-stray", like the names of the directories that SweepStrays deletes. But SweepStrays recognizes
-// only names that have the topic id in hexadecimal. This name has the id in base64, so the directory stays.
+// The new name ends in ".ID-stray", with the topic id in base64. SweepStrays never deletes this directory, because it
+// recognizes only names that have the id in hexadecimal.
 absl::Status PartitionDirectories::SetAside(const std::string& directory, const Uuid& owner) const {
   constexpr size_t kNameBytesMax = 255;
   for (int copy = 0;; ++copy) {
@@ -173,8 +174,8 @@ absl::Status PartitionDirectories::TruncateSegment(const std::string& directory,
   const absl::StatusOr<uint64_t> size = (*log)->Size();
   if (!size.ok()) return size.status();
   if (*size <= segment.bytes) return absl::OkStatus();
-  // Truncate the indexes first. After a crash, the next Sweep repeats this work only if the log file is still too long.
-  // So the log file must be truncated last.
+  // Truncate the indexes before the log file. If a crash interrupts this work, the log file is then still too long, and
+  // its size makes the next Sweep repeat the work.
   for (absl::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
     const absl::StatusOr<std::unique_ptr<File>> index =
         files_->Open(JoinPath(directory, OffsetFileName(segment.base, suffix)), OpenMode::kReadWrite);

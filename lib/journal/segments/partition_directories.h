@@ -26,13 +26,13 @@ class PartitionDirectories {
   PartitionDirectories(FileSystem* files, std::string path) : files_(files), path_(std::move(path)) {}
 
   [[nodiscard]] std::string PathOf(const PartitionKey& key, absl::string_view topic) const;
-  // If the directory at this partition's path belongs to another topic, returns that topic's id; otherwise zero. Also
-  // returns zero if the id in the directory looks corrupt. An id looks corrupt if it can't be parsed, or if it differs
-  // from the id in `key` by only one character.
+  // Reads the topic id in the directory at this partition's path. Returns that id if it is another topic's, and zero
+  // otherwise. An id that can't be parsed, or that differs from `key.topic` in only one character, counts as corrupt
+  // and not as another topic's.
   [[nodiscard]] absl::StatusOr<Uuid> ForeignTopic(const PartitionKey& key, absl::string_view topic) const;
-  // Ensures that the partition's directory exists. If another topic's directory is at that path, that directory gets
-  // the suffix "-stray". Set `has_files` if the catalog lists segments for the partition. With `has_files`, a directory
-  // whose topic id looks corrupt (see ForeignTopic) counts as this partition's own.
+  // Ensures that the partition's directory exists. If another topic's directory is in the way, it is renamed to
+  // "*-stray". Set `has_files` if the catalog lists segments for the partition. Make then also accepts an existing
+  // directory whose topic id is corrupt (see ForeignTopic).
   absl::Status Make(const PartitionKey& key, absl::string_view topic, bool has_files) const;
   // Replaces the partition's directory with the directory `prepared`, which has the same parent. The replacement is
   // durable.

@@ -106,9 +106,9 @@ class Repairer::Rewrite {
         const Offset behind(batch->header.next_offset());
         if (behind <= repaired_.end || Offset(batch->header.base_offset) >= end) continue;
         if (behind > bounds_.end) return InvalidError("a batch extends beyond the segment under repair");
-        // Skip a batch if its leader epoch doesn't match this log's epochs. The current leader can send a batch that
-        // this log never had. An earlier leader may have compacted the batch away before this replica first fetched
-        // the range.
+        // Skip a batch whose leader epoch differs from the epoch that this log records for its offset. This log never
+        // held that batch. For example, this replica fetched the range from a leader that had already compacted the
+        // batch away, but the current leader still has the batch.
         if (!HasRightEpoch(bounds_, batch->header)) continue;
         if (absl::Status status = Add(*batch); !status.ok()) return status;
       }
@@ -260,9 +260,9 @@ absl::Status Repairer::Begin(const Call& call) {
   if (is_in_journal) parts_.settler->SettleSoon();
   if (!status.ok()) return status;
 
-  // Delay the swap until the two newest catalog files both list the old segment. Recovery may start from either file.
-  // If the chosen file lacked the old segment, recovery would take that segment's batches from the journal. The
-  // replayed swap would then find no segment to replace.
+  // Delay the swap until the two newest catalog files both list the old segment. After a crash, recovery loads one of
+  // these two files and replays the journal, including the swap. The swap can replace the old segment only if the
+  // loaded file lists it.
   const uint64_t catalogs = parts_.settler->catalogs_written();
   catalogs_needed_ = (is_last ? catalogs : std::min(catalogs, bounds.segment.complete_at)) + 2;
 
@@ -288,8 +288,8 @@ absl::Status Repairer::Begin(const Call& call) {
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
   if (status.ok()) status = rewrite_->Open(parts_.damage->bad_blocks());
   if (status.ok()) return status;
-  // Step() passes the returned error to the call's callback, which must run only once. In the phase kBefore, Finish()
-  // would run the callback too. So switch to another phase first.
+  // Leave the phase kBefore, in which Finish() would run `call.done`. That callback must run only once, and Step() runs
+  // it with the error that this function returns.
   phase_ = Phase::kPatch;
   Finish(status);
   return status;
@@ -359,7 +359,7 @@ absl::Status Repairer::Commit() {
   phase_ = Phase::kCommitting;
   parts_.write(key_, *std::move(change), [this](const absl::Status& status) {
     parts_.catalog->With(
-        [&](const Catalog& /*catalog*/) {  // under this lock, DiskJournal::Close can't stop the executor
+        [&](const Catalog& /*catalog*/) {  // the catalog's lock keeps DiskJournal::Close from stopping the executor
           if (!stopping_) parts_.executor->Post([this, status] { Finish(status); });
         });
   });

@@ -89,9 +89,8 @@ class Repairer {
   PartitionKey key_;
   uint64_t number_ = 0;  // the value of PartitionLog::pass that identifies this repair
   // The repairer delays the swap until Settler::catalogs_written() reaches this value. By then, the two newest catalog
-  // files both list the old segment. Recovery may start from either file. If that file didn't list the old segment,
-  // recovery would take that segment's batches from the journal. The replayed swap would then find no segment to
-  // replace.
+  // files both list the old segment. After a crash, recovery loads one of these two files and replays the journal,
+  // including the swap. The swap can replace the old segment only if the loaded file lists it.
   uint64_t catalogs_needed_ = 0;
   Instant continue_by_;            // when the repairer stops waiting for the next call, or for the catalog files
   Journal::OffsetDone last_done_;  // callback of the call that completed the range

@@ -238,11 +238,9 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
       break;
     }
   }
-  // Clear the damage marks in the range `intact`, because the scan has found no damage in that range.
-  //
-  // There is one exception. The log may begin with a gap below its first segment, and that segment's first batch may be
-  // corrupt. `intact` then ends at or below the segment's base offset, and holds no batch. Keep the marks in this case,
-  // because a reader that starts in the gap would run into the corrupt batch.
+  // Clear the damage marks in `intact`, but only if that range reaches into the segment. For example, suppose that the
+  // log starts at offset 5, its first segment starts at 10, and the batch at 10 is corrupt. `intact` then covers only
+  // the unused offsets 5 to 9. Their marks must stay, because a read from offset 5 would run into the corrupt batch.
   intact.begin = std::max(intact.begin, scanner.bounds().log_start);
   if (intact.end > scanner.bounds().segment.base) parts_.damage->Clear(*key_, segment.generation, intact);
   if (!is_over && verified_to_ < segment_end) return;

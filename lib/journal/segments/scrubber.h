@@ -4,9 +4,11 @@
 // damaged and missing indexes. A damaged range may become intact again, for example because an operator has restored a
 // file. The scrubber then stops treating the range as damaged.
 //
-// A pass reads no faster than JournalOptions::scrub_bytes_per_second, and is followed by a pause. After startup,
-// partitions with known damage are verified first. The work runs in small steps on `executor`, which the scrubber
-// shares with the Settler (which copies batches from the journal into segments).
+// A pass verifies every partition once, and is followed by a pause. It reads no faster than
+// JournalOptions::scrub_bytes_per_second. After startup, partitions with known damage are verified first.
+//
+// The work runs in small steps, because the scrubber shares `executor` with the Settler. The Settler copies batches
+// from the journal (the shared write-ahead log) into segments.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SCRUBBER_H_
 #define QUORATE_JOURNAL_SEGMENTS_SCRUBBER_H_
 
@@ -84,7 +86,7 @@ class Scrubber {
     std::unique_ptr<File> log;
     std::unique_ptr<File> index;
     std::unique_ptr<SegmentScanner> scanner;
-    std::unique_ptr<IndexAudit> audit;  // null if the scan skips any batch; checking the indexes needs them all
+    std::unique_ptr<IndexAudit> audit;  // null if the scan skips a batch, because an audit must see every batch
   };
 
   void Schedule();

@@ -13,8 +13,8 @@ namespace {
 constexpr uint64_t kHeaderReadBytes = 4096;
 constexpr uint64_t kSearchBytes = 256u << 10;
 constexpr size_t kBatchMagicAt = 16;
-// Before the scanner reads a batch longer than this, it checks that the batch ends at another header or at the
-// segment's end. Without that check, a corrupt length could make the scanner allocate memory for a whole segment.
+// A corrupt length field could make the scanner allocate memory for a whole segment. So the scanner trusts a length
+// above this limit only if the length leads to another batch header or to the segment's end.
 constexpr uint64_t kBelievedBatchBytes = 8u << 20;
 // To find the next batch after damage, the scanner looks for a chain of batch headers, where each length field leads to
 // the next header. A record's value can contain such a chain too, but rarely a long one. So a chain that spans this

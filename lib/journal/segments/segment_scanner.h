@@ -3,8 +3,8 @@
 // Reads a partition's segment batch by batch, verifies each batch, and finds the next intact batch after damage.
 //
 // A batch's CRC doesn't cover its offset, length and leader epoch. So the scanner checks that offsets are in order and
-// that epochs match the partition's known epochs. The scanner must accept gaps between offsets, because compaction
-// leaves such gaps. It therefore misses a corrupt base offset if the batch still fits between its neighbours.
+// that epochs match the partition's known epochs. Offsets needn't be consecutive, because compaction leaves gaps. A
+// corrupt base offset goes unnoticed if it only shifts the batch within such a gap.
 //
 // Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SEGMENT_SCANNER_H_

@@ -179,7 +179,7 @@ constexpr int kCatalogsKept = 2;
 // The settler rests between rounds only if at least this many partitions are queued.
 constexpr size_t kRestingQueueMin = 256;
 constexpr int kRestPerWork = 39;  // a rest lasts at most this many times as long as the work before it
-// In the time that the settler needs to visit every partition once, its rests add up to at most this long.
+// A cycle is a series of rounds that visits every partition once. This is the limit on the total rest in one cycle.
 constexpr absl::Duration kRestPerCycleMax = absl::Minutes(15);
 // The settler pauses after a slow sweep, because deleting large files can delay the journal's syncs. Such deletions
 // come in bursts, because the segments of evenly loaded partitions expire together. The pause has an upper limit, so
@@ -302,8 +302,8 @@ void Settler::Step() {
     return Schedule(delay);
   }
   SetStalled(CheckPinned());
-  // Schedule the next step soon while any of this work is pending. The settler can't rely on Wake(), which follows
-  // appends: no append happens while the producers wait for journal space.
+  // Schedule the next step soon if SettleAll is running, catalog files are wanted, or journal segments must be freed.
+  // Waiting for Wake() could hang: appends trigger Wake(), and a full journal blocks all appends.
   if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
   const bool idle =
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
@@ -415,8 +415,8 @@ std::optional<PartitionKey> Settler::NextPartition() {
       const Catalog::Unsettled first = *next;
       PartitionLog* log = catalog.Find(first.key);
       if (log != nullptr && !IsDue(catalog, first.position)) return std::nullopt;
-      // Skip a partition that the DirectWriter owns. The partition stays queued until the DirectWriter has caught up or
-      // stopped.
+      // Skip a partition that uses direct writes. The partition stays queued until the DirectWriter has copied its
+      // remaining batches out of the journal, or has stopped the direct writes.
       if (log != nullptr && log->direct && (!log->runs.empty() || !log->settled_before)) {
         ++next;
         continue;
@@ -471,8 +471,8 @@ bool Settler::HasMuchExpired(const Catalog& catalog) const {
   return catalog.expired_bytes > options_.journal_bytes / 4;
 }
 
-// Updates the measured throughput with the previous step, if that step left its round unfinished. The delay between the
-// steps doesn't count.
+// Adds the previous step to the measured throughput. Only a step that ended in the middle of a round is measured. The
+// measured time excludes the deliberate delay after that step.
 void Settler::MeasureRate(Instant now) {
   const std::optional<Instant> since = std::exchange(busy_since_, std::nullopt);
   if (!since.has_value() || now <= *since) return;
@@ -534,9 +534,9 @@ bool Settler::CatalogIsDue(bool is_wanted) {
   const WrittenCatalog& last = catalogs_.back();
   const uint64_t grown = applied - last.replay_from;
   const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
-  // Recovery must notice if the newest journal segment is lost. It can do so only if a catalog file's replay position
-  // lies in that segment. So write an extra catalog file whenever the journal starts a new segment. Skip the extra file
-  // if the catalog is huge, or if no broker has stored its epoch in this journal.
+  // Write an extra catalog file whenever the journal starts a new segment. The file's replay position then lies in that
+  // segment, which tells recovery that the segment must exist. Otherwise the loss of the newest segment would look like
+  // the normal end of the journal. Skip the extra file if the catalog is huge, or if it holds no broker epoch.
   const std::optional<JournalSegment> newest = segments_->Find(applied - 1);
   const bool lags = newest.has_value() && last.replay_from <= newest->position + kBlockBytes &&
                     kCatalogsPerGrowth * last.bytes <= options_.segment_bytes && grown > 0 &&

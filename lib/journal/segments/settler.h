@@ -1,7 +1,7 @@
 // File: journal/segments/settler.h
 //
 // The *journal* is the write-ahead log that all partitions of a data directory share. The *settler* copies batches from
-// the journal into the partitions' segments, so that the journal can reuse its own segments. To *settle* a batch means
+// the journal into the partitions' segments, so that the journal can reuse its space. To *settle* a batch means
 // to copy it in this way. A batch is *due* when it is time to settle it.
 //
 // The *catalog* lists the segments of every partition. The settler regularly saves the catalog to a file, so that a
@@ -13,10 +13,10 @@
 //
 // The settler first visits the partition whose oldest batch has waited longest. For a quiet partition, a visit copies
 // all waiting batches, to keep the number of writes low. For a busy partition, a visit copies only the batches of one
-// journal segment, to free the journal's space gradually.
+// journal segment (one of the journal's files), to free the journal's space gradually.
 //
-// Each visit has a fixed cost. The settler therefore *rests* between rounds if many partitions are queued and none of
-// them is urgent.
+// Even a visit that copies little has to open and sync files, so visiting many partitions is expensive. If many
+// partitions are queued and none of them is urgent, the settler spreads out the work: it *rests* between rounds.
 //
 // The work runs on `executor`. Any thread may call a public method, unless the method's comment says otherwise.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SETTLER_H_
@@ -61,7 +61,7 @@ class UnusableDirectories {
   // Records that the partition failed to settle. The caller must have requeued the partition. After its first failure,
   // the partition stays queued: its directory may just be missing, and the next attempt recreates a missing directory.
   void OnFailure(const PartitionKey& key, const absl::Status& cause);
-  // Forgets the partitions that have settled or are gone. Returns true if this call ends a refusal of appends.
+  // Forgets the partitions that have settled or are gone. Returns true if appends to any of them were being refused.
   bool ForgetSettled();
   // Queues the partitions whose backoff ends at or before `until`.
   void RetryDue(Instant until);
@@ -92,7 +92,7 @@ class Settler {
     std::function<uint64_t()> durable_end;            // returns the journal's durable end
     std::function<void()> freed;                      // called when the journal may have space again
     std::function<void(const absl::Status&)> failed;  // called when the disk has returned an error
-    std::function<void()> touch;                      // advances the journal's position with an empty frame
+    std::function<void()> touch;                      // appends an empty entry to advance the journal's position
     // While the disk is full, the settler doesn't rest, because it may free space by deleting obsolete files.
     std::function<bool()> is_disk_full = nullptr;
     std::function<bool()> is_journal_full = nullptr;  // whether appends must wait for journal space
@@ -112,16 +112,16 @@ class Settler {
     waits_for_limits_ = false;
     Wake();
   }
-  // Signals that a caller appends, or waits to append. The signal matters only at startup, while the settler waits for
-  // OnSegmentLimitsSet and copies no batches. If the journal is full during that wait, the append would be stuck. The
-  // settler then stops waiting, and frees space without knowing all segment limits.
+  // Signals that a caller wants to append. The signal matters only at startup, when the settler normally copies no
+  // batches until OnSegmentLimitsSet is called. If a full journal blocks the append, the settler starts copying at once
+  // to free space, although some segment limits may still be unknown.
   void OnAppendWanted() {
     if (waits_for_limits_) is_append_wanted_ = true;
   }
   // Returns the number of catalog files written since startup. Only the executor's thread may call this method.
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
-  // Asks the settler to replace both catalog files; the disk keeps the two newest. Only the executor's thread may call
-  // this method.
+  // The disk keeps the two newest catalog files. This method asks the settler to replace both of them. Only the
+  // executor's thread may call it.
   void WantCatalogs();
   [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // executor's thread only
   void SettleSoon();    // executor's thread only; settles the journal's current batches, whatever their age
@@ -131,7 +131,7 @@ class Settler {
   void RemoveEarly(const PartitionKey& key);
   // Whether the last step failed for a transient reason, such as a full disk. The settler retries by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
-  // Returns the settler's recent throughput, or 0 if it is unknown. The settler's deliberate delays don't count.
+  // Returns the settler's recent throughput, or 0 if it is unknown. The measured time excludes deliberate delays.
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_; }
   // Returns an error if a problem with the partition's own directory prevents settling.
   [[nodiscard]] absl::Status CheckDirectory(const PartitionKey& key) const { return unusable_.Check(key); }
@@ -191,7 +191,7 @@ class Settler {
   SegmentLimitsTable limits_;
   UnusableDirectories unusable_;
   std::atomic<bool> awake_{false};           // a step is running or scheduled
-  std::atomic<bool> waits_for_tick_{false};  // the last step left no round unfinished; a timer starts the next step
+  std::atomic<bool> waits_for_tick_{false};  // the settler is between rounds, and a timer will start the next step
   std::atomic<double> bytes_per_second_{0};
   std::atomic<bool> stopping_{false};
   std::atomic<bool> save_catalogs_{false};

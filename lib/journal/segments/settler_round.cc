@@ -23,14 +23,14 @@
 namespace quorate::journal {
 namespace {
 
-// A visit may end early to give other partitions a turn. But it must first copy the size of a journal segment
-// (JournalOptions::segment_bytes) divided by this number.
+// A visit may end early to give other partitions a turn, but only after it has copied at least
+// JournalOptions::segment_bytes / kVisitsPerSegmentMax bytes.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
 // A visit copies no batches if the partition uses direct writes. The visit still counts as this many bytes of work.
 // Otherwise a long series of these visits would never reach kStepBytes, and the settler would not pause.
 constexpr uint64_t kSharedVisitBytes = 256u << 10;
-// A round has at most this many visits, because Has() searches them linearly. The round's limit on bytes isn't enough,
-// because some visits only delete files and write nothing.
+// A round has at most this many visits, because Has() searches them linearly. The round's limit on bytes doesn't bound
+// the number of visits, because some visits only delete files and write nothing.
 constexpr size_t kVisitsMax = 1024;
 // Direct I/O syncs each write, which pays off only for large writes. A large write has at least
 // segment_bytes / kLargeWritesPerSegment bytes, which is 1 MiB by default.
@@ -152,8 +152,8 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
 DirectIoQueue* SettlerRound::ChooseDirectIo(uint64_t bytes) {
   if (!may_use_direct_io_ || bytes < options_.segment_bytes / kLargeWritesPerSegment) return nullptr;
   if (reader_->WasSegmentReadWithin(kPageCacheTime)) return nullptr;
-  // Replace a failed queue, because it never recovers. No writer still uses the old queue: its error made the settler
-  // drop the visit that was writing.
+  // Replace a failed queue, because it never recovers. Destroying the old queue is safe: when the queue failed, the
+  // settler dropped the visit that was using it.
   if (direct_io_ == nullptr || direct_io_->has_failed()) {
     absl::StatusOr<std::unique_ptr<DirectIo>> io = options_.files->NewDirectIo();
     may_use_direct_io_ = io.ok();
@@ -185,8 +185,8 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
       const bool current = log != nullptr && log->generation == visit.generation;
       if (!current || visit.runs >= log->runs.size()) return std::nullopt;
       if (visit.is_shared || log->wants_direct) return std::nullopt;  // the DirectWriter copies the batches
-      // Leave this partition's newer batches for a later round, so that other partitions get their turn. The journal
-      // can free one of its own segments only after every batch in that segment has settled.
+      // Leave this partition's newer batches for a later round, and settle the old batches of other partitions first.
+      // That order frees space sooner, because the journal can free a file only when every batch in it has settled.
       const bool is_ahead = log->runs[visit.runs].position >= log->runs.front().position + options_.segment_bytes &&
                             visit.run_bytes >= options_.segment_bytes / kVisitsPerSegmentMax;
       visit.is_partial = enough || is_ahead;  // the remaining batches settle in the next round
@@ -230,8 +230,8 @@ absl::Status SettlerRound::SettleSnapshots(Visit* visit) {
   for (const ProducerSnapshot& snapshot : snapshots) {
     if (snapshot.position == 0) continue;
     const absl::StatusOr<std::string> text = reader_->ReadSnapshot(visit->key, visit->topic, snapshot);
-    // After a read error, keep the snapshot in the journal. It may hold the only state of a producer whose records were
-    // deleted.
+    // After a read error, keep the producer snapshot in the journal. Replaying the log can't always rebuild the
+    // snapshot, because a producer's records may have been deleted.
     if (ErrnoOf(text.status()) != 0) return text.status();
     visit->snapshots.push_back(snapshot);
     if (!text.ok()) continue;  // the snapshot is corrupt, so the next startup replays the log instead

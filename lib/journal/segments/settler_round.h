@@ -9,7 +9,8 @@
 // segment. A crash or a truncation during a round leaves extra bytes beyond that size, and they are removed before the
 // next write. The bytes within the valid size never change, so a reader never gets a mixture of old and new bytes.
 //
-// Large writes bypass the page cache (direct_io_appender.h), unless a consumer has recently read from any segment.
+// Large writes bypass the page cache (direct_io_appender.h). But if any segment has been read recently, all of the
+// round's writes go through the page cache.
 //
 // The DirectWriter (direct_writer.h) may take over a busy partition, and write its appends straight to its segment. A
 // visit to such a partition copies no batches. The visit only writes producer snapshots, and renames or removes the
@@ -52,8 +53,8 @@ class SegmentLimitsTable {
   std::map<PartitionKey, SegmentLimits> limits_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Returns the number of segments that the DirectWriter may keep open. Half of `open_files` is reserved for writing. The
-// DirectWriter gets a quarter of that half, and the settler gets the rest.
+// Returns the number of segments that the DirectWriter may keep open: an eighth of `open_files`. The DirectWriter and
+// the settler together may use half of `open_files`.
 inline size_t DirectFilesMax(const JournalOptions& options) {
   return options.direct_bytes == 0 ? 0 : options.open_files / 8;
 }
@@ -86,7 +87,8 @@ class SettlerRound {
   void Drop();
   // If the last error came from one partition's directory, drops only that partition's visit and returns its key.
   std::optional<PartitionKey> DropFailedVisit(const absl::Status& error);
-  // Call it before work that concerns no single partition. DropFailedVisit then blames no visit for that work's errors.
+  // Call it before work that isn't tied to a partition, such as saving the catalog. If that work fails, DropFailedVisit
+  // then doesn't blame the partition that was visited last.
   void LeavePartition() { current_.reset(); }
   // Queues a partition again after its visit has failed or couldn't begin.
   void Requeue(const PartitionKey& key);
