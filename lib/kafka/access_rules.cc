@@ -1,7 +1,7 @@
 // Defines the ACL permissions that each Kafka API needs. The table kRules at the end of this file has one rule per API.
 // Short rules are written directly in the table. Longer rules are functions that the table calls. The checks run in the
-// same order as in Kafka. They run before the handler, so that a response can't reveal whether a forbidden resource
-// exists. No rule runs for a super user.
+// same order as in Kafka. They run before the request's handler, so that a response can't reveal whether a forbidden
+// resource exists. A super user's requests skip the rules.
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -245,9 +245,9 @@ void Fetch(QUORATE_RULING(Fetch) & r) {
 }
 
 // The request's replica id is honoured only if the client has the permission CLUSTER_ACTION. Otherwise the request is
-// treated as if it came from a consumer. A replica id needs this protection for two reasons. First, the response to a
-// replica reveals the log end offset. Second, the receiving broker takes the request as evidence that the broker with
-// that id is alive.
+// treated as if it came from a consumer. A client that posed as a replica could do two kinds of harm. It could learn
+// the log end offset. It could also make a dead broker look alive, because a replica's request counts as evidence that
+// the replica is running.
 void ListOffsets(QUORATE_RULING(ListOffsets) & r) {
   if (r.request.replica_id >= 0 && r.HasOnCluster(kClusterAction)) return;
   r.request.replica_id = std::min(r.request.replica_id, -1);
@@ -322,8 +322,8 @@ void DescribeConfigs(QUORATE_RULING(DescribeConfigs) & r) {
          [&](const auto& item) { return r.Judge(kDescribeConfigs, ResourceOfConfig(item)); });
 }
 
-// Changes to the configs of topics and brokers are authorized in requests/access_rules.cc. Changes to any other type of
-// resource never reach that file, so this rule authorizes them.
+// The handler forwards changes to topic and broker configs to lib/requests, which authorizes them
+// (requests/access_rules.cc). This rule authorizes the changes to all other types of resource.
 template <typename Request, typename Response>
 void AlterConfigs(Ruling<Request, Response>& r) {
   r.Each(&Request::resources, &Response::responses, [&](const auto& item) {
@@ -388,8 +388,8 @@ void OffsetFetch(QUORATE_RULING(OffsetFetch) & r) {
     r.Each(&wire::OffsetFetchRequest::groups, &wire::OffsetFetchResponse::groups,
            [&](const auto& group) { return r.Judge(kDescribe, Resource::Group(group.group_id)); });
   }
-  // listings[i] is true if the client requested all topics for group i of the response. Groups that were refused above
-  // need no entry in `listings`, because they come last in the response and have no topics.
+  // listings[i] is true if the client requested all topics for group i. Each() has removed the refused groups from the
+  // request, and will add them at the end of the response. So the remaining groups have the same index in both.
   std::vector<bool> listings;
   for (const auto& group : r.request.groups) listings.push_back(!group.topics.has_value());
   r.Amend([access = r.access, image = r.parts.image, listings,

@@ -148,9 +148,9 @@ constexpr size_t kFramePositionAt = 8;
 constexpr size_t kFrameKindAt = 44;
 constexpr size_t kFrameChecksumAt = FrameHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kCancelsFromAt = 32;
-// CorrectBySyndrome can correct a flipped bit in the body of a frame that holds no batches. It does so only if the body
-// is at most this long. A torn write can look like a flipped bit by chance, and would then be wrongly
-// "corrected". That chance grows with the body's length (1 in 2^32 per bit).
+// In a frame without batches, CorrectBySyndrome corrects a flipped bit of the body only if the body is at most this
+// long. A torn write can produce the same checksum error as one flipped bit, and would then be wrongly "corrected". The
+// chance of that is 1 in 2^32 for each bit of the body, so the limit keeps the chance small.
 constexpr size_t kCorrectedBodyBytesMax = 4096;
 // For a frame without batches, CorrectLengthOrKind tries body lengths only up to this limit. Each candidate length
 // costs a checksum over the whole body.
@@ -179,9 +179,10 @@ bool IsWholeFrame(const FrameCodec& codec, const FrameHeader& header, absl::stri
   return codec.IsValid(header, frame);
 }
 
-// Corrects one damaged byte in a batch's length or magic field. The syndrome can't locate such damage, because these
-// two fields decide which bytes the frame's checksum covers. This function therefore finds the first invalid batch, and
-// tries every value for each byte of the two fields.
+// Corrects one damaged byte in a batch's length or magic field. The frame's checksum covers the first bytes of each
+// batch, and those two fields are needed to find the batches. If one of them is damaged, the checksum is computed over
+// the wrong bytes, and the syndrome is useless. So this function finds the first invalid batch, and tries every value
+// for each byte of the two fields.
 bool CorrectLengthOrMagic(const FrameCodec& codec, const FrameHeader& header, std::string* frame) {
   absl::string_view rest = absl::string_view(*frame).substr(FrameHeader::kBytes);
   for (absl::string_view next = rest; const std::optional<wire::Batch> batch = wire::TakeBatch(&next); rest = next) {

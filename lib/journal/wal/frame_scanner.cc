@@ -14,8 +14,8 @@ namespace {
 constexpr uint64_t kFrameWindowBytes = 1u << 20;
 constexpr size_t kOwnPositionAt = 8;
 constexpr size_t kFrameMarkAt = 16;
-// A group is the set of frames that were written and synced together. Damage may zero the start of a group. The scanner
-// searches this many bytes for the rest of such a group.
+// A group is the set of frames that were written and synced together. If damage zeroes the start of a group, the group
+// looks like unused space. To tell the two apart, the scanner checks this many bytes for any nonzero byte.
 constexpr uint64_t kZeroedBytesMax = 64u << 10;
 
 std::optional<FrameScanner::Frame> ToFrame(absl::string_view bytes, uint64_t position) {
@@ -63,9 +63,9 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::FrameAt(uint64_
   const std::optional<std::string> head = CorrectMagicAndPosition(*bytes, position);
   if (!head.has_value()) return std::nullopt;
   const bool is_in_place = *head == *bytes;
-  // The header's field synced_through says how much of the journal was durable when the frame was written. Damage may
-  // push the value beyond the frame's position. Peek would reject such a header, and the damaged byte could then not be
-  // corrected. So give Peek a copy of the header in which the field is zero. The checksum still covers the real field.
+  // Peek rejects a header whose field synced_through exceeds the frame's position. But that value may be due to one
+  // damaged byte, which the code below can correct. So give Peek a copy of the header with that field set to zero. The
+  // checksum is still verified against the original bytes.
   std::string unmarked = *head;
   unmarked.replace(kFrameMarkAt, sizeof(uint64_t), sizeof(uint64_t), '\0');
   const std::optional<FrameHeader> header = FrameCodec::Peek(unmarked, position);

@@ -42,8 +42,9 @@ class FrameScanner {
   // The result of searching the rest of the segment, after end(). Recovery uses it to decide whether the scan stopped
   // at the journal's real end, or at damage that hides durable frames.
   struct Rest {
-    // Each frame's header says how far the journal was durable when the frame was written (`synced_through`). This
-    // field is the largest such position among the frames that begin a block. It may lie beyond end().
+    // Each frame's header says how far the journal was durable when the frame was written (`synced_through`). The
+    // search looks for a frame at the start of every block, and `mark` is the highest `synced_through` that it finds. A
+    // value beyond end() proves that durable frames are unreadable.
     uint64_t mark = 0;
     uint64_t synced_end = 0;   // the highest position that a sync marker (frame_codec.h) declares durable
     bool has_remains = false;  // there are traces of later frames, which may have been synced
@@ -56,8 +57,8 @@ class FrameScanner {
   absl::StatusOr<std::optional<Frame>> FrameAt(uint64_t position);
   // Fails if the frame is intact but its kind is unknown to this release.
   absl::Status CheckKind(absl::string_view head, uint64_t position);
-  // Returns true if the bytes look like a damaged frame rather than unused space. The method checks the bytes at end()
-  // and at the start of the next group.
+  // Returns true if the bytes after the last valid frame look like a damaged frame rather than unused space. The method
+  // looks at end() and at the next block boundary.
   absl::StatusOr<bool> HasBrokenSuccessor();
 
   const JournalSegment* const segment_;

@@ -141,9 +141,9 @@ absl::Status GroupWriter::BeginSegment() {
   }
   if (!next.ok()) return next.status();
   active_ = *std::move(next);
-  // The header's flag has_trailing_block lets recovery detect a truncated file. Recovery needs that check only to
-  // decide whether the stored broker epoch is still valid. So the flag is set only if the journal has a broker epoch.
-  // Without the flag, the header is the same as in release 0.2.
+  // The journal may store a broker epoch, as proof that it has lost no acknowledged record. Recovery erases that epoch
+  // if it finds a truncated file, and the header's flag has_trailing_block lets it detect the truncation. Without an
+  // epoch the flag has no use. Leave it unset then, which keeps the header the same as in release 0.2.
   const auto sets_epoch = [](const Frame& frame) {
     const auto* change = std::get_if<Change>(&frame.effect);
     return change != nullptr && change->type == Change::Type::kBrokerEpoch;
@@ -156,8 +156,8 @@ absl::Status GroupWriter::BeginSegment() {
 }
 
 // Continues writing in the last segment. The first write after startup normally creates a new segment, and falls back
-// to this function if no inode is free. A crash may have left frames at the positions that are about to be used. This
-// function first erases those frames and syncs the file.
+// to this function if the disk is too full for a new file. A crash may have left frames at the positions that are about
+// to be used. This function first erases those frames and syncs the file.
 absl::Status GroupWriter::ResumeLastSegment(absl::Status full) {
   std::optional<JournalSegment> last = segments_->Find(written_end_);
   const uint64_t position = RoundUp(written_end_, kBlockBytes);
@@ -254,9 +254,9 @@ absl::Status GroupWriter::Write() {
   // A block that holds something durable is never written again.
   QUORATE_INVARIANT(position_ % kBlockBytes == 0 && position_ >= written_end_, "position=", position_,
                     " written=", written_end_);
-  // A group is a set of frames that are synced together. Normally, each write starts a new group at a block boundary.
-  // But if unflushed extent frames exist, the new frames directly follow them, in the same group. Extent frames are
-  // small, so padding each write to a whole block would waste much I/O.
+  // Normally, each write starts a new group of frames at a block boundary. But if unflushed extent frames exist (see
+  // WriteDirectly), this write continues their group, right after its last frame. Extent frames are small, so starting
+  // a new block for each write would fill the journal mostly with padding.
   if (!has_unflushed_extents_) group_ = position_;
   const uint64_t begin = has_unflushed_extents_ ? written_end_ : position_;
   const uint64_t end = Encode(begin);
@@ -312,9 +312,9 @@ absl::Status GroupWriter::Flush() {
   return absl::OkStatus();
 }
 
-// A sync marker tells recovery that the group before it is durable. The marker is padded to a full block, so that the
-// kernel needn't read the block first. The next group overwrites that block, so the marker costs no extra disk write.
-// Recovery works without a marker, so errors are ignored.
+// A sync marker tells recovery that the group before it is durable. The marker is padded to a full block, because a
+// partial write would make the kernel read the block first. The marker usually costs no disk write: it isn't synced,
+// and the next group overwrites it in the page cache. Errors are ignored, because recovery also works without a marker.
 void GroupWriter::WriteSyncMarker() {
   if (position_ >= active_->end()) return;
   char marker[kSyncMarkerBytes];

@@ -48,7 +48,7 @@ class GroupWriter {
                   BatchesSummary summary);
   void AddChange(const PartitionKey& key, Change change);
   void AddSnapshot(const PartitionKey& key, Offset offset, const std::string& snapshot);
-  void AddWatermarks(std::vector<Watermark> watermarks);  // an empty list only records how far the journal is durable
+  void AddWatermarks(std::vector<Watermark> watermarks);  // adds a frame even if the list is empty
 
   [[nodiscard]] bool empty() const { return frames_.empty(); }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }

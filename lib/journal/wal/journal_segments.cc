@@ -123,8 +123,8 @@ void JournalSegments::RemoveSurplus() {
     const MutexLock lock(mutex_);
     uint64_t bytes = used_bytes_;
     for (JournalSegment& segment : std::exchange(free_, {})) {
-      // Keep a free file whose position lies beyond the used segments. Begin() may be about to give a new segment the
-      // same file name, so a removal by name could delete the new segment.
+      // Keep a free file whose position lies beyond the used segments. Files are named after their position, so a
+      // concurrent Begin() may give the same name to a new segment. Removing that name could delete the new segment.
       const bool is_ahead = used_.empty() || segment.position >= used_.back().end();
       const bool fits = segment.capacity == segment_bytes_ && bytes + segment.capacity <= journal_bytes_;
       const bool stays = is_ahead || (fits && !IsRetired(segment));

@@ -30,8 +30,8 @@ struct JournalSegment {
   uint64_t position = 0;  // journal position of the first byte
   uint64_t capacity = 0;
   uint64_t filled = 0;  // bytes of the file whose blocks are allocated
-  // The number of JournalSegments::Retire calls before this file was created. The file is retired once a further call
-  // has been made. A recycled file keeps its number.
+  // JournalSegments::Retire increments a counter. This is the counter's value when the file was created; recycling
+  // doesn't change it. The file is retired (marked for deletion) once the counter is higher.
   uint64_t generation = 0;
   std::string path;
   std::shared_ptr<File> file;

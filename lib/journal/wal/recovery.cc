@@ -278,8 +278,8 @@ absl::Status Recovery::ReplayAll() {
   // The replay starts at `replay_from_`, right after the catalog's last frame. Fail if that frame's segment is missing,
   // because the segment may hold later frames too.
   //
-  // Skip the check if `replay_from_` is on a block boundary. In that case, the frame may have filled its segment, or
-  // the journal may be new.
+  // Skip the check if `replay_from_` is on a block boundary. Even in an intact journal, such a position may lie outside
+  // every segment: the last frame may have ended exactly at its segment's end, or the journal may have no segment yet.
   const bool has_last_frame = std::any_of(old_.begin(), old_.end(), [this](const OldSegment& segment) {
     return segment.header.has_value() && segment.file.position < replay_from_ && replay_from_ < segment.file.end();
   });
@@ -442,9 +442,9 @@ void Recovery::MarkMissingDirectories() {
   }
 }
 
-// Checks that the batches of each pending extent exist, and makes those batches durable. Recovery doesn't check the
-// extents below the mark, because a crash can't have torn their batches. Later damage to those batches is found by a
-// reader or by the Scrubber, which checks stored data in the background.
+// Checks that the batches of each pending extent exist, and makes those batches durable. Extents below the mark aren't
+// checked, because their batches were already durable before the crash. If such batches get damaged, a reader or the
+// Scrubber (the background check of stored data) finds the damage.
 absl::Status Recovery::VerifyExtents() {
   // Find the position of each partition's last change frame. A change such as a truncation may have removed the batches
   // of an earlier extent.
@@ -483,9 +483,8 @@ absl::Status Recovery::VerifyExtents() {
 // Drops the first torn frame and all later pending frames. The later frames may be intact, because a crash can tear a
 // group in the middle.
 //
-// Returns true if acknowledged records may be lost. A torn group was never acknowledged. But without a sync marker,
-// recovery can't tell a torn group from a group that was acknowledged and damaged later. So any dropped frame counts as
-// a possible loss.
+// Returns true if acknowledged records may be lost. Any dropped frame counts as a possible loss. A frame that is really
+// torn was never acknowledged, but an acknowledged frame that was damaged later can look the same.
 bool Recovery::DropTorn() {
   const auto torn = std::find_if(pending_.begin(), pending_.end(), [&](const PendingFrame& frame) {
     if (frame.is_torn_extent) return true;
@@ -520,10 +519,12 @@ bool Recovery::HasBrokerEpoch() const {
   return epoch >= 0;
 }
 
-// Adds a frame that erases the stored broker epoch. A missing broker epoch means that the directory may have lost
-// acknowledged records. Recovery writes this frame to the new segment, together with the copies of the pending frames.
-// The erasure can't wait, because the new segment's header cancels the dropped frames. A later recovery would ignore
-// those frames, and would see no sign of the loss.
+// The stored broker epoch proves to the controller that the directory has lost no acknowledged record. This function
+// withdraws the proof: it adds a frame that erases the epoch.
+//
+// The frame must be written together with the new segment that holds the copies of the pending frames. Once that
+// segment exists, its header tells recovery to ignore the dropped frames. So if the node crashed before a separate
+// write of the erasure, the next recovery would see no loss, and would keep the epoch.
 void Recovery::RevokeBrokerEpoch() {
   options_.log_sink->Write(LogLevel::kWarning, "journal",
                            absl::StrCat("event=last_write_dropped path=", options_.path,

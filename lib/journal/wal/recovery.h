@@ -34,9 +34,8 @@ struct RecoveredJournal {
   // existing file instead.
   bool ends_in_last_segment = false;
   // The journal stores the broker epoch, as proof to the controller that the directory has lost no acknowledged record.
-  // If recovery finds that such records may be lost, it revokes the proof: it writes a frame that erases the epoch.
-  // This flag is set if the disk was too full for that frame. The caller must then write the frame itself, before any
-  // other frame.
+  // If acknowledged records may be lost, recovery writes a frame that erases the epoch. This flag is set if the disk
+  // was too full for that frame. The caller must then write the frame itself, before any other frame.
   bool must_revoke_epoch = false;
   uint64_t write_position = 0;  // the position of the next frame, or of the next segment if `active` is nullopt
 };

@@ -43,9 +43,8 @@ void Tail::Truncate(Partition* partition, Offset end) {
     absl::string_view kept = last.slice.memory;
     size_t length = 0;
     while (const std::optional<wire::Batch> batch = wire::TakeBatch(&kept)) {
-      // Drop the first batch that reaches `end`, and all later ones. A truncation normally ends at a batch boundary.
-      // The exception is a truncation to the log start offset, which may lie inside a batch. That truncation empties
-      // the log, so dropping the whole batch is correct.
+      // Drop the first batch that reaches `end`, and all later ones. `end` can lie inside a batch only if it is the log
+      // start offset. The batch's records below `end` are then already deleted, so dropping the whole batch is safe.
       if (batch->header.last_offset() >= end.value()) break;
       length += batch->bytes.size();
       last.last = Offset(batch->header.last_offset());

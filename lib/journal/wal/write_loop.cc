@@ -40,8 +40,7 @@ constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone, th
 constexpr absl::Duration kTimerInterval = absl::Seconds(1);
 constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
 // After each group commit, the write loop sends a few responses itself, so that a lightly loaded broker needn't wake an
-// I/O thread. The I/O threads send all responses beyond this limit. Otherwise a large number of clients would delay the
-// next group.
+// I/O thread. Sending many responses would delay the next group, so the I/O threads send all those beyond this limit.
 constexpr SendScope::Limit kOwnSends{.sends = 4, .bytes = 128u << 10};
 
 // The pacer limits the append rate to the settler's rate times a factor. The factor lies between these two constants.
@@ -49,7 +48,7 @@ constexpr double kPacedRateMax = 2;
 constexpr double kPacedRateMin = 0.125;
 // Appends may run this far ahead of the allowed rate, because timers are too coarse to enforce a shorter wait.
 constexpr absl::Duration kPacerBurst = absl::Milliseconds(2);
-constexpr absl::Duration kPacerDebtMax = absl::Seconds(1);  // the pacer's wait never ends later than this from now
+constexpr absl::Duration kPacerDebtMax = absl::Seconds(1);  // the longest wait that the pacer imposes
 
 }  // namespace
 
@@ -249,8 +248,8 @@ absl::Status WriteLoop::Stage(Call* call) {
   }
   if (auto* retention = std::get_if<RetainCall>(&call->body)) return StageRetention(retention);
   if (auto* snapshot = std::get_if<SnapshotCall>(&call->body)) {
-    // A producer snapshot needs no flush of its own. The snapshot must be durable only when a later change deletes the
-    // records that it covers. The flush for that change also makes the snapshot durable.
+    // A producer snapshot needs no flush of its own, because it can be rebuilt from the log's records. A later change
+    // may delete those records, but the flush for that change also makes the snapshot durable.
     if (snapshot->refusal.ok()) writer_.AddSnapshot(snapshot->key, snapshot->offset, snapshot->snapshot);
     mark_is_old_ = true;
     return absl::OkStatus();
@@ -279,11 +278,12 @@ absl::Status WriteLoop::Stage(Call* call) {
 }
 
 absl::Status WriteLoop::StageChange(const PartitionKey& key, Change change) {
-  // Flush first if the journal may have unsynced extents. Every frame records how much of the journal was durable when
-  // the frame was written. So after the flush, the frame of `change` proves that those extents were synced.
+  // Flush first if the journal may have unsynced extents. `change` may delete an extent's batches, for example by a
+  // truncation. Unless recovery knows that the extent was synced, it mistakes the missing batches for a torn write, and
+  // drops the rest of the journal.
   //
-  // Recovery needs this proof, because `change` may delete an extent's batches on purpose. Without the proof, recovery
-  // would mistake the missing batches for a torn write, and drop the rest of the journal.
+  // Every frame records how much of the journal was durable when the frame was written. So if the flush comes first,
+  // the frame of `change` tells recovery that the extents were synced.
   const bool needs_proof = options_.flush == FlushMode::kNone && writer_.MayHaveExtents();
   if (needs_proof || (direct_.IsStoppedBy(key, change) && writer_.Concerns(key))) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;

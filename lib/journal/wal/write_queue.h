@@ -117,9 +117,9 @@ class WriteQueue {
   // Reads from the tail, and skips any gap between `from` and the tail's first batch. Call this method after finding no
   // batch at or after `from` on disk.
   //
-  // `*tail_from` is the offset at which the tail began when the caller last checked. If that offset has changed, the
-  // method updates `*tail_from` and returns nullopt. The caller must then read the disk again, because the tail may
-  // have evicted batches in the meantime.
+  // A batch may be written and evicted just after the caller's disk read, and must not be skipped as part of the gap.
+  // So the method stores the tail's start offset in `*tail_from`, and returns nullopt if that changes the value. The
+  // caller must then read the disk again, and repeat the call with the same `tail_from`.
   std::optional<std::vector<BufferSlice>> ReadAfterGap(const PartitionKey& key, Offset from, size_t max_bytes,
                                                        std::optional<Offset>* tail_from);
   // Begins an import. The partition must never have had records. The queue refuses appends to the partition until the
