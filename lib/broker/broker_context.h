@@ -48,6 +48,11 @@ class PeerContact {
   bool SetDiskHangs(bool hangs) { return disk_hangs_.exchange(hangs, std::memory_order_relaxed) != hangs; }
   [[nodiscard]] bool disk_hangs() const { return disk_hangs_.load(std::memory_order_relaxed); }
 
+  // Sets whether the disk has hung for longer than journal::kHungAfter. Other brokers have probably taken over this
+  // broker's partitions by then. This broker may never learn of that, because its metadata log may be on the same disk.
+  void SetRedirectsClients(bool redirects) { redirects_clients_.store(redirects, std::memory_order_relaxed); }
+  [[nodiscard]] bool redirects_clients() const { return redirects_clients_.load(std::memory_order_relaxed); }
+
   // Records that the registered broker `from` has probed this broker.
   void OnProbe(NodeId from, Instant now) {
     const MutexLock lock(mutex_);
@@ -62,6 +67,7 @@ class PeerContact {
  private:
   std::atomic<bool> isolated_{false};
   std::atomic<bool> disk_hangs_{false};
+  std::atomic<bool> redirects_clients_{false};
   mutable Mutex mutex_;
   std::map<NodeId, Instant> probed_at_ QUORATE_GUARDED_BY(mutex_);
 };

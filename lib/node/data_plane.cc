@@ -390,6 +390,7 @@ kafka::ApiTable DataPlane::MakeTable() const {
       static_cast<size_t>(config::BrokerNumber(properties_, "quorate.auto.create.topics.max"));
   backend.properties = &properties_;
   backend.own_configs = given_.own_configs;
+  backend.redirects_clients = [contact = contact_] { return contact->redirects_clients(); };
   if (journal_ != nullptr) {
     backend.log_dirs = [this] { return DescribeDirectories(); };
   }

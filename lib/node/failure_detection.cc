@@ -184,7 +184,9 @@ bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
 // problem. A partition's leader notices a follower's hung disk only if the follower has records to write. And if only
 // the disk with the metadata log hangs, the follower stops applying metadata, which no partition leader notices.
 bool BrokerProbes::CheckOwnDisk(bool has_probe_targets) {
-  const bool hangs = has_probe_targets && parts_.write_age() > parts_.bounds.max;
+  const absl::Duration write_age = has_probe_targets ? parts_.write_age() : absl::ZeroDuration();
+  const bool hangs = write_age > parts_.bounds.max;
+  parts_.contact->SetRedirectsClients(hangs && write_age > journal::kHungAfter);
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {
     parts_.log_sink->Write(LogLevel::kError, "broker",
                            "event=disk_hangs effect=\"the other brokers take over this broker's partitions\"");

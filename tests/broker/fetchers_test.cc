@@ -142,6 +142,25 @@ TEST_CASE("A follower sends a consumer to the leader if the consumer is ahead of
   CHECK(plan(4, 4).error == wire::kNotLeaderOrFollower);
 }
 
+TEST_CASE("A follower that leaves the ISR sends its waiting consumers to the leader") {
+  FetchersFixture f;
+  f.Assign(0, 2, 4);
+  f.Answer(f.Next(), {FetchersFixture::Data(0, 3, journal::MakeBatch(0, 4, 3, 10))});
+  bool is_woken = false;
+  f.all.at(0)->Notify([&](partition::Replica& /*replica*/, partition::Effects* /*out*/) {
+    f.all.at(0)->WaitForData(partition::ReadLimit::kHighWatermark, Offset(3), [&is_woken] { is_woken = true; });
+  });
+  f.machine.Run();
+  CHECK_FALSE(is_woken);
+  f.Assign(0, 2, 4, {2, 3});
+  CHECK(is_woken);
+  const auto error_at = [&](int64_t from) {
+    return f.Ask(0, [&](const partition::Replica& replica) { return replica.PlanRead({.from = Offset(from)}).error; });
+  };
+  CHECK(error_at(2) == wire::kNone);
+  CHECK(error_at(3) == wire::kNotLeaderOrFollower);
+}
+
 TEST_CASE("A follower writes the fetched records, and acknowledges them with its next fetch") {
   FetchersFixture f;
   f.Assign(0, 2, 4);

@@ -29,6 +29,27 @@ TEST_CASE("a fetch that finds no records completes when the next record arrives,
   CHECK(late->value().responses.at(0).partitions.at(0).records.empty());
 }
 
+TEST_CASE("a broker whose disk hangs sends consumers away, unless it is the only ISR member", "[replicas]") {
+  OneBroker broker;
+  broker.CreateTopic("shared", 1, {NodeId(1), NodeId(2)});
+  broker.CreateTopic("sole");
+  wire::FetchRequest request = OneBroker::From("shared", 0);
+  request.session_epoch = 0;
+  const auto first = broker.Fetch(request);
+  broker.machine.RunFor(absl::Milliseconds(600));
+  REQUIRE(first->value().responses.at(0).partitions.at(0).error_code == wire::kNone);
+
+  broker.contact->SetRedirectsClients(true);
+  request.session_id = first->value().session_id;
+  request.session_epoch = 1;
+  request.topics.clear();
+  CHECK(broker.FetchNow(request).responses.at(0).partitions.at(0).error_code == wire::kNotLeaderOrFollower);
+  CHECK(broker.ReadNow("shared", 0).error_code == wire::kNotLeaderOrFollower);
+  CHECK(broker.ReadNow("sole", 0).error_code == wire::kNone);
+  broker.contact->SetRedirectsClients(false);
+  CHECK(broker.ReadNow("shared", 0).error_code == wire::kNone);
+}
+
 TEST_CASE("a fetch waits for as many bytes as it asks for", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("orders", 2);

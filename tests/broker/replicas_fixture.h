@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/xoshiro.h"
+#include "broker/broker_context.h"
 #include "broker/replicas.h"
 #include "groups/coordinator.h"
 #include "journal/fixtures.h"
@@ -86,6 +87,7 @@ class OneBroker final : public ProducerIdSource {
     REQUIRE(machine.Start().ok());
     ReplicasDependencies needs;
     needs.damage = damage;
+    needs.contact = contact;
     needs.clock = &machine.clock;
     needs.random = &random_;
     needs.executors = &machine.executors;
@@ -245,6 +247,7 @@ class OneBroker final : public ProducerIdSource {
   int blocks_asked = 0;
   bool controller_answers = true;
   bool has_quorum = true;
+  const std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
   int64_t unapplied_metadata = 0;  // the number of committed metadata records that the broker hasn't applied yet
 
  private:

@@ -72,6 +72,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
 
   [[nodiscard]] const std::string& topic() const { return topic_; }
   [[nodiscard]] const TopicId& topic_id() const { return topic_id_; }
+  // Call it only after Resolve has succeeded.
+  [[nodiscard]] const PartitionId& id() const { return place_->partition->id(); }
   [[nodiscard]] uint64_t max_bytes() const {
     return static_cast<uint64_t>(std::max(requested_.partition_max_bytes, 0));
   }

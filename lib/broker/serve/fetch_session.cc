@@ -93,7 +93,7 @@ void FetchSession::Begin(Call call) {
   // even if the wake-up for those records hasn't arrived yet.
   const uint64_t acls_version = request_->readable == nullptr ? 0 : request_->readable->version;
   const bool acls_changed = std::exchange(acls_version_, acls_version) != acls_version;
-  if (visibility_changed || acls_changed || !may_wait) {
+  if (visibility_changed || acls_changed || !may_wait || RedirectsConsumer()) {
     for (const auto& [key, entry] : entries_) Queue(entry);
   }
   UpdatePartitions(&request);
@@ -139,7 +139,7 @@ void FetchSession::Turn() {
     // DropResult subtracts the entry's bytes. If response_bytes_ underflowed, the response would seem full for ever.
     QUORATE_INVARIANT(response_bytes_ >= entry->bytes(), "entry=", entry->bytes(), " of=", response_bytes_);
     DropResult(entry.get());
-    if (Authorize(entry.get()) && entry->Resolve(*table_)) {
+    if (Authorize(entry.get()) && entry->Resolve(*table_) && !Redirect(entry.get())) {
       Read(entry);
     } else if (entry->result().error_code == wire::kNotLeaderOrFollower) {
       urgent_ = true;
@@ -279,6 +279,19 @@ bool FetchSession::Authorize(FetchPartition* entry) {
   }
   entry->Refuse(error);
   return false;
+}
+
+bool FetchSession::RedirectsConsumer() const {
+  return params_.follower == kNoNode && context_->contact->redirects_clients();
+}
+
+bool FetchSession::Redirect(FetchPartition* entry) {
+  if (!RedirectsConsumer()) return false;
+  const std::optional<PartitionInfo> info = table_->image()->FindPartition(entry->id().topic, entry->id().partition);
+  // No other replica can take over from a leader that is alone in the ISR.
+  if (info.has_value() && info->leader == context_->options.self && info->isr.size() <= 1) return false;
+  entry->Refuse(wire::kNotLeaderOrFollower);
+  return true;
 }
 
 void FetchSession::Read(const EntryPtr& entry) {

@@ -102,6 +102,10 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   [[nodiscard]] Budget Left() const;
   // Returns whether the client may read the partition. If it may not, sets the result's error.
   bool Authorize(FetchPartition* entry);
+  // Whether the client is a consumer that must go to another broker, because this broker's disk hangs.
+  [[nodiscard]] bool RedirectsConsumer() const;
+  // Returns true, and sets the result's error, if the client must read this partition from another broker.
+  bool Redirect(FetchPartition* entry);
   void Read(const EntryPtr& entry);
   void OnRead(const EntryPtr& entry);
   void DropResult(FetchPartition* entry);

@@ -141,6 +141,7 @@ controller::CreateTopicsRequest TransactionsTopic(const config::Values& properti
 void ServeFindCoordinator(const Backend& backend, ApiTable* table) {
   table->Serve<FindCoordinatorRequest, FindCoordinatorResponse>(
       {}, [backend](const Call& call, FindCoordinatorRequest request, Reply<FindCoordinatorResponse> reply) {
+        if (backend.redirects_clients()) return std::move(reply).Close(kRedirected);
         const MetadataImagePtr image = backend.requests->Image();
         const bool has_keys = call.version() < kVersionWithSeveralKeys || !request.coordinator_keys.empty();
         const absl::string_view topic = InternalTopicOf(request.key_type);

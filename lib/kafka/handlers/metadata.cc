@@ -167,6 +167,23 @@ MetadataResponse RefuseExcess(MetadataResponse response, const absl::flat_hash_s
   return response;
 }
 
+// Returns true if `image` shows this broker as the leader of a requested partition that another replica can take over.
+// A request for all topics doesn't count, so that admin tools can still inspect this broker.
+bool LeadsReplaceably(const Backend& backend, const MetadataImage& image, const MetadataRequest& request) {
+  if (!request.topics.has_value()) return false;
+  return std::ranges::any_of(*request.topics, [&](const MetadataRequest::Topic& requested) {
+    const std::optional<TopicInfo> topic =
+        requested.name.has_value() ? image.FindTopic(*requested.name) : image.FindTopic(TopicId(requested.topic_id));
+    if (!topic.has_value()) return false;
+    bool leads = false;
+    image.ForEachPartition(topic->id, [&](const PartitionId& /*id*/, const PartitionInfo& info) {
+      leads = info.leader == backend.self && info.isr.size() > 1;
+      return !leads;
+    });
+    return leads;
+  });
+}
+
 }  // namespace
 
 void ServeMetadata(const Backend& backend, ApiTable* table) {
@@ -174,6 +191,8 @@ void ServeMetadata(const Backend& backend, ApiTable* table) {
       {}, [backend](const Call& call, MetadataRequest request, Reply<MetadataResponse> reply) {
         const MetadataImagePtr image = backend.requests->Image();
         DropRepeated(&request);
+        if (backend.redirects_clients() && LeadsReplaceably(backend, *image, request))
+          return std::move(reply).Close(kRedirected);
         std::vector<std::string> missing = TopicsToCreate(backend, *image, request);
         std::erase_if(missing, [&](const std::string& name) { return !Allows(call.context.topic_filter, name); });
         absl::flat_hash_set<std::string> excess = TakeExcess(backend, *image, &missing);
