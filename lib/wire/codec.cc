@@ -240,6 +240,7 @@ class FieldWriter final : public Fields {
 
   // The next four functions aren't inlined, so that OnField needs no stack frame when it writes a number.
   [[gnu::noinline]] void WriteBytes(absl::string_view bytes, bool text) {
+    if (bytes.size() > INT16_MAX && text && out_.cuts_long_strings()) bytes = bytes.substr(0, INT16_MAX);
     WriteLength(static_cast<int64_t>(bytes.size()), text);
     out_.Bytes(bytes);
   }

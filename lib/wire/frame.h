@@ -74,6 +74,7 @@ std::vector<BufferSlice> EncodeResponseFrame(const RequestHeader& request, const
                                              absl::string_view status = {}) {
   Writer out;
   BeginResponseFrame(request, &out, status);
+  out.CutLongStrings();
   Encode(response, request.api_version, &out);
   return FinishFrame(&out);
 }

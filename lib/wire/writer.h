@@ -31,6 +31,10 @@ class Writer {
   void Bytes(absl::string_view bytes) { std::copy(bytes.begin(), bytes.end(), Extend(bytes.size())); }
   void Append(const BufferSlice& slice);
   void Reserve(size_t bytes) { own_.reserve(bytes); }
+  // Makes the encoder cut each string to Kafka's limit of 32,767 bytes. An error message that quotes a long name can
+  // exceed that limit, and a Java client can't decode such a response.
+  void CutLongStrings() { cuts_long_strings_ = true; }
+  [[nodiscard]] bool cuts_long_strings() const { return cuts_long_strings_; }
 
   [[nodiscard]] size_t size() const { return used_ + foreign_bytes_; }
   // Returns the bytes in the writer's own buffer, which excludes the foreign slices. The view is valid until the next
@@ -67,6 +71,7 @@ class Writer {
   size_t used_ = 0;
   std::vector<Foreign> foreign_;
   size_t foreign_bytes_ = 0;
+  bool cuts_long_strings_ = false;
 };
 
 // Concatenates slices that are all in memory.

@@ -7,6 +7,7 @@
 #include "support/catch.h"
 #include "wire/errors.h"
 #include "wire/messages/cluster.h"
+#include "wire/messages/find_coordinator.h"
 
 namespace quorate::kafka {
 namespace {
@@ -21,6 +22,32 @@ MetadataRequest AskFor(std::initializer_list<const char*> names, bool create = f
   for (const char* name : names) request.topics->push_back({Uuid(), name});
   request.allow_auto_topic_creation = create;
   return request;
+}
+
+TEST_CASE("A broker whose disk hangs closes the connection instead of naming itself as leader", "[kafka]") {
+  SmallCluster cluster({1, 2, 3});
+  cluster.CreateOn("led", {1, 2});
+  cluster.CreateOn("followed", {2, 1});
+  cluster.CreateOn("sole", {1});
+  bool hangs = false;
+  cluster.backend.redirects_clients = [&hangs] { return hangs; };
+  ApiTable table;
+  ServeBrokerApis(cluster.backend, &table);
+  const auto closes = [&](const auto& request, int16_t version) {
+    return testing::Ask(table, request, version).exchange->closed.has_value();
+  };
+  CHECK_FALSE(closes(AskFor({"led"}), 12));
+  hangs = true;
+  CHECK(closes(AskFor({"followed", "led"}), 12));
+  CHECK(closes(wire::FindCoordinatorRequest(), 4));
+  CHECK_FALSE(closes(AskFor({"followed", "sole", "unknown"}), 12));
+  CHECK_FALSE(closes(MetadataRequest(), 12));
+}
+
+TEST_CASE("A response cuts a string to Kafka's limit of 32,767 bytes", "[kafka]") {
+  SmallCluster cluster({1});
+  const std::string name(40'000, 'x');
+  CHECK(cluster.Ask<MetadataResponse>(AskFor({name.c_str()}), 12).topics.at(0).name.value_or("").size() == 32'767);
 }
 
 TEST_CASE("Metadata names brokers, topics and leaders (K-M1)", "[kafka]") {

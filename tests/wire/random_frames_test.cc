@@ -8,6 +8,8 @@
 #include "wire/all_messages.h"
 #include "wire/allocations.h"
 #include "wire/api.h"
+#include "wire/codec.h"
+#include "wire/messages/metadata.h"
 #include "wire/recorded_frames.h"
 
 namespace quorate::wire {
