@@ -1,4 +1,6 @@
 // Tests `quorate configs`, whose output must match that of Kafka's tool byte for byte.
+#include <unistd.h>
+
 #include <nlohmann/json.hpp>
 
 #include "cli/admin/configs_text.h"
@@ -138,6 +140,27 @@ TEST_CASE("configs reads settings from a file", "[cli]") {
   const auto& configs = cluster.configs[{ConfigResource::Type::kTopic, "t"}];
   CHECK(configs.at("retention.ms") == "5");
   CHECK(configs.at("cleanup.policy") == "compact,delete");
+}
+
+TEST_CASE("A command reads a pipe like a file, up to the same limit", "[cli]") {
+  FakeCluster cluster;
+  cluster.topics["t"].name = "t";
+  int ends[2];
+  REQUIRE(::pipe(ends) == 0);
+  const absl::string_view line = "retention.ms=5\n";
+  REQUIRE(::write(ends[1], line.data(), line.size()) == static_cast<ssize_t>(line.size()));
+  ::close(ends[1]);
+  const auto alter = [&](const std::string& path) {
+    return Configs(&cluster, {"--alter", "--topic", "t", "--add-config-file", path});
+  };
+  for (int read = 0; read < 2; ++read) {
+    auto& configs = cluster.configs[{ConfigResource::Type::kTopic, "t"}];
+    configs.clear();
+    CHECK(alter(absl::StrCat("/dev/fd/", ends[0])).exit_code == 0);
+    CHECK(configs["retention.ms"] == "5");
+  }
+  ::close(ends[0]);
+  CHECK_THAT(alter("/dev/zero").err, Contains("has more than the allowed"));
 }
 
 TEST_CASE("configs escapes control characters in the values that it prints", "[cli]") {

@@ -84,7 +84,9 @@ absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacem
   if (!topics.ok()) return topics.status();
   std::set<std::string> throttled;
   for (const TopicDescription& topic : *topics) {
-    if (topic.configs.contains("leader.replication.throttled.replicas")) throttled.insert(topic.name);
+    // A move lists the throttled replicas one by one. So the value "*" is an operator's own setting, which stays.
+    const auto found = topic.configs.find("leader.replication.throttled.replicas");
+    if (found != topic.configs.end() && found->second != "*") throttled.insert(topic.name);
   }
   for (const auto& [name, target] : targets) throttled.insert(name.topic);
   return ClearThrottles(admin, context, placement, throttled).status();

@@ -1,6 +1,13 @@
 #include "cli/common/context.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <map>
 #include <optional>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -12,6 +19,23 @@
 namespace quorate::cli {
 
 namespace {
+
+absl::StatusOr<std::string> ReadStream(int descriptor, const std::string& path, size_t bytes_max) {
+  std::string text;
+  char buffer[16 << 10];
+  while (text.size() <= bytes_max) {
+    const ssize_t count = ::read(descriptor, buffer, sizeof(buffer));
+    if (count == 0) return text;
+    if (count > 0) {
+      text.append(buffer, static_cast<size_t>(count));
+    } else if (errno != EINTR) {
+      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                       absl::StrCat(path, " can't be read: ", std::strerror(errno)));
+    }
+  }
+  return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
+                   absl::StrCat(path, " has more than the allowed ", bytes_max, " bytes"));
+}
 
 // The bidirectional embedding, override or isolate that `text` begins with, or 0. Each reorders the text after it.
 unsigned LeadingBidiControl(absl::string_view text) {
@@ -148,6 +172,12 @@ absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path,
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat(path, " is a directory, and a properties file is wanted"));
   }
+  // A pipe gives its content only once, but some commands read the same file for two purposes.
+  thread_local std::map<std::pair<dev_t, ino_t>, std::string> read_pipes;
+  struct stat info = {};
+  const bool is_pipe = ::stat(path.c_str(), &info) == 0 && S_ISFIFO(info.st_mode);
+  const std::pair pipe_id(info.st_dev, info.st_ino);
+  if (is_pipe && read_pipes.contains(pipe_id)) return read_pipes[pipe_id];
   absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenMode::kRead);
   if (!file.ok()) return file.status();
   absl::StatusOr<uint64_t> size = (*file)->Size();
@@ -155,6 +185,12 @@ absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path,
   if (*size > bytes_max) {
     return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
                      absl::StrCat(path, " has ", *size, " bytes; a properties file may have ", bytes_max));
+  }
+  // A pipe, such as /dev/stdin, has the size 0 whatever it holds.
+  if (*size == 0 && (*file)->descriptor() >= 0) {
+    absl::StatusOr<std::string> streamed = ReadStream((*file)->descriptor(), path, bytes_max);
+    if (is_pipe && streamed.ok()) read_pipes[pipe_id] = *streamed;
+    return streamed;
   }
   std::string text;
   if (absl::Status read = (*file)->ReadAt(0, *size, &text); !read.ok()) return read;
