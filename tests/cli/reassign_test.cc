@@ -117,6 +117,10 @@ TEST_CASE("decommission --cancel clears the throttles of the cancelled reassignm
   auto& of_broker = cluster.configs[{ConfigResource::Type::kBroker, "2"}];
   of_topic["leader.replication.throttled.replicas"] = "0:1";
   of_broker["follower.replication.throttled.rate"] = "20000";
+  const std::map<std::string, std::string> operators_own = {{"leader.replication.throttled.replicas", "*"}};
+  cluster.topics["other"].name = "other";
+  cluster.topics["other"].configs.insert(operators_own.begin(), operators_own.end());
+  cluster.configs[{ConfigResource::Type::kTopic, "other"}] = operators_own;
   std::ostringstream out;
   Context context;
   context.out = &out;
@@ -131,6 +135,7 @@ TEST_CASE("decommission --cancel clears the throttles of the cancelled reassignm
                                          "localhost:1"};
   CHECK(RunProgram(args, &context) == 0);
   CHECK_THAT(out.str(), Catch::Contains("Cancelled 1 move(s)"));
+  CHECK(cluster.configs[{ConfigResource::Type::kTopic, "other"}] == operators_own);
   CHECK(of_topic.empty());
   CHECK(of_broker.empty());
 }

@@ -90,6 +90,31 @@ TEST_CASE("A broker whose disk hangs loses a partition that has no records yet")
   CHECK(cluster.Await([&] { return cluster.Partition(1, "t", led)->isr.size() == 3; }, absl::Minutes(1)));
 }
 
+TEST_CASE("A deposed leader whose metadata log hangs doesn't tell a consumer that there are no new records") {
+  RecordsCluster cluster(3, 1, /*brokers_only=*/1);
+  auto executors = std::make_unique<HangingExecutors>(&cluster.executor(), "quorate-log");
+  HangingExecutors& disk = *executors;
+  cluster.At(4).executors = std::move(executors);
+  cluster.StartAll();
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+  REQUIRE(cluster.Create(4, "t", 4, 3).ok());
+  REQUIRE(cluster.Await([&] { return cluster.Partition(4, "t", 3).has_value(); }));
+  int32_t led = 0;
+  while (cluster.Partition(4, "t", led).value().leader != NodeId(4)) ++led;
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(4);
+  const auto is_served = [&] { return cluster.Read(*consumer, {"t", led}, ReadFrom::At(Offset(0))).ok(); };
+  REQUIRE(is_served());
+
+  disk.hangs = true;
+  REQUIRE(cluster.Create(1, "other", 1, 1).ok());
+  CHECK_FALSE(cluster.Await([] { return false; }, absl::Seconds(8)));
+  REQUIRE(cluster.Partition(1, "t", led).value().leader != NodeId(4));
+  REQUIRE(cluster.Partition(4, "t", led).value().leader == NodeId(4));
+  CHECK_FALSE(is_served());
+  disk.Resume();
+  CHECK(is_served());
+}
+
 TEST_CASE("With a short lag timeout, an unreachable broker leaves the ISR only when it stops sending probes") {
   RecordsCluster cluster(3);
   cluster.Configure([](NodeOptions& options) { options.broker.replica_lag_time_max = absl::Seconds(4); });
