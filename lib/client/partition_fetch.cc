@@ -221,8 +221,8 @@ class AbortedTransactions {
     }
   }
 
-  std::deque<wire::FetchResponse::AbortedTransaction>
-      coming_;                   // aborted transactions that start after the current batch
+  // The aborted transactions that start after the current batch.
+  std::deque<wire::FetchResponse::AbortedTransaction> coming_;
   std::set<int64_t> producers_;  // producers whose current transaction is aborted
 };
 

@@ -286,7 +286,7 @@ absl::Status CheckBrokerIsKnown(NodeId broker, const ClusterPlacement& placement
       std::ranges::any_of(placement.present, is_on_broker)) {
     return absl::OkStatus();
   }
-  return Bad(absl::StrCat("there is no broker ", broker.value(), "; run quorate brokers to list the brokers"));
+  return Bad(absl::StrCat("there is no broker ", broker.value(), "; run 'quorate brokers' to list the brokers"));
 }
 
 int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& context) {
