@@ -45,9 +45,8 @@ void ByteBudget::Release(size_t bytes, bool was_above) {
     const MutexLock lock(mutex_);
     above_ = nullptr;
   }
-  // Only one reader at a time may exceed the limit. If the released bytes belonged to that reader's frame, another
-  // reader may take its turn to exceed the limit. So in that case, wake the waiting readers even if the budget is still
-  // full.
+  // If `was_above` is true, the right to exceed the limit has just become free. A waiting reader can take that right,
+  // so wake the readers even if the budget is still full.
   if (was_above || (contended_ && HasRoom())) Wake();
 }
 

@@ -54,8 +54,8 @@ class ByteBudget {
   // True while a reader waits or exceeds the limit. While this is false, the methods don't need to take the lock.
   std::atomic<bool> contended_{false};
   Mutex mutex_;
-  // The reader that has the right to exceed the limit, or null. EndFrame passes that right to the completed frame's
-  // BudgetShare, and sets this field to `this` as a placeholder.
+  // The reader that has the right to exceed the limit, or null if the right is free. EndFrame passes the right to the
+  // completed frame's BudgetShare. While a share holds the right, this field points to the ByteBudget itself.
   const void* above_ QUORATE_GUARDED_BY(mutex_) = nullptr;
   std::vector<Task> waiting_ QUORATE_GUARDED_BY(mutex_);
 };

@@ -35,10 +35,10 @@ class DescriptorBudget {
   [[nodiscard]] int cluster_connections() const { return Part(16); }
   // TCP and gRPC connections of quorum members, brokers and tools, for each listener of a node.
   [[nodiscard]] int rpc_connections() const { return Part(16); }
-  // The node accepts some connections beyond the clients() limit, because a new connection may come from another node.
-  // This method returns the limit on those extra connections. Each listener may hold this many extra connections whose
-  // protocol is still unknown. In addition, the Kafka server may hold this many extra connections whose first request
-  // hasn't arrived.
+  // Extra connections that are accepted after the clients() limit is reached. A new connection can't be refused at
+  // once, because it may come from another node instead of a client. This share applies separately in two places:
+  // * in each listener, to connections whose protocol is still unknown;
+  // * in the Kafka server, to connections whose first request hasn't arrived.
   [[nodiscard]] int unidentified_connections() const { return Part(64); }
 
  private:

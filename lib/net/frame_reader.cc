@@ -24,12 +24,11 @@ constexpr uint32_t kTlsAlertStart = 0x1503;
 constexpr size_t kLargeFrameBytes = 32u << 10;
 // Buffers below this size aren't pooled. The allocator reuses them anyway, and a pool would only fragment the heap.
 constexpr size_t kReusedFrameBytesMin = 128u << 10;
-// The pool keeps at most this many bytes of unused buffers. That is enough for one fetch response to a follower. It
-// also covers a second case. Batches in the broker's in-memory cache keep their frames' buffers alive, so an eviction
-// from that cache frees several buffers at once.
+// The pool keeps at most this many bytes of unused buffers. That is enough for one fetch response to a follower. It is
+// also enough for the buffers that are freed together when the broker evicts record batches from its in-memory cache.
 constexpr size_t kIdleFrameBytesMax = 12u << 20;
-// A frame gets its whole buffer up front if the peer has already sent a frame that was at least a quarter as long. The
-// exception is a frame longer than kUsualFrameBytesMax: its buffer always starts small, and grows as the bytes arrive.
+// A frame normally gets its whole buffer up front if it is at most kGrowth times as long as the peer's longest earlier
+// frame. That rule applies only up to this length. A longer frame's buffer starts small, and grows as the bytes arrive.
 constexpr size_t kUsualFrameBytesMax = 16u << 20;
 
 absl::Status NoMemory() { return absl::ResourceExhaustedError("there is no memory for a frame"); }
@@ -47,9 +46,9 @@ class FrameBuffer {
   [[nodiscard]] char* data() const { return bytes_.get() + kSkewBytes; }
 
  private:
-  // Shifts the data away from the start of a page. A large allocation begins 16 bytes into a page, and a socket's data
-  // often begins at a page boundary. Some AMD processors copy three times slower when the source and the destination
-  // have such similar page offsets.
+  // The data begins this many bytes into the allocation. Some AMD processors copy three times slower if the source and
+  // the destination have nearly the same offset within a page. Without the skew, that would be common: a socket's data
+  // often begins at page offset 0, and a large allocation begins at page offset 16.
   static constexpr size_t kSkewBytes = 2048;
 
   std::unique_ptr<char[]> bytes_;

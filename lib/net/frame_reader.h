@@ -2,9 +2,11 @@
 //
 // Splits a byte stream into frames that begin with a four-byte length. The length is checked before memory is
 // allocated. A frame's buffer starts small and grows as the bytes arrive. So a peer that announces a gigabyte and sends
-// nothing costs almost nothing. The buffer's size is limited to the largest of three values: 64 KiB, four times the
-// bytes that have arrived, and four times the longest earlier frame. A frame that fits within this limit normally gets
-// its whole buffer at once. So if a peer sends frames of similar sizes, their buffers don't have to grow.
+// nothing costs almost nothing. A buffer holds at most 64 KiB or four times the bytes that have arrived, whichever is
+// more.
+//
+// There is one exception, which saves copying when a peer sends frames of similar sizes. A frame normally gets its
+// whole buffer at once if it is at most four times as long as the peer's longest earlier frame.
 //
 // Each frame has its own reference-counted buffer, so record batches can point into it on their way to the log. A small
 // frame is copied into its buffer once. For a large frame, only the start is copied, and the rest is read directly into

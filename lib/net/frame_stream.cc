@@ -151,7 +151,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   uint64_t frames_ = 0;
   Executor::TimerId idle_timer_ = Executor::kNoTimer;
   Executor::TimerId frame_timer_ = Executor::kNoTimer;
-  Executor::TimerId output_timer_ = Executor::kNoTimer;  // runs while output waits for a full socket
+  Executor::TimerId output_timer_ = Executor::kNoTimer;  // runs while the socket's send buffer is full
   absl::Status not_watched_;
   std::optional<absl::Status> ended_early_;  // why the stream closed, if that happened before Start
 
@@ -161,9 +161,9 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::atomic<int64_t> last_write_{0};
 
   mutable Mutex mutex_;
-  // Finish destroys the socket, under the lock. The destructor would be too late: a pending response may keep this
-  // stream alive after the I/O thread is gone. Only the I/O thread resets socket_, so that thread may read socket_
-  // without the lock.
+  // The socket must be destroyed before its I/O thread. A pending response may keep this stream alive for longer than
+  // the thread, so Finish() destroys the socket instead of leaving it to the destructor. Finish() runs on the I/O
+  // thread and holds mutex_. Only other threads need the lock to read socket_.
   std::optional<asio::posix::stream_descriptor> socket_;
   OutputQueue output_ QUORATE_GUARDED_BY(mutex_);
   ResponseBudget::Charge charge_;  // only the I/O thread sets or reads charge_.budget()
@@ -317,8 +317,8 @@ void StreamImpl::Finish(absl::Status why) {
     const MutexLock lock(mutex_);
     if (closed_) return;
     closed_ = true;
-    // Skip close_notify if unsent output is dropped. The alert would land in the middle of a TLS record, and the peer
-    // sees an error anyway.
+    // Send TLS's close_notify alert only if all output was written. Otherwise the alert could land in the middle of a
+    // partly written TLS record.
     if (tls_ != nullptr && output_.bytes() == 0 && not_watched_.ok()) tls_->SendCloseNotify(socket_->native_handle());
     std::swap(unsent, output_);
     charge_.Set(0);
@@ -343,8 +343,8 @@ void StreamImpl::Finish(absl::Status why) {
 // ---- Reading -------------------------------------------------------------------------------------------------
 
 void StreamImpl::Begin(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) {
-  // The stream may already be closed. If the I/O thread itself calls Start, Asio queues Begin only after the current
-  // task ends. In the meantime, another thread can call Close, and that close runs first.
+  // The stream may already be closed, even if Start was called before Close. When the I/O thread itself calls Start,
+  // Asio queues Begin only after the current task ends. A Close from another thread can overtake Begin in that time.
   if (ended_early_.has_value()) return receiver->OnClosed(*std::exchange(ended_early_, std::nullopt));
   receiver_ = std::move(receiver);
   if (!not_watched_.ok()) return Finish(not_watched_);

@@ -2,8 +2,8 @@
 //
 // A frame is a message with a four-byte length prefix. A FrameStream sends and receives frames over one connection.
 // Each stream belongs to one I/O thread. That thread reads the socket and passes whole frames to a FrameReceiver.
-// Several streams can share a memory limit, called a budget. There is one budget for received frames, and another for
-// unsent output.
+// Several streams can share a memory limit, called a budget. The input budget covers received frames, and the output
+// budget covers unsent output.
 //
 // Send writes to the socket on the caller's thread, with one system call. If the socket doesn't accept all bytes at
 // once, the I/O thread writes the rest later.
@@ -43,9 +43,9 @@ struct FrameStreamOptions {
   bool waits_for_output = false;
   // The input budget limits the memory for received frames. It may be null. Otherwise it must outlive the stream.
   ByteBudget* budget = nullptr;
-  // A partly received frame is stalled if it gets no new bytes for this long. The output is stalled if the socket
-  // accepts no bytes for this long. A stalled frame closes the stream if the input budget is full. Stalled output
-  // closes the stream if more than half of the output budget is in use.
+  // While memory is short, the stream closes if it makes no progress for this long:
+  // * The input budget is full, and a partly received frame gets no new bytes.
+  // * The output budget is more than half full, and the socket accepts none of the unsent bytes.
   absl::Duration stall_timeout = absl::Seconds(2);
 };
 
@@ -75,8 +75,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Sends `slices`, which must hold whole frames with their length prefixes. Frames leave in the order of the Send
   // calls. Send does nothing once the connection is closed.
   virtual void Send(std::vector<BufferSlice> slices) = 0;
-  // Replaces `frame_bytes_max`, for example after a login. Any thread may call this method. Call it inside OnFrame or
-  // while delivery is paused, if the new limit must apply to the very next frame.
+  // Replaces `frame_bytes_max`, for example after a login. Any thread may call this method. The new limit is certain to
+  // apply to the very next frame only if the call comes from OnFrame, or while delivery is paused.
   virtual void SetFrameBytesMax(size_t bytes) = 0;
   // Resumes delivery after OnFrame returned false.
   virtual void Resume() = 0;

@@ -25,9 +25,9 @@ struct IoThread::Impl {
   asio::executor_work_guard<asio::io_context::executor_type> work{context.get_executor()};
   // Streams read into the buffer `scratch` before the frame boundaries are known. Only the I/O thread uses it.
   static constexpr size_t kScratchBytes = 64u << 10;
-  // TLS needs a larger buffer. A TlsSession returns only whole TLS records, so a read may leave the last part of the
-  // buffer unused. With the extra 32 KiB, a TLS read can return as many bytes as a plain read. Shorter reads would cost
-  // extra copying: FrameReader would allocate a smaller buffer for a large frame, and would have to grow it more often.
+  // A TlsSession returns only whole TLS records, so a TLS read may leave the end of `scratch` unused. With an extra
+  // 32 KiB, a TLS read can return as many bytes as a plain read. That matters because FrameReader sizes a large frame's
+  // buffer by the first read. After a short read, the buffer would have to grow more often, with a copy each time.
   static constexpr size_t kTlsScratchBytes = kScratchBytes + (32u << 10);
   const std::unique_ptr<char[]> scratch{new char[kTlsScratchBytes]};
 

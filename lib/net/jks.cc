@@ -81,7 +81,7 @@ absl::StatusOr<std::vector<JksEntry>> ParseJks(absl::string_view bytes, absl::st
   JksFields fields(bytes);
   if (fields.Bytes(kJksMagic.size()) != kJksMagic) return absl::InvalidArgumentError("is not a JKS file");
   const uint32_t version = fields.Number(4);
-  if (fields.ok() && version != 1 && version != 2) return absl::InvalidArgumentError("is JKS of an unknown version");
+  if (fields.ok() && version != 1 && version != 2) return absl::InvalidArgumentError("has an unknown JKS version");
   std::vector<JksEntry> entries;
   for (uint32_t count = fields.Number(4); count > 0 && fields.ok(); --count) {
     const uint32_t tag = fields.Number(4);

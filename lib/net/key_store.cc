@@ -287,10 +287,10 @@ absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContent
       if (!added.ok()) return added;
     }
   }
-  // `issuers` holds the certificates that only complete a key's chain. A key store always needs them. For a trust
-  // store, the tool that made the store decides. Java's keytool marks the certificates that are to be trusted, so if
-  // the store has such marks, leave `issuers` out, as Java does. The openssl tool never marks certificates, so if the
-  // store has no marks, trust `issuers` too.
+  // `issuers` holds the certificates that only complete a key's chain. Whether to add them depends on the store:
+  // * A key store always needs them.
+  // * A trust store made by Java's keytool marks its trusted certificates. Leave `issuers` out, as Java does.
+  // * A trust store made by the openssl tool has no such marks. Trust `issuers` too.
   if (has_marks && !request.wants_keys) return absl::OkStatus();
   for (CertificatePtr& issuer : issuers) contents->certificates.push_back(std::move(issuer));
   return absl::OkStatus();
@@ -349,8 +349,8 @@ std::vector<CertificatePtr> TakeChain(const EVP_PKEY* key, std::vector<Certifica
   return chain;
 }
 
-// Reads this side's key and certificates. Returns a description of their source for error messages, or an empty string
-// if the options name no key.
+// Reads the configured private key and its certificates. Returns their source for use in error messages, such as "the
+// key file /etc/node.key". Returns an empty string if no key is configured.
 absl::StatusOr<std::string> ReadOwnStore(const TlsOptions& options, StoreContents* contents) {
   const StoreRequest request{options.key_store_password, true,
                              options.key_password.empty() ? options.key_store_password : options.key_password};

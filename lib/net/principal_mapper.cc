@@ -272,9 +272,9 @@ absl::Status PrincipalMapper::Rule::Parse(absl::string_view* text) {
   return absl::OkStatus();
 }
 
-// Works as Kafka does. Kafka first tests that the regex matches the whole subject, and then calls Java's replaceAll.
-// That method searches the subject again, and may find several matches. This function therefore also replaces every
-// match.
+// Applies the rule in two steps, as Kafka does. It first tests that the regex matches the whole subject. It then
+// searches the subject and replaces every match, like Java's replaceAll. The search can find several matches: ".*"
+// matches the whole subject, and then the empty string at its end.
 std::optional<std::string> PrincipalMapper::Rule::Apply(absl::string_view subject) const {
   if (regex == nullptr) return std::string(subject);
   const re2::StringPiece text(subject.empty() ? "" : subject.data(), subject.size());

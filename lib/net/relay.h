@@ -1,8 +1,8 @@
 // File: net/relay.h
 //
-// Copies bytes both ways between a connection, which may have TLS, and a plain local socket. A library such as gRPC
-// reads and writes its socket directly. With a relay, that library gets the other end of the local socket, while
-// quorate handles TLS and the connection limits.
+// Copies bytes both ways between a connection, which may have TLS, and one end of a local socket pair. The pair's other
+// end goes to a library that reads and writes its socket directly, such as gRPC. The library then sees plain bytes,
+// while quorate handles TLS and the connection limits.
 //
 // After each read from one side, the relay waits until the other side has accepted those bytes. So each direction
 // buffers the data of at most one read. The relay closes both sockets when either side closes, or when either side

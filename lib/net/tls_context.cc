@@ -27,8 +27,8 @@ namespace quorate::net {
 namespace {
 
 constexpr absl::Duration kFileCheckInterval = absl::Seconds(1);
-// A failed reload is retried even if the files don't change: a certificate may have become valid, or a descriptor
-// shortage may have ended.
+// A failed reload is retried after this time, even if the files haven't changed. The failure may be temporary: for
+// example, the certificate wasn't valid yet, or the process had run out of file descriptors.
 constexpr absl::Duration kReloadBackoff = absl::Seconds(30);
 // A server lists its trusted CAs in the handshake only if there are at most this many, to keep handshakes small.
 constexpr size_t kNamedAuthoritiesMax = 32;

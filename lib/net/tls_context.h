@@ -64,8 +64,9 @@ class TlsContext {
     absl::Time not_before = {};
     absl::Time not_after = {};
   };
-  // Returns up to two entries. One is for this side's own chain, and describes the certificate that expires first. The
-  // other is for the trust store, and describes the certificate that expires last.
+  // Returns the validity periods of up to two certificates:
+  // * from the key's certificate chain, the certificate that expires first;
+  // * from the trust store, the certificate that expires last.
   [[nodiscard]] std::vector<Expiry> Expiries() const;
 
  private:

@@ -289,9 +289,9 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
   const absl::StatusOr<size_t> bytes = Decrypt(first, second);
   input_ = {};
   if (!bytes.ok()) return bytes.status();
-  // If data arrived together with close_notify, this call returns the data, and the next Read reports the end. The
-  // caller reads again only when the socket is readable. So shut down the socket's input, which makes the socket
-  // readable even if the other side keeps the connection open.
+  // If data arrived together with close_notify, this call returns the data, and the next Read reports the end. But the
+  // caller reads again only when the socket is readable, and the peer may send nothing more. Shutting down the socket's
+  // input makes the socket readable.
   if (ended_ && *bytes > 0) ::shutdown(socket, SHUT_RD);
   return Received{*bytes, ended_ && *bytes == 0};
 }

@@ -100,8 +100,8 @@ void WarnOfScramPeers(const NodeOptions& options, LogSink& sink) {
     if (!options.is_controller || !sasl.has_value() || std::ranges::none_of(sasl->mechanisms, is_scram)) continue;
     sink.Write(LogLevel::kWarning, "node",
                absl::StrCat("event=scram_without_authorizer listener=", name,
-                            " effect=\"every SCRAM user can join the quorum, and read the metadata log with its "
-                            "credentials; set authorizer.class.name\""));
+                            " effect=\"every SCRAM user can join the quorum, and read the credentials in the metadata "
+                            "log; set authorizer.class.name\""));
   }
 }
 

@@ -51,7 +51,7 @@ class BrokerRole {
   void BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
     lifecycle_->BeginControlledShutdown(timeout, std::move(done));
   }
-  // Hands over the partitions that this broker leads, and halts the node.
+  // Moves this broker's partition leaderships to other brokers, and then halts the node.
   void LeaveBecause(absl::Status cause);
   void Stop();
 

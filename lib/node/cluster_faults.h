@@ -36,7 +36,8 @@ class ClusterFaults {
   void AddFailure(const RequestFailure& failure);
   int PendingFailures();
   void ClearFailures();
-  // Sets the delay for the node's future responses to clients. Responses that are already waiting are sent at once.
+  // Sets the delay for the node's future responses to clients. Also sends the responses that an earlier delay is
+  // still holding back.
   void SetDelay(NodeId node, absl::Duration delay);
   void SetIsolated(NodeId node, bool isolated);
   bool IsIsolated(NodeId node);

@@ -240,9 +240,9 @@ void DataPlane::Fail(absl::Status why) {
 }
 
 // While quorate.version is below kQuorateVersionOfflineReplicas, one failed directory fails the whole broker. At those
-// versions, a broker can't report a failed directory to the controller. If the broker kept running, its lost replicas
-// would stay in the ISRs of all partitions that get no new records. A reassignment could then count the lost replicas
-// as good copies.
+// versions, a broker can't report a failed directory to the controller. If the broker kept running, a lost replica
+// would leave the ISR only by falling behind, which never happens on an idle partition. A reassignment could then count
+// the lost replica as a good copy.
 void DataPlane::OnDirectoryFailed(absl::Status why) {
   const size_t failed = ++failed_directories_;
   if (quorate_version_ < metadata::kQuorateVersionOfflineReplicas || failed == directories_.size()) {
@@ -470,9 +470,8 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
 std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
   std::vector<http::DiskFacts> disks;
   const std::string& metadata = given_.options->metadata_dir();
-  // Directories() reports which directories have failed or hang. The call is costly, because it lists all partitions,
-  // so avoid it where possible. A running node with a single directory can't have a failed directory, because the node
-  // would have halted. Such a node needs the call only while a write hangs.
+  // Directories() reports failed and hung directories, but is costly because it lists all partitions. A node with a
+  // single directory halts when that directory fails, so it needs the call only while a write hangs.
   std::vector<journal::DirectoryState> states;
   if (directories_.size() > 1 || JournalWriteAge() > journal::kHungAfter) states = journal_->Directories();
   for (const LogDirs::Directory& directory : directories_) {

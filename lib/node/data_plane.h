@@ -82,8 +82,8 @@ class DataPlane {
 
   // The ids of the directories that hold the records (log.dirs).
   [[nodiscard]] std::vector<DirectoryId> directory_ids() const;
-  // Returns the broker epoch that this broker had before its restart. The broker sends this epoch to the controller as
-  // proof that it has kept every acknowledged record (K-R6). Returns kNoBrokerEpoch if records may have been lost.
+  // Returns the broker epoch that this broker had before its restart, or kNoBrokerEpoch if records may have been lost.
+  // By sending its old epoch, the broker tells the controller that it still has every acknowledged record (K-R6).
   [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
   // Only a broker may call this method. The caller must stop the reporter before the DataPlane is destroyed.
   std::shared_ptr<LogReporter> MakeLogReporter(Executor* executor);
@@ -145,8 +145,8 @@ class DataPlane {
   const std::shared_ptr<ResponseBudget> response_budget_;  // bounds the memory and files of unsent responses
   std::vector<LogDirs::Directory> directories_;            // the data directories, including offline ones
   std::vector<journal::UnlistedPartition> unlisted_;       // partitions found on disk that the journal doesn't list
-  // OnMetadata sets this flag if a partition in `unlisted_` belongs to an existing topic. The data plane then fails,
-  // and ignores further metadata.
+  // True if a partition in `unlisted_` belongs to an existing topic. The broker would treat that partition as empty and
+  // overwrite its records. To prevent that, OnMetadata fails the data plane and ignores further metadata.
   bool refuses_directories_ = false;
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // the epoch of this broker's registration

@@ -170,10 +170,9 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
 }
 
 // Returns true if this broker needn't report the suspected target `broker`. Two conditions must hold:
-// * replica.lag.time.max.ms is short.
-// * Probes from the target still arrive, so the target is alive.
-// In this situation, the target still works as a leader, but this broker can't fetch from it. Kafka's usual mechanism
-// soon resolves that: after replica.lag.time.max.ms, the target removes this broker from the ISRs of its partitions.
+// * The target's own probes still arrive here. So the target is alive, although this broker can't fetch from it.
+// * replica.lag.time.max.ms is short. After that time, the target removes this broker from the ISRs of the partitions
+//   that it leads, as in Kafka. The problem thus soon ends without a report.
 // If a target hangs or is fully cut off, no probes arrive from it. Such a target is therefore always reported.
 bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
   return parts_.lag_time_max <= kShortLagTimeMax &&
@@ -181,8 +180,8 @@ bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
 }
 
 // Returns false if this broker's disk hangs. Each broker checks its own disk, because other brokers can miss the
-// problem. A partition's leader notices a follower's hung disk only if the follower has records to write. And if only
-// the disk with the metadata log hangs, the follower stops applying metadata, which no partition leader notices.
+// problem. A partition's leader notices a follower's hung disk only if the follower has records to write there. It
+// never notices a hung disk that holds just the metadata log, although the follower then stops applying metadata.
 bool BrokerProbes::CheckOwnDisk(bool has_probe_targets) {
   const bool hangs = has_probe_targets && parts_.write_age() > parts_.bounds.max;
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {

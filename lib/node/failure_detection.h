@@ -33,19 +33,18 @@ namespace quorate::node {
 // Detects the death of another broker at once. BrokerWatch keeps a connection open to every unfenced broker, because
 // replication usually connects to only a few brokers. If a connection breaks and the broker refuses a new one,
 // BrokerWatch reports that broker to the active controller. The dead broker's partitions then get new leaders within
-// milliseconds. They don't have to wait until its session expires.
+// milliseconds, long before the broker's session expires.
 //
 // The controller may decide not to fence the reported broker. BrokerWatch then waits for a third of the session
 // timeout, and tries to connect again. It keeps trying for as long as the broker is unfenced and unreachable.
 //
-// If the controller doesn't respond, BrokerWatch repeats the report within moments. The dead broker may have been the
-// active controller itself.
+// A report can fail, for example because the dead broker was also the active controller. BrokerWatch then repeats the
+// report almost at once.
 //
-// A restarted broker checks and reports other brokers even before it is registered. This prevents a deadlock after all
-// brokers have lost power. The controller then believes that each broker's previous process is still alive, and so
-// refuses every new registration (F-B06). If only registered brokers could send reports, no broker could report that
-// the previous processes are dead. An unregistered broker has no epoch yet, so its reports carry the broker epoch of
-// its previous process.
+// A restarted broker checks and reports other brokers even before it is registered. Such reports carry the broker epoch
+// of its previous process. They are needed after all brokers have lost power (F-B06). The controller then believes that
+// the old processes are still alive, and refuses to register the new ones. So no registered broker is left to report
+// the old processes as dead.
 //
 // Thread-safe.
 
