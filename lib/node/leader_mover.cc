@@ -50,9 +50,9 @@ absl::StatusOr<Response> LeaderMover::Call(const Request& request) {
   return wire::Decode<Response>(reply->body, reply->version);
 }
 
-// Each call takes one step. The first step is a reassignment that makes `leader` the preferred leader. Without that
-// step, an automatic leader rebalance would undo the move. The second step requests the election, once `leader` is in
-// the ISR.
+// Moves a partition's leadership to the node `leader` in two steps. Each call takes at most one step:
+// 1. A reassignment makes that node the preferred leader. Otherwise an automatic leader rebalance would undo the move.
+// 2. Once the node is in the ISR, a preferred leader election makes it the leader.
 absl::Status LeaderMover::Advance(const TopicPartition& partition, const PartitionInfo& info, NodeId leader) {
   if (info.replicas.front() != leader) {
     std::vector<int32_t> replicas = {leader.value()};

@@ -87,9 +87,10 @@ absl::StatusOr<DirectoryId> CheckLogDir(FileSystem* files, const std::string& pa
   return identity.directory_id;
 }
 
-// A directory has records if it contains a catalog file, the manifest of its partitions. It also has records if
-// meta.properties says that a journal (a write-ahead log) was created. Both files are checked, because either may have
-// been lost.
+// Returns whether the directory has been used to store records. There are two signs of such use:
+// * The directory contains a catalog file, which lists its partitions.
+// * meta.properties says that a journal (a write-ahead log) was created in the directory.
+// One sign is enough, because the other may have been lost.
 absl::StatusOr<bool> HasRecords(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();

@@ -132,8 +132,8 @@ void LogReporter::ScheduleRoundLocked(absl::Duration delay) {
 
 void LogReporter::ReadBatchLocked(const PartitionId& from) {
   batch_.reset();
-  // Stop if this broker can't report yet. No retry is needed, because a change in any of these conditions triggers a
-  // new round of reports.
+  // Stop if the metadata lacks this broker's current registration, or if quorate.version is too low for log reports.
+  // No retry is needed, because a change to the registration or the version triggers a new round of reports.
   const BrokerInfo* broker = image_->FindBroker(self_);
   if (broker == nullptr || broker->epoch != epoch_ || image_->quorate_version() < kQuorateVersionElr) return;
   batch_ = Batch{{self_, epoch_}, std::nullopt, 1};

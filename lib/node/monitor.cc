@@ -277,8 +277,8 @@ void Monitor::Survey() {
   const bool has_groups = admin_ != nullptr && !stopped_ && image->FindTopic("__consumer_offsets").has_value();
   std::optional<GroupSurvey> groups = has_groups ? SurveyGroups(*admin_, stopped_) : GroupSurvey();
   const MutexLock lock(mutex_);
-  // If the groups couldn't be queried, count the previous survey's groups as omitted. Their old lag would otherwise
-  // look current.
+  // If the groups couldn't be queried, drop the previous survey's groups, so that their old lag doesn't look current.
+  // The metric quorate_groups_omitted counts the dropped groups.
   groups_ =
       groups.has_value() ? *std::move(groups) : GroupSurvey{.omitted = groups_.omitted + std::ssize(groups_.groups)};
   surveying_ = false;
@@ -438,9 +438,10 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
 }
 
 // Checks each partition leader that is alone in its ISR. Finds out whether the leader has a damaged log or refuses to
-// lead. To detect a refusal, this function sends ListOffsets to the leader. That request has a side effect: a broker
-// opens a partition only on first use, and the request counts as a use. Unused partitions should stay closed. So the
-// request includes a partition only if a running follower holds records of it.
+// lead. To detect a refusal, this function sends ListOffsets to the leader.
+//
+// A broker keeps a partition closed until its first use, to save resources. ListOffsets would open such an unused
+// partition. So the request lists only partitions that are known to be in use: a running follower has their records.
 void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
   std::map<TopicPartition, const http::PartitionFacts::LoneLeader*> lone;
   for (const auto& each : facts->partitions.lone_leaders) lone[{each.topic, each.index}] = &each;

@@ -48,9 +48,9 @@ class NodeTls {
   void AlterConfigs(requests::Requests* requests, controller::AlterConfigsRequest request, const CallContext& context,
                     AlterDone done);
 
-  // Reloads the stores whose files have changed. A listening port reloads its own stores automatically. But a TLS
-  // context that serves only outgoing connections has no port, so it needs this call. The call may read files on the
-  // calling thread.
+  // Reloads the key stores and trust stores whose files have changed. This call is needed for TLS contexts that serve
+  // only outgoing connections. A context that accepts connections is reloaded automatically, by its listener. The call
+  // may read files on the calling thread.
   void ReloadChangedFiles() const;
   [[nodiscard]] std::vector<http::CertificateFacts> Certificates() const;
   // Returns Certificates() as read-only broker configs, so that CheckHealth can read them remotely.

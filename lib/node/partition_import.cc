@@ -502,8 +502,8 @@ void Transfer::WarnIfOutOfSync(ExportedPartition* result) const {
 
 absl::Status Transfer::CloseRecords() {
   journal::Journal* journal = records_.journal.get();
-  // Store the last broker epoch in the journal again. At its next start, the broker sends that epoch to the controller,
-  // as proof that it has lost no acknowledged record.
+  // Preserve the broker epoch that the journal found on disk, by writing it back. At its next start, the broker sends
+  // that epoch to the controller, as proof that it has lost no acknowledged record.
   if (const std::optional<int64_t> epoch = journal->LastBrokerEpoch(); epoch.has_value()) {
     absl::Status status = Wait([&](auto done) { journal->SetBrokerEpoch(*epoch, std::move(done)); });
     if (!status.ok()) return status;

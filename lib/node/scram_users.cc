@@ -118,10 +118,11 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
 
 std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, ScramMechanism mechanism,
                                                 absl::string_view name) const {
-  // The users file records the metadata offset at which it was written. While the node's metadata is behind that
-  // offset, the file's users are newer, so use them. But once the node has caught up with the log, always use the
-  // metadata. A forced recovery of the quorum can shorten the log, and the metadata might then never reach the file's
-  // offset.
+  // Look the user up in the users file while that file is newer than `image`. The file is newer if it was written at a
+  // higher offset of the metadata log.
+  //
+  // Once the node has caught up with the log, ignore the file even if its offset is higher. A forced recovery of the
+  // quorum can shorten the log, and `image` might then never reach the file's offset.
   const bool is_behind = stored_ != nullptr && !caught_up_.load() &&
                          (!HasFirstBatch(image) || image.provenance().end < stored_->provenance().end);
   const MetadataImage& source = is_behind ? *stored_ : image;

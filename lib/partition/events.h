@@ -27,8 +27,9 @@ struct ReplicaOptions {
   int32_t min_insync_replicas = 1;
   SilenceBounds silence = {};  // bounds on the timeout after which a silent peer is suspected to have failed
   bool compacted = false;      // the topic is compacted, so gaps between batches are normal
-  // Some elections, such as unclean elections, may lose committed records. This flag is set if the cluster's metadata
-  // records such elections (PartitionInfo::lossy_leader_epoch). Without it, any election counts as a possible loss.
+  // An election is "lossy" if it may lose committed records, as an unclean election does. This flag is true if the
+  // controller keeps track of lossy elections, in PartitionInfo::lossy_leader_epoch. If the flag is false, the replica
+  // assumes that every election is lossy.
   bool knows_lossy_elections = false;
   bool isolated = false;  // this broker can't reach other brokers or the controller
   // Counts how often each follower has held up the high watermark. A leader gives a follower with a high count a
@@ -145,8 +146,8 @@ struct Write {
   // for the local disk, for example with acks=1. Such a write times out at `flush_deadline` or `deadline`, whichever is
   // later.
   Instant flush_deadline = {};
-  // Set if this broker may just have refused an earlier batch of the same producer. If this batch is then out of order,
-  // it gets a retriable error (K-I5).
+  // True if this broker may have refused an earlier batch of the same producer a moment ago. That refusal can make
+  // this batch look out of order. The producer then gets a retriable error, not OUT_OF_ORDER_SEQUENCE_NUMBER (K-I5).
   bool follows_refusal = false;
   size_t producers_max = Producers::kProducersMax;
   std::optional<Verification> verification = std::nullopt;  // if this is outdated, the batch is refused
@@ -218,9 +219,9 @@ struct FetchPosition {
   Offset from;
   Offset start;
   bool request_offsets = false;  // ask the leader for its log start and end offsets before fetching (K-R32)
-  // Whether this follower is in the ISR. An incremental fetch lists only the partitions whose FetchPosition has
-  // changed. This field makes the position change when the follower leaves the ISR, even if the partition is idle. The
-  // leader then gets a fetch for the partition, and needs that fetch to let the follower rejoin.
+  // Whether this follower is in the ISR. A follower that has left the ISR can rejoin only after it fetches the
+  // partition again. But an incremental fetch omits a partition whose FetchPosition is unchanged. Because this field
+  // changes when the follower leaves the ISR, the next fetch includes the partition even if it is idle.
   bool in_isr = true;
   Offset repair_end = kNoOffset;  // end of the damaged range, if last_epoch is kRepairEpoch
   friend bool operator==(const FetchPosition&, const FetchPosition&) = default;

@@ -138,7 +138,8 @@ void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects
   history_matches_ = false;
   repaired_ = {};
   if (offset >= log_.start()) return log_.Truncate(offset, out);
-  // Discard the whole log. It diverges from the leader's log below its own start, and its epochs don't show where.
+  // The two logs diverge below this log's start offset, so no record can be kept. Start again with an empty log at the
+  // leader's log start offset.
   log_.Reset(std::max(leader_start, Offset(0)), out);
 }
 
@@ -155,8 +156,8 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Off
   } else {
     // This log's end lies within the leader's log, so keep this log and fetch again later.
     //
-    // The earlier fetch may have been out of range because it asked for a damaged range that the leader has deleted.
-    // Take over the leader's log start offset, which deletes that range here too.
+    // The fetch that got OFFSET_OUT_OF_RANGE may have tried to repair damaged records that the leader has already
+    // deleted. Adopt the leader's log start offset, so that this follower deletes those records too.
     if (history_matches_) TakeLeaderStart(leader_start, out);
     BackOff(now + kBackoff);
   }
@@ -198,8 +199,8 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   // intact record, because the damaged range is at the end of the log.
   const auto holds_end = [this](const BatchInfo& batch) { return batch.base < log_.end() && batch.end() > log_.end(); };
   if (end == log_.end() && std::ranges::any_of(response.batches, holds_end)) {
-    // Members of the ISR and eligible leader replicas (ELR) must not truncate. The controller may elect them, so their
-    // logs must still show where the committed records end.
+    // Don't truncate if this replica is in the ISR or is an eligible leader replica (ELR), because the controller may
+    // elect it. As the leader of a truncated log, it might reuse the offsets of committed records.
     if (Contains(assignment_.isr, options_.self) || Contains(assignment_.elr, options_.self))
       return BackOff(now + kBackoff);
     repaired_ = {};

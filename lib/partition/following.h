@@ -4,10 +4,10 @@
 // batches, and truncates records that the leader never had. Only a follower truncates; the leader's log is
 // authoritative.
 //
-// A follower never discards records that may be the last copy of committed data:
-//   - It refuses to truncate below its own high watermark, with one exception. Some elections, such as unclean
-//     elections, may lose committed records. If such an election took place after the last epoch in the follower's log,
-//     the follower accepts the loss and truncates.
+// A follower protects records that may be the last copy of committed data:
+//   - It refuses to truncate below its own high watermark. The exception is an election that is allowed to lose
+//     committed records, such as an unclean election. If such an election took place after the last epoch in the
+//     follower's log, the follower accepts the loss and truncates.
 //   - If its log is damaged, it fetches only the damaged ranges, and has them written into the log. The follower
 //     stays out of the ISR meanwhile. If the leader's copy of a range is damaged too, the repair waits for the next
 //     leader.

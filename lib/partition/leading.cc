@@ -122,8 +122,8 @@ bool HasMinIsr(const PartitionInfo& partition, int32_t min_insync_replicas) {
   // Cap min.insync.replicas at the number of replicas (K-P11). That number normally excludes the replicas that a
   // reassignment is still adding.
   //
-  // A controller of an older release includes those replicas when it maintains the ELR. The leader must use the same
-  // minimum as the controller. So the leader includes them too while the ELR has entries.
+  // While the ELR has entries, the number includes those replicas. The reason is that a controller of an older release
+  // counts them when it maintains the ELR, and the leader must use the same minimum as the controller.
   const size_t adding = partition.elr.empty() ? partition.adding_replicas.size() : 0;
   const size_t min = std::min(static_cast<size_t>(std::max(min_insync_replicas, 1)),
                               std::max<size_t>(partition.replicas.size() - adding, 1));
@@ -183,7 +183,7 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   if (verdict.duplicate_of.has_value()) {
     admission.base = *verdict.duplicate_of;
     end = verdict.duplicate_end;
-    // A truncated batch must not count as a duplicate, or its producer would be told that it is stored.
+    // The original batch must still be in the log. Otherwise the leader would acknowledge records that it doesn't have.
     QUORATE_INVARIANT(end <= log_.end(), "duplicate=", admission.base.value(), " ends_at=", end.value(),
                       " log_end=", log_.end().value());
     if (!round_.has_value() && end > log_.high_watermark()) {
@@ -454,7 +454,7 @@ ReplicaList Leading::FollowersToWake() const {
 
 size_t Leading::EarlyIsrFloor() const { return static_cast<size_t>(std::max(options_.min_insync_replicas, 2)); }
 
-// Returns whether the follower has the round's records. Records that the leader doesn't serve yet are ignored.
+// Returns whether the follower has all of the round's records that it is allowed to fetch (see FollowerLimit).
 bool Leading::HasRound(const Follower& follower) const {
   return follower.end >= std::min(round_->end, FollowerLimit());
 }
@@ -492,9 +492,9 @@ bool Leading::IsCutOff(Instant now) const {
 // There are two signs of a hang:
 // * `disk_stalled_` is set when followers have acknowledged records, and this leader takes too long to store them.
 // * `options_.disk_hangs` is set when a write to one of this broker's disks takes too long.
-// The second sign is for a leader that the controller has already replaced. Its followers have stopped fetching from
-// it, so the first sign never appears. Such a leader may not learn that it was replaced, because its metadata log may
-// hang too.
+// The second sign is needed when the controller has already elected another leader. This broker may not learn of that
+// election, because its metadata log may hang too. The followers stop fetching from this broker and acknowledge no more
+// records, so the first sign never appears.
 bool Leading::DoesOwnDiskHang(Instant now) const {
   return disk_stalled_ || (options_.disk_hangs && assignment_.isr.size() > 1 && IsOwnDiskLate(now));
 }
@@ -537,8 +537,8 @@ void Leading::TrackRound(Instant now) {
       timeout_.Observe(now, now - round_->began);
     }
     if (progress.leader_lags || progress.follower_lags) return;
-    // Cap the duration that `timeout_` observes, because longer rounds raise the timeout. Without the cap, a replica
-    // could keep slowing down and still stay in the ISR.
+    // The timeout grows with the durations of recent rounds, so cap the duration that is reported here. Otherwise a
+    // replica that slows down gradually would keep raising the timeout, and would stay in the ISR.
     if (!round_->found_stall) timeout_.Observe(now, std::min(now - round_->began, options_.silence.min / 2));
     const bool has_more = log_.end() > round_->end;
     round_.reset();

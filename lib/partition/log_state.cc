@@ -139,9 +139,9 @@ void LogState::AdvanceLogStart(Offset offset, Effects* out) {
 void LogState::OnStartDurable(Offset start) {
   // The log may have been reset to a lower offset while `start` was being written. Cap `start` at start_ for that case.
   durable_start_ = std::max(durable_start_, std::min(start, start_));
-  // Drop the epochs below the log start offset only now that the offset is durable. Followers learn only durable log
-  // start offsets, so they may have kept the older records until now. The leader needed the older epochs to detect
-  // whether those records diverge from its own log.
+  // Followers learn of a new log start offset only once it is durable. Until then they keep the records below it, and
+  // the leader needs the epochs of those records to detect a diverging follower. That is why the old epochs are dropped
+  // here, and not in AdvanceLogStart.
   epochs_.AdvanceLogStart(durable_start_);
 }
 

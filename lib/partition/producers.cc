@@ -228,8 +228,9 @@ void Producers::ForgetAborted(size_t among, int64_t length_max) {
 
 void Producers::OnHole(Offset begin, Offset end) {
   holes_.push_back({open_.empty() ? begin : open_.begin()->first, begin, end});
-  // Abort every open transaction. End each transaction at a different offset, if the hole is large enough. A follower
-  // will later store one abort marker per transaction in the hole, and each marker needs its own offset.
+  // The hole may have contained the marker of any open transaction, so treat all open transactions as aborted. A
+  // follower that copies this log later fills the hole with one abort marker per transaction. Each marker needs its own
+  // offset, so end the transactions at different offsets if the hole is large enough.
   for (Offset last = begin; !open_.empty(); last = std::min(last + 1, end - 1)) {
     const int64_t id = open_.begin()->second;
     EndTransaction(id, producers_[id], last, /*aborts=*/true);
@@ -247,8 +248,9 @@ void Producers::Expire(int64_t now_ms, int64_t after_ms, size_t producers_max) {
 
 // Drops the oldest producers, down to kProducersMax. Producers with an open transaction stay.
 //
-// A leader refuses new producers at the limit, so a replica exceeds the limit only while it copies or replays a log.
-// The drop is safe: the leader that accepted the newer producers must already have expired the older producers.
+// A leader that has reached the limit refuses new producers. So a replica exceeds the limit only while it copies or
+// replays a log. The leader that wrote that log stayed within the limit, which means that it had expired some older
+// producers. It is therefore safe to drop the oldest producers here too.
 void Producers::ForgetOldest() {
   std::vector<std::pair<Offset, int64_t>> by_age;
   by_age.reserve(producers_.size());
