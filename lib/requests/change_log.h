@@ -1,8 +1,8 @@
 // File: requests/change_log.h
 //
 // Builds the log lines that report changes to the cluster. An admin request is logged by the node that receives it from
-// the client. The active controller logs the resulting changes to brokers and partitions, with one summary for each
-// decision. A decision is a group of metadata records that are proposed together.
+// the client. Changes in the state of brokers and partitions are logged by the active controller, with one summary for
+// each decision. A decision is a group of metadata records that the controller proposes together.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_CHANGE_LOG_H_

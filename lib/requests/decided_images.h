@@ -1,8 +1,8 @@
 // File: requests/decided_images.h
 //
 // A decision is a group of records that the active controller proposes together. For each decision, the controller
-// builds the resulting metadata image. This class keeps the images until their records are committed. The node on which
-// the controller runs would normally decode and apply the committed records. It reuses the kept images instead.
+// builds the resulting metadata image. This class keeps the images until their records are committed. The controller's
+// node can then reuse an image, instead of building it a second time from the committed records.
 // Only decisions that create topics or change partitions are kept, because only those can have millions of records.
 //
 // The class holds at most one image per uncommitted proposal. Use it only on the quorum engine's serial executor.
@@ -47,9 +47,9 @@ class DecidedImages {
     decisions_.push_back(std::move(decision));
   }
 
-  // Returns the image that results from applying all records up to `end` to `base`. The result is one of the kept
-  // images. Returns nullopt if a decision between `base` and `end` wasn't kept. In both cases, the call drops the
-  // decisions that begin below `end`.
+  // `base` is the caller's current image, and `end` is the end of the committed records. Returns the kept image that
+  // ends at `end`, together with its changes since `base`. Returns nullopt if a decision between `base` and `end`
+  // wasn't kept. The call always drops the decisions that begin below `end`.
   std::optional<metadata::BuiltImage> Take(const MetadataImagePtr& base, MetadataProvenance end) {
     metadata::BuiltImage built{base, {}};
     MetadataDelta& delta = built.delta;

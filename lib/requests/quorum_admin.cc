@@ -68,7 +68,7 @@ class Core {
 
   void Stop() {
     const std::lock_guard<std::mutex> one_at_a_time(stopping_);
-    std::unique_ptr<RpcClient> rpc;  // destroyed without `mutex_`, because its destructor waits for pending RPCs
+    std::unique_ptr<RpcClient> rpc;  // destroyed after unlocking, because its destructor waits for pending RPCs
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       node_ = nullptr;

@@ -99,7 +99,7 @@ Row ByController(const char* method, const Codec<Request>& codec,
       });
 }
 
-// Marks a request that brokers send to the controller. Such a request is safe to retry. A repeated registration is
+// Marks a request that brokers send to the controller, and allows retries. Retries are safe: a repeated registration is
 // harmless, and a heartbeat only reports the current state. An ISR change carries epochs, so it can't apply twice.
 Row OfBrokers(Row row) {
   row.of_brokers = true;
@@ -131,7 +131,7 @@ Row Repeatable(Row row) {
 
 // ---- Adapters -------------------------------------------------------------------------------------------
 
-// Brokers' requests are never forwarded, and have no `forwarded` field.
+// Adapts the decoder of a request that brokers send. Such a request is never forwarded, so it has no `forwarded` field.
 template <typename Request, absl::StatusOr<Request> (*kDecode)(absl::string_view)>
 absl::StatusOr<Request> Unmarked(absl::string_view bytes, bool* forwarded) {
   *forwarded = false;

@@ -29,8 +29,7 @@ namespace quorate::requests {
 using AnyRequest = std::shared_ptr<const void>;
 using AnyResponse = std::shared_ptr<void>;
 
-// The components that handle a request on the quorum's leader. To decide a request means to validate and execute it
-// there.
+// The components that "decide" a request: they validate and execute it on the quorum's leader.
 struct Deciders {
   ActiveController* controller = nullptr;
   quorum::Engine* engine = nullptr;

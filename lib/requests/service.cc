@@ -169,10 +169,11 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
   call.idempotent = row.repeatable(request.get());
   if (!row.of_brokers) call.client = std::make_shared<const CallContext>(client);
   call.payload = [this, &row, request, client = call.client] {
-    // The envelope is a prefix that identifies the original client. A controller of an earlier release refuses any
-    // request with an envelope. So a node without an authorizer omits the envelope until the whole cluster supports it.
-    // A node with an authorizer always sends the envelope. Without it, the controller would run the client's request
-    // with the permissions of the forwarding node.
+    // The envelope is a prefix that identifies the original client.
+    //   - A node with an authorizer always sends the envelope. Otherwise the controller would run the client's request
+    //     with the permissions of the forwarding node.
+    //   - A node without an authorizer sends it only once the whole cluster supports it, because a controller of an
+    //     earlier release refuses any request with an envelope.
     const bool wraps =
         client != nullptr && (parts_.authorizer != nullptr || Image()->quorate_version() >= kQuorateVersionSecurity);
     return wraps ? EncodeEnvelope(*client) + row.encode(request.get()) : row.encode(request.get());
@@ -248,9 +249,8 @@ absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call
   const double taken = CountMutations(row, call.request.get(), nullptr, *image, parts_.file);
   if (taken == 0) return absl::OkStatus();
   if (const absl::Duration wait = parts_.quotas->TakeMutations(*call.client, taken); wait > absl::ZeroDuration()) {
-    // Tell the client to retry after a minute at most, because the computed wait may be far too long. The wait may
-    // include the charge for a huge, invalid request that is still in flight. That charge is refunded when the request
-    // fails.
+    // Cap the wait at one minute, because it may be far too long. For example, a huge, invalid request counts against
+    // the quota while it is in flight, but is refunded as soon as it fails.
     const StatusDetail detail{.reason = Reason::kRefused,
                               .outcome = Outcome::kNotApplied,
                               .retry_after = std::min(wait, absl::Minutes(1)),
@@ -373,8 +373,8 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
       std::move(reply)(std::move(response->bytes));
     }
   };
-  // A request that is marked as forwarded isn't forwarded again. Mark a broker's request in this way too, because
-  // brokers find the active controller themselves.
+  // Setting `client.forwarded` keeps this node from forwarding the request. No request is forwarded twice. A broker's
+  // request isn't forwarded at all, because brokers find the active controller themselves.
   client.forwarded |= forwarded || row.of_brokers;
   Dispatch(row, *std::move(request), MinusResponseMargin(timeout), client, std::move(responded));
 }

@@ -4,8 +4,8 @@
 // the application.
 //
 // The class looks up the request's type in a table (request_table.h), and authorizes the request (access_rules.h). The
-// Forwarder then routes the request to the leader. If this node leads, the request runs locally and returns a struct.
-// Otherwise the request goes over RPC and returns encoded bytes.
+// Forwarder then routes the request to the leader. If this node leads, the request runs locally, and the response is a
+// struct. Otherwise the request goes over RPC, and the response arrives as encoded bytes.
 //
 // A request that only reads metadata isn't forwarded. The node that receives the request first applies all records
 // committed up to that moment, and then responds (Raft thesis, 6.4). So a client that creates a topic through one node
@@ -75,7 +75,7 @@ class Service final : public Requests {
   void CallEncoded(absl::string_view method, absl::string_view request, const CallContext& context,
                    Done<std::string> done) override;
 
-  // Like Call, but runs with the node's own permissions, and takes a timeout instead of a context.
+  // Like Requests::Call, but runs with the node's own permissions, and takes a timeout instead of a context.
   template <typename Request>
   void CallWithin(absl::Duration timeout, Request request, Done<ResponseTo<Request>> done) {
     const Row& row = *FindRow(TagOf<Request>());

@@ -114,9 +114,8 @@ Operations Access::OperationsOn(Resource resource) const {
 }
 
 bool Access::AllowsOnSome(AclOperation operation, AclResourceType type) const {
-  // The client may have the permission on resources that no ACL names, through a wildcard ACL or through
-  // allow.everyone.if.no.acl.found. Test that case first. The empty name stands for such a resource, because only a
-  // wildcard ACL matches it.
+  // First test a resource that no ACL names; the empty name serves as an example. A wildcard ACL or
+  // allow.everyone.if.no.acl.found may allow the operation on such a resource.
   if (Allows(operation, {type, ""})) return true;
   return acls_->is_ready && acls_->index().AllowsOnSome(principal_, host_, operation, type);
 }
@@ -308,8 +307,8 @@ bool AclIndex::AllowsOnSome(absl::string_view principal, absl::string_view host,
   const auto concerns = [&](const Pattern& pattern) {
     return !pattern.for_everyone.empty() || pattern.by_principal.contains(principal);
   };
-  // To test the prefix "orders", look up the made-up name "orders\x01". In practice, no literal ACL and no longer
-  // prefix matches this name. So the lookup shows what "orders" and any shorter prefixes or wildcards allow.
+  // To test a prefix such as "orders", look up a made-up name that begins with it: "orders\x01". The odd last byte
+  // avoids matching a more specific ACL, such as one for "orders-eu".
   constexpr absl::string_view kOtherName = "\x01";
   const OfType& patterns = types_[static_cast<size_t>(type)];
   return allows(kOtherName) ||

@@ -119,8 +119,8 @@ class Access {
   // Returns a retriable error until the node has applied the committed metadata log. Nothing is allowed until then.
   [[nodiscard]] absl::Status readiness() const;
 
-  // The next three methods don't log a refusal. Use them to filter results, as Kafka does. Also use them if a refusal
-  // isn't final, because another permission may still allow the request.
+  // The next three methods don't log a refusal. Use them to filter results, such as a list of topics. Also use them
+  // when a different permission could still allow the request.
   [[nodiscard]] bool Allows(AclOperation operation, Resource resource) const {
     return (OperationsOn(resource) & BitOf(operation)) != 0;
   }
@@ -159,8 +159,8 @@ class Authorizer {
   // client that isn't a super user.
   void SetReady();
 
-  // Returns a counter that grows whenever a client's permissions may have changed. An Access that is created after this
-  // call reflects all changes up to the returned value.
+  // Returns a counter that grows whenever a client's permissions may have changed. If you call version() and then
+  // AccessOf(), the Access is at least as new as that version.
   [[nodiscard]] uint64_t version() const { return version_; }
   // `api` names the request in the audit log. The Access keeps a view of it, so pass a constant.
   [[nodiscard]] Access AccessOf(const CallContext& context, absl::string_view api) const;

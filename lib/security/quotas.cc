@@ -144,8 +144,8 @@ absl::Duration Quotas::Record(QuotaKind kind, const CallContext& client, double 
   const absl::Duration wait = found.budget->Add(now, amount, found.limit);
   if (kind != QuotaKind::kRequestTime) return Counted(kind, wait);
   // A positive `amount` is the processing time of a finished request. It is too late to throttle that request, so
-  // return zero. The client's next request is throttled instead: before a request runs, the caller queries the throttle
-  // time by passing an `amount` of zero.
+  // return zero. Before the client's next request runs, the caller passes an `amount` of zero, and gets the real
+  // throttle time.
   return amount > 0 ? absl::ZeroDuration() : Counted(kind, std::min(wait, kRequestThrottleMax));
 }
 

@@ -50,8 +50,8 @@ class Quotas {
     return (kinds_.load(std::memory_order_relaxed) >> static_cast<int>(kind) & 1) != 0;
   }
 
-  // Records usage of kProduce or kRequestTime. Returns the throttle time; pass an `amount` of 0 to query it without
-  // recording.
+  // Records usage of kProduce or kRequestTime, and returns the throttle time. An `amount` of 0 only queries the
+  // throttle time. For kRequestTime, a call with a positive `amount` always returns zero.
   absl::Duration Record(QuotaKind kind, const CallContext& client, double amount);
 
   // The most bytes that one Fetch can return within the client's quota; nullopt if the client has no fetch quota.

@@ -204,9 +204,9 @@ class ScramServer final : public SaslServer {
     const std::string client_key = ExclusiveOr(*proof, ScramHmac(digest, credential_.stored_key, transcript_));
     const bool matches = SecretsEqual(ScramHash(digest, client_key), credential_.stored_key);
     if (!matches || client_key.empty() || credential_.stored_key.empty()) return WrongCredentials();
-    // Refuse the login if the user was deleted after the client's first message. If the user's keys have merely changed
-    // since that message, accept the login. Such a change is normal in a new cluster, where the credentials in the
-    // metadata log replace those from `storage format`.
+    // Refuse the login if the user was deleted during this exchange. Don't refuse it just because the user's keys have
+    // changed. That is normal in a new cluster: a node starts with the credentials from the `storage format` command,
+    // and then switches to the credentials in the metadata log.
     if (accounts_->CredentialOf(mechanism_, user_).stored_key.empty()) return WrongCredentials();
     state_ = State::kDone;
     return absl::StrCat("v=", absl::Base64Escape(ScramHmac(digest, credential_.server_key, transcript_)));
