@@ -36,15 +36,15 @@ struct CrcTables {
 };
 constexpr CrcTables kCrc;
 
-// RepairOneByte repairs any single corrupt byte in a batch of up to this size. In a larger batch, it repairs only a
-// single flipped bit. The larger a batch is, the more likely it is that a torn write happens to have the same CRC as
-// one corrupt byte.
+// By chance, the CRC of a torn batch can suggest that only one byte is corrupt. That risk grows with the batch's size.
+// So in a batch above this size, RepairOneByte repairs a byte only if exactly one of its bits is wrong.
 constexpr size_t kByteRepairBytesMax = 64 << 10;
 
 // Returns true if the disk sector that contains position `at` was certainly written. The batch occupies [begin, end).
-// An unwritten sector reads as zeros, so the batch's bytes in that sector must not all be zero. The sector must also
-// hold at least kFewBytes of the batch. If it holds fewer, a torn write could change only one byte, and look like
-// corruption.
+// Two conditions must hold:
+//   - The batch has a nonzero byte in that sector. An unwritten sector reads as zeros.
+//   - The batch has at least kFewBytes in that sector. With fewer, a torn sector might leave just one byte of the batch
+//     wrong, which would be mistaken for corruption.
 bool IsSectorWritten(absl::string_view file, uint64_t begin, uint64_t end, uint64_t at) {
   constexpr uint64_t kSectorBytes = 512;
   constexpr uint64_t kFewBytes = 8;
@@ -107,7 +107,8 @@ std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec
   if (at + Batch::kHeaderBytes > file.size()) return std::nullopt;
   const absl::StatusOr<FrameHeader> header = codec.Parse(file.substr(position), position);
   if (!header.ok()) {
-    // If the batch is intact and the frame header nearly right, the header is corrupt rather than torn.
+    // The frame header is invalid. If the batch after it is intact and only a few bits of the header are wrong, the
+    // frame was written completely and corrupted later.
     const absl::StatusOr<Batch> batch = Batch::Parse(contents.Slice(at, file.size() - at));
     const bool next = batch.ok() && batch->base_offset() == chain.position.end &&
                       batch->epoch() >= chain.position.epoch && WrongBits(file.substr(position), *batch, chain) <= 8;

@@ -11,8 +11,8 @@
 // only a single byte is wrong, the batch must have been written completely. The batch's CRC shows whether exactly one
 // byte is wrong.
 //
-// Recovery truncates a corrupt batch too. But this replica must remember that the batch existed, because the batch may
-// have been committed. So recovery first saves the old log end in a small file. Two restrictions then apply: this
+// Recovery truncates the batch in both cases. But a corrupt batch may have been committed, so this replica must
+// remember it. Before truncating, recovery saves the log end in a small file. Two restrictions then apply: this
 // replica doesn't campaign, and it doesn't vote for a candidate whose log lacks the batch (R-05, raft/lost_records.cc).
 // The restrictions end when this replica's log reaches the saved end again, or when all other voters confirm that they
 // lack the batch too.

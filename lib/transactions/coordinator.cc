@@ -10,9 +10,8 @@
 namespace quorate::transactions {
 namespace {
 
-// No producer may use the highest epoch. The coordinator fences a producer by bumping its epoch, and writes the abort
-// markers with the bumped epoch. Reserving the highest epoch makes this possible even at a producer's last usable
-// epoch.
+// The highest epoch is never given to a producer, so the coordinator can always bump a producer's epoch once more. It
+// needs that bump to fence the producer, and writes the abort markers with the bumped epoch.
 constexpr int16_t kEpochMax = INT16_MAX;
 constexpr int16_t kEndVersionWithEpochBump = 5;
 // OnTime stops after appending this many bytes of records. Its next call does the remaining work.
@@ -173,8 +172,8 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
     if (!id.has_value()) return;
     if (is_full) ExpireOldest(out);
     at = entries_.try_emplace(*request.transactional_id).first;
-    // The transactional id may be unknown because it has expired. In that case the request carries the producer's old
-    // id and epoch. Store both, so that the coordinator recognizes a retry of this request and doesn't fence the
+    // If the transactional id is unknown because it has expired, the request may carry an old producer id and epoch. A
+    // retry would carry them too. Store both, so that the coordinator recognizes the retry and doesn't fence the
     // producer.
     at->second.transaction = {.producer_id = *id,
                               .producer_epoch = 0,

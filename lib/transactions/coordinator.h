@@ -58,9 +58,9 @@ struct Record {
 struct Reply {
   uint64_t token = 0;
   Response response;
-  // If set, the caller must confirm that this broker still leads the partition before it sends the response. A deposed
-  // coordinator must not report a commit or a fatal error from stale state. If the request appended a record, no check
-  // is needed, because committing the record proves the leadership.
+  // If set, the caller must confirm that this broker still leads the partition before sending the response. Otherwise a
+  // deposed coordinator could report a commit or a fatal error from stale state. A request that appends a record needs
+  // no such check, because only the current leader can commit that record.
   bool needs_leader_check = false;
 };
 
@@ -81,7 +81,7 @@ struct Effects {
   std::vector<Markers> markers;
   std::vector<std::string> timed_out;  // the ids whose transactions timed out, for the caller to log
   size_t producer_ids_wanted = 0;      // the caller must call OnProducerId this many times
-  bool ids_limit_reached = false;
+  bool ids_limit_reached = false;      // a new transactional id arrived while Options::ids_max ids existed
 };
 
 class Coordinator {

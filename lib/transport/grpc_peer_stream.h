@@ -23,8 +23,8 @@
 
 namespace quorate::transport {
 
-// Returns the reactor of a new stream. `door` owns the stream. Returns null if too many streams haven't yet sent their
-// first message, or if the listener is stopping.
+// Creates an inbound stream, and returns its gRPC reactor. `door` admits and owns the listener's inbound streams.
+// Returns null if the listener is stopping, or if too many streams are still waiting for their first message.
 grpc::ServerGenericBidiReactor* ServeGrpcPeer(const std::shared_ptr<PeerDoor>& door,
                                               grpc::GenericCallbackServerContext* context, const GrpcCaller& caller);
 

@@ -160,8 +160,8 @@ absl::StatusOr<std::shared_ptr<net::IoThread>> TunnelThread() {
 
 }  // namespace
 
-// The I/O thread's callbacks keep this state alive. State must not own the thread: if a callback destroyed State, the
-// thread would join itself.
+// The I/O thread's callbacks keep State alive, so State may be destroyed on that thread. State therefore must not own
+// the thread, or the thread would join itself.
 struct GrpcTunnel::State : std::enable_shared_from_this<State> {
   void OnDialled(net::IoThread* thread, net::Dialled dialled, int local);
   void FailLocked(absl::string_view why) QUORATE_REQUIRES(mutex) {

@@ -2,8 +2,8 @@
 //
 // Passes a listener's HTTP/2 connections to gRPC through socket pairs (lib/net/relay.h). Each connection gets a relay,
 // which copies its bytes to and from gRPC. The relay decrypts TLS, because gRPC's own TLS can't share a port with other
-// protocols. The relay also closes the connection if an HTTP/2 header block is too long. Parsing such a block would
-// take gRPC 1.51 quadratic time.
+// protocols. The relay also closes the connection if an HTTP/2 header block is too long, because gRPC 1.51 needs
+// quadratic time to parse a header block.
 //
 // gRPC doesn't see the client's address. It sees only the name of the relay's socket, so each relay's socket gets a
 // unique name. GrpcRelays::Find maps that name back to the real caller.

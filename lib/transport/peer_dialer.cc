@@ -299,9 +299,9 @@ PeerDialer::Link* PeerDialer::FindDetour(NodeId peer) {
   return nullptr;
 }
 
-// Starts and ends detours. A link takes a detour only after a new connection to its own endpoint has failed. A broken
-// stream alone isn't enough, because the peer may have died. In that case the other link to that peer only appears to
-// work, and is about to break too.
+// Starts and ends detours. When a link's stream breaks, the link first tries to reconnect. It borrows another link's
+// stream only if that attempt fails. Borrowing at once would be premature: if the peer has died, all streams to it are
+// about to break.
 void PeerDialer::UpdateDetours() {
   for (auto& [id, link] : links_) {
     const bool wanted = id > kNoNode && !link.up && link.unreachable && FindDetour(id) != nullptr;
@@ -342,7 +342,7 @@ void PeerDialer::DeliverReports() {
 }
 
 void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up) {
-  // Warn only if the link was up or the peer refused this node. In all other cases the peer may still be starting.
+  // Warn if the link was up, or if the peer refused this node. Otherwise log as info: the peer may still be starting.
   context_.LogThrottled(
       was_up || IsRefusal(why) ? LogLevel::kWarning : LogLevel::kInfo,
       absl::StrCat("out ", peer.value(), " ", was_up, IsRefusal(why)),

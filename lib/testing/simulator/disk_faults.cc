@@ -90,9 +90,8 @@ bool DiskFaults::MayLose(int index) {
     return false;
   }
   const Replica& replica = referee.At(index);
-  // The disk must hold no uncommitted records, because the replica may already have acknowledged them. The leader
-  // wouldn't know that the disk was lost. It would count the acknowledgement, and could commit records that only a
-  // minority of the voters still has.
+  // Don't lose a disk that holds uncommitted records. The replica may already have acknowledged them. The leader would
+  // still count that acknowledgement after the loss, and could commit records that only a minority of the voters has.
   return replica.durable <= referee.history().committed_end() && referee.CommittedIsSafeWithout({replica.key});
 }
 
@@ -100,8 +99,7 @@ void DiskFaults::OnBurial(int index) {
   const Damage damage = std::exchange(damages_[static_cast<size_t>(index)], {});
   if (!damage.kind.has_value() || target_.ended) return;
   Cluster::Node& node = target_.cluster->At(index);
-  // An earlier fault has removed files from this node, and they will be restored later. The disk must not get further
-  // damage until then.
+  // If an earlier fault has removed files from this node, do no further damage until those files are restored.
   if (node.lost_files.has_value()) return;
   Xoshiro lots(damage.lot);
   switch (*damage.kind) {

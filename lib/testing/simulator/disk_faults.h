@@ -2,8 +2,7 @@
 //
 // Injects disk faults. A disk may stall, fail, fill up, corrupt data, roll back to an earlier state, or be replaced.
 //
-// This class injects only faults that the library promises to survive. TigerBeetle's "fault atlas" follows the same
-// idea.
+// Like the simulator of the TigerBeetle database, this class injects only faults that the library promises to survive.
 // Data is corrupted only where recovery can distinguish the corruption from a torn write. A disk is rolled back or
 // replaced only if that is safe: a majority of the voters must still hold every committed record afterwards.
 #ifndef QUORATE_TESTING_SIMULATOR_DISK_FAULTS_H_
@@ -30,8 +29,8 @@ class DiskFaults {
   void OnBurial(int index);
 
  private:
-  // Makes one future file call of node `index` fail: the `nth` call of the kind `what`. The kinds are 0 for any call,
-  // 1 for writes, 2 for syncs and 3 for reads.
+  // Makes the `nth` upcoming file system call on node `index` fail. `what` selects the calls that are counted: 0 for
+  // all calls, 1 for writes, 2 for syncs and 3 for reads.
   void FailACall(int index, int64_t nth, int64_t what);
   bool MayLose(int index);
 

@@ -105,7 +105,7 @@ void LeaderChecks::CheckFenced(const Replica& leader, const Message& message) {
     return;
   }
   evidence_.Fail("I-12", absl::StrCat("node ", leader.node, " serves replica ", message.to.ToString(),
-                                      ", whose log had been durable up to ", lost->second.value(), " and is now up to ",
+                                      ", whose durable log has shrunk from offset ", lost->second.value(), " to ",
                                       replica->durable.value(), " (F-P11)"));
 }
 
@@ -131,9 +131,9 @@ void ElectionChecks::CheckNewLeader(Replica* replica, const raft::Core& core) {
   replica->heard.clear();
   replica->overdue_since.reset();
   replica->lost_acknowledged.clear();
-  // The new leader must hold the records that earlier epochs committed. Later epochs may have committed records too,
-  // and the leader may lack those. This happens if a candidate is paused during its election. It then learns of its
-  // victory only after the other nodes have moved on to a later epoch.
+  // The new leader must hold all records that were committed in earlier epochs. The check ignores later epochs. They
+  // can exist already: a paused candidate may learn of its victory only after the other nodes have elected a newer
+  // leader.
   const LogEntry* last = evidence_.history.LastCommittedBefore(epoch);
   if (last != nullptr && replica->log.start() <= last->end && replica->log.ChainAt(last->end) != last->chain) {
     evidence_.Fail("I-06", absl::StrCat("node ", replica->node, " leads epoch ", epoch.value(),
@@ -219,8 +219,8 @@ void ElectionChecks::Sends(int node, const Message& message) {
   CheckNamedLeader(replica, message);
   replica.incarnation = message.from_incarnation;
   if (const auto* vote = std::get_if<VoteResponse>(&message.body)) {
-    // Skip CheckGrant for a repeated vote. A voter grants the same vote again even if its log has changed (M-04), and
-    // even after a restart.
+    // Skip CheckGrant for a repeated vote. A voter that has voted for a candidate repeats that vote on request, even if
+    // its own log has changed (M-04) or it has restarted.
     const bool repeated =
         !vote->pre_vote && (replica.votes.contains(vote->epoch) || replica.epoch_at_start == vote->epoch);
     if (vote->granted && !vote->pre_vote) NoteVote(&replica, vote->epoch, message.to);
@@ -342,7 +342,8 @@ void CommitChecks::CheckHighWatermark(Replica* replica, const raft::Core& core) 
     CheckBacking(*replica, high);
     if (core.epoch() == evidence_.newest_epoch() && high < evidence_.history.committed_end()) {
       evidence_.Fail("I-10", absl::StrCat("leader ", replica->node, " of the newest epoch moves the high watermark to ",
-                                          high.value(), "; it had been ", evidence_.history.committed_end().value()));
+                                          high.value(), "; the log was already committed up to ",
+                                          evidence_.history.committed_end().value()));
     }
   } else if (high > evidence_.history.committed_end()) {
     return evidence_.Fail(
@@ -369,7 +370,7 @@ void CommitChecks::CheckBacking(const Replica& replica, Offset high) {
   if (last->epoch != *replica.leads) {
     evidence_.Fail("I-09",
                    absl::StrCat("leader ", replica.node, " of epoch ", replica.leads->value(), " commits up to offset ",
-                                high.value(), ", a record of epoch ", last->epoch.value()));
+                                high.value(), ", but the last of those records is from epoch ", last->epoch.value()));
   }
   size_t backing = 0;
   for (const Voter& voter : replica.voters().voters()) {

@@ -72,7 +72,7 @@ struct Replica {
   // The fields below apply while the replica leads.
   Instant leads_since;
   std::map<ReplicaKey, Instant> heard;             // when each replica's latest fetch arrived
-  std::optional<Instant> overdue_since;            // set while a majority's fetches are overdue
+  std::optional<Instant> overdue_since;            // when the leader was first seen to have lost its majority
   std::map<ReplicaKey, Offset> lost_acknowledged;  // the offset a follower had acknowledged before its disk rolled back
 
   [[nodiscard]] const raft::VoterSet& voters() const {
@@ -178,8 +178,8 @@ class CommitChecks {
   // Whether `replica` durably holds everything that was committed, as far as the checker knows.
   [[nodiscard]] bool HoldsCommitted(const Replica& replica) const;
   // Whether a majority of the voters would still hold all committed records if the replicas in `without` were lost.
-  // Replicas may disagree on who the voters are. So the condition must hold for the voter set of every remaining
-  // replica that has all committed records.
+  // Replicas may disagree on who the voters are, so several voter sets are checked. Each remaining replica that has all
+  // committed records could become leader, and its voter set must pass the check.
   [[nodiscard]] bool CommittedIsSafeWithout(const std::set<ReplicaKey>& without) const;
 
  private:

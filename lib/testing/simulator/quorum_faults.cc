@@ -206,7 +206,7 @@ bool QuorumFaults::CanDoWithout(int index, int leader) {
 }
 
 bool QuorumFaults::ChangeVoters(FaultKind kind, int index) {
-  // A newly elected leader must refuse voter changes. Send the change anyway, to test that refusal (M-32).
+  // Send the change even if the leader has only just been elected. This tests that such a leader refuses it (M-32).
   const int leader = target_.cluster->ActingLeader();
   if (leader < 0 || target_.plan.config.dynamic_voters == 0 || target_.cluster->At(leader).process == nullptr ||
       target_.cluster->At(leader).machine.paused()) {

@@ -4,9 +4,8 @@
 // A simulation normally compares states only periodically, which is cheap but detects a divergence late. After a
 // failure, the simulation is repeated with this table.
 //
-// The table sees only the state that the state machine writes to its snapshots. A different check, in machine_watch.h,
-// detects state that the snapshots omit. That check restores a second state machine from a snapshot, and compares the
-// results of the two state machines.
+// The table sees only the state that the state machine writes to its snapshots. A separate check (machine_watch.h)
+// detects state that is missing from the snapshots.
 //
 // Calls must all come from one thread.
 #ifndef QUORATE_TESTING_SIMULATOR_STATE_TABLE_H_
