@@ -41,7 +41,7 @@ function(quorate_simulated target)
     endforeach()
   endforeach()
   if(mutated)
-    # A single command writes all copies, and takes only a tenth of a second. An unchanged copy isn't compiled again.
+    # One command writes the patched copies of all source files, in about 0.1 s. Unchanged copies aren't recompiled.
     list(TRANSFORM mutated PREPEND ${copy}/ OUTPUT_VARIABLE copies)
     list(TRANSFORM mutated PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE originals)
     add_custom_command(OUTPUT ${copies}

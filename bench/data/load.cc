@@ -164,7 +164,7 @@ class Producers {
     return absl::ResourceExhaustedError(absl::StrCat(to_.folder, " is nearly full; lower --gigabytes"));
   }
 
-  // Returns when the load is over and all responses have come, or at the first error.
+  // Returns when the load has ended and all responses have arrived, or at the first error.
   absl::Status Pump() {
     std::vector<pollfd> polled(links_.size());
     while (true) {

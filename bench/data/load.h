@@ -39,7 +39,7 @@ struct Load {
   // schedule, and a request's latency is measured from its scheduled time.
   double bytes_per_second = 0;
   absl::Duration time = absl::Minutes(5);
-  uint64_t bytes_min = 0;                   // to write this much, the load may last up to 4 * `time`
+  uint64_t bytes_min = 0;                   // extends the load until this much is written, up to 4 * `time`
   uint64_t bytes_max = UINT64_MAX;          // the load ends early once this much is written
   const std::atomic<bool>* stop = nullptr;  // ends the load early when set
   OnBatch on_acknowledged = nullptr;        // receives the request's start time as `nanos`

@@ -60,8 +60,8 @@ absl::StatusOr<Measurement> LibrdkafkaWrites(System& system, const Extent& exten
 absl::StatusOr<Measurement> PerfTestWrites(System& system, const Extent& extent, const std::string& codec,
                                            const std::string& libraries);
 
-// ---- overhead.cc. Each function compares the CPU time per request of several brokers. Every broker uses the options
-// in `plain`, with the measured feature either on or off.
+// ---- overhead.cc. Each function measures a feature's cost in CPU time per request. It compares brokers that have the
+// feature turned on with brokers that have it turned off. All other options come from `plain`.
 
 absl::StatusOr<Measurement> CostOfAcls(const BrokerOptions& plain, absl::Duration time);
 absl::StatusOr<Measurement> CostOfMetrics(const BrokerOptions& plain, absl::Duration time);

@@ -109,8 +109,7 @@ absl::Status RunRound(const BrokerOptions& plain, const std::vector<Variant>& va
 }
 
 // Finds the 95 % confidence interval for the median of `count` sorted samples, using the sign test. If the result is i,
-// the interval runs from index i to index `count` - 1 - i. With fewer than six samples, 95 % confidence is
-// unattainable.
+// the interval omits the i smallest and the i largest samples. At least six samples are needed for 95 % confidence.
 size_t ConfidenceIndex(size_t count) {
   double exactly = std::pow(0.5, count), at_most = exactly;
   for (size_t index = 0;; ++index) {

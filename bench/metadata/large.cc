@@ -33,7 +33,7 @@ namespace {
 
 constexpr int kNodes = 3;
 constexpr int kPartitionsPerTopic = 100;
-constexpr int kTopicsPerRequest = 99;  // makes 9,999 metadata records, just within the limit for one operation
+constexpr int kTopicsPerRequest = 99;  // 9,999 metadata records, just within the limit for one operation
 constexpr int kSampledTopics = 10;
 constexpr absl::Duration kPatience = absl::Minutes(10);
 
@@ -198,8 +198,8 @@ class LargeCluster {
   }
 
   // Samples `width` out of every `stride` topics, and waits until all replicas of the sampled topics are in sync. The
-  // sample begins with the topic that is the last to get back in sync, which is the second-newest. The newest topic is
-  // faster only because LoseBroker has written records to it.
+  // sample begins with the second-newest topic, because that topic recovers last. (The newest topic recovers sooner,
+  // because LoseBroker has written records to it.)
   absl::Status WaitUntilInSync(int stride, int width) const {
     const auto admin = Admin({1, 2, 3});
     if (!admin.ok()) return admin.status();

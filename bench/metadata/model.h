@@ -77,7 +77,7 @@ class Model {
   }
   // Starts watching the failover of `broker`. Once the broker leads no partition, Tick sets EventCost::led.
   void WatchLeaderships(NodeId broker) { watched_ = broker; }
-  // Runs the controller's timed work that is due, one turn at a time.
+  // Runs the controller's scheduled tasks that are due, one turn at a time.
   absl::Status Tick();
   // Makes the follower apply the records that were logged since the last call.
   absl::Status Follow();

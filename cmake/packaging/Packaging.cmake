@@ -48,7 +48,7 @@ set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libquorate-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "Headers and libraries to embed a Raft quorum or a Kafka broker.")
-# gRPC's CMake package refuses to load without its compiler plugins.
+# protobuf-compiler-grpc is listed because gRPC's CMake package fails to load without gRPC's compiler plugins.
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   pkg-config libabsl-dev libisal-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc zlib1g-dev libsnappy-dev
   liblz4-dev libzstd-dev libre2-dev libssl-dev libcpp-httplib-dev prometheus-cpp-dev)

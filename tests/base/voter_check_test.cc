@@ -59,7 +59,7 @@ TEST_CASE("A voter set must not mix loopback and remote addresses") {
       FindLocalAddress({{At(1, "a"), At(2, "::1")}}) ==
       "has voter 2 at ::1, which leads everybody to his own machine, and voter 1 at a; give each the address at which "
       "the others find it");
-  CHECK(FindLocalAddress({{At(1, "a"), At(2, "::1")}}, NodeId(2)).empty());  // voter 2 isn't reported to itself
+  CHECK(FindLocalAddress({{At(1, "a"), At(2, "::1")}}, NodeId(2)).empty());  // node 2 ignores its own address
 }
 
 }  // namespace

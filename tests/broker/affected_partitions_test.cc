@@ -104,7 +104,8 @@ TEST_CASE("A node finds its changed partitions, however few it checks per call")
   }
   SECTION("the image comes without a delta") {
     node.Apply({metadata::TopicRecord{Topic(3), "alone"}, PartitionOn(3, 0, {1})}, true);
-    CHECK(node.All(looks) == created);  // the new partition has no other replica, so the node doesn't open it
+    // The result omits the new partition. A partition with a single replica isn't opened until a client uses it.
+    CHECK(node.All(looks) == created);
   }
 }
 

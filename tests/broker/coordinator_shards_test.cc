@@ -383,7 +383,7 @@ TEST_CASE("a coordinator discards the changes that it couldn't append", "[groups
   broker.machine.Run();
   CHECK(Groups::ErrorOf(refused) == wire::kCoordinatorNotAvailable);
   CHECK(waits->value().error_code == wire::kCoordinatorNotAvailable);
-  CHECK(broker.Beat() == wire::kCoordinatorNotAvailable);  // a backoff avoids reloading the log in a loop
+  CHECK(broker.Beat() == wire::kCoordinatorNotAvailable);  // the coordinator waits before it reloads its log
   broker.machine.files.SetQuotaBytes(UINT64_MAX);
   broker.machine.RunFor(absl::Seconds(1));
   CHECK(broker.Fetched() == 1);

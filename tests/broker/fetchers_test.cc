@@ -122,7 +122,7 @@ TEST_CASE("Nothing is fetched before the broker is registered") {
   REQUIRE(leaders.open.size() == 1);
   CHECK(leaders.open[0].leader == NodeId(2));
   CHECK(leaders.open[0].request->replica_state == wire::FetchRequest::ReplicaState{1, 10});
-  unregistered.context->hooks.on_fetch = nullptr;  // the partitions outlive `fetchers`
+  unregistered.context->hooks.on_fetch = nullptr;  // the hook must not outlive `fetchers`
   fetchers->Stop();
   std::move(leaders.open[0].done)(absl::CancelledError("the test is over"));
 }

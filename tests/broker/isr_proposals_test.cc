@@ -83,7 +83,7 @@ TEST_CASE("The leader proposes a caught-up follower for the ISR at once, and sen
   CHECK(change.new_isr[2].broker == NodeId(3));
   CHECK(change.new_isr[2].epoch == BrokerEpoch(30));
   f.Answer(std::move(asked), 0);
-  f.Follow(0, 3);  // the metadata lags, but the proposal isn't repeated
+  f.Follow(0, 3);  // the metadata still shows the old ISR, but the leader doesn't repeat the proposal
   CHECK(f.NothingWithin(absl::Milliseconds(900)));
   f.Assign(0, 1, 4, {1, 2, 3});
   f.Follow(0, 3);
@@ -117,7 +117,7 @@ TEST_CASE("K-R23: a leader whose ISR proposal is refused retries after a backoff
   ProposalsFixture f;
   f.Follow(0, 3);
   f.Answer(f.Next(), wire::kIneligibleReplica);
-  f.Follow(0, 3);  // followers fetch all the time
+  f.Follow(0, 3);  // another fetch doesn't shorten the backoff
   CHECK(f.NothingWithin(absl::Milliseconds(49)));
   f.Answer(f.Next(absl::Milliseconds(1)), wire::kIneligibleReplica);
   CHECK(f.NothingWithin(absl::Milliseconds(99)));

@@ -16,7 +16,7 @@ namespace {
 
 using journal::Machine;
 
-constexpr PartitionId kPartition{TopicId(Uuid(1, 1000)), 0};  // the partition that journal::Key(0) names
+constexpr PartitionId kPartition{TopicId(Uuid(1, 1000)), 0};  // the same partition as journal::Key(0)
 
 struct Acknowledged {
   int16_t error = 0;
@@ -190,7 +190,7 @@ TEST_CASE("a replica that breaks an invariant fails its waiting requests, and it
   CHECK_FALSE(waiting->has_value());
   const std::string broken = BrokenInvariant([&] {
     life.host->Notify([](partition::Replica& replica, partition::Effects* out) {
-      // The invariant below fails, so this effect must not be applied.
+      // The partition must discard this log reset, because the invariant on the next line fails.
       out->log.push_back({.kind = partition::LogChange::Kind::kReset, .offset = Offset(0)});
       QUORATE_INVARIANT(replica.end() == Offset(99), "end=", replica.end().value());
     });

@@ -251,8 +251,8 @@ TEST_CASE("a follower whose writes wait for space costs each leader about one ti
 TEST_CASE("a follower that can't append to some partitions costs no timeout, although it keeps up with others") {
   constexpr uint64_t kReserve = 8u << 20;
   constexpr int kPartitions = 30;
-  // The first kRoomy partitions may use the disk's reserved space, as if they were in a second directory that isn't
-  // full. Each broker leads one of them.
+  // The first kRoomy partitions stay writable when the disk is full, because they may use its reserved space. This
+  // simulates a second log directory that still has room. Each broker leads one of these partitions.
   constexpr int kRoomy = 3;
   constexpr absl::Duration kTimeout = absl::Milliseconds(400);
   ReplicasCluster cluster({.partitions = kPartitions,

@@ -1,4 +1,4 @@
-// Repeats a workload, and crashes the simulated machine one disk call later each time. Acknowledged records must
+// Runs a workload many times. In run n, the simulated machine crashes at its nth disk call. Acknowledged records must
 // survive. The producer's retries of unacknowledged batches must not create duplicates.
 #include <string>
 #include <vector>

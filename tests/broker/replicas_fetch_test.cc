@@ -151,8 +151,8 @@ TEST_CASE("a leader sends a consumer to the in-sync follower in its rack", "[rep
     request.rack_id = rack;
     const auto response = broker.Fetch(request);
     broker.machine.Run();
-    // If the leader prefers another read replica, it responds at once. If there is no response yet, the leader has kept
-    // the fetch and is waiting for records.
+    // A leader that redirects the consumer to another replica responds at once. No response therefore means no
+    // redirect: the leader is waiting for records.
     return response->has_value() ? response->value().responses.at(0).partitions.at(0).preferred_read_replica : -1;
   };
   CHECK(preferred("east") == -1);  // the follower hasn't fetched yet, so its offsets are unknown

@@ -165,7 +165,7 @@ TEST_CASE("a sequence gap right after a leader change gets a retriable error", "
   CHECK(send(2) == wire::kNotLeaderOrFollower);
   CHECK(send(1) == 0);
   CHECK(send(2) == 0);
-  // The error is also retriable if the earlier batch was accepted and then lost in a leader change.
+  // A gap can also mean that an accepted batch was lost in a leader change. That gap gets a retriable error too.
   lead(kNoNode);
   lead(NodeId(1));
   CHECK(send(4) == wire::kNotLeaderOrFollower);
@@ -192,8 +192,9 @@ TEST_CASE("after a leader change, a new producer's second batch is refused until
   CHECK(send(10, 1) == wire::kNotLeaderOrFollower);
   CHECK(send(10, 0) == 0);
   CHECK(send(10, 1) == 0);
-  // An unknown producer with a nonzero sequence may be an old producer whose state has expired. The broker refuses the
-  // batch at first, and accepts a retry a few seconds later.
+  // Producer 11 is unknown and starts at sequence 5. Its earlier batches may be about to be retried, so the broker
+  // refuses this batch at first. A few seconds later, the broker assumes that the producer's state has expired, and
+  // accepts the batch.
   CHECK(send(11, 5) == wire::kNotLeaderOrFollower);
   broker.machine.RunFor(absl::Seconds(6));
   CHECK(send(11, 5) == 0);

@@ -6,7 +6,8 @@
 namespace quorate::broker {
 namespace {
 
-// The limit of 150 ms allows for up to 60 ms of producer backoff, and up to 20 ms for the new metadata to arrive.
+// Writes must resume within 150 ms. That includes up to 60 ms of producer backoff, and up to 20 ms for the new metadata
+// to arrive.
 TEST_CASE("After a leader dies, writes resume under a new leader long before the dead broker's session expires") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     ReplicasCluster cluster({.seed = seed, .partitions = 1, .producers = 1});

@@ -9,7 +9,7 @@
 
 namespace quorate::testing {
 
-// The timeout for one run of a client. type_page.py has a shorter timeout of its own.
+// The timeout for one run of a client.
 inline constexpr absl::Duration kClientPatience = absl::Seconds(300);
 
 // Returns the bootstrap.servers value for a cluster of three brokers.
