@@ -63,9 +63,9 @@ class Producers {
   // Forgets producers that were idle for `after_ms` and have no open transaction. Idle time normally counts from when
   // this replica last saw the producer.
   //
-  // A replica that copies an old log sees all of that log's producers within a short time. They all look active, and
-  // their number could reach `producers_max`. So once the replica tracks half that many producers, idle time counts
-  // from the timestamp of each producer's last batch, as in Kafka.
+  // A replica that copies an old log sees all of that log's producers within a short time. Even long-idle producers
+  // then look active, and could fill the table. So once the table holds half of `producers_max`, idle time counts from
+  // the timestamp of each producer's last batch instead, as in Kafka.
   void Expire(int64_t now_ms, int64_t after_ms, size_t producers_max = kProducersMax);
 
   // ---- Transactions ----
@@ -108,8 +108,8 @@ class Producers {
   // Whether the batch belongs to a transaction that is open here.
   [[nodiscard]] bool ContinuesTransaction(const BatchInfo& batch) const;
   // Returns whether the producer's transaction may have ended since the coordinator confirmed that it was open.
-  // `log_end` is the log end offset at the time of that check. The result is true if the producer has a marker at or
-  // above `log_end`, or a marker from an epoch later than `coordinator_epoch`.
+  // `log_end` and `coordinator_epoch` are the log end offset and the coordinator's epoch at the time of that check. The
+  // result is true if the producer has a marker at or above `log_end`, or a marker from a later coordinator epoch.
   [[nodiscard]] bool MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordinator_epoch) const;
   // When this replica saw the oldest open transaction begin; nullopt if there is none.
   [[nodiscard]] std::optional<int64_t> OldestOpenSinceMs() const;
@@ -146,11 +146,11 @@ class Producers {
     int32_t coordinator_epoch = -1;
     int64_t last_seen_ms = 0;
     int64_t timestamp_ms = 0;        // timestamp of its last batch, at most last_seen_ms
-    uint64_t gaps = 0;               // gaps_ at its last batch; after a further gap, it may skip sequence numbers
+    uint64_t gaps = 0;               // the value of gaps_ at the producer's last batch (see OnGap)
     Offset transaction = kNoOffset;  // first offset of the open transaction
     // When the open transaction began. Snapshots don't store this time, so Decode sets it to last_seen_ms.
     int64_t transaction_ms = 0;
-    // The offset of the producer's last marker that didn't bump the epoch. Snapshots don't store this offset.
+    // The offset of the producer's last marker, ignoring markers that bump its epoch. Snapshots don't store this field.
     Offset last_marker = kNoOffset;
     std::array<Sent, kBatchesKept> sent;
   };

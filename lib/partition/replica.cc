@@ -257,8 +257,8 @@ std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
 
 void Replica::OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out) {
   if (leading() != nullptr) leading()->OnIsrResponse(now, proposal, error, out);
-  // A leader resigns by proposing an ISR without itself, and retries until its leader epoch is over. A closed replica
-  // gets no metadata, so it can learn only from the controller's response that the epoch is over.
+  // A leader resigns by proposing an ISR without itself, and retries until its leader epoch is over. Normally a
+  // metadata update ends the epoch. But a closed replica ignores metadata updates, so check the controller's response.
   const bool is_over = error == wire::kFencedLeaderEpoch || error == wire::kUnknownTopicId;
   // A controller of release 0.2 doesn't accept a resignation. Give up resigning, because the retries would block all
   // other ISR changes.
@@ -316,9 +316,11 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
 Offset Replica::UndecidedFrom(Offset from) const {
   for (const Producers::Hole& hole : producers().holes()) {
     if (hole.end <= from) continue;
-    // A hole is a damaged range, which may hide transaction markers. A read_committed read normally stops at the oldest
-    // transaction that was open where the hole begins. But a partition with one replica can't recover the markers. Its
-    // affected transactions count as aborted, so the read may continue up to the hole.
+    // A hole is a damaged range, which may hide transaction markers. So the outcome of the transactions that were open
+    // at the start of the hole is unknown. A read_committed read normally stops before the oldest of them.
+    //
+    // A partition with only one replica can never recover the markers. It treats those transactions as aborted, so the
+    // read may continue up to the hole.
     return assignment().replicas.size() <= 1 && log_.IsStillDamaged(hole) ? hole.begin : hole.undecided_from;
   }
   return Offset(INT64_MAX);
@@ -331,11 +333,11 @@ bool Replica::LeadsWithOutdatedProducers() const {
 
 bool Replica::KnowsLatest() const { return leading() == nullptr || leading()->KnowsLatest(); }
 
-// Returns the end of the lost range that starts at `fetch.from`, or `fetch.from` if that record isn't lost. A record is
-// lost if it is damaged on this leader, and no follower on a registered broker has it. The leader knows that a follower
-// lacks a record in two cases:
+// Returns the offset of the first record at or after `fetch.from` that isn't known to be lost. A record is lost if it
+// is damaged on this leader, and no follower on a registered broker has it. The leader knows that a follower lacks a
+// record in two cases:
 // * The follower is outside the ISR, and its log ends before the record.
-// * The follower has asked to repair the record.
+// * The follower has requested the record again, because its own copy is damaged.
 Offset Replica::LostEverywhereUntil(const FollowerFetch& fetch) const {
   Offset end = log_.SkipDamage(fetch.from);
   for (const Peer& peer : placement_.peers) {
@@ -354,9 +356,9 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   if (plan.error != wire::kNone || plan.diverging.has_value() || intact == fetch.from) return plan;
   // The fetch offset lies in a range that is damaged on this leader.
   //
-  // If the fetch has no log start offset and isn't a repair, the follower is only comparing its log with the leader's
-  // log. Don't skip the damaged range for such a fetch. The follower would mistake the range for a gap left by
-  // compaction.
+  // A follower omits its log start offset from a fetch while it repairs its log, or compares its log with the leader's.
+  // During a comparison, fail the fetch instead of skipping the damaged range. The follower would mistake a skipped
+  // range for a gap left by compaction.
   const bool repairs = fetch.last_epoch == kRepairEpoch;
   if (fetch.start == kNoOffset && !repairs) return {.error = wire::kCorruptMessage};
   // Let the follower skip a damaged range only if no replica has its records. Skipping must be the last resort, because

@@ -57,9 +57,9 @@ class Replica {
   // Reports that the log has failed. A leader resigns. Pending and later requests fail with KAFKA_STORAGE_ERROR until
   // the owner calls OnOpened.
   //
-  // The reopened log must contain every batch that the store accepted before the failure. The reason is that a leader
-  // resumes its epoch if no other replica has taken over. If a batch were missing, the leader would reuse its offsets
-  // in the same epoch. A follower that has the old batch wouldn't notice the difference.
+  // If no other replica has taken over by then, the leader continues in the same leader epoch. The reopened log must
+  // therefore contain every batch that the store accepted before the failure. If a batch were missing, the leader would
+  // write different records at the same offsets in the same epoch. A follower with the old batch couldn't detect that.
   void OnFailed(Instant now, Effects* out);
   // Reports all damaged ranges that the store knows of. A leader with damage resigns. A follower fetches the damaged
   // ranges again (following.h).
@@ -81,8 +81,9 @@ class Replica {
   // Whether appending `batch` would open a transaction here. If so, the transaction coordinator must confirm the
   // transaction before the append (K-T10).
   [[nodiscard]] bool NeedsVerification(const BatchInfo& batch, size_t producers_max) const;
-  // The group coordinator writes a producer's transactional offset commits as a batch. This function returns the error
-  // that Append would give that batch, or NONE. `verification` is the transaction coordinator's confirmation.
+  // Checks whether the group coordinator may append the offsets that a producer commits in a transaction. Returns the
+  // error that Append would return, or NONE. `verification` is the transaction coordinator's confirmation that the
+  // transaction is open.
   [[nodiscard]] wire::ErrorCode CheckVerified(const Verification& verification, int64_t producer_id,
                                               int16_t epoch) const;
   void OnDurable(Instant now, Offset end, Effects* out);
@@ -115,8 +116,8 @@ class Replica {
   // Takes over an ISR proposal that the broker sent while the partition was dormant. The controller may still accept
   // that proposal, so the replica treats it as its own. Call this function before the log is open.
   void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
-  // Returns the unfenced followers that might not have opened the partition yet. These followers haven't fetched from
-  // this leader since their broker started. The replica sets Effects::isr when the list grows.
+  // Returns the unfenced followers that haven't fetched from this leader since their broker started. Such a follower
+  // may not have opened the partition yet. The replica sets Effects::isr when the list grows.
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
   // ---- Reading ----
@@ -173,8 +174,8 @@ class Replica {
   [[nodiscard]] Offset durable() const { return log_.durable(); }
   [[nodiscard]] const EpochList& epochs() const { return log_.epochs(); }
   [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return log_.damaged(); }
-  // Whether damage has left the producer state incomplete, and another replica may still restore the missing batches.
-  // If so, the caller must not save the producer state as a snapshot.
+  // Whether the producer state lacks damaged batches that another replica may still supply. If so, the caller must not
+  // save the producer state as a snapshot.
   [[nodiscard]] bool awaits_producers() const { return log_.producers_partial() && assignment().replicas.size() > 1; }
   // Whether this leader had to skip a damaged range when it built its producer state, and that range is readable again.
   // If so, the owner must reopen the log to rebuild the state.

@@ -150,7 +150,7 @@ absl::Status Calls::Refusal() const {
 //
 // On the leader, this function checks the release of every member. A member announces its release when it connects, so
 // a voter that hasn't connected yet counts as too old. On a follower, the function checks only the leader's release.
-// The follower thus never forwards a session's proposal to a leader that is too old.
+// That check keeps the follower from forwarding a session's proposal to a leader that is too old.
 absl::Status Calls::CheckSessionReaders(bool is_active) const {
   if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
   const NodeId leader = context_.core->leader().id;
@@ -164,7 +164,7 @@ absl::Status Calls::CheckSessionReaders(bool is_active) const {
   }
   return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
                    absl::StrCat("a quorum's first client session needs all members on quorate 0.3 or later, and node ",
-                                least.node.value(), " is older or hasn't been connected: upgrade or start it"));
+                                least.node.value(), " is older or hasn't connected yet: upgrade or start it"));
 }
 
 void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
@@ -361,7 +361,8 @@ absl::Status Calls::UnknownFate(Reason reason, absl::string_view why) const {
 }
 
 void Calls::LeadershipLost() {
-  // M-31: A proposal in the log has an unknown outcome. A queued proposal was certainly not applied.
+  // M-31: A proposal that is already in the log may still be committed, so its outcome is unknown. A proposal that is
+  // still queued fails as not applied.
   absl::Status refusal = Refusal();
   if (refusal.ok()) {
     refusal =

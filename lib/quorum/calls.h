@@ -75,8 +75,8 @@ class Calls {
   [[nodiscard]] absl::Status Refusal() const;  // OK, or the reason why leader-only calls are refused now
   // `is_active`: this node leads, and has applied all records of earlier epochs.
   void Propose(Proposal&& proposal, ProposalDone&& done, bool is_active);
-  // Like Propose, but tied to the current epoch. Returns the base offset that the records will have. If the epoch ends
-  // before they are committed, `done` gets an error. If this method returns an error, `done` never runs.
+  // Like Propose, but returns the base offset that the records will have. If the current epoch ends before the records
+  // are committed, `done` gets an error. If this method itself returns an error, `done` never runs.
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);
   // The offset that the first record of the next ProposeOnStrand gets.
   [[nodiscard]] Offset NextOffset() const;

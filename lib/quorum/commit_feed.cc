@@ -54,7 +54,7 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
     while (batch->end_offset() <= waiter->base_offset) ++batch;
     if (batch->epoch() == waiter->epoch) {
       chunk.proposals.push_back(std::move(waiter));
-    } else {  // a later leader's record is committed in its place (M-31)
+    } else {  // a later leader has committed another record at the proposal's offset (M-31)
       waiter->Complete(MakeError(Reason::kLeadershipLost, Outcome::kNotApplied,
                                  "leadership changed, and another record is committed at this proposal's offset"));
     }

@@ -68,7 +68,7 @@ class CommitSink {
   // Captures the applied state, now or a little later. `done` runs once, on any thread. If the capture fails, the
   // engine retries it later.
   virtual void Capture(CaptureDone done) { std::move(done)(CapturedState()); }
-  // Returns the time until which the sink expects to be busy with urgent work. The engine postpones a scheduled
+  // Returns the time when the sink expects to finish its current urgent work. The engine postpones a scheduled
   // snapshot until that time, but not indefinitely.
   [[nodiscard]] virtual Instant busy_until() const { return {}; }
   // Starts replacing the state with a snapshot, after all earlier chunks. The sink calls Engine::Loaded on success, or
@@ -125,7 +125,7 @@ struct EngineContext {
   QuorumDependencies dependencies;
   CommitSink* const sink;
   absl::AnyInvocable<void(absl::Status)> halt;  // stops this node for good
-  std::unique_ptr<Executor> timer;              // runs timers, the fault callback and a busy strand's backlog
+  std::unique_ptr<Executor> timer;              // runs timers, the fault callback and the strand's leftover tasks
   Strand strand;
   std::unique_ptr<raft::Core> core;           // null before Start
   std::unique_ptr<SnapshotWorker> snapshots;  // null without a snapshot store

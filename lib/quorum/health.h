@@ -21,7 +21,7 @@ class Health {
 
   // Explains why there is no leader: "no leader is known: …".
   [[nodiscard]] std::string NoLeaderText() const;
-  // Logs that no leader is known. `before` is the previous leader and epoch, which shows whether a leader was lost.
+  // Logs that no leader is known. `before` holds the previous epoch and its leader, if there was one.
   void WatchLeaderless(const Leadership& before);
   void WatchDisk();
   void LogRefusedLife(const raft::RefusedLife& life);

@@ -3,7 +3,7 @@
 // The engine's side of the transport. It passes incoming messages to the Raft core on the engine's strand (its serial
 // executor). It also tracks which peers are connected and which versions they support (quorate/host_version.h).
 //
-// Any thread may call PeerHandler's functions and versions(). The other methods run on the strand.
+// Any thread may call versions() and the methods inherited from PeerHandler. The other methods run on the strand.
 #ifndef QUORATE_QUORUM_PEER_LINKS_H_
 #define QUORATE_QUORUM_PEER_LINKS_H_
 

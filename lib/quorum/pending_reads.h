@@ -55,7 +55,7 @@ class PendingReads {
   void RetryNow() { retry_at_ = Instant(); }
 
   // ---- Completing. Each call completes at most `most` reads. A bool result says whether more remain. ----
-  // Completes the reads that are confirmed and covered by `applied_end`.
+  // Completes the reads whose confirmed offset is at most `applied_end`.
   bool CompleteUpTo(Offset applied_end, size_t most = SIZE_MAX);
   // Fails the overdue reads with kDeadlineExceeded. The message includes the error of the last refused probe.
   void Expire(Instant now, size_t most = SIZE_MAX);
@@ -93,7 +93,7 @@ class PendingReads {
   std::map<uint64_t, Read> reads_;  // keyed by read id, so the oldest read is first
   std::set<std::pair<Instant, uint64_t>> by_deadline_;
   std::deque<Probe> probes_;            // ordered by ascending `up_to`
-  std::deque<Confirmation> confirmed_;  // `up_to` and `offset` ascend
+  std::deque<Confirmation> confirmed_;  // sorted by `up_to`, and also by `offset`
   uint64_t failed_through_ = 0;         // FailAll has failed all reads with ids up to this one
   absl::Status failed_why_;
   Instant retry_at_;

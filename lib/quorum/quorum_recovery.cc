@@ -128,10 +128,11 @@ class StoppedReplica {
     for (int n = 2; std::count(names->begin(), names->end(), kept) > 0; ++n) kept = absl::StrCat("before-recovery-", n);
     kept = storage::JoinPath(options_.path, kept);
     absl::Status status = CopyLog(*names, kept);
-    // The replica must never vote in the old quorum again. It keeps its directory id, so the old quorum would still
-    // count its vote. But it is about to drop the records that it has acknowledged, so it could help to elect a leader
-    // that lacks committed records. To prevent the vote, pretend that the replica has lost a record of the new epoch.
-    // It then refuses every candidate whose log ends in an older epoch (raft/lost_records.h).
+    // The replica is about to drop records that it has acknowledged. It keeps its directory id, so the old quorum would
+    // still count its vote. That vote could help to elect a leader that lacks committed records.
+    //
+    // To prevent the vote, pretend that the replica has lost a record of the new epoch. A replica refuses candidates
+    // that lack its lost records (raft/lost_records.h), and no candidate of the old quorum has a record of that epoch.
     if (status.ok()) {
       status = storage::RememberLostEnd(files, options_.path, stored_.replica.directory, {epoch, Offset(1)});
     }
@@ -154,12 +155,12 @@ class StoppedReplica {
  private:
   // Returns a voter set that has only this replica.
   //
-  // The result lists the other voters as removed, so that the log still shows which nodes were voters. A node that is
-  // named in controller.quorum.voters needs this evidence to become a voter again automatically, even with a new disk.
+  // The other voters go into the list of removed voters, by node id only. A node in controller.quorum.voters becomes a
+  // voter again automatically only if the log shows that it was a voter before. These entries show that, even if the
+  // node has a new disk.
   //
-  // Normally, an entry in the list of removed voters keeps a replica from rejoining automatically. But that rule
-  // applies only if the entry has the replica's directory id. The entries added here have no directory id, so they
-  // block no replica.
+  // The entries must have no directory id. An entry with a directory id would keep that replica from rejoining
+  // automatically.
   raft::VotersRecord SoleVoter() const {
     raft::VotersRecord record{{Voter{.key = stored_.replica}}, voters_.removed};
     std::erase(record.removed, stored_.replica);

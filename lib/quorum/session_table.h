@@ -6,9 +6,9 @@
 // All members must have the same sessions and proposals in their tables, or they would disagree about which proposals
 // to apply. So these contents depend only on the log (M-30).
 //
-// The table also keeps the state machine's result for each proposal. The size of a result may differ between members,
-// so that size must never make a session expire. If the results take too much memory, the table drops only the oldest
-// results, and keeps their sessions and proposals.
+// The table also keeps the state machine's result for each proposal. If the results take too much memory, the table
+// drops the oldest results, but keeps their sessions and proposals. Expiring sessions instead would make the tables
+// diverge, because a result's size may differ between members.
 //
 // Only the apply thread uses the table.
 #ifndef QUORATE_QUORUM_SESSION_TABLE_H_
@@ -80,8 +80,8 @@ class SessionTable {
 //
 // The functions keep no state, so any thread may call them.
 
-// A QuorumNode announces this number to its peers, to show that it can read session records. It sends the number in the
-// handshake field in which a Kafka node sends its quorate.version. A QuorumNode has no other use for that field.
+// A QuorumNode (a Raft member without the Kafka layer) announces this number to show that it can read session records.
+// The number goes into the handshake's field for quorate.version, which a QuorumNode doesn't otherwise use.
 inline constexpr int16_t kSessionsLevel = 1;
 
 // Every record has a prefix. A proposal's first record also carries the proposal's id.

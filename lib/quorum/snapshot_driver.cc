@@ -2,8 +2,8 @@
 // (`context_.sink`) captures its state: it hands over a view of the state at one log position. Then the snapshot worker
 // (`context_.snapshots`) writes the captured state to a file.
 //
-// A follower downloads a snapshot from the leader in chunks. A download is overtaken if the leader
-// removes the snapshot before the download finishes.
+// A follower downloads a snapshot from the leader in chunks. A download is called *overtaken* if the leader removes the
+// snapshot before the download finishes.
 
 #include "quorum/snapshot_driver.h"
 

@@ -3,17 +3,17 @@
 // Decides whether this replica may become a candidate, and how soon. docs/internals/elections.md has the details.
 //
 // A replica is stuck while its state machine can't make progress (F-H02). A stuck replica is useless as a leader,
-// because callers get no result for the committed records. A last resort is a voter that avoids leading: it campaigns
-// only if no other voter takes the lead. A voter is a last resort if it has priority 0 or is stuck.
+// because callers get no result for the committed records. A voter that is stuck or has priority 0 is called a *last
+// resort*: it campaigns only if no other voter takes the lead.
 //
 // A stuck replica still votes and stores records. It reports priority 0 in its fetch requests, so the leader never
 // chooses it as a successor. The replica regains its priority only when its state machine makes progress. This keeps
 // leadership from flapping.
 //
 // A stuck leader transfers its leadership to a voter that isn't stuck (transfer.cc). The successor must have all
-// committed records, or get them soon. The leader doesn't simply resign, because a successor that lacks records can't
-// win the election. If no voter qualifies, the stuck leader keeps leading, since it can still commit. So the quorum
-// keeps a leader even if one record blocks every state machine.
+// committed records, or get them soon. A transfer lets the successor catch up first. After a plain resignation, the
+// successor could lack records and lose the election. If there is no suitable successor, the stuck leader keeps
+// leading, since it can still commit. So the quorum keeps a leader even if one record blocks every state machine.
 //
 // Before the transfer, a stuck leader gives the followers time to report that they are stuck too. The same record
 // probably blocks their state machines, but they reach it later than the leader. Without the wait, the successor could
@@ -43,8 +43,8 @@ namespace quorate::raft {
 // Voters yield only in a quorum of five or more. In a smaller quorum, two faulty voters leave no healthy majority.
 class FutileTerms {
  public:
-  // Call when this replica wins an election. `term` is a duration, not a Raft term. It covers one election, plus the
-  // time that a faulty leader takes to resign.
+  // Call when this replica wins an election. `term` is the time that one faulty leader wastes: the duration of its
+  // election, plus the time until it resigns.
   void Elected(Instant now, Offset high_watermark, size_t voters, absl::Duration term) {
     const size_t minority = (voters - 1) / 2;
     const bool again = high_watermark == elected_at_;
@@ -81,8 +81,8 @@ class Candidacy {
 
   uint8_t Priority() const;  // the effective priority
   bool MayLead() const;      // whether this replica may become a candidate
-  // Whether this replica is a last resort. Such a voter must still be able to campaign. It may be the only live voter
-  // with the last committed record, and then no other voter can win.
+  // Whether this replica is a voter that is stuck or has priority 0. Such a voter must still campaign eventually. It
+  // may be the only live voter with the last committed record, and then no other voter can win.
   bool IsLastResort() const;
   // Schedules a pre-vote after `timeouts` election timeouts, unless an earlier pre-vote is already scheduled. This
   // replica cancels the pre-vote when it hears from a leader. The call does nothing unless IsLastResort() is true.
