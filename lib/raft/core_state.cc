@@ -59,9 +59,9 @@ void CoreState::StoreElection() {
 }
 
 // The leader is addressed by its node id alone, without a directory id. If the leader has replaced its disk, this
-// replica's voter set may still list the old directory id (F-D16). The leader would refuse requests with the old id, so
-// this replica would never get the newer voter set. Only votes and BeginEpoch requests are bound to a directory id
-// (F-N10).
+// replica's voter set may still list the old directory id (F-D16). The leader would refuse a fetch with the old id, so
+// this replica could never fetch the updated voter set. Only vote requests and BeginEpoch requests must name the
+// recipient's directory id (F-N10).
 void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
   outbox.Ask(ReplicaKey{leader.id(), DirectoryId()}, request_id, std::move(body));
 }

@@ -52,7 +52,7 @@ struct CoreState {
   Leader* LeaderOf(Epoch asked) { return asked == epoch ? As<Leader>() : nullptr; }
   PeerError WhyNotLeaderOf(Epoch asked) const;
   absl::Status NotLeaderError() const;
-  // Whether this replica has resigned on request, and still waits for voters to acknowledge its EndQuorumEpoch request.
+  // Whether this replica was asked to resign, and is still waiting for the voters to acknowledge its EndQuorumEpoch.
   bool handing_over() const;
   ElectionRound* Round();  // null unless an election round is running
   // The deadline of the next election step; null if the current role has no such deadline.

@@ -12,9 +12,9 @@ void Discovery::BeginSearch(Unattached& role) {
   leaderless_->Record(state_.config.self, true);
 }
 
-// If a majority of the voters knows no leader, the quorum is new or all its nodes have restarted. A freshly started
-// node then campaigns after a short random delay, instead of waiting for the election timeout. It starts with a
-// pre-vote, which does no harm if there is a leader after all (M-08).
+// A freshly started node may learn that a majority of the voters knows no leader. That happens in a new quorum, or
+// after all nodes have restarted. The node then campaigns after a short random delay, instead of waiting for the
+// election timeout. It starts with a pre-vote, which does no harm if there is a leader after all (M-08).
 void Discovery::HeardOfNoLeader(Unattached& role, const ReplicaKey& from) {
   if (!leaderless_.has_value()) return;
   leaderless_->Record(from, true);

@@ -15,8 +15,8 @@ namespace quorate::raft {
 inline constexpr int64_t kEpochJumpMax = 1 << 24;
 // A quorum recovery with FormNewQuorum skips up to this many epochs (quorate/quorum_recovery.h).
 inline constexpr int64_t kRecoveryEpochGap = 1 << 19;
-// If a replica is this many epochs behind, the quorum has been recovered without that replica. The replica's log may
-// hold the only copy of some records. The replica therefore halts instead of truncating its log.
+// A replica that is this many epochs behind has missed a quorum recovery. Following the new leader could truncate
+// records that exist only in this replica's log, so the replica halts instead.
 inline constexpr int64_t kLeftBehindEpochGap = kRecoveryEpochGap / 2;
 
 }  // namespace quorate::raft

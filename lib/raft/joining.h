@@ -19,7 +19,7 @@
 
 namespace quorate::raft {
 
-// A wish is the change to the voter set that this replica wants. The struct also tracks the request to the leader.
+// The voter change that this replica wants, and the state of its request to the leader.
 struct Wish {
   std::optional<VoterChange> change;
   Instant ask_at = Instant::Infinite();

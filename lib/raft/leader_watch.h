@@ -9,10 +9,11 @@
 //   deposed   The leader itself has said that it no longer leads. That is final for this epoch (M-02), so this replica
 //             ignores peers that still name that leader. Otherwise this replica would keep returning to the old leader,
 //             and would be refused each time.
-//   silent    The leader has sent nothing for the whole timeout. Until that node sends a message again, this replica
-//             neither waits for the node's vote nor reports the node to peers as the leader.
+//   silent    The leader has sent nothing for the whole timeout. This replica stops naming that node as the leader, and
+//             doesn't wait for its vote in an election. The next message from that node ends this state.
 //
-// If a silent leader sends a message in a later epoch, its process was only paused. The timeout is then increased.
+// If the same process of a silent leader sends a message in a later epoch, it was only paused, and hadn't died. This
+// replica then increases the timeout.
 //
 // Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_LEADER_WATCH_H_
@@ -49,17 +50,17 @@ namespace quorate::raft {
 // causes no election.
 //
 // Details:
-//  - A sample is the longest gap within one interval. If every gap were a sample, the thousands of tiny gaps under load
-//    would lower the estimate. The timeout would then be too short once the load ends.
+//  - Each heartbeat interval gives one sample: the longest gap between two messages. Under load there are thousands of
+//    tiny gaps. Sampling all of them would lower the estimate, and the timeout would be too short once the load ends.
 //  - The estimate rises quickly and falls slowly.
 //  - A sample is capped at the current timeout. Otherwise a one-second pause would slow down detection for minutes.
 //  - A gap isn't sampled if this replica's own process was paused during the gap.
 //  - The timeout stays at the upper bound until there are eight samples, three of them from the current leader. Samples
 //    from earlier leaders stay valid, because most delay comes from this machine and the network. Three samples are
 //    enough to adapt to a slow new leader, because the estimate rises quickly.
-//  - A paused leader may be replaced, and then be heard again in a later epoch. The whole pause then counts towards the
-//    worst delay, unless the pause reached the timeout's upper bound. Ordinary samples are capped, so they miss long
-//    pauses. Without this rule, every pause longer than the timeout's lower bound would cause an election.
+//  - A leader that pauses for longer than the timeout is replaced, so the samples miss that pause. If the old leader is
+//    heard again in a later epoch, its whole pause counts towards the worst delay. The timeout thus grows, and an equal
+//    pause causes no second election. A pause that reaches the upper bound is ignored, as no timeout could cover it.
 //
 // Followers needn't agree on the timeout. If one follower times out too early, the other voters still hear the leader,
 // and refuse that follower's pre-vote. The follower then keeps following that leader.
@@ -127,10 +128,9 @@ class LeaderWatch {
   // ---- Whether it is alive and still leads. -----------------------------------------------------------
   // Records a message from the given incarnation (process run) of `peer`.
   void Spoke(Instant now, NodeId peer, const IncarnationId& life);
-  // Records a message that only the leader can send. `connected` says whether this replica's outgoing connection to the
-  // leader is up. The message arrived over a different connection, which the leader opened. If `connected` is false,
-  // the leader counts as gone, because it may have died after sending the message. If the leader is alive, this replica
-  // soon reconnects.
+  // Records a message that only the leader can send. Each direction has its own connection, and `connected` says
+  // whether the connection from this replica to the leader is up. If it is down, the leader counts as gone despite the
+  // message, because the leader may have died after sending it. If the leader is alive, this replica soon reconnects.
   void Heard(Instant now, bool connected);
   void IsGone() { gone_ = true; }
   void IsBack() { gone_ = false; }

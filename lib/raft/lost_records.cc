@@ -11,9 +11,9 @@ LostRecords::LostRecords(const RecoveredState& recovered)
     : lost_end_(recovered.lost_end),
       blank_(recovered.log.end.end == Offset(0)),
       ran_before_(recovered.election.has_value() && recovered.election->epoch > Epoch(0)) {
-  // A replica is blank if it starts with an empty log. Its disk may have been replaced, and records may be lost. But if
-  // the disk holds a vote, this disk was already in use in the epoch of that vote. Any lost records must then come from
-  // earlier epochs.
+  // A replica is blank if it starts with an empty log. It may have lost records when its disk was replaced. If the
+  // present disk holds a vote from epoch E, the replacement happened no later than epoch E. The replica then assumes
+  // that any lost records are from epochs before E.
   const std::optional<ElectionState>& election = recovered.election;
   if (blank_ && election.has_value() && election->voted_for.id != kNoNode) there_since_ = election->epoch;
 }
@@ -70,7 +70,7 @@ std::string LostRecords::Describe(const LogPosition& log_end, Epoch epoch) const
                         "), so it refuses its vote to candidates that lack them");
   }
   if (blank_ && !there_since_.has_value() && epoch > Epoch(0)) {
-    return "its log was empty, as after a lost disk, so it votes only for candidates with empty logs until it has "
+    return "its log was empty (perhaps on a new disk), so it votes only for candidates with empty logs until it has "
            "caught up with a leader";
   }
   return "";

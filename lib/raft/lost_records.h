@@ -14,22 +14,21 @@
 // replica follows two rules:
 // - It refuses every candidate whose log ends before the lost end.
 // - It becomes a candidate only if all other voters grant its pre-vote. A voter that has the batch would refuse,
-//   because its log is longer. So the grants show that no voter has the batch. A majority of grants isn't enough. Some
-//   voters in that majority may have lost the batch after it was committed. A voter outside the majority may then hold
-//   the last copy.
+//   because its log is longer. So the grants show that no voter has the batch. A majority of grants isn't enough. For
+//   example, A and B commit the batch without C, and A loses it. A and C are a majority, but B still has the batch.
 //
 // Case 2: the disk was replaced, and the new disk was formatted with the old identity. The replica doesn't know what it
 // acknowledged before. It can't even distinguish itself from a member of a new cluster. So every blank replica votes
-// only for candidates with empty logs. This lets a new cluster elect its first leader. In an older cluster, a voter
-// with records refuses such a candidate.
+// only for candidates with empty logs. In a new cluster, all logs are empty, so a first leader can be elected. In an
+// established cluster, the voters that have records refuse a candidate with an empty log.
 //
-// A replica stops being blank once it has caught up to its leader's high watermark. That leader must have committed a
-// record of its own epoch. A replica also stops being blank if it restarts with a non-empty log.
+// A replica stops being blank once it has caught up to the high watermark of a leader that has committed a record in
+// its own epoch. A replica also stops being blank if it restarts with a non-empty log.
 //
 // Case 2 has two exceptions. Without them, a new cluster could get stuck: its first leader may write a record and then
 // fail, while other voters are still blank.
 //
-// Exception 1: a replica became a founding member in epoch E. It may vote for a candidate whose last record is from
+// Exception 1: a replica that became a founding member in epoch E may vote for a candidate whose last record is from
 // epoch E or later. The reasoning has three steps:
 // - The replica cast its vote in epoch E with its present disk. So it assumes that any records lost with an earlier
 //   disk are from epochs before E.
@@ -38,10 +37,10 @@
 // - The candidate's log matches that leader's log up to the last record, so the candidate has those records too.
 //
 // Exception 2: a blank replica has restarted. The disk stores only the vote of the newest epoch, so the replica may
-// have forgotten that it is a founding member. In a new cluster of two or four voters, its refusal to vote could then
-// block every election. So the replica collects the log ends of the other voters from their vote requests. Once it
-// knows them all, it may vote for the voter with the most up-to-date log. The vote is safe, because that voter has
-// every committed record that any voter still has.
+// have forgotten that it is a founding member. It would then refuse all candidates that have records, which could block
+// every election in a new cluster of two or four voters. To avoid that, the replica notes each voter's log end from
+// that voter's vote requests. Once it has heard from all other voters, it may vote for the one with the most up-to-date
+// log. The vote is safe, because that voter has every committed record that any voter still has.
 //
 // Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_LOST_RECORDS_H_

@@ -2,8 +2,8 @@
 //
 // The Raft core decides which peers to reach. The core's driver does the I/O: it connects to the peers, and reports
 // established and broken connections. The core takes a broken connection as a sign that the peer's process has died.
-// A failed attempt to connect is not such a sign. Neither is a connection that this replica closes because the peer's
-// address has changed.
+// The core doesn't draw that conclusion from a failed attempt to connect, or when this replica itself closes the
+// connection because the peer's address has changed.
 //
 // Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_PEERS_H_

@@ -4,9 +4,9 @@
 // memory before the event handler returns, so no code sees a new epoch with an old role (M-11). Outgoing messages that
 // depend on the new state wait in the outbox until that state is on disk (M-01).
 //
-// The protocol's parts are the members of the struct Protocol (protocol.h). A part may call only the parts that are
-// declared above it. A transition is the exception: any part may trigger one, and it may stop or start work in any
-// other part.
+// The protocol's parts are the members of the struct Protocol (protocol.h). A part may normally call only the parts
+// that are declared above it. Transitions are exempt from this rule: any part may trigger a transition, and the
+// transition may call any part.
 #ifndef QUORATE_RAFT_ROLES_H_
 #define QUORATE_RAFT_ROLES_H_
 
@@ -41,11 +41,12 @@ class Roles {
   // Halt and HaltWith stop this replica permanently. HaltWith also notifies the driver, which does the replica's I/O.
   void Halt(const absl::Status& cause);
   void HaltWith(Reason reason, absl::string_view what);
-  // Checks whether the quorum's only voter has reformatted its disk. If so, halts this replica and returns true. The
-  // check does nothing in a quorum with several voters.
+  // Halts this replica and returns true if the quorum's only voter has reformatted its disk. Does nothing in a quorum
+  // with several voters.
   //
-  // The disk counts as reformatted if `voter` has the known voter's node id, but a different directory id. A regular
-  // voter change can also change a directory id, so the caller must first rule out a voter change.
+  // `voter` is the identity that a peer reports for a voter. The disk counts as reformatted if this replica's voter set
+  // lists the same node id with a different directory id. A regular voter change can also replace a directory id, so
+  // the caller must rule that out first.
   bool HaltIfFormattedAgain(const ReplicaKey& voter);
 
  private:

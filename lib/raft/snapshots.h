@@ -17,10 +17,10 @@ namespace quorate::raft {
 
 // Limits the rate at which a leader sends snapshots. It is a token bucket that counts time instead of tokens.
 //
-// `paid_at_` is the time at which all chunks so far would have been sent at the configured rate. For example, at 10
-// MB/s a chunk of 1 MB moves `paid_at_` forward by 100 ms. Sending pauses while `paid_at_` is too far ahead of the
-// clock. A small lead is allowed, so that short bursts are possible. This design needs no refill timer and no
-// fractional tokens, and gives the next send time directly.
+// Each chunk moves the timestamp `paid_at_` forward by the time that the chunk takes at the configured rate. For
+// example, at 10 MB/s a chunk of 1 MB adds 100 ms. `paid_at_` may run a little ahead of the clock, which allows short
+// bursts. If it gets further ahead, the leader stops sending until the clock catches up. This design needs no refill
+// timer and no fractional tokens, and gives the next send time directly.
 //
 // Without a limit, a few downloads of a large snapshot could saturate the leader's network link. New records would then
 // queue behind the chunks.
@@ -53,7 +53,7 @@ class Snapshots {
   void SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to);
   void SnapshotDamaged(LogPosition id);
   // Returns true if the follower needs a snapshot. That is the case if the leader has trimmed records that the follower
-  // must fetch. It is also the case if the leader has trimmed too much to check that the two logs match.
+  // must fetch, or records that the leader needs for comparing the two logs.
   bool NeedsSnapshot(const FetchRequest& request) const;
   void On(const Message& message, const SnapshotRequest& request);
   // Starts the chunk reads that are allowed now.

@@ -14,8 +14,8 @@
 // (raft/running_change.h). Until then, the leader accepts proposals as usual. So writes don't stop while a successor
 // loads a snapshot.
 //
-// The leader holds back proposals for at most an election timeout. A failover would interrupt writes for just as long
-// (thesis, 3.10).
+// The leader holds back proposals for at most an election timeout (thesis, 3.10). This limit keeps a transfer from
+// blocking writes for longer than a failover would.
 #ifndef QUORATE_RAFT_TRANSFER_H_
 #define QUORATE_RAFT_TRANSFER_H_
 
@@ -51,7 +51,7 @@ struct Successor {
 
 enum class Handover {
   kAtOnce,         // the successor campaigns with the log that it has
-  kOnceCommitted,  // the leader waits, but prefers a successor with all committed records
+  kOnceCommitted,  // like kOnceCaughtUp, but successors that already have all committed records rank first
   kOnceCaughtUp,   // the leader waits until the successor has caught up
 };
 

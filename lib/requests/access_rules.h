@@ -21,9 +21,9 @@ namespace quorate::requests {
 
 struct Verdict {
   absl::Status refusal = absl::OkStatus();  // not OK if the whole request is refused
-  // A rule may refuse individual items of a request, such as single topics. It then sets `merge`, and puts the allowed
-  // items into `rest`. The node handles only `rest`, and passes the response to `merge`, which adds the errors of the
-  // refused items. If all items are refused, the node passes null, and `merge` builds the whole response.
+  // A rule may refuse individual items of a request, such as single topics. It then puts the allowed items into `rest`,
+  // and sets the function `merge`. The node handles only `rest`, and calls `merge` to add the refused items' errors to
+  // the response. If all items are refused, the node calls `merge` with null, and `merge` builds the whole response.
   std::function<AnyResponse(AnyResponse)> merge = {};
   AnyRequest rest = {};  // if `merge` is set: a request with the allowed items, or null if there are none
 
