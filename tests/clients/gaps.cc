@@ -11,9 +11,9 @@
 namespace quorate::testing {
 namespace {
 
-// The longest normal time between two responses to the client. A gap is measured from the last response, so it can
-// begin this long before the fault that causes it. Gaps::Report therefore adds this time to the gap's start, and blames
-// the last fault before the resulting time.
+// The longest normal time between two responses to the client. A gap (a pause in the responses) is measured from the
+// last response, which may arrive this long before the fault. So Gaps::Report blames each gap on the last fault that
+// was injected no later than kBetweenAnswers after the gap began.
 constexpr absl::Duration kBetweenAnswers = absl::Milliseconds(50);
 
 std::string Summary(std::vector<absl::Duration> times) {

@@ -22,9 +22,9 @@ namespace {
 constexpr int kKills = 6;
 constexpr int kPartitions = 6;
 // librdkafka's reconnect backoff grows to ten seconds, even after successful connections. That backoff would dominate
-// the measured waits, so these settings shorten it when QUORATE_KILLS is set. Other runs keep the default, because a
-// short backoff can make librdkafka 2.0 fail. With a short backoff, the client may reach a newly elected leader too
-// early, before the broker knows that it leads. The client then gives up when the broker starts to lead.
+// the measured waits, so these settings shorten it when QUORATE_KILLS is set. Other runs keep the default backoff.
+// With a short backoff, the client may reach a newly elected leader before that broker knows of its election, and
+// librdkafka 2.0 can then stop with an error.
 const std::vector<std::string> kWithoutBackoff = {"reconnect.backoff.ms=10", "reconnect.backoff.max.ms=50",
                                                   "retry.backoff.ms=10", "topic.metadata.refresh.fast.interval.ms=10"};
 
@@ -85,8 +85,8 @@ TEST_CASE("An idempotent producer's records survive kills of any node, once and 
   }
 }
 
-// Followers normally notice a dead broker when their fetches fail, but they don't fetch from a broker that leads
-// nothing. Such a broker must still leave the ISRs quickly, because leaders wait for every ISR member on each record.
+// Followers normally notice a dead broker when their fetches from it fail. A broker that leads no partition gets no
+// fetches. If it dies, it must still leave the ISRs quickly, because each acks=all write waits for every ISR member.
 TEST_CASE("A broker that leads no partition leaves the ISRs as soon as it dies", "[clients]") {
   Cluster cluster(3, 3, "broker.session.timeout.ms=300000\n");
   for (int id = 1; id <= 3; ++id) cluster.Start(id);

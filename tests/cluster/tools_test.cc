@@ -171,9 +171,9 @@ TEST_CASE("console-consumer measures --timeout-ms from its last record", "[clust
   const auto consumer = shell.Start("console-consumer --topic mail --partition 0 --offset earliest --timeout-ms 1000",
                                     shell.path("read"));
   std::string expected;
-  // Each record resets the consumer's timeout. The latest reset is at or after `reset_after`, so the consumer must keep
-  // running until `reset_after` + kTimeout. A busy machine may delay the test past that time. The consumer may then
-  // have exited rightly, so the test ends without checking further.
+  // Each record restarts the consumer's timeout. `reset_after` is when the test sent the previous record (at first,
+  // when the test began). The consumer must keep running for at least kTimeout after that time. On a busy machine the
+  // next record may take longer than kTimeout. The consumer is then allowed to exit, so the test ends early.
   for (absl::Time reset_after = began; reset_after < began + 2 * kTimeout;) {
     const absl::Time sent = absl::Now();
     shell.Text("console-producer --topic mail", "x\n");

@@ -27,8 +27,8 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
     for (const auto& machine : machines_) writes += machine->disk().writes();
     return writes;
   };
-  // A follower with a tiny fetch size needs many tasks to copy a log, which looks like a busy loop. `catches_up`
-  // recognizes that case, because the follower keeps writing to its disk.
+  // A follower with a tiny fetch size runs so many tasks to copy a log that it seems to be in a busy loop. `catches_up`
+  // detects that case: it returns true if the fetch size is tiny and a disk has been written since the previous call.
   auto catches_up = [&, before = disk_writes()]() mutable {
     constexpr int32_t kSmallFetchBytes = 512;
     const auto& broker = plan_.options.broker;

@@ -148,8 +148,8 @@ void Events::ApplyToPartition(EventKind kind, PartitionHistory* partition, Rando
       return admin_.Configure(topic, {{"unclean.leader.election.enable", "true"}});
     case EventKind::kDeleteRecords:
       if (partition->by_offset.empty()) return;
-      // Sometimes delete all records. The partition then still knows each producer but holds none of the producer's
-      // batches. No other event tests that state.
+      // Sometimes delete all records. The partition then keeps each producer's state, although the log has none of
+      // that producer's batches. No other event tests this case.
       if (random.Below(3) == 0) {
         admin_.DeleteRecords(partition, partition->by_offset.rbegin()->first + 1);
         return;
@@ -181,8 +181,8 @@ void Events::ApplyToReassignments(EventKind kind, Random& random) {
     }
     return;
   }
-  // A partition that is on all three brokers must lose a replica before it can gain one. So one event reassigns the
-  // partition up to three times, in order to test the adding of replicas too.
+  // Reassign the partition up to three times in a row. If it is on all three brokers, the first reassignment has no
+  // broker to add. A later reassignment can add back a replica that the first one removed.
   const PartitionHistory& partition = *partitions[random.Below(partitions.size())];
   for (uint64_t steps = 1 + random.Below(3); steps > 0; --steps) {
     std::vector<int32_t> target;

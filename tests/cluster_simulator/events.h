@@ -32,7 +32,7 @@ class Events {
   void CutPower(Machine& machine);
   void ReplaceDisk(Machine& broker, bool keep_directory_id);
   // Turns on retention or compaction for a topic, snapshots the metadata, and turns the policy off again. Then restarts
-  // all nodes, so that they load the stale policy from their snapshots. No node may apply that policy.
+  // all nodes, so that they load the stale policy from their snapshots. The nodes must not delete records under it.
   void RestartFromStalePolicy(Random& random);
   // Restarts this machine, or all machines, with a few settings drawn from their whole allowed range.
   void RestartWithExtremeSettings(Machine& machine, Random& random);

@@ -201,8 +201,8 @@ void Ledger::OnAbsent(const PartitionHistory& partition, int64_t from, int64_t t
 void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64_t committed_before,
                         int64_t log_start) {
   if (partition->deleted) return;
-  // The log start offset must not move backwards. The simulator doesn't track which disks hold the newest value, and
-  // any data loss might have destroyed that value. So this check applies only until the first loss.
+  // The log start offset must not move backwards. Skip this check once any disk has lost data. The simulator doesn't
+  // track which disks store the newest log start offset, so the lost data may have included that offset.
   if (log_start < committed_before && !partition->unclean && data_losses_ == 0) {
     cluster_->report().Violate(
         "log-start", absl::StrCat(partition->name, " started at ", committed_before, " and now at ", log_start));
@@ -216,9 +216,9 @@ void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64
   partition->log_start = log_start;
 }
 
-// A new log start offset counts as committed after three more batches are acknowledged. The first batch may have been
-// written before the offset changed. The second batch makes the offset durable on the leader, and the third carries it
-// to the followers.
+// A new log start offset counts as committed after three more batches are acknowledged. The first batch proves nothing,
+// because it may have been written before the offset changed. Writing the second batch also makes the offset durable
+// on the leader. The followers then receive the offset when they fetch the third batch.
 void Ledger::OnBatchAcknowledged(PartitionHistory* partition) {
   std::optional<PendingLogStart>& pending = partition->pending_log_start;
   const std::optional<PartitionInfo> info = cluster_->Find(partition->id);

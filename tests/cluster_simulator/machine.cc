@@ -25,8 +25,8 @@ std::vector<Voter> VotersOf(const Plan& plan) {
   return voters;
 }
 
-// Creates a node whose metadata log has smaller segments than any configuration allows. Large segments are slow to fill
-// with zeros.
+// Creates a node whose metadata log has 64 KiB segments, which is less than any configuration allows. Each new segment
+// is filled with zeros, so larger segments would slow the simulation down.
 absl::StatusOr<std::unique_ptr<Node>> CreateNode(const NodeOptions& options, NodeDependencies dependencies) {
   FileStorageOptions storage;
   storage.path = options.metadata_dir();

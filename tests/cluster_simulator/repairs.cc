@@ -12,7 +12,8 @@ namespace {
 
 std::optional<int> ReplicaToRepair(Cluster& cluster, const PartitionHistory& partition) {
   const std::optional<PartitionInfo> info = cluster.Find(partition.id);
-  // Skip topics that had retention. Each replica applies retention independently, so its log start offset is unknown.
+  // Skip topics that had retention. Each replica applies retention independently, so the check can't know where the
+  // repaired replica's log should start.
   if (!info.has_value() || partition.had_retention) return std::nullopt;
   // After a data loss or an unclean election, no intact copy of the damaged range may be left to repair from.
   if (info->replicas.size() > 1 && (partition.lossy || partition.unclean)) return std::nullopt;

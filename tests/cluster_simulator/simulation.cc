@@ -218,8 +218,9 @@ class Simulation {
       const absl::Duration timeout = cluster_.plan().calms_down ? bounds.min : bounds.max;
       Require("fails-over", timeout + kFailoverMargin, [this] { return PendingWrite(true); });
     }
-    // Allow replica.lag.time.max.ms to pass twice. A hung replica in a small ISR is removed only after that timeout.
-    // The replica may become the leader just before its removal, and the wait then starts again.
+    // Allow for twice replica.lag.time.max.ms. If the ISR is too small for early failure detection, a hung replica
+    // stays in the ISR for that whole timeout. The replica may be elected leader just before the timeout ends, and
+    // writes then wait a second time.
     const absl::Duration limit = kRecoveryLimit + 2 * cluster_.plan().options.broker.replica_lag_time_max;
     Require("writable", limit, [this] { return PendingWrite(false); });
     // Give the broker time to notice a full disk. Then write to every partition, even to the unwritable ones.
@@ -253,8 +254,9 @@ class Simulation {
     constexpr uint64_t kSeconds = 3;
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Abandon();
     cluster_.RunFor(absl::Seconds(1));
-    // Even an idle node may exceed a limit once, when it moves earlier records from its write-ahead log into segments.
-    // A busy loop exceeds a limit all the time. So measure three periods, and pass if any of them is within the limits.
+    // Measure up to three periods, and pass if the work in any one period is within the limits. A healthy idle node may
+    // exceed a limit in one period, while it moves earlier records from its write-ahead log into segments. A node in a
+    // busy loop exceeds a limit in every period.
     std::string excess;
     for (int period = 0; period < 3; ++period) {
       const std::vector<Meter> before = read();

@@ -187,7 +187,7 @@ class TransactionLoops::Process {
     if (OneIn(8)) SendLate<wire::ProduceResponse>(output, request, version, batch);
     if (OneIn(10)) {
       // Abort while the batch is in flight. Under the protocol before KIP-890, the batch could arrive late and become
-      // part of the next transaction. A producer on that protocol therefore gets a new epoch, which fences the batch.
+      // part of the next transaction. To prevent that, a producer on the old protocol requests a new producer epoch.
       commits_ = false;
       needs_new_epoch_ = !loop_.bumps_epochs;
       step_ = Step::kEnd;

@@ -1,4 +1,5 @@
-// The properties format and what the keys mean: Kafka's files work, and every mistake is named with its line.
+// Tests the parsing of server.properties. Kafka's own files must be accepted, and an error message must name the line
+// that has the mistake.
 #include <string>
 #include <utility>
 #include <vector>
@@ -336,7 +337,7 @@ TEST_CASE("Kafka's keys that have no effect here are remarked on") {
   CHECK(absl::StrContains(result.warnings, "server.properties:22: broker.session.timeout.ms is less than twice"));
 }
 
-// All keys of Kafka 4.4's brokers.
+// All broker configuration keys of Kafka 4.4.
 constexpr char kKafkasBrokerKeys[] =
     R"(add.partitions.to.txn.retry.backoff.max.ms add.partitions.to.txn.retry.backoff.ms advertised.listeners
 alter.config.policy.class.name alter.log.dirs.replication.quota.window.num

@@ -183,8 +183,8 @@ TEST_CASE("a new controller that has had no heartbeat yet accepts a report that 
   CHECK(Fences(cluster, report));
 }
 
-// A broker behind a firewall reports all other brokers as dead. Such reports must not get a healthy broker fenced again
-// and again.
+// A broker that a firewall cuts off from the other brokers reports them all as dead. The controller must not keep
+// fencing healthy brokers because of such reports.
 TEST_CASE("once a report has proved false, further reports fence the broker only if its heartbeats stop") {
   Cluster cluster;
   cluster.Start({1, 2});

@@ -126,7 +126,7 @@ TEST_CASE("F-B03: a broker that lost its disk leaves all ISRs before it is regis
     large.cluster.PartitionSweeper();
   }
   REQUIRE(large.image().IsrCount(NodeId(3)) == kPartitions);
-  // Broker 3 died last. It is therefore the only member of every ISR, and fencing doesn't remove it.
+  // Broker 3 died last and is still in every ISR, because fencing never removes an ISR's last member.
   REQUIRE(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(1, false), large.cluster.ctx())).ok());
 
   Large together;

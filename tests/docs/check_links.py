@@ -11,7 +11,7 @@ from pages import FOLDERS, ROOT, all_pages, finish, prose
 
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)\s]*))?\)")
 PAGE_PATH = re.compile(r"\b(?:docs|bench|tests)/[\w/-]+\.md\b")
-FROZEN = ROOT / "tests/release/0.1"  # holds copies of release 0.1's files, which name that release's pages
+FROZEN = ROOT / "tests/release/0.1"  # copies of files from release 0.1; they refer to the pages of that release
 
 
 def anchors(page: Path) -> set[str]:

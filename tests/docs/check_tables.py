@@ -1,4 +1,4 @@
-"""Compares the manual's tables with the code's: configuration keys, reasons, limits, headers and packages."""
+"""Compares the manual's tables with the code: configuration keys, error reasons, limits, headers and packages."""
 
 import fnmatch
 import math
@@ -12,7 +12,7 @@ CONFIGURATION = MANUAL / "configuration.md"
 KEY_ROW = re.compile(r'((?:(?:ClusterWide|PerBroker|Idle)\(\s*)*)'
                      r'(?:(?:Int|Short|Long|Double|Boolean|Text|List|Replicas)\(|Number\(KeyType::kPassword, )'
                      r'"([a-z0-9.]+)",\s*(kNone|kEndless|"[^"]*")')
-# A node computes these defaults from its descriptor limit.
+# A node computes these defaults from its limit on open file descriptors.
 COMPUTED_DEFAULTS = {"max.connections", "max.connections.per.ip"}
 
 

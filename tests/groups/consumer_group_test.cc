@@ -297,9 +297,9 @@ TEST_CASE("a new coordinator resumes a consumer group from the previous coordina
   CHECK(world.Describe().error_code == wire::kGroupIdNotFound);
 }
 
-// The log rejects an oversized batch, and the coordinator reloads its state after every rejected batch. A coordinator
-// that tried to write an oversized assignment would therefore reload, try again, and never finish. All its other groups
-// would then be unavailable too.
+// The log rejects an oversized batch, and the coordinator reloads its state after every rejected batch. If the
+// coordinator tried to write an oversized assignment, it would reload and retry forever. That loop would make all of
+// the coordinator's groups unavailable.
 TEST_CASE("a target assignment is applied only if it fits into a batch") {
   for (const size_t batch : {4000, 4320, 5000}) {
     INFO("batches of " << batch << " bytes");

@@ -97,8 +97,9 @@ void WorldReferee::CheckClaim(const wire::SyncGroupRequest& sync, const std::str
   }
 }
 
-// Clears owners_ if a record shows that the group is empty or deleted. The group may then reuse generation
-// numbers, and the old owners would look like conflicts.
+// owners_ records which member owned each partition in each generation. This function clears owners_ if a record shows
+// that the group is empty or deleted. Such a group may reuse a generation number, and a partition would then seem to
+// have two owners in one generation.
 void WorldReferee::LookAtLog(const std::vector<Record>& records) {
   for (const Record& record : records) {
     if (record.key != EncodeGroupKey("g")) continue;

@@ -98,8 +98,8 @@ TEST_CASE("A voter's last fetch time is compared with the leader's clock, not th
   CHECK(absl::StartsWith(FindProblems(facts).at(0).message, "voter 2 doesn't fetch"));
   quorum.observers = {replica(2, 22, now)};
   CHECK(absl::StartsWith(FindProblems(facts).at(0).message, "voter 2 runs on a new directory"));
-  // Node 2 now fetches as an observer, with a new directory id. The voter counts as lost even if the node still fetched
-  // with its old directory id a moment ago.
+  // Node 2 has a new directory id, so it now fetches as an observer. Voter 2 (the old directory id) counts as lost,
+  // even though its last fetch was only 300 ms ago.
   quorum.voters[1] = replica(2, 2, now - absl::Milliseconds(300));
   CHECK(KindsOf(facts) == Kinds{"voter_lost"});
 }
