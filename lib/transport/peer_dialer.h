@@ -7,22 +7,24 @@
 //
 //   waiting --(time to try, address known)--> dialing --(hello answered)--> up --(stream ends)--> reported --> waiting
 //
-// The hello is the first message that each side sends on a new connection. It identifies the sender.
+// The hello is the first message that each side sends on a new connection. It identifies the sender. A "stream" is one
+// such connection, over TCP or gRPC. Each connection attempt gives the link a new stream.
 //
 // The dialer tries a host name's addresses in turn (AddressRounds). A slow DNS lookup keeps running after an attempt
 // has timed out, so that a later attempt can use the result (lib/net/resolver.h). The peer is unreachable only when all
 // addresses have failed.
 //
 // A peer's address can change. For example, a quorum may restart at new addresses. The metadata log then still names
-// the old addresses, while the configured bootstrap servers name the new ones. The link to a peer's old address fails,
-// but the link to a bootstrap server reaches the same peer. The failing link then borrows the working link's stream.
-// This is called a "detour".
+// the old addresses, while the configured bootstrap servers name the new ones. The link to a peer's old address fails.
+// But if that peer is also a bootstrap server, a second link reaches it at its new address. Messages for the peer then
+// use the second link's stream. This is called a "detour".
 //
 // Over gRPC, each attempt makes a new channel, so that the attempt doesn't inherit gRPC's own backoff. The old channel
-// is destroyed on the dialer's thread, because gRPC's threads must not destroy it (lib/transport/grpc_channel.h). When
-// a long-lived stream breaks, the dialer redials at once. Later attempts back off, up to reconnect_backoff_max. When a
-// peer connects to this node and sends its hello, that peer is evidently alive. The link to that peer then retries at
-// once. Two nodes thus reconnect within milliseconds of a restart, whatever the backoff.
+// is destroyed on the dialer's thread, because gRPC's threads must not destroy it (lib/transport/grpc_channel.h).
+//
+// When a long-lived stream breaks, the dialer redials at once. Later attempts back off, up to reconnect_backoff_max. A
+// restarted peer dials this node and sends its hello, which shows that the peer is alive. The link to that peer then
+// skips the rest of its backoff, and reconnects within milliseconds.
 //
 // If a peer declines the preferred protocol (TCP), the dialer tries the fallback protocol (gRPC) at once, without
 // notifying the handler.
@@ -192,7 +194,7 @@ class PeerDialer {
   // Returns false, and reports nothing, if a detour still reaches the peer or if the loss was already reported.
   bool ReportLost(NodeId peer, Link* link);
   void UpdateDetours();
-  // Passes the queued reports to the handler. No thread is inside this method once AwaitStop has returned.
+  // Passes the queued reports to the handler. All calls of this method end before AwaitStop returns.
   void DeliverReports();
   void LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up);
 

@@ -1,9 +1,9 @@
 // PeerTransport is the Transport that applications see. It delegates all work to a PeerHub, which sends and receives
 // the Raft messages.
 //
-// PeerTransport also owns the StreamOpeners, which create the outbound streams. An opener may have a thread on which
-// its streams run, and the opener must not be destroyed on that thread. A stream may drop the last reference to the
-// hub. So if the hub owned the openers, an opener could be destroyed on its own thread.
+// PeerTransport also owns the StreamOpeners, which create the outbound streams. An opener may run its streams on a
+// thread of its own, and must not be destroyed on that thread. The hub can't own the openers for that reason: each
+// stream holds a shared_ptr to the hub, so the hub's destructor may run on an opener's thread.
 #include <memory>
 #include <utility>
 

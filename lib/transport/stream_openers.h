@@ -49,8 +49,7 @@ struct PeerTransportParts {
   HubOptions options = {};
   std::vector<std::shared_ptr<PeerDoor>> doors = {};  // one for each port on which peers reach this transport
   std::unique_ptr<StreamOpener> opener = {};
-  // The dialer tries `fallback` at once when a peer declines the protocol of `opener`. Every later attempt begins with
-  // `opener` again.
+  // Each connection attempt uses `opener` first. If the peer declines that protocol, `fallback` is tried at once.
   std::unique_ptr<StreamOpener> fallback = {};
   net::Names* names = net::Names::System();  // the DNS resolver; must outlive the transport
 };

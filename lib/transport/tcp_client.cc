@@ -19,8 +19,8 @@ namespace {
 constexpr absl::Duration kLivenessInterval = absl::Seconds(1);
 constexpr int kSilentChecksUntilPing = 1;
 constexpr int kSilentChecksUntilClose = 3;
-// The client also pings while data keeps arriving. Otherwise the server might receive nothing from the client, and
-// would close the connection.
+// The server closes a connection whose client stays silent. So the client pings at least once in this many checks, even
+// if it is receiving data the whole time.
 constexpr int kChecksBetweenPingsMax = 5;
 constexpr absl::Duration kReloginAfterMin = absl::Milliseconds(100);
 
@@ -185,7 +185,7 @@ void TcpClient::OnClosed(absl::Status why) {
   if (absl::IsUnauthenticated(why)) {
     Fail(Cause::kRejected, why.message());
   } else if (!heard_) {
-    Fail(Cause::kDeclined, "it closed the connection: it may be stopping, require TLS, or speak only gRPC");
+    Fail(Cause::kDeclined, "the server closed the connection: it may be stopping, require TLS, or speak only gRPC");
   } else {
     Fail(Cause::kBroken, why.ok() ? "the other side closed it" : why.message());
   }

@@ -31,7 +31,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
   };
   enum class Cause : uint8_t {
     kBroken,    // the dial failed, the server timed out, or the connection broke
-    kDeclined,  // after the preamble, the server closed the connection or spoke another protocol
+    kDeclined,  // the server closed the connection without sending a valid frame, or spoke another protocol
     kRejected,  // the server responded, but TLS or the login failed; an operator must fix the configuration
     kRefused,   // the server ended an accepted connection with an error; `why` is that error
   };

@@ -17,8 +17,8 @@ constexpr size_t kFrameLengthBytes = 4;
 // BufferSlice. Smaller payloads are cheaper to copy.
 constexpr size_t kShareFromBytes = 512;
 
-// Returns a buffer that holds the frame's header, with space reserved for `body_bytes_here` bytes of the body. The rest
-// of the body is sent from other buffers.
+// Returns a buffer that holds the header of a frame whose body has `body_bytes` bytes. The buffer has room for the
+// caller to append `body_bytes_here` of those bytes. The rest of the body is sent from other buffers.
 std::string BeginFrame(FrameType type, size_t body_bytes, size_t body_bytes_here) {
   std::string out;
   out.reserve(kFrameLengthBytes + 1 + body_bytes_here);

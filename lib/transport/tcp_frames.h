@@ -4,21 +4,23 @@
 // four-byte big-endian length, a type byte, and a body. Numbers in the body are little-endian.
 //
 //   type       from    body
-//   kOpen      client  u8 newest version, u8 length and name of the SASL mechanism (empty: none), its first token
+//   kOpen      client  u8 newest version, u8 name length, SASL mechanism name (empty for none), the first SASL token
 //   kLogin     both    a further SASL token
-//   kAccept    server  u8 version, u32 session lifetime in ms (0: unlimited; kOpen renews it), the last SASL token
+//   kAccept    server  u8 version, u32 session lifetime in ms (0 for unlimited), the last SASL token
 //   kRefusal   server  a status (EncodeStatus); the server then closes
 //   kPing      client  nothing
 //   kPong      server  nothing
 //   kMessage   both    a hello in the first kMessage; a peer message in each later one (peer_codec.h)
-//   kRequest   client  u64 id, u32 timeout in ms, u16 length and name of the method, the payload
+//   kRequest   client  u64 id, u32 timeout in ms, u16 name length, method name, the payload
 //   kResponse  server  u64 id, the payload
 //   kError     server  u64 id, a status
 //
 // A hello identifies the node that sends it. A peer message is a Raft message.
 //
-// Until the first kAccept, the client may send only kOpen and kLogin. The string views in a decoded body point into the
-// decoder's input.
+// Until the first kAccept, the client may send only kOpen and kLogin. To renew its session, the client sends another
+// kOpen.
+//
+// The string views in a decoded body point into the decoder's input.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_LIB_TRANSPORT_TCP_FRAMES_H_

@@ -39,7 +39,7 @@ class TcpListenerImpl final : public TcpListener {
     const MutexLock lock(mutex_);
     if (std::exchange(started_, true)) {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                       "the listener was already started or stopped before; it can start only once");
+                       "the listener was already started or stopped; it can start only once");
     }
     return loop_->Start();
   }

@@ -24,8 +24,8 @@ TcpListener::Counters CountersOf(const net::AcceptLoop& loop);
 // `listener` may be null in the next three functions. PartsOf leaves the result's `opener` and `fallback` for the
 // caller to set.
 PeerTransportParts PartsOf(HubOptions options, TcpListener* listener);
-// Returns the TLS context for outgoing connections. If `tls` isn't set, the listener's context is used. So a quorum
-// member whose own port has TLS never dials in plaintext.
+// Returns the TLS context for outgoing connections. If `tls` isn't set, returns the listener's context, so that a node
+// that accepts connections over TLS also dials over TLS.
 std::shared_ptr<net::TlsContext> OutgoingTls(const std::optional<TlsOptions>& tls, TcpListener* listener,
                                              std::shared_ptr<LogSink> log_sink);
 // Returns a function that supplies the security settings for dialling an endpoint. Every endpoint gets the same TLS

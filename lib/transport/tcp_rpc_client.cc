@@ -1,6 +1,6 @@
 // A channel is one TCP connection to a server, together with the calls on that connection. A frame is one message on
-// the connection. A server may accept or decline quorate's TCP protocol. If the server declines, its calls go through
-// the fallback. The fallback is an optional second client that uses another protocol, such as gRPC.
+// the connection. If a server declines quorate's TCP protocol, the calls to that server go through the fallback. The
+// fallback is an optional second client that uses another protocol, such as gRPC.
 #include "transport/tcp_rpc_client.h"
 
 #include <algorithm>
@@ -78,7 +78,7 @@ class TcpRpcClient final : public RpcClient {
   bool stopping_ = false;
   std::map<std::string, Channel*> by_address_;                   // the channels that take new calls
   std::map<const Channel*, std::unique_ptr<Channel>> channels_;  // all channels, until their connections end
-  std::map<std::string, Instant> declined_until_;                // when each address stops using the fallback
+  std::map<std::string, Instant> declined_until_;                // by address: use the fallback until this time
 
   Mutex mutex_;
   CondVar changed_;
@@ -89,8 +89,8 @@ class TcpRpcClient final : public RpcClient {
   const std::unique_ptr<net::IoThread> thread_;  // declared last, so the thread is joined first
 };
 
-// A channel holds its calls back until the server's kAccept frame arrives. So if the connection fails earlier, the
-// server has received none of the calls.
+// A channel sends no calls until the server has accepted the connection with a kAccept frame. If the connection fails
+// before that, the waiting calls are known not to have reached the server.
 class TcpRpcClient::Channel final : private TcpClient::User {
  public:
   Channel(TcpRpcClient* owner, const Endpoint& to)
@@ -107,7 +107,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
     // counting a call when the call times out, but the call's request may still be in the connection's send queue.
     if (ready_ && client_->stream().unsent_bytes() > kClientBytesMax) {
       return owner_.Finish(std::move(request), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                                                         absl::StrCat(address_, " doesn't read its requests")));
+                                                         absl::StrCat(address_, " isn't reading requests")));
     }
     const uint64_t id = ++last_id_;
     last_used_ = net::MonotonicNow();
@@ -267,8 +267,8 @@ void TcpRpcClient::CallFallback(Request request) {
   const absl::Duration left = std::max(request.deadline - net::MonotonicNow(), absl::Milliseconds(1));
   fallback_->Call(to, method, std::move(payload), left,
                   [this, request = std::move(request)](absl::StatusOr<std::string> result) mutable {
-                    // Try TCP again on the next call if the fallback can't reach the server. The server may be
-                    // restarting with a newer release that speaks the TCP protocol.
+                    // If the fallback can't reach the server, the server may be restarting for an upgrade. The new
+                    // release may speak the TCP protocol, so let the next call try TCP again.
                     if (ReasonOf(result.status()) == Reason::kUnreachable) {
                       thread_->Post([this, address = request.to.Address()] { declined_until_.erase(address); });
                     }

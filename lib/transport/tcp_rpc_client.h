@@ -15,9 +15,10 @@ namespace quorate::transport {
 
 // The client uses `security` for its connections, and ignores `options.tls`. `fallback` is a client for another
 // protocol, such as gRPC, and may be null. The fallback must be as secure as `security`.
-// If a server declines the TCP protocol, the client sends that server's calls through `fallback`. That includes the
-// calls that were waiting for the TCP connection, because the server has received none of them. TCP is tried again when
-// the fallback loses its connection, or after a minute.
+//
+// If a server declines the TCP protocol, the calls to that server go through `fallback`. Calls that were waiting for
+// the TCP connection also move to `fallback`. That is safe, because they haven't been sent yet. TCP is tried again
+// after a minute, or sooner if the fallback can't reach the server.
 absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security,
                                                            std::unique_ptr<RpcClient> fallback);
 

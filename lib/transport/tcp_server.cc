@@ -193,8 +193,8 @@ void TcpServer::Session::Tick(Instant now) {
   silent_ticks_ = has_received || has_sent || is_held_up ? 0 : silent_ticks_ + 1;
   if (silent_ticks_ >= kSilentTicksUntilClose)
     return stream().Close(absl::DeadlineExceededError("the client has sent nothing for too long, not even a ping"));
-  // The server can't read the client's ping while a slow handler is running or a large frame is still arriving. Send a
-  // pong anyway, so that the client doesn't consider this node dead.
+  // A client's ping may be waiting unread, because a slow handler is running or a large frame is still arriving. Send a
+  // pong without waiting for the ping, so that the client doesn't consider this node dead.
   const bool got_frame = got_frame_.exchange(false, std::memory_order_relaxed);
   if (unsent == 0 && (is_held_up || (has_received && !got_frame))) stream().Send(EncodeFrame(FrameType::kPong));
 }

@@ -2,8 +2,8 @@
 //
 // Serves the connections of one port that speak quorate's own TCP protocol (tcp_frames.h). It handles logins and
 // liveness checks. After the login, a connection carries either a peer stream (Raft messages) or RPC calls. Peer
-// streams and RPC calls run on separate threads, so that a slow call doesn't delay a Raft commit. Each thread starts
-// with its first connection.
+// streams and RPC calls run on separate threads, so that a slow call doesn't delay a Raft commit. Each thread is
+// created when the first connection of its kind arrives.
 //
 // The port's accept loop calls OnConnection and Tick. Call Handle, RequireLogin and Disable before that loop starts.
 // Stop the loop before calling BeginStop.
@@ -36,9 +36,9 @@ namespace quorate::transport {
 
 // ---- Served calls ---------------------------------------------------------------------------------------------------
 //
-// The calls in flight on one port's TCP connections. Each call ends once: when the handler replies, when the handler
-// drops the reply unused, when the deadline passes, or when the connection closes. A reply may come from any thread,
-// even after the server is gone.
+// The calls in flight on one port's TCP connections. A call ends at the first of these events: the handler replies, the
+// handler destroys its reply callback without calling it, the deadline passes, or the connection closes. A reply may
+// come from any thread, even after the server is gone.
 //
 // Thread-safe; owned by a shared_ptr.
 
