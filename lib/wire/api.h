@@ -99,9 +99,9 @@ struct Api {
   int16_t max_version;
   int16_t flexible_since;  // the first version that uses compact lengths and tagged fields (KIP-482)
   // The oldest version that the broker really serves. ApiVersions advertises the versions from min_version on, but a
-  // request older than served_since closes the connection. The two numbers differ only for Produce. The broker
-  // advertises Produce v0 without serving it, because librdkafka 2.0 compresses its batches only if v0 is advertised.
-  // No current client sends v0.
+  // request older than served_since closes the connection. The two numbers differ only for Produce. librdkafka 2.0
+  // compresses its batches only if the broker advertises Produce v0. So the broker advertises v0 without serving it.
+  // That is harmless, because no current client actually sends v0.
   int16_t served_since = min_version;
 
   [[nodiscard]] constexpr bool Serves(int16_t version) const {

@@ -20,7 +20,7 @@ int64_t ZigZagBytes(int64_t value) {
 
 int64_t NullableBytes(const std::optional<absl::string_view>& bytes) {
   const int64_t length = bytes.has_value() ? static_cast<int64_t>(bytes->size()) : 0;
-  return ZigZagBytes(length) + length;  // null takes one byte, as an empty value does
+  return ZigZagBytes(length) + length;  // null's length of -1 encodes to one byte, just as 0 does
 }
 
 // Collects a record's varints in a small stack buffer, and passes several of them to the Writer at once. Each call to a

@@ -49,7 +49,7 @@ BatchError CheckHeader(const Batch& batch, const BatchRules& rules) {
   }
   if (header.codec() > static_cast<int8_t>(Compression::kZstd)) return Error(kInvalidRecord, "unknown batch codec");
   if (header.producer_id >= 0 && header.base_sequence < 0) {
-    return Error(kInvalidRecord, "an idempotent producer's batch has no sequence");
+    return Error(kInvalidRecord, "an idempotent producer's batch has no sequence number");
   }
   return {};
 }

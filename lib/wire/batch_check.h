@@ -1,11 +1,11 @@
 // File: wire/batch_check.h
 //
 // Validates a producer's records for one partition, and prepares them for storage. The checks are stricter than
-// Kafka's: they refuse some nonsensical batches that Kafka would store (K-L12). If a nonsensical batch were stored, it
-// would cause problems for consumers until the log deleted it.
+// Kafka's: they refuse some malformed batches that Kafka would store, such as a batch with offset gaps (K-L12). Such a
+// batch would cause problems for consumers for as long as it stayed in the log.
 //
 //   Batch batch;
-// BatchError error = TakeProducedBatch(records, api_version, &batch);       // before the topic is looked up
+//   BatchError error = TakeProducedBatch(records, api_version, &batch);       // before the topic is looked up
 //   AcceptedBatch accepted;
 //   if (error.ok()) error = CheckBatch(batch, rules, now_ms, &accepted);      // only on the partition's leader
 //
@@ -54,7 +54,7 @@ struct BatchError {
 };
 
 // The batch to store: a header of kBatchHeaderBytes, followed by the records. The leader still has to set the base
-// offset and the leader epoch. The CRC stays valid, because it doesn't cover those fields.
+// offset and the leader epoch. Setting them leaves the CRC valid, because the CRC doesn't cover those two fields.
 struct AcceptedBatch {
   BatchHeader header;
   absl::string_view records;  // points into the request, or into `repacked`

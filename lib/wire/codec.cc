@@ -11,8 +11,9 @@ namespace {
 
 using Kind = Type::Kind;
 
-// Reads one struct. One call of the struct's Describe function reads the untagged fields in order. For each tagged
-// field in the input, the reader then calls Describe again, to find the struct member that has the field's tag.
+// Reads one struct. The struct's Describe function visits each of its fields. The reader calls Describe once to read
+// the untagged fields in order. Then, for each tag in the input, it calls Describe again to find the field with that
+// tag.
 class FieldReader final : public Fields {
  public:
   FieldReader(Reader* in, int16_t version, bool flexible) : Fields(version), in_(*in), flexible_(flexible) {}
@@ -59,7 +60,8 @@ class FieldReader final : public Fields {
         break;
       }
       OfTag(this, tag).PassOver(of_struct);
-      // Skip whatever is left of the field. Either the tag is unknown, or a newer client has extended the field.
+      // Skip any unread bytes of the field. Bytes remain if the tag is unknown, or if a newer client has extended the
+      // field.
       if (in_.rest().size() < behind) in_.Fail();
       in_.Bytes(in_.rest().size() - behind);
     }
@@ -238,7 +240,8 @@ class FieldWriter final : public Fields {
     }
   }
 
-  // The next four functions aren't inlined, so that OnField needs no stack frame when it writes a number.
+  // The next four functions need a stack frame. If they were inlined, OnField would set up that frame on every call,
+  // even to write a single number.
   [[gnu::noinline]] void WriteBytes(absl::string_view bytes, bool text) {
     WriteLength(static_cast<int64_t>(bytes.size()), text);
     out_.Bytes(bytes);

@@ -174,8 +174,8 @@ constexpr uint8_t kLz4ContentSize = 0x08;
 constexpr uint8_t kLz4BlockChecksums = 0x10;
 constexpr uint8_t kLz4IndependentBlocks = 0x20;
 
-// Kafka's Java client stops reading at the first empty block. The client would miss any data after that block. So LZ4
-// data is portable, which means readable by all clients, only if it ends with its first empty block.
+// Returns whether every Kafka client can read this LZ4 data. An empty block marks the end of an LZ4 frame. Kafka's Java
+// client stops reading there, and would miss any further frames. So the data must consist of a single frame.
 bool IsPortableLz4(absl::string_view compressed) {
   if (!HasPortableLz4Prefix(compressed)) return false;
   const auto flags = static_cast<uint8_t>(compressed[kLz4PrefixBytes - 1]);

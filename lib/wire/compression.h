@@ -22,9 +22,9 @@ namespace quorate::wire {
 
 inline constexpr int32_t kDecompressionRatioDefault = 200;
 
-// Returns the largest decompressed size allowed for a block of `compressed` bytes. The limit is the larger of
-// `compressed * ratio_max` and 16 MiB, but it never exceeds `configured_max`. The default ratio of 200 is generous,
-// because even repetitive logs compress only about 100-fold.
+// Returns the largest decompressed size allowed for a block of `compressed` bytes. The limit is
+// min(configured_max, max(compressed * ratio_max, 16 MiB)). The default ratio of 200 is generous, because even
+// repetitive logs compress only about 100-fold.
 size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t ratio_max = kDecompressionRatioDefault);
 
 // Fails with kResourceExhausted if the output exceeds `max` bytes, and with kInvalidArgument if the block is malformed

@@ -9,10 +9,11 @@
 //   }
 //   QUORATE_WIRE_MESSAGE(MetadataRequest)
 //
-// Fields have the order and the names of Kafka's schema. The C++ type of a field determines its type on the wire. A
-// std::optional is a nullable field. A std::string is Kafka's STRING, or BYTES if the third argument of `f` is kBytes.
-// A field of type absl::string_view or Records holds record batches. If a field exists only in some versions, the third
-// argument names those versions, as in Since(10). List tagged fields in the order of their tags.
+// Fields have the order and the names of Kafka's schema. List tagged fields in the order of their tags. If a field
+// exists only in some versions, the third argument of `f` names those versions, as in Since(10).
+//
+// The C++ type of a field determines its type on the wire. A std::optional is a nullable field. A std::string is
+// Kafka's STRING, or BYTES if the third argument is kBytes. An absl::string_view or a Records holds record batches.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_WIRE_DESCRIBE_H_

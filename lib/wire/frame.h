@@ -43,9 +43,9 @@ struct RequestFrame {
 // unknown API; then the connection has to be closed (K-B1).
 absl::StatusOr<RequestFrame> DecodeRequestFrame(absl::string_view frame);
 
-// The client id of quorate's own admin client. This client needs to know whether a failed change may still take effect.
-// A Kafka error code doesn't say so, but an absl::Status does. So when a request from this client fails as a whole, the
-// server also sends the encoded status, in a tagged field of the response header.
+// The client id of quorate's own admin client. When a request from this client fails as a whole, the server adds the
+// encoded absl::Status to the response header, as a tagged field. Unlike a Kafka error code, quorate's statuses tell
+// the client whether the failed request may still take effect.
 inline constexpr absl::string_view kAdminClientId = "quorate-admin";
 
 struct ResponseFrame {

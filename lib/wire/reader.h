@@ -22,9 +22,9 @@
 namespace quorate::wire {
 
 // Returns the memory limit for the decoded arrays of one message. An array element can take far more space in memory
-// than in the frame. In the worst case, it takes 4 bytes in the frame and 72 bytes in memory. A small frame stays
-// within the limit even if it consists entirely of these worst-case elements. A large frame gets less memory per byte,
-// because no real client sends megabytes of worst-case elements.
+// than in the frame. In the worst case, it takes 4 bytes in the frame and 72 bytes in memory, or 18 times as much. A
+// small frame may use 40 times its size, which covers that worst case. A large frame may use only 4 times its size plus
+// 16 MiB, because no real client sends megabytes of worst-case elements.
 constexpr size_t ArrayMemoryMax(size_t frame_bytes) {
   return std::min<size_t>(frame_bytes * 40, frame_bytes * 4 + (size_t{16} << 20));
 }

@@ -108,7 +108,7 @@ absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::str
   const auto codec = static_cast<Compression>(batch.header.codec());
   const absl::string_view compressed = batch.records();
   if (codec == Compression::kNone) return compressed;
-  // Don't apply the configured decompression limits. The limits may have been higher when the batch was stored.
+  // Ignore the configured decompression limits. A stored batch must stay readable even if the limits are lowered.
   absl::StatusOr<std::string> records = Decompress(codec, compressed, INT32_MAX);
   if (!records.ok()) return records.status();
   *memory = *std::move(records);

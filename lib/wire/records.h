@@ -87,7 +87,8 @@ std::optional<bool> CommitsTransaction(const Batch& control);
 int32_t CoordinatorEpochOf(const Batch& marker);
 // Detects that a transaction's commit or abort marker is missing from the log. The caller is reading the log in order.
 // It has seen a transaction's records, with producer epoch `open_epoch`, but no marker yet. `epoch` and `is_marker`
-// describe the next batch from the same producer. Returns true in two cases.
+// describe the next batch from the same producer. Returns true if that batch proves that the marker is missing. There
+// are two such cases.
 //
 // First, the batch holds data and has an epoch above `open_epoch`. A producer writes data in a new epoch only after its
 // previous transaction has ended, so the marker should have come before this batch.

@@ -51,8 +51,8 @@ class Writer {
     BufferSlice slice;
   };
 
-  // Reserves the next `bytes` bytes. This is faster than std::string::append, which costs two function calls for each
-  // integer.
+  // Extends the output by `bytes` bytes, and returns their address for the caller to fill. Writing an integer this way
+  // is faster than std::string::append, which costs two function calls.
   char* Extend(size_t bytes) {
     if (used_ + bytes > own_.size()) Grow(bytes);
     return own_.data() + std::exchange(used_, used_ + bytes);
