@@ -1,6 +1,6 @@
-# Runs PROGRAM, an application that was built against the installed quorate. PROGRAM gets ARGUMENTS if they are set, and
-# no argument if NO_ARGUMENTS is set. Otherwise it gets the path of a new data directory. The script fails if PROGRAM
-# links a library that matches the regex MUST_NOT_NEED.
+# Runs PROGRAM, an application that was built against the installed quorate. By default, its only argument is the path
+# of a new data directory. Set ARGUMENTS to pass other arguments, or NO_ARGUMENTS to pass none. The script fails if
+# PROGRAM links a library that matches the regex MUST_NOT_NEED.
 include(${CMAKE_CURRENT_LIST_DIR}/command.cmake)
 
 if(MUST_NOT_NEED)

@@ -110,7 +110,7 @@ TEST_CASE("A full journal frees space without waiting for another append", "[jou
 }
 
 // Many partitions with one batch each. The constructor waits until the batches are old enough for the settler to copy
-// them, and then a few seconds more. Creating a partition's directory takes a millisecond.
+// them, and then a few seconds more. A hook makes the creation of each partition's directory take a millisecond.
 struct QuietPartitions {
   static constexpr size_t kCount = 600;
 

@@ -374,8 +374,8 @@ TEST_CASE("On a full disk, the newest segment is compacted too, and records are 
   log.machine.Stop();
   log.machine.options.reserve_bytes = kReserve;
   REQUIRE(log.machine.Start() == absl::OkStatus());
-  // If `unique` is 40, compaction can remove nothing from the first segment, and the disk has no space for a copy of
-  // that segment.
+  // With 40 unique keys, the first segment has no record that compaction can remove. The disk has no space for a full
+  // copy of that segment, but the later records must still be compacted.
   const int unique = GENERATE(0, 40);
   log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 810'000});
   for (int i = 0; i < unique; ++i) log.Append({}, {{kNow, absl::StrCat("unique ", i), std::string(20'000, 'u')}});

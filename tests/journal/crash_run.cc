@@ -230,8 +230,8 @@ void CrashRun::Act() {
     executor_.RunFor(absl::Seconds(1));
     return;
   }
-  // Topic ids 1 and 2 share one topic name, and so would share their partition directories. Each partition number may
-  // therefore exist under only one id at a time.
+  // Topic ids 1 and 2 have the same topic name, and a partition's directory is named after its topic. To avoid a clash,
+  // each partition number exists under only one of the two ids at a time.
   const int32_t partition = static_cast<int32_t>(Below(kCrashPartitions));
   const ModelState& now = versions_.back();
   PartitionKey key{Uuid(0, 1), partition};

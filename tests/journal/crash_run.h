@@ -56,10 +56,9 @@ class CrashRun {
   void Truncate(const PartitionKey& key);
   void Advance();
   void ReadSomething();
-  // Returns the completion callback for the next journal call. `versions_` holds the model's state after each call. If
-  // the call succeeds, the callback marks the call's entry in `versions_` as acknowledged. Set `may_be_unflushed` if
-  // the call can succeed before it is durable. The entry then stays unmarked in runs where a crash can lose such a
-  // call.
+  // Returns the completion callback for the next journal call. If the call succeeds, the callback records that the
+  // model's current state must survive a crash. Set `may_be_unflushed` if the call can succeed before it is durable.
+  // The callback then requires survival only in runs with FlushMode::kJournal or `process_dies_only`.
   [[nodiscard]] Journal::Done Answered(bool may_be_unflushed = false);
   ModelState& Next();  // adds a copy of the newest model version, for the caller to change
 

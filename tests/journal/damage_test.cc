@@ -71,8 +71,8 @@ TEST_CASE("A corrupt batch in the journal is detected at startup", "[journal]") 
   REQUIRE(machine.Start() == absl::OkStatus());
   CheckOnlyThird(&machine, log, place);
   CHECK(machine.Open(Key(1)).value().damage.empty());
-  // LastBrokerEpoch() returns nullopt if the directory may have lost data without knowing which. Here the damaged
-  // offsets are known, so it returns the stored epoch. The undamaged partition therefore still counts as complete.
+  // LastBrokerEpoch() returns nullopt if any partition may have lost data unnoticed. Here the journal knows exactly
+  // which offsets are damaged, so LastBrokerEpoch() returns the stored epoch.
   CHECK(machine.journal->LastBrokerEpoch() == 7);
   // The journal copies the corrupt batch unchanged into a segment, and reads of it still fail.
   machine.Settle();

@@ -62,7 +62,7 @@ struct SettledLog {
     REQUIRE(machine.files.Remove(kFolder).ok());
   }
   [[nodiscard]] Ranges Damaged() const { return machine.journal->DamagedRanges(Key(0)); }
-  // Reads at each offset, and returns the offset ranges whose reads fail with kCorruption. Every other read must return
+  // Reads at each offset, and returns the offset ranges whose reads fail with kCorruption. All other reads must return
   // the original batches.
   Ranges Refused(int end = kBatches) {
     Ranges refused;

@@ -360,8 +360,8 @@ TEST_CASE("A failed write with direct I/O is never acknowledged", "[journal]") {
   log.Start();
   log.BecomeBusy();
   CHECK(log.AppendWithDirectIo());
-  // The 40,000-byte batch fills the write buffer, so the journal writes it out at once. That covers a write that fails
-  // early, before the group commit syncs.
+  // The 40,000-byte batch fills the write buffer, so the journal writes the batch at once. This size tests a write
+  // that fails before the group commit reaches its sync.
   const size_t bytes = GENERATE(as<size_t>{}, kBusyBytes, 40'000);
   const FileCall call = GENERATE(FileCall::kWrite, FileCall::kSync);
   log.FailSegments(call, GENERATE(EIO, ENOSPC));

@@ -223,8 +223,8 @@ std::optional<bool> IsThereAfterCrash(uint64_t call, testing::CrashMoment moment
 TEST_CASE("A crash at any moment of an import leaves either the whole log or an empty partition", "[journal]") {
   int whole = 0;
   int nothing = 0;
-  // Counts consecutive attempts without a crash. A crash that is scheduled on a read never fires. So a single attempt
-  // without a crash doesn't prove that `call` is past the import's last file call.
+  // The loop schedules a crash at each file call in turn, until the import has no more calls. `passed` counts the
+  // consecutive attempts without a crash. One such attempt isn't enough to stop, because a read never triggers a crash.
   int passed = 0;
   for (uint64_t call = 1; passed < 40; ++call) {
     for (const testing::CrashMoment moment : {testing::CrashMoment::kBefore, testing::CrashMoment::kAfter}) {

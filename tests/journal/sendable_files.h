@@ -1,5 +1,5 @@
-// A file system wrapper whose files report a fake descriptor. If a file has a descriptor, the journal returns a
-// file range for sendfile instead of the bytes. A test reads such a range with ReadAt. The wrapper must outlive its
+// A file system wrapper whose files report a fake descriptor. If a file has a descriptor, a journal read returns a
+// file range (meant for sendfile), not the bytes. A test reads such a range with ReadAt. The wrapper must outlive its
 // files, because each file decrements the wrapper's count of open files when it closes.
 #ifndef QUORATE_TESTS_JOURNAL_SENDABLE_FILES_H_
 #define QUORATE_TESTS_JOURNAL_SENDABLE_FILES_H_

@@ -209,7 +209,7 @@ TEST_CASE("The number of open files is bounded, however many partitions are writ
 
 TEST_CASE("The files that readers need stay open", "[journal]") {
   testing::SimFileSystem files;
-  OpenFiles open(6);  // three segments fit, because each index counts as a file too
+  OpenFiles open(6);  // holds three segments: each counts as two files, its log and its index
   std::vector<std::weak_ptr<File>> handles;
   for (int i = 0; i < 10; ++i) {
     OpenSegmentFiles log;

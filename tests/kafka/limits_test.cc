@@ -225,8 +225,8 @@ TEST_CASE("Followers and peers can connect even when clients have used up max.co
   Keeper keeper;
   ServerOptions options = WithSecondBroker();
   options.connections_max = options.connections_per_address_max = 2;
-  // With 1,024 descriptors, the server keeps up to 16 connections beyond the client limit. These extra connections stay
-  // open only if they turn out to come from other nodes.
+  // With a limit of 1,024 file descriptors, the server accepts up to 16 connections beyond `connections_max`. These
+  // extra connections stay open only if they turn out to come from other nodes.
   rlimit before{};
   REQUIRE(::getrlimit(RLIMIT_NOFILE, &before) == 0);
   const rlimit low{1024, before.rlim_max};

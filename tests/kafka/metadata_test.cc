@@ -141,7 +141,8 @@ TEST_CASE("DescribeCluster lists fenced brokers when it is asked to", "[kafka]")
 using PartitionsRequest = wire::DescribeTopicPartitionsRequest;
 using PartitionsResponse = wire::DescribeTopicPartitionsResponse;
 
-// Formats a response as "a:0:1 b:0 next b:1". A "!" follows the name of a topic that has an error.
+// Formats a response as text. For example, "a:0:1 b:0 next b:1" means partitions 0 and 1 of topic a, partition 0 of
+// topic b, and a cursor at partition 1 of topic b. A "!" follows the name of a topic that has an error.
 std::string ShownPartitions(const PartitionsResponse& response) {
   std::string text;
   for (const PartitionsResponse::Topic& topic : response.topics) {

@@ -189,8 +189,8 @@ TEST_CASE("A thread that has reached its send limit leaves the other responses t
   for (const int id : {2, 3}) second.Send(Produce(id), kProduceVersion, id);
   REQUIRE(WaitUntil([&] { return parked.count() == 3; }, absl::Seconds(20)));
 
-  // A thread that completes a request may send the response itself, up to its SendScope's limit. The I/O threads send
-  // the rest. Block the I/O threads, so that the clients get only the responses that this thread sends.
+  // A SendScope lets the thread that completes requests send a limited number of the responses itself. The I/O threads
+  // send the rest. Block the I/O threads, so that the clients get only the responses that the test's thread sends.
   std::promise<void> unblock;
   const std::shared_future<void> unblocked = unblock.get_future().share();
   for (size_t i = 0; i < port.threads->size(); ++i) {

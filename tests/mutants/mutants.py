@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Manages the bugs for mutation tests. Each is a patch that adds a QUORATE_MUTANT switch to a copy of lib/.
+"""Manages the mutation tests' bugs. Each bug is a patch that adds a QUORATE_MUTANT switch to a copy of lib/.
 
   mutants.py refresh            updates the patches after a change of lib/
   mutants.py check              checks that each patch applies exactly, and that each bug has a patch

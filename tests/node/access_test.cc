@@ -93,7 +93,7 @@ TEST_CASE("W2: the controller authorizes the original client, and accepts a forw
   CHECK(forward("ann", port, as_super_user) == 31);
   CHECK(forward("node", cluster.Clients(controller), as_super_user) == 31);
   CHECK(forward("node", port, requests::EncodeEnvelope(client)) == 29);
-  // An older release forwards requests without an envelope, which is the prefix that identifies the client.
+  // The envelope is the prefix that identifies a forwarded request's client. Older releases send no envelope.
   CHECK(forward("node", port, "") == 31);
   for (size_t size = 2; size < as_super_user.size(); ++size) {
     CHECK_FALSE(cluster.CallAs("node", port, requests::kDescribeQuorum, as_super_user.substr(0, size)).ok());

@@ -38,7 +38,7 @@ TEST_CASE("A broker that falls silent loses its partitions within two seconds, a
   CHECK_FALSE(cluster.Await([&] { return !all([](const PartitionInfo& p) { return p.partition_epoch == 0; }); },
                             absl::Seconds(10)));
 
-  if (GENERATE(false, true)) {  // an earlier pause of all nodes must not slow down the detection
+  if (GENERATE(false, true)) {  // first all nodes freeze for 5 s; that must not delay the later failure detection
     cluster.clock().Advance(absl::Seconds(5));
     CHECK_FALSE(cluster.Await([] { return false; }, absl::Seconds(6)));
     REQUIRE(cluster.Await([&] { return all([](const PartitionInfo& p) { return p.isr.size() == 3; }); }));

@@ -93,7 +93,7 @@ TEST_CASE("A broker halts, and keeps its metadata, when its sole controller was 
   controller.identity.directory_id = DirectoryId(Uuid(6, 6));
   if (!static_voters) controller.identity.initial_voters = {cluster.VoterOf(1)};
   REQUIRE(FormatDirectory(&controller.files, controller.path, controller.identity).ok());
-  // Run the controller twice, so that its new log gets longer than the old log and reaches a later epoch.
+  // Start the reformatted controller twice, so that its new log overtakes the old log in both length and epoch.
   for (int life = 0; life < 2; ++life) {
     if (life > 0) cluster.Crash(1);
     REQUIRE(cluster.Start(1).ok());

@@ -199,7 +199,7 @@ TEST_CASE("librdkafka retries injected errors, and reports those that aren't ret
   CHECK(writer.Write("stored once") == 0);
   fail(KafkaApi::kProduce, kafka_errors::kMessageTooLarge);
   CHECK(writer.Write("refused") == kafka_errors::kMessageTooLarge);
-  // Without idempotence a lost response stores the record twice.
+  // Without idempotence, the retry after a lost response stores the record a second time.
   REQUIRE_DONE(cluster->FailRequests({.api = KafkaApi::kProduce, .lose_response = true}));
   CHECK(OrderWriter(*cluster, {}).Write("stored twice") == 0);
 

@@ -67,7 +67,7 @@ TEST_CASE("records and the metadata log are still found after a directory is pre
   node.Add("/new", node.NewIdentity());
   node.options().log_dirs = {"/new", "/data"};
   CHECK(FindMetadataDirectory(node.options(), node.files()).value() == "/data");
-  node.options().metadata_log_dir = "/new";  // /new is empty, so the node would start a new cluster
+  node.options().metadata_log_dir = "/new";  // refused, because an empty /new would start a new cluster
   CHECK(absl::StrContains(FindMetadataDirectory(node.options(), node.files()).status().message(), "is empty"));
 
   node.options().metadata_log_dir = "/data";

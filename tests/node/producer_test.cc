@@ -178,8 +178,8 @@ TEST_CASE("A refused TrySend doesn't consume the callback, and buffer space is f
   int called = 0;
   const auto refill = [&](const absl::StatusOr<RecordPosition>&) {
     ++called;
-    // The broker has stored the whole batch, but the producer frees buffer space one record at a time, before each
-    // record's callback. So exactly one new record fits now.
+    // The producer frees a record's buffer space just before that record's callback, not for the whole batch at once.
+    // The buffer was full, so exactly one new record fits now.
     CHECK(producer->TrySend(record, nullptr).ok());
     CHECK(ReasonOf(producer->SendOrWait(record, nullptr, absl::Hours(1))) == Reason::kOverloaded);
   };
