@@ -35,7 +35,7 @@ TEST_CASE("A secured cluster replicates, and admits only its users", "[node]") {
   TestCluster& cluster = **made;
   CHECK(cluster.node(1)->image()->FindBroker(NodeId(1))->endpoints.front().security == protocol);
   CHECK(CreateTopicAs(cluster, cluster.client_security(), "orders") == absl::OkStatus());
-  // A node returns to the ISR only by fetching, so a restart shows that replication works over this protocol.
+  // Restart a node to test replication over this protocol. The node can rejoin the ISR only if its fetches work.
   REQUIRE(cluster.Stop(2) == absl::OkStatus());
   REQUIRE(cluster.Start(2) == absl::OkStatus());
   CHECK(cluster.WaitUntilInSync() == absl::OkStatus());

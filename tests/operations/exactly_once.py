@@ -1,12 +1,12 @@
 """Kills brokers and exactly-once applications in turn, and checks that the applications' results are exact.
 
-Numbered records go into a topic on three nodes. Each of five applications writes an output topic with its own
-name. The librdkafka application is in this file, and the others are in the folder applications/.
+Numbered records go into a topic on three nodes. Each of five applications writes to an output topic that is named
+after the application. The librdkafka application is in this file, and the others are in the folder applications/.
 
 * Two librdkafka processes, two franz-go processes and a Spring Boot application copy the records in transactions, some
   of which they abort.
 * Kafka Streams counts them by key with exactly_once_v2.
-* A distributed Connect worker with exactly.once.source.support runs a source of the same records.
+* A distributed Connect worker with exactly.once.source.support runs a connector that generates the same records.
 
 A read_committed consumer must see each record of each topic once and in order. Killed applications must resume.
 The first run fetches the Java libraries with Maven into build/applications, and the Go modules with go build.
@@ -206,7 +206,7 @@ class Applications:
 
 
 class Results:
-    """Checks the output topics. A key's n-th input has the value n, so its outputs must be 1, 2, 3..."""
+    """Checks the output topics. For each key, the values in each topic must be 1, 2, 3 and so on."""
 
     def __init__(self, servers: str) -> None:
         self.consumer = Consumer({"bootstrap.servers": servers, "group.id": "checker", "enable.auto.commit": False,

@@ -18,7 +18,7 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, To
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 ARCHIVE = Path(__file__).resolve().parents[1] / "release" / "0.2" / "cluster.tar.xz"
-# The archive is opened years after it was written, so nothing in it may expire.
+# These settings turn expiry off, because the test may open the archive years after it was written.
 SETTINGS: dict[str, object] = {
     "log.retention.ms": -1,
     "offsets.retention.minutes": 2**31 - 1,

@@ -84,7 +84,7 @@ def commit(nodes: Nodes, group: str, topic: str, offset: int) -> None:
     offsets = [TopicPartition(topic, partition, offset) for partition in range(3)]
 
     def is_committed() -> bool:
-        """Tries the commit once. The client itself retries only twice, and a new coordinator may still be loading."""
+        """Returns whether a commit succeeds. It may fail while a new coordinator is still loading."""
         try:
             return not any(each.error for each in consumer.commit(offsets=offsets, asynchronous=False))
         except KafkaException as error:
@@ -246,9 +246,9 @@ def survey(nodes: Nodes) -> None:
     nodes.format(*IDS)
     nodes.start(*IDS)
     nodes.wait_until_healthy()
-    # Broker 4 copies the settings of node 1, and so gets a separate directory for its metadata log. The test later
-    # restores an old copy of broker 4's data directory. If that copy included the metadata log, the quorum would refuse
-    # the broker.
+    # The test later restores an old copy of broker 4's data directory. If that copy included the metadata log, the
+    # quorum would refuse the broker. So broker 4 keeps its metadata log in a separate directory. The setting is put on
+    # node 1 for a moment, because add_broker copies node 1's settings.
     nodes.settings[1]["metadata.log.dir"] = nodes.folder / "metadata-4"
     nodes.add_broker(4)
     del nodes.settings[1]["metadata.log.dir"]

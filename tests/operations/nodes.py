@@ -53,7 +53,7 @@ def free_ports(count: int) -> list[int]:
 
 
 class Nodes:
-    """Runs the nodes. The voters are set in the configuration, so a data directory can be reused with other ports."""
+    """Runs the nodes. The voters' addresses come from the configuration, so old data directories work on new ports."""
 
     def __init__(self, program: str, folder: Path, settings: dict[str, object]) -> None:
         self.program = program  # the executable that runs the admin commands

@@ -35,11 +35,11 @@ def install_this_release(nodes: Nodes, node: int) -> None:
 def restart(nodes: Nodes, load: Load, node: int, gracefully: bool, is_last: bool = False) -> None:
     (nodes.stop if gracefully else nodes.kill)(node)
     load.wait_for(RATE // 2)
-    # Upgraded nodes must refuse a transactional producer until all nodes are upgraded. A node of release 0.2 makes the
-    # producer wait instead. So the refusal can be checked only now, while the last old node is down.
+    # Upgraded nodes must refuse a transactional producer until all nodes are upgraded. If the producer reaches a node
+    # of release 0.2, it waits and gets no refusal. So the test checks the refusal while the last old node is down.
     #
-    # The check needs a real 0.2 program. Without one, the test simulates old nodes with quorate.version.max. Such a
-    # node keeps the feature level low only while it is the active controller, and so not while it is down.
+    # The check is skipped if the old nodes are only simulated with quorate.version.max. That setting takes effect only
+    # on the active controller, so the feature level may rise while the last simulated old node is down.
     if is_last and len(sys.argv) > 2:
         require_refusal(nodes)
     nodes.start(node)

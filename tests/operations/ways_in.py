@@ -95,7 +95,7 @@ class Fetcher:
 
 
 def pipeline_without_rights(port: int) -> None:
-    """W10: a second fetch ends a waiting fetch only for a real broker. Using a broker's client id isn't enough."""
+    """W10: a broker may end its waiting fetch early by sending another. A client that poses as a broker may not."""
     def error() -> int:
         fetcher.send(0, -1, 0)
         return fetcher.receive()[1]

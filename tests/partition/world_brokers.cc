@@ -95,8 +95,8 @@ void WorldBrokers::CheckLag(int id) {
 }
 
 // A broker has at most one ISR proposal in flight. If the response is lost, the broker waits until `proposing_until`
-// before it proposes again. The wait is twice the longest delay, so the earlier proposal has reached the controller by
-// then.
+// before it proposes again. The wait is twice the longest message delay, so the earlier proposal has reached the
+// controller by then.
 void WorldBrokers::ProposeIsr(int id) {
   if (stage_.now() < stage_.node(id).proposing_until) return;
   std::optional<IsrProposal> proposal;

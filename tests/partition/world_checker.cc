@@ -29,9 +29,9 @@ void WorldReferee::Check(int id) {
     Complain(absl::StrCat("node ", id, " has its offsets in disorder"));
   }
   if (!replica.open()) return;
-  // A leader must have applied the deletions of its own and earlier epochs, but may miss those of later epochs. As in
-  // Kafka, a deletion doesn't wait for a fenced broker, which may still believe that it leads. A client that knows a
-  // later epoch gets UNKNOWN_LEADER_EPOCH from that broker, and so can't read the deleted records.
+  // A leader must have applied every DeleteRecords that was acknowledged in its own epoch or earlier. A fenced broker
+  // that still believes that it leads may miss later deletions, because they don't wait for it (as in Kafka). A client
+  // that knows the later epoch gets UNKNOWN_LEADER_EPOCH from that broker, and so can't read the deleted records.
   if (replica.role() == Replica::Role::kLeader && replica.start() < deleted_below(replica.assignment().leader_epoch)) {
     Complain(absl::StrCat("leader ", id, " shows deleted records from ", replica.start().value(), " on"));
   }

@@ -17,10 +17,12 @@ void WorldClients::Produce(int producer) {
   // The leader remembers only a producer's last five batches when it checks for duplicates. So, like a real client, the
   // producer stays within five batches of its oldest unacknowledged batch.
   if (!self.open.empty() && self.batches - self.open.front().number >= kInFlightMax) return;
-  // The producer waits until its first batch is acknowledged, because the simulated network reorders messages, unlike a
-  // real connection. A non-empty partition accepts any sequence number from an unknown producer (K-I5). So if batch 2
-  // overtook batch 1, the leader would accept batch 2 and then reject batch 1 forever. Deleting records can make the
-  // producer unknown again, so with `deletes_records` the producer always sends one batch at a time.
+  // The producer sends its second batch only after the first is acknowledged. Unlike a real connection, the simulated
+  // network reorders messages. If batch 2 arrived first, a non-empty partition would accept it, because an unknown
+  // producer may start at any sequence number (K-I5). The leader would then reject batch 1 forever.
+  //
+  // With `deletes_records`, the producer always sends one batch at a time. A deletion can make the leader forget the
+  // producer, and the same problem could then hit any batch.
   if ((self.batches == 1 || stage_.options.deletes_records) && !self.open.empty()) return;
   Batch batch;
   batch.number = self.batches++;

@@ -50,7 +50,7 @@ TEST_CASE("A new kind of record is refused until all voters can read it, so no m
     cluster.Crash(updated);
     StartProgram(cluster, updated, 2);
     if (updated == 3) break;
-    // Member 3 still reports version 0, as a member of release 0.1 does. So LowestHostVersion names member 3.
+    // Member 3 isn't updated yet. It reports application version 0, so LowestHostVersion names member 3.
     for (int id = 1; id <= 3; ++id) {
       CHECK(AwaitLowest(cluster, id, {0, NodeId(3), id == 3 ? Source::kItself : Source::kConnected}));
     }

@@ -103,10 +103,11 @@ TEST_CASE("leader watch: a leader that is marked silent keeps the mark until tha
   CHECK(watch.silent() == kNoNode);
 }
 
-// Leader 2 is silent for 400 ms, so leader 3 replaces it. Node 2 then sends a message with the incarnation id `speaks`.
-// An unchanged id means that node 2 was only paused, so the follower should raise its failure-detection timeout. A new
-// id means that node 2 restarted, so the timeout should stay short. Returns the timeout after leader 3 has sent regular
-// heartbeats.
+// Returns a follower's failure-detection timeout after these events. Leader 2 is silent for 400 ms, and node 3 replaces
+// it. Node 2 then sends a message with the incarnation id `speaks`, and node 3 sends regular heartbeats.
+//
+// An unchanged id means that node 2 was only paused. The follower gave up on it too early, and should raise its
+// timeout. A new id means that node 2 really restarted, so the timeout should stay short.
 absl::Duration PatienceAfterPause(const IncarnationId& speaks) {
   Watch watch;
   Instant now = kStart;

@@ -9,7 +9,7 @@
 //   I-06 A new leader has every committed record.
 //   I-07 A committed offset has the same record on every node.
 //   I-08 A committed record is on the disks of a majority.
-//   I-09 A leader commits only through a record of its own epoch.
+//   I-09 A leader commits older records only by committing a record of its own epoch.
 //   I-10 A high watermark never falls, and never passes the log's end.
 //   I-11 The snapshot ends between the log's start and the high watermark.
 //   I-12 Only durable data is acknowledged.
@@ -72,7 +72,7 @@ class Referee {
   // ---- Queries. -------------------------------------------------------------------------------------------
   [[nodiscard]] Offset committed_end() const { return committed_end_; }
   [[nodiscard]] const std::map<Offset, Record>& committed() const { return committed_; }  // keyed by base offset
-  // Returns the voter sets in the node's newest snapshot and in its log. Each comes with the offset of its record.
+  // Returns the voter sets in the node's newest snapshot and in its log. Each set comes with its record's offset.
   [[nodiscard]] static std::vector<std::pair<Offset, VoterSet>> SetsOf(const DrivenCore& node);
 
   [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }

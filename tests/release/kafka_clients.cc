@@ -53,8 +53,8 @@ bool HaveKafkaClients() {
 
 void CreateFirstTopics(Cluster& cluster) {
   Create(cluster, "old", 3);
-  // With one replica per partition, leadership can't move. Node 1 therefore always leads one partition of this topic.
-  // CheckRefusal relies on that.
+  // CheckRefusal needs a partition that node 1 always leads. Each node gets one partition of this topic, and leadership
+  // can't move, because each partition has only one replica.
   Create(cluster, "old-alone", 1);
 }
 

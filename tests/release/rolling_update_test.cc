@@ -181,7 +181,7 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, no node halts, an
   if (has_clients) CheckService(cluster);
 
   if (last_release.is_real()) TryTheWayBack(cluster, last_release);
-  // The data that both releases wrote must open intact.
+  // Both releases have written to the data directories. The nodes must recover all of that data after a kill.
   for (int id : kAll) cluster.Kill(id);
   for (int id : kAll) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService(kAll));

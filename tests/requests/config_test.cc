@@ -72,8 +72,8 @@ TEST_CASE("Described values take precedence in this order: topic, broker, cluste
   REQUIRE(state.synonyms.size() == 4);
   CHECK(state.synonyms[3].name == "log.retention.hours");
 
-  // A missing topic is an error. With `as_if`, the response instead describes the topic as if it existed with the
-  // configs in `as_if`.
+  // Describing a missing topic is an error, unless the request supplies configs in the field `as_if`. The response then
+  // describes an imaginary topic with those configs.
   DescribeConfigsRequest would{{{Topic("coming"), {key}}}};
   CHECK(KafkaErrorOf(DescribeConfigs(would, *ImageWith(set), kSelf, file).resources[0].status) == 3);
   would.resources[0].as_if = {{key, "7"}};

@@ -29,7 +29,7 @@ TEST_CASE("The functions of a class are defined in one file", "[tidy]") {
     if (!file.path.ends_with(".cc")) continue;
     for (const std::string& line : file.code) {
       const std::string name = ClassDefinedIn(line);
-      // QuorumMember has a factory in each of two libraries, so that one library needs no gRPC.
+      // QuorumMember::Open has its own file, so that programs that call only OpenTcp don't link gRPC.
       if (name.empty() || name == "QuorumMember") continue;
       const std::string& home =
           homes.try_emplace({file.path.substr(0, file.path.rfind('/')), name}, file.path).first->second;

@@ -46,7 +46,7 @@ std::string ParameterTypes(const std::string& from) {
 bool IsHeader(const SourceFile& file) { return file.path.ends_with(".h"); }
 
 // Returns the names that a header declares, or that a source file declares in unnamed namespaces. A function's name
-// maps to the parameter types of each overload, an alias to its target, and any other name to the file's path.
+// maps to the parameter types of each overload. An alias maps to its target. Any other name maps to the file's path.
 std::map<std::string, std::set<std::string>> NamesOf(const SourceFile& file) {
   static const std::regex type(R"(^(?:struct|class|enum class|enum) (\w+)[^;]*$)");
   static const std::regex alias(R"(^using (\w+) = (.*))");
@@ -93,8 +93,8 @@ bool Includes(const SourceFile& file, const SourceFile& header) {
 
 // Whether the two declarations can't share a translation unit.
 bool Collide(const Seen& one, const Seen& other) {
-  // A function in an unnamed namespace can hide a header's functions of the same name. The pair is safe only if the
-  // source file includes that header itself. The file then sees both declarations with or without a unity build.
+  // A function in an unnamed namespace can hide a header's functions of the same name. If the source file includes that
+  // header itself, it always sees both declarations, so a unity build changes nothing. Otherwise the two collide.
   if (IsHeader(*one.file) != IsHeader(*other.file)) {
     return IsHeader(*one.file) ? !Includes(*other.file, *one.file) : !Includes(*one.file, *other.file);
   }

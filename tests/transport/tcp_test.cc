@@ -290,7 +290,7 @@ TEST_CASE("a gRPC-only peer is reached over gRPC, and over TCP after it restarts
   b->Dial(a);
   CHECK(WaitFor([&] { return b->sink.connects == 1; }));
 
-  // Keep a call in flight, so that the client notices the restart when the call fails.
+  // Keep a call in flight while b stops. Once that call has failed, the client knows that its connection is closed.
   std::future<Result> lost = Begin(*client, endpoint, "/t/Park");
   const RpcReply parked = b->port.AwaitParked();
   b->port.listener->Stop(absl::ZeroDuration());
