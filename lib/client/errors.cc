@@ -40,6 +40,8 @@ absl::string_view Explanation(wire::ErrorCode error) {
       return "the partition has no leader";
     case wire::kRequestTimedOut:
       return "the request timed out at the server";
+    case wire::kKafkaStorageError:
+      return "the broker's disk has failed, is full or hangs";
     case wire::kPolicyViolation:
       return "the topic's configuration forbids the request";
     case wire::kCoordinatorLoadInProgress:

@@ -146,7 +146,8 @@ absl::StatusOr<std::vector<ReplicaList>> PlaceReplicas(const std::vector<Placeme
     return MakeKafkaError(
         kInvalidReplicationFactor,
         absl::StrCat("The target replication factor of ", replication_factor, " cannot be reached because only ",
-                     brokers.size(), " broker(s) are registered."));
+                     brokers.size(),
+                     " broker(s) are registered or some brokers have all their log directories cordoned."));
   }
   if (std::all_of(brokers.begin(), brokers.end(), [](const PlacementBroker& b) { return b.fenced; })) {
     return MakeKafkaError(kInvalidReplicationFactor, "All brokers are currently fenced.");
