@@ -1,4 +1,4 @@
-"""Writes records with confluent-kafka and reads each of them back, once and in order.
+"""Writes records with confluent-kafka and checks that each of them is read back once and in order.
 
     python_client.py HOST:PORT,… TOPIC COUNT
 """
@@ -50,7 +50,7 @@ def main() -> None:
     servers, topic, count = sys.argv[1], sys.argv[2], int(sys.argv[3])
     written, found = write(servers, topic, count), read(servers, topic, count)
     if written != found:
-        sys.exit(f"written {written}\nread    {found}")
+        sys.exit(f"the records read differ from the records written:\nwritten {written}\nread    {found}")
     print(f"ok: {count} records in {len(written)} partitions")
 
 

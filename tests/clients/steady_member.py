@@ -8,8 +8,8 @@ Prints each action with its time on the monotonic clock, which all processes of 
     processed PARTITION OFFSET TIME
     committed PARTITION OFFSET TIME     all records before OFFSET are committed; TIME is when the response arrived
 
-The member reads records one by one. It commits the processed records before it gives up a partition, so the next owner
-begins after them.
+The member reads records one by one. Before it gives up a partition, it commits the offsets of the processed records, so
+that the partition's next owner doesn't process them again.
 """
 
 import os

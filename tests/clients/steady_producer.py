@@ -3,10 +3,10 @@
     steady_producer.py HOST:PORT,… TOPIC RECORDS_PER_SECOND [KEY=VALUE…]
 
 The KEY=VALUE pairs are client settings.
-The values of each partition are consecutive numbers. The script prints these lines:
+Within each partition, the record values are consecutive numbers. The script prints these lines:
 
     acknowledged N    the number of acknowledged records so far, several times a second
-    gap BEGAN ENDED   a period in which one partition acknowledged nothing
+    gap BEGAN ENDED   a period longer than GAP_S between two acknowledgements for the same partition
     lost SENT         at the end, for each lost record; SENT is when the record was due to be sent
     twice SENT        at the end, for each duplicated record
 
@@ -87,7 +87,7 @@ class Sender:
         left = self.producer.flush(PATIENCE_S)
         if left > 0:
             self.failed += left
-            print(f"{left} records weren't acknowledged within {PATIENCE_S} s after the end", flush=True)
+            print(f"{left} records weren't acknowledged within {PATIENCE_S} s after SIGTERM", flush=True)
 
 
 def read_back(servers: str, topic: str, partitions: int, settings: dict[str, str]) -> list[list[int]]:
@@ -102,7 +102,7 @@ def read_back(servers: str, topic: str, partitions: int, settings: dict[str, str
     deadline = time.monotonic() + PATIENCE_S
     while len(ended) < partitions:
         if time.monotonic() > deadline:
-            sys.exit(f"{topic} gave no record for {PATIENCE_S} s before its end")
+            sys.exit(f"the consumer didn't reach the end of {topic}: no record arrived for {PATIENCE_S} s")
         for message in consumer.consume(10000, 0.2):
             if message.error() is None:
                 found[message.partition()].append(int(message.value()))

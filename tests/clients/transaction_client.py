@@ -53,7 +53,7 @@ def main() -> None:
     successor = start(servers, topic)
     try:
         zombie.commit_transaction(TIMEOUT_S)
-        sys.exit("a fenced producer has committed")
+        sys.exit("the fenced producer was wrongly allowed to commit its transaction")
     except KafkaException as fenced:
         if not fenced.args[0].fatal():
             raise

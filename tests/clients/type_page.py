@@ -1,8 +1,8 @@
-"""Runs the commands of a page of the manual in one shell, and compares their output with the page.
+"""Runs the commands from a manual page in one shell, and compares their output with the output that the page shows.
 
     type_page.py PAGE PROGRAM PORT=PORT…
 
-The commands are the lines of ```console blocks that begin with "$ ". The lines below a command are its expected
+In a ```console block, each line that begins with "$ " is a command. The lines below a command are its expected
 output. The command must print them in order, and may print other lines in between. In an expected line, "…" matches
 any text, and whitespace matches any whitespace.
 The script creates each kafka-*.sh tool that the page uses as a symbolic link to PROGRAM. In each PORT=PORT pair, the
@@ -78,7 +78,7 @@ class Shell:
             if line.startswith(END):
                 return int(line[len(END):]), printed
             printed.append(line.rstrip("\n"))
-        sys.exit(f"the shell ended during: {text}\n" + "\n".join(printed))
+        sys.exit(f"the shell exited or was killed while it ran this command: {text}\n" + "\n".join(printed))
 
     def kill(self) -> None:
         """Kills the shell and all processes that it started."""
@@ -90,7 +90,7 @@ class Shell:
             self.process.communicate("kill $(jobs -p)\nwait\n", PATIENCE_S)
         except subprocess.TimeoutExpired:
             self.kill()
-            sys.exit("what the page started doesn't stop")
+            sys.exit(f"the page's background processes didn't stop within {PATIENCE_S} s after SIGTERM")
 
 
 def type_all(shell: Shell, commands: list[Command]) -> None:
@@ -102,7 +102,7 @@ def type_all(shell: Shell, commands: list[Command]) -> None:
             if code == 0 and missing is None:
                 break
             if time.monotonic() > deadline:
-                sys.exit("\n".join([f"$ {command.text}", *printed, f"exit code {code}; not printed: {missing}"]))
+                sys.exit("\n".join([f"$ {command.text}", *printed, f"exit code {code}; first missing line: {missing}"]))
             time.sleep(0.2)
 
 

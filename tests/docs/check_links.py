@@ -39,7 +39,7 @@ def broken_links() -> Iterator[str]:
             if not target.exists():
                 yield f"{page.relative_to(ROOT)} links to {target}, which doesn't exist"
             elif anchor and target.suffix == ".md" and anchor not in anchors(target):
-                yield f"{page.relative_to(ROOT)} links to #{anchor}, which {target.relative_to(ROOT)} lacks"
+                yield f"{page.relative_to(ROOT)} links to #{anchor}, but {target.relative_to(ROOT)} has no such anchor"
 
 
 def unlisted_pages() -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""Checks that the manual agrees with the program on the advertised Kafka APIs and on each command's flags.
+"""Checks that the manual lists the Kafka APIs that the program advertises, and that each documented flag exists.
 
     check_program.py PROGRAM
 """
@@ -64,7 +64,8 @@ def check_apis(program: str) -> Iterator[str]:
     yield from differences("APIs of a controller", {int(key): versions for key, _, versions, mark in table if mark},
                            controller)
     keys = dict(re.findall(r"\bk(\w+) = (\d+),", read(ROOT / "lib/wire/api.h")))
-    yield from (f"API key {key} isn't {name}" for key, name, *_ in table if keys.get(name) != key)
+    yield from (f"the manual says that API key {key} is {name}, but lib/wire/api.h doesn't"
+                for key, name, *_ in table if keys.get(name) != key)
 
 
 def check_flags(program: str) -> Iterator[str]:
@@ -75,7 +76,7 @@ def check_flags(program: str) -> Iterator[str]:
     for command, synopsis in re.findall(r"^quorate (\S+)(.*(?:\n    .*)*)", read(MANUAL / "cli.md"), re.MULTILINE):
         if command not in overview:
             if command not in OPTIONAL_COMMANDS:
-                yield f"the program has no command {command}"
+                yield f"cli.md documents the command {command}, but the program's --help doesn't list it"
             continue
         text = help_of(command)
         for word in re.findall(r"(?<= )[a-z][a-z-]+\b", synopsis):
@@ -83,7 +84,7 @@ def check_flags(program: str) -> Iterator[str]:
                 text += help_of(command, word)
         for flag in re.findall(r"--[a-z-]+", synopsis):
             if not re.search(rf"{flag}(?![a-z-])", text):
-                yield f"quorate {command} has no flag {flag}"
+                yield f"cli.md documents {flag} for quorate {command}, but the command's --help doesn't list it"
 
 
 if __name__ == "__main__":

@@ -50,7 +50,7 @@ def main() -> None:
             includes += INCLUDE.findall(snippet)
             bodies.append(f'namespace snippet_{len(bodies)} {{\n#line {line} "{page}"\n{INCLUDE.sub("", snippet)}}}')
     if not quotes or not bodies:
-        problems.append(f"found only {quotes} quoted and {len(bodies)} compiled snippets")
+        problems.append(f"found {quotes} quoted snippets and {len(bodies)} to compile; expected at least one of each")
 
     command = [compiler, "-std=c++20", "-fsyntax-only", "-Werror=unused-result", f"-I{ROOT / 'include'}"]
     command += [f"-I{directory}" for directory in ";".join(directories).split(";") if directory]
