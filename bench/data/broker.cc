@@ -116,7 +116,8 @@ absl::Status Brokers::MakeCertificate() {
   const testing::CommandOutput made =
       testing::RunCommand({"/usr/bin/env", "openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj",
                            "/CN=localhost", "-keyout", key, "-out", certificate});
-  if (made.exit_code != 0) return absl::InternalError(absl::StrCat("openssl made no certificate: ", made.text));
+  if (made.exit_code != 0)
+    return absl::InternalError(absl::StrCat("openssl failed to make a certificate: ", made.text));
   std::ofstream(folder_ + "/keystore.pem") << testing::ReadText(key) << testing::ReadText(certificate);
   return absl::OkStatus();
 }

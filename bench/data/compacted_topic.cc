@@ -175,7 +175,7 @@ absl::Status ReadWhole(const std::string& servers, const CompactedLoad& load, co
   std::vector<bool> ended(static_cast<size_t>(load.partitions));
   const int64_t deadline = NowNs() + int64_t{kPatienceMs} * 1'000'000;
   for (int left = load.partitions; left > 0;) {
-    if (NowNs() > deadline) return absl::DeadlineExceededError("the topic can't be read to its end");
+    if (NowNs() > deadline) return absl::DeadlineExceededError("timed out reading the topic to its end");
     const std::unique_ptr<RdKafka::Message> message((*consumer)->consume(kTickMs));
     const auto partition = static_cast<size_t>(message->partition());
     if (message->err() == RdKafka::ERR__PARTITION_EOF && !ended[partition]) {

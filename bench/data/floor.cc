@@ -148,11 +148,11 @@ absl::Status ServeFloor(const std::string& folder, const std::vector<int>& ports
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   if (::bind(listener, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0 ||
       ::listen(listener, SOMAXCONN) != 0) {
-    return absl::ErrnoToStatus(errno, "the floor can't listen");
+    return absl::ErrnoToStatus(errno, "the floor server can't listen");
   }
   while (true) {
     const int socket = ::accept(listener, nullptr, nullptr);
-    if (socket < 0) return absl::ErrnoToStatus(errno, "the floor can't accept");
+    if (socket < 0) return absl::ErrnoToStatus(errno, "the floor server can't accept a connection");
     std::thread([socket, floor] {
       ServeConnection(socket, *floor);
       ::close(socket);

@@ -199,8 +199,9 @@ absl::Status CreateAcls(KafkaClient& client, size_t count) {
     return response.ok() &&
            response->responses.at(0).partition_responses.at(0).error_code == wire::kTopicAuthorizationFailed;
   };
-  return testing::WaitUntil(is_denied, absl::Seconds(10)) ? absl::OkStatus()
-                                                          : absl::InternalError("the ACLs have no effect");
+  return testing::WaitUntil(is_denied, absl::Seconds(10))
+             ? absl::OkStatus()
+             : absl::InternalError("the broker didn't refuse a write that the ACLs deny");
 }
 
 }  // namespace

@@ -176,7 +176,8 @@ absl::Status System::DeleteTopics(bool wait) {
     return std::ranges::any_of(topics, [&](const std::string& topic) { return absl::StrContains(path, topic + "-"); });
   };
   while (std::ranges::any_of(Files(), is_left)) {
-    if (absl::Now() > deadline) return absl::DeadlineExceededError("a deleted topic keeps its files");
+    if (absl::Now() > deadline)
+      return absl::DeadlineExceededError("timed out waiting for a deleted topic's files to be removed");
     absl::SleepFor(absl::Milliseconds(100));
   }
   // Sync, so that the file system frees the deleted files' blocks now and not during the next measurement.

@@ -48,7 +48,8 @@ absl::StatusOr<Commits> CommitsWithSlowDisks(absl::Duration disk, absl::Duration
   options.world.disk = {{us * 0.75, us * 0.25}, 0, {}};
   SimCluster cluster(options);
   if (!cluster.RunUntil([&] { return cluster.Steady(); }, absl::Minutes(2))) {
-    return absl::DeadlineExceededError(absl::StrCat("no leader with disks of ", absl::FormatDuration(disk)));
+    return absl::DeadlineExceededError(
+        absl::StrCat("no stable leader with a disk latency of ", absl::FormatDuration(disk)));
   }
   const Epoch first = cluster.NewestEpoch();
   const Instant end = cluster.now() + span;

@@ -125,12 +125,14 @@ class LargeCluster {
         const auto described = (*survivors)->DescribeTopics(last);
         return described.ok() && is_led(*described);
       });
-      return done ? absl::OkStatus() : absl::DeadlineExceededError("partitions of a dead broker have no leader");
+      return done ? absl::OkStatus()
+                  : absl::DeadlineExceededError("timed out waiting for new leaders of the dead broker's partitions");
     });
     if (!took.ok()) return took;
     const auto all = (*survivors)->DescribeTopics(std::nullopt);
     if (!all.ok()) return all.status();
-    if (!is_led(*all)) return absl::InternalError("the newest topic was not the last to get leaders");
+    if (!is_led(*all))
+      return absl::InternalError("the newest topic has new leaders, but an older topic still lacks one");
     if (absl::Status written = WriteTo(topics_ - 1); !written.ok()) return written;
     return took;
   }
@@ -219,7 +221,8 @@ class LargeCluster {
       }
       return true;
     });
-    return done ? absl::OkStatus() : absl::DeadlineExceededError("a broker that came back isn't in sync");
+    return done ? absl::OkStatus()
+                : absl::DeadlineExceededError("timed out waiting for the restarted broker to rejoin the ISRs");
   }
 
   absl::Status WaitUntilServing() {

@@ -123,14 +123,15 @@ struct BrokerWithLog {
   OneBroker one;
 };
 
-TEST_CASE("A sole replica keeps two transactions apart when the marker between them is damaged", "[transactions]") {
+TEST_CASE("A sole replica doesn't merge two transactions when the marker between them is damaged", "[transactions]") {
   BrokerWithLog broker(AbortThenCommit(), 2);
   CHECK(broker.ReadCommitted() == Strings{"plain", "committed"});
   broker.Restart();
   CHECK(broker.ReadCommitted() == Strings{"plain", "committed"});
 }
 
-TEST_CASE("Readers wait at an undecided transaction while another replica may have its marker", "[transactions]") {
+TEST_CASE("Readers stop at a transaction with a damaged marker if another replica may have an intact copy",
+          "[transactions]") {
   BrokerWithLog broker(AbortThenCommit(), 2, {NodeId(1), NodeId(2)});
   CHECK(broker.ReadCommitted() == Strings{"plain", absl::StrCat("error ", wire::kKafkaStorageError)});
   CHECK(broker.ReadCommitted(3) == Strings{"committed"});
@@ -189,7 +190,8 @@ TEST_CASE("A repair restores an abort marker that the leader has compacted", "[t
   CHECK(rest == log.batches[3] + log.batches[4]);
 }
 
-TEST_CASE("A repair skips aborted records if compaction may have removed the follower's marker", "[transactions]") {
+TEST_CASE("A repair omits aborted records because the follower may have compacted their abort marker away",
+          "[transactions]") {
   const TransactionLog log = AbortThenCommit();
   CHECK(Repaired(log, 1, log.batches[1]) == log.batches[2] + log.batches[3] + log.batches[4]);
   CHECK(Repaired(log, 3, log.batches[3]) == log.batches[3] + log.batches[4]);

@@ -82,7 +82,7 @@ std::vector<metadata::Record> TwoTopics() {
   return records;
 }
 
-TEST_CASE("A node finds its changed partitions, however few it checks per call") {
+TEST_CASE("A node finds all its changed partitions, even if each call checks only a few partitions") {
   const size_t looks = GENERATE(1u, 10u, 64u, 100'000u);
   Node node;
   node.Apply(TwoTopics());
@@ -109,7 +109,7 @@ TEST_CASE("A node finds its changed partitions, however few it checks per call")
   }
 }
 
-TEST_CASE("A broker's change affects only the partitions that this node leads") {
+TEST_CASE("Fencing another broker affects only the partitions that this node leads") {
   Node node;
   node.Apply({metadata::TopicRecord{Topic(1), "ours"}, PartitionOn(1, 0, {1, 2, 3}), PartitionOn(1, 1, {2, 1, 3})});
   CHECK(node.All(64).size() == 2);

@@ -232,7 +232,7 @@ TEST_CASE("Newly followed partitions are batched, so that few fetches are parked
   CHECK(named > 40);
 }
 
-TEST_CASE("Replicas outside the ISR give the leader time to read their backlog before they supersede a fetch") {
+TEST_CASE("A follower outside the ISR gives the leader time to answer a large fetch before sending a new one") {
   FetchersFixture f;
   const std::vector<int> others = {2, 3};
   f.Assign(0, 2, 4, others);
@@ -255,7 +255,7 @@ TEST_CASE("Replicas outside the ISR give the leader time to read their backlog b
   }
 }
 
-TEST_CASE("A follower of many partitions waits longer before it lists them all to an unreachable leader again") {
+TEST_CASE("A follower's backoff from an unreachable leader is longer if the fetch lists many partitions") {
   FetchersFixture f;
   for (int32_t partition = 0; partition < 1500; ++partition) f.Assign(partition, 2, 4);
   std::move(f.Next().done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "connection refused"));

@@ -143,7 +143,8 @@ TEST_CASE("segment.bytes applies after a restart, even if no request opens the p
   CHECK(table.Bytes() > 40 * 400);
 }
 
-TEST_CASE("recovered records get the current segment.bytes, however late the broker registers", "[housekeeping]") {
+TEST_CASE("segments written by crash recovery obey the current segment.bytes, even if registration is late",
+          "[housekeeping]") {
   Table table;
   table.settings().segment_bytes = 1 << 20;
   table.broker.CreateTopic(kTopicName);
@@ -340,7 +341,7 @@ TEST_CASE("a follower whose disk fills with a compacted topic compacts it and ca
   CHECK(table.broker.machine.journal->CheckAppend() == absl::OkStatus());
 }
 
-TEST_CASE("a sole replica that no client uses after a crash drops its old records", "[housekeeping]") {
+TEST_CASE("after a crash, a sole replica drops its old records even if no client uses it", "[housekeeping]") {
   Table table;
   const bool compacts = table.settings().compact = GENERATE(false, true);
   table.settings().delete_old = !compacts;
@@ -357,7 +358,7 @@ TEST_CASE("a sole replica that no client uses after a crash drops its old record
   CHECK(table.Bytes() <= (compacts ? known.bytes / 4 : 0));
 }
 
-TEST_CASE("housekeeping doesn't open an unused partition to raise its high watermark", "[housekeeping]") {
+TEST_CASE("housekeeping raises an unused partition's high watermark without opening the partition", "[housekeeping]") {
   Table table;
   table.broker.CreateTopic(kTopicName);
   table.FillAndCrash();

@@ -140,7 +140,7 @@ TEST_CASE("After an ISR proposal is refused as stale, the leader waits at most a
   }
 }
 
-TEST_CASE("A lost ISR proposal is resent, and a new controller ends the backoff") {
+TEST_CASE("A lost ISR proposal is resent after a backoff, or at once when a new controller is elected") {
   ProposalsFixture f;
   f.Follow(0, 3);
   auto asked = f.Next();

@@ -61,7 +61,7 @@ TEST_CASE("a log without a producer snapshot is read whole only once", "[produce
   CHECK(BytesReadToOpen(broker, 32) < 2'000'000);
 }
 
-TEST_CASE("a producer's sequence is still checked exactly after its records are deleted and the broker crashes",
+TEST_CASE("a producer's duplicates and sequence gaps are still detected after DeleteRecords and a crash",
           "[producer_state]") {
   OneBroker broker;
   EnlargeJournal(broker);
@@ -165,7 +165,7 @@ TEST_CASE("a snapshot preserves the set of producers that may skip sequence numb
   }
 }
 
-TEST_CASE("a Produce request's timeout doesn't bound the leader's own flush", "[producer_state]") {
+TEST_CASE("a Produce request doesn't time out while it waits only for the leader's own flush", "[producer_state]") {
   OneBroker broker;
   broker.CreateTopic("orders");
   for (const int16_t acks : {int16_t{1}, int16_t{-1}}) {

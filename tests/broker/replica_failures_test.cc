@@ -82,7 +82,7 @@ struct QuietCluster {
   std::string batches;  // the log's bytes before any damage
 };
 
-TEST_CASE("a deletion on a quiet partition reaches every follower, also one that was away") {
+TEST_CASE("DeleteRecords on an idle partition reaches every follower, even one that was down") {
   QuietCluster q;
   CHECK(q.Delete(10) == 0);
   for (int broker = 1; broker <= 3; ++broker) CHECK(q.Log(broker).start == Offset(10));
@@ -166,7 +166,7 @@ TEST_CASE("a sole replica serves the batches before and after a damaged batch, a
   CHECK(broker.SendNow("orders", Sent().Build()).base_offset == 3);
 }
 
-TEST_CASE("a fetch in a compaction gap of a sole replica skips the damaged batches after the gap") {
+TEST_CASE("on a sole replica, a fetch from a compacted-away offset skips the damaged batches that follow") {
   OneBroker broker;
   broker.Stop();
   const journal::PartitionKey key{Uuid(7, 1), 0};
@@ -214,7 +214,7 @@ TEST_CASE("a leader whose disk is nearly full gives up leadership, and rejoins t
   CHECK(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
 }
 
-TEST_CASE("a follower whose writes wait for space costs each leader about one timeout, however many partitions") {
+TEST_CASE("a follower that waits for disk space delays each leader by about one timeout, not one per partition") {
   constexpr int kPartitions = 30;
   static constexpr absl::Duration kTimeout = absl::Milliseconds(400);
   ReplicasCluster cluster({.partitions = kPartitions,
@@ -248,7 +248,7 @@ TEST_CASE("a follower whose writes wait for space costs each leader about one ti
   }
 }
 
-TEST_CASE("a follower that can't append to some partitions costs no timeout, although it keeps up with others") {
+TEST_CASE("leaders don't wait out a timeout for a follower that can append to only some of its partitions") {
   constexpr uint64_t kReserve = 8u << 20;
   constexpr int kPartitions = 30;
   // The first kRoomy partitions stay writable when the disk is full, because they may use its reserved space. This

@@ -73,7 +73,7 @@ TEST_CASE("configs accepts a broker id with leading zeros", "[cli]") {
   CHECK(cluster.configs[{ConfigResource::Type::kBroker, "1"}].size() == 2);
 }
 
-TEST_CASE("configs skips a fenced broker, and fails only for one that should have responded", "[cli]") {
+TEST_CASE("configs skips a fenced broker, but fails if an unfenced broker doesn't respond", "[cli]") {
   FakeCluster cluster;
   cluster.brokers_run = true;
   cluster.dead_broker = "2";
@@ -142,7 +142,7 @@ TEST_CASE("configs reads settings from a file", "[cli]") {
   CHECK(configs.at("cleanup.policy") == "compact,delete");
 }
 
-TEST_CASE("A command reads a pipe like a file, up to the same limit", "[cli]") {
+TEST_CASE("A command reads a pipe like a file, with the same size limit", "[cli]") {
   FakeCluster cluster;
   cluster.topics["t"].name = "t";
   int ends[2];

@@ -204,7 +204,7 @@ TEST_CASE("consumer-groups waits only once for an offline partition that many gr
   CHECK(cluster.offline_lookups == 2);
 }
 
-TEST_CASE("Each target of --reset-offsets gives its offset, within the log's range", "[cli]") {
+TEST_CASE("Each --reset-offsets option picks the right offset, clamped to the log's range", "[cli]") {
   FakeCluster cluster = ClusterWithGroups();
   const auto plan = [&](const char* group, const char* target) {
     return RunGroupsTool(&cluster, {"--reset-offsets", "--group", group, "--topic", "t:0", "--export", target}).out;
@@ -240,7 +240,7 @@ TEST_CASE("--delete-offsets reports an unknown topic, and deletes the other topi
   CHECK(cluster.committed["a"] == Offsets{{{"t", 0}, 3}});
 }
 
-TEST_CASE("--all-groups fails while some groups have no coordinator, and covers the others", "[cli]") {
+TEST_CASE("If some groups have no coordinator, --all-groups processes the rest and then fails", "[cli]") {
   const std::vector<std::vector<std::string>> actions = {
       {"--describe"}, {"--reset-offsets", "--topic", "t:0", "--to-current", "--export"}, {"--delete"}};
   for (std::vector<std::string> args : actions) {

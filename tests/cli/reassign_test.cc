@@ -149,7 +149,7 @@ TEST_CASE("decommission refuses an unknown broker, also with --cancel", "[cli]")
   CHECK_THAT(result.err, Catch::Contains("there is no broker 9"));
 }
 
-TEST_CASE("decommission says how to remove a broker that votes from the quorum", "[cli]") {
+TEST_CASE("if the broker is also a voter, decommission says how to remove it from the quorum", "[cli]") {
   FakeCluster cluster;
   cluster.brokers_run = true;
   cluster.quorum.voters.emplace_back().key.id = NodeId(2);
@@ -170,7 +170,7 @@ class RacingClock final : public Clock {
   Instant now_;
 };
 
-TEST_CASE("a move stops waiting if the metadata stays stale", "[cli]") {
+TEST_CASE("a command stops waiting for its reassignment if the metadata stays stale", "[cli]") {
   FakeCluster cluster;
   cluster.brokers_run = true;
   cluster.moves_make_stale = true;
@@ -236,7 +236,7 @@ TEST_CASE("a change of the replication factor fails if the topic is deleted mean
   CHECK_THAT(result.out + result.err, Catch::Contains(cluster.moves_delete_topic ? "deleted meanwhile" : "of t is 2"));
 }
 
-TEST_CASE("a cluster that is too old for reassignments gets no advice about voters or resuming", "[cli]") {
+TEST_CASE("if the cluster is too old for reassignments, the error has no irrelevant hints", "[cli]") {
   FakeCluster cluster;
   cluster.brokers_run = true;
   cluster.topics["t"].name = "t";

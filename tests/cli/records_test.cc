@@ -160,7 +160,7 @@ TEST_CASE("Partitions are specified in Kafka's syntax", "[cli]") {
              Contains("--partitions expects a comma separated list of numeric partition ids, but received: 0,x"));
 }
 
-TEST_CASE("A file of partitions is checked as a whole", "[cli]") {
+TEST_CASE("A JSON file of partitions is refused if any part of it is invalid", "[cli]") {
   const auto parsed = [](const std::string& text) {
     const auto entries = ParsePartitionFile(text, "f.json", true);
     return entries.ok() ? std::to_string(entries->size()) : std::string(entries.status().message());

@@ -134,7 +134,7 @@ TEST_CASE("DescribeTopics combines Apache Kafka's paginated responses with the t
   CHECK(KafkaErrorOf(topics->back().status) == wire::kUnknownTopicOrPartition);
 }
 
-TEST_CASE("At Apache Kafka, an empty topic name doesn't fail the other names", "[client]") {
+TEST_CASE("With Apache Kafka, an empty topic name doesn't fail the request's other topics", "[client]") {
   using Page = wire::DescribeTopicPartitionsResponse;
   ScriptedBroker broker;
   broker.Serve<wire::DescribeTopicPartitionsRequest, Page>([](const wire::DescribeTopicPartitionsRequest& request) {
@@ -219,7 +219,7 @@ TEST_CASE("ListGroups doesn't fail for a frozen broker that coordinates nothing"
   CHECK(broker.Start()->ListGroups().value_or(std::vector<GroupListing>()).size() == 1);
 }
 
-TEST_CASE("At Apache Kafka, a change to a stopped broker fails alone, and isn't sent to another broker", "[client]") {
+TEST_CASE("With Apache Kafka, only the stopped broker's config change fails, and no other broker gets it", "[client]") {
   std::atomic<int> requests = 0;
   ScriptedBroker broker;
   broker.Serve<wire::IncrementalAlterConfigsRequest, wire::IncrementalAlterConfigsResponse>(
