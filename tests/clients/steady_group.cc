@@ -107,7 +107,8 @@ std::string SteadyGroup::Check(const std::vector<int64_t>& ends) {
       continue;
     }
     if (word.offset < committed[word.partition]) {
-      UNSCOPED_INFO("partition " << word.partition << ", record " << word.offset << " at " << word.time << ", behind "
+      UNSCOPED_INFO("partition " << word.partition << ", record " << word.offset << " at " << word.time
+                                 << ", was read although the group had already committed offset "
                                  << committed[word.partition]);
       ++late;
     }

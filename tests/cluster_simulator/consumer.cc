@@ -88,8 +88,9 @@ void ConsumerClient::OnFetched(const wire::FetchResponse::PartitionData& data) {
     OnBatch(*batch);
   }
   if (position_ > before && position_ > data.high_watermark) {
-    cluster_->report().Violate("well-formed", absl::StrCat(partition_->name, " serves offset ", position_ - 1,
-                                                           " with the high watermark ", data.high_watermark));
+    cluster_->report().Violate("well-formed",
+                               absl::StrCat(partition_->name, " serves offset ", position_ - 1,
+                                            ", although its high watermark is only ", data.high_watermark));
   }
   at_end_ = position_ >= data.high_watermark;
   if (!at_end_ && position_ > before) Poll();

@@ -27,7 +27,9 @@ void CheckOneWitness(Cluster& cluster) {
     return broker == nullptr || broker->fenced || cluster.image().IsrCount(NodeId(entry.first)) < entry.second;
   };
   if (cluster.Await([&] { return std::ranges::any_of(isr_counts, is_demoted); }, absl::Seconds(2))) {
-    cluster.report().Violate("one-witness", absl::StrCat("only broker ", witness, " misses a broker that is demoted"));
+    cluster.report().Violate("one-witness",
+                             absl::StrCat("a broker was wrongly fenced or removed from an ISR, although only broker ",
+                                          witness, " can't reach it"));
   }
   cluster.network().HealLinks();
   cluster.RunFor(absl::Seconds(1.5));  // waits until the controller has forgotten the witness's reports
@@ -36,8 +38,8 @@ void CheckOneWitness(Cluster& cluster) {
 void CheckShutdownsHaveEnded(Cluster& cluster) {
   cluster.image().ForEachBroker([&](const BrokerInfo& broker) {
     if (broker.fenced && broker.in_controlled_shutdown) {
-      cluster.report().Violate("requests-end",
-                               absl::StrCat("the fenced broker ", broker.id.value(), " is still shutting down"));
+      cluster.report().Violate("requests-end", absl::StrCat("the fenced broker ", broker.id.value(),
+                                                            " is wrongly still marked as shutting down"));
     }
     return true;
   });

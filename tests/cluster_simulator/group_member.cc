@@ -88,8 +88,9 @@ void GroupMember::CheckCommitted(int coordinator, PartitionHistory* log) {
         const auto last = std::find_if(acknowledged_.rbegin(), acknowledged_.rend(),
                                        [this](RecordId id) { return !ledger_->IsExcused(id); });
         if (last != acknowledged_.rend() && found.committed_offset < int64_t{*last}) {
-          cluster_->report().Violate("commit-stands",
-                                     absl::StrCat("the group committed ", *last, " and gets ", found.committed_offset));
+          cluster_->report().Violate(
+              "commit-stands",
+              absl::StrCat("the group committed offset ", *last, ", but OffsetFetch returns ", found.committed_offset));
         }
         Commit(coordinator, log);
       });

@@ -124,12 +124,13 @@ void Ledger::OnCommitted(PartitionHistory* partition, RecordId id, int64_t offse
   Report& report = cluster_->report();
   if (partition->deleted) return;
   if (id >= records_.size() || records_[id].partition != partition) {
-    return report.Violate("well-formed", absl::StrCat(partition->name, " has the foreign record ", id));
+    return report.Violate("well-formed",
+                          absl::StrCat(partition->name, " has record ", id, ", which was never sent to it"));
   }
   Record& record = records_[id];
   if (record.offset == offset) return;
   if (record.committed && !IsExcused(id)) {
-    return report.Violate("exactly-once", absl::StrCat(partition->name, " has record ", id, " at the offsets ",
+    return report.Violate("exactly-once", absl::StrCat(partition->name, " has record ", id, " twice, at the offsets ",
                                                        record.offset, " and ", offset));
   }
   const auto other = partition->by_offset.find(offset);
@@ -204,8 +205,8 @@ void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64
   // The log start offset must not move backwards. Skip this check once any disk has lost data. The simulator doesn't
   // track which disks store the newest log start offset, so the lost data may have included that offset.
   if (log_start < committed_before && !partition->unclean && data_losses_ == 0) {
-    cluster_->report().Violate(
-        "log-start", absl::StrCat(partition->name, " started at ", committed_before, " and now at ", log_start));
+    cluster_->report().Violate("log-start", absl::StrCat(partition->name, ": the log start offset moved back from ",
+                                                         committed_before, " to ", log_start));
   }
   std::optional<PendingLogStart>& pending = partition->pending_log_start;
   if (log_start > partition->committed_log_start && (!pending.has_value() || pending->leader_epoch < leader_epoch)) {

@@ -54,9 +54,10 @@ void CheckRepairs(Cluster& cluster, Workload& workload, absl::Duration limit) {
     serves = serves && cluster.Await(has_read_all, limit);
     if (!serves) {
       return cluster.report().Violate(
-          "repairs", absl::StrCat("the damaged node ", *replica, " serves ", clients.partition->name, " up to offset ",
-                                  clients.consumer.position(), " of ", end, ", with the errors ",
-                                  clients.producer.last_error(), " and ", clients.consumer.last_error()));
+          "repairs",
+          absl::StrCat("the damaged node ", *replica, " serves ", clients.partition->name, " only up to offset ",
+                       clients.consumer.position(), " of ", end, ", with producer error ",
+                       clients.producer.last_error(), " and consumer error ", clients.consumer.last_error()));
     }
     clients.consumer.ReadFrom(std::nullopt);
   }

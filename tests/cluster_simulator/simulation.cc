@@ -191,7 +191,7 @@ class Simulation {
     Require("group-commits", kRecoveryLimit, [&, before = member.commits()] {
       if (member.commits() > before) return std::string();
       member.Poll();
-      return absl::StrCat("the group can't commit, with error ", member.last_error());
+      return absl::StrCat("the group's commits still fail with error ", member.last_error());
     });
   }
 
@@ -301,7 +301,7 @@ class Simulation {
         const int64_t end = need_records ? ledger_.RequiredEnd(partition) : 0;
         if (consumer.at_end() && consumer.position() >= end) continue;
         consumer.Poll();
-        problem = absl::StrCat(partition.name, " is readable up to offset ", consumer.position(), " of ",
+        problem = absl::StrCat(partition.name, " is readable only up to offset ", consumer.position(), " of ",
                                ledger_.RequiredEnd(partition), ", with error ", consumer.last_error());
       }
       return problem;
@@ -353,7 +353,8 @@ class Simulation {
       faulty_node_ = machine.id();
       report_.Trace(absl::StrCat("node ", machine.id(), " is drained"));
       machine.Drain();
-      Require("requests-end", kRecoveryLimit, [&] { return machine.drained() ? "" : "a controlled shutdown lasts"; });
+      Require("requests-end", kRecoveryLimit,
+              [&] { return machine.drained() ? "" : "a controlled shutdown is still running"; });
       ReadEverything();
     }
   }
@@ -370,14 +371,16 @@ class Simulation {
     if (last.has_damage() || first.has_damage()) return;
     const uint64_t logged_before = report_.CountOf(kOfflineCausesLogged);
     last.Drain();
-    Require("requests-end", kRecoveryLimit, [&] { return last.drained() ? "" : "a controlled shutdown lasts"; });
+    Require("requests-end", kRecoveryLimit,
+            [&] { return last.drained() ? "" : "a controlled shutdown is still running"; });
     first.Exit();
     first.Start().IgnoreError();
     Require("names-cause", kRecoveryLimit, [&] {
       for (const PartitionHistory* partition : ledger_.LivePartitions()) {
         const std::optional<PartitionInfo> info = cluster_.Find(partition->id);
         if (partition->replicas < brokers || !info.has_value() || info->leader != kNoNode) continue;
-        if (report_.CountOf(kOfflineCausesLogged) == logged_before) return partition->name + " is offline in silence";
+        if (report_.CountOf(kOfflineCausesLogged) == logged_before)
+          return partition->name + " is offline, and no log line names the cause,";
       }
       return std::string();
     });

@@ -28,7 +28,8 @@ void TransactionLedger::OnEnded(SentTransaction* transaction, bool committed) {
     Violate("fenced", absl::StrCat("a fenced producer commits transaction ", transaction->number));
   }
   if (transaction->committed && transaction->aborted) {
-    Violate("read-committed", absl::StrCat("transaction ", transaction->number, " was read, and is aborted"));
+    Violate("read-committed", absl::StrCat("transaction ", transaction->number,
+                                           " was aborted, but a read_committed consumer has read it"));
   }
 }
 
@@ -115,7 +116,7 @@ void TransactionLedger::OnRecord(size_t output, int64_t offset, absl::string_vie
     Violate("read-committed", where + ", which isn't committed");
   if (transaction.fenced) Violate("fenced", where + ", whose producer was fenced");
   if (readers_[output].offsets.try_emplace(number, offset).first->second != offset)
-    Violate("exactly-once", where + " again");
+    Violate("exactly-once", where + ", and also at another offset");
   transaction.committed = true;
 }
 
@@ -123,7 +124,8 @@ std::string TransactionLedger::UnstableOutput() const {
   for (size_t output = 0; output < readers_.size(); ++output) {
     const Reader& reader = readers_[output];
     if (reader.high_watermark >= 0 && reader.position >= reader.high_watermark) continue;
-    return absl::StrCat(NameOfOutput(output), " is stable up to ", reader.position, " of ", reader.high_watermark);
+    return absl::StrCat(NameOfOutput(output), " has a read_committed consumer stuck at offset ", reader.position,
+                        " (high watermark ", reader.high_watermark, ")");
   }
   return "";
 }
@@ -140,7 +142,8 @@ std::string TransactionLedger::PartialTransaction(const std::string& loop, int64
     return absl::StrCat("transaction ", transaction.number, " has input ", transaction.input, ", not ", next_input - 1);
   }
   if (committed_offset == next_input) return "";
-  return absl::StrCat(loop, " has the outputs of ", next_input, " inputs, and the offset ", committed_offset);
+  return absl::StrCat(loop, " has committed the outputs of ", next_input, " inputs, but its committed input offset is ",
+                      committed_offset);
 }
 
 }  // namespace quorate::cluster_simulator

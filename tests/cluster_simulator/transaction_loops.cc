@@ -117,7 +117,8 @@ class TransactionLoops::Process {
     if (is_fenced) loops_.cluster_->report().Count("producers fenced");
     dead_ = is_fenced || error == wire::kInvalidProducerIdMapping || error == wire::kInvalidTxnState ||
             error == wire::kTransactionAbortable || error == wire::kOutOfOrderSequenceNumber;
-    if (error == wire::kOutOfOrderSequenceNumber) ledger_.Violate("in-sequence", loop_.name + " gets a batch refused");
+    if (error == wire::kOutOfOrderSequenceNumber)
+      ledger_.Violate("in-sequence", loop_.name + " gets OUT_OF_ORDER_SEQUENCE_NUMBER for a batch");
     return error == wire::kNone;
   }
 

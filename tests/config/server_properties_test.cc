@@ -81,7 +81,7 @@ TEST_CASE("A server.properties of Kafka works as it is") {
   CHECK_FALSE(absl::StrContains(result.warnings, "listeners"));
 }
 
-TEST_CASE("A file for a broker alone, and one for a controller alone, work") {
+TEST_CASE("Broker-only and controller-only files are accepted") {
   const Result broker = Parse(
       "process.roles=broker\nnode.id=5\ncontroller.quorum.bootstrap.servers=localhost:9093\n"
       "listeners=PLAINTEXT://localhost:9092\ncontroller.listener.names=CONTROLLER\nlog.dirs=/d\nbroker.rack=r1\n");
@@ -98,14 +98,14 @@ TEST_CASE("A file for a broker alone, and one for a controller alone, work") {
   CHECK(controller.options->listeners == std::vector<Endpoint>{{"CONTROLLER", "::1", 9093}});
 }
 
-TEST_CASE("Overrides win over the file, and their mistakes are named without a line") {
+TEST_CASE("Overrides take precedence over the file, and an error in an override has no line number") {
   CHECK(Parse(kCombined, {{"num.partitions", "7"}}).options->num_partitions == 7);
   const Result bad = Parse(kCombined, {{"num.partitions", "many"}});
   REQUIRE_FALSE(bad.options.ok());
   CHECK(absl::StrContains(bad.options.status().message(), "server.properties: num.partitions=many: must be"));
 }
 
-TEST_CASE("Durations, numbers and switches reach their options") {
+TEST_CASE("Durations, numbers and booleans are parsed into their options") {
   const Result result = Parse(absl::StrCat(kCombined,
                                            "controller.quorum.election.timeout.ms=1000\n"
                                            "controller.quorum.fetch.timeout.ms=2000\n"
@@ -174,7 +174,7 @@ TEST_CASE("A short fetch timeout also lowers the default of quorate.quorum.silen
                           ":8: quorate.quorum.silence.min.ms=200: is 200 ms: it must not be longer than"));
 }
 
-TEST_CASE("Auto-join is for controllers of a dynamic quorum") {
+TEST_CASE("Auto-join applies only to controllers of a dynamic quorum") {
   const Result broker = Parse(
       "process.roles=broker\nnode.id=5\ncontroller.quorum.bootstrap.servers=localhost:9093\n"
       "listeners=PLAINTEXT://localhost:9092\ncontroller.listener.names=CONTROLLER\nlog.dirs=/d\n"
@@ -320,7 +320,7 @@ TEST_CASE("F-X08: a value can't forge lines in a message") {
   CHECK_FALSE(absl::StrContains(message, "\nFATAL"));
 }
 
-TEST_CASE("Kafka's keys that have no effect here are remarked on") {
+TEST_CASE("Kafka's keys that have no effect in quorate cause a warning") {
   const Result result = Parse(absl::StrCat(kCombined,
                                            "zookeeper.connect=z:2181\nlog.flush.interval.ms=1\n"
                                            "ssl.client.auth=none\nnum.partitions=2\nbroker.session.timeout.ms=100\n"
@@ -529,7 +529,7 @@ TEST_CASE("The authorizer's keys are read as Kafka reads them") {
   }
 }
 
-TEST_CASE("Shell syntax in a directory's name is kept, with a warning") {
+TEST_CASE("Shell syntax in a directory's name is taken literally, with a warning") {
   const std::pair<const char*, const char*> paths[] = {{"~/data", "'~' isn't expanded"},
                                                        {"${HOME}/data", "variables aren't expanded"},
                                                        {"\"/data\"", "quotes aren't removed"},
@@ -564,7 +564,7 @@ TEST_CASE("The error for a ZooKeeper-mode file lists the lines to add, and those
   CHECK(result.options->listeners.size() == 2);
 }
 
-TEST_CASE("The HTTP listener is off by default, and is an address") {
+TEST_CASE("The HTTP listener is off by default, and its address needs a port") {
   CHECK(Parse(kCombined).options->http_listener.empty());
   CHECK(Parse(absl::StrCat(kCombined, "quorate.http.listener=:9404\n")).options->http_listener == ":9404");
   CHECK(absl::StrContains(Parse(absl::StrCat(kCombined, "quorate.http.listener=9404\n")).options.status().message(),

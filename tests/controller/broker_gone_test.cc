@@ -35,7 +35,7 @@ int16_t ProposeIsr(Cluster& cluster, const PartitionId& id, std::initializer_lis
   return KafkaErrorOf(response->partitions[0].status);
 }
 
-TEST_CASE("a broker that can't reach the others can't get them fenced") {
+TEST_CASE("healthy brokers aren't fenced just because one broker reports them as unreachable") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
   cluster.CreateOn("t", {1, 2, 3});
@@ -51,7 +51,7 @@ TEST_CASE("a broker that can't reach the others can't get them fenced") {
   CHECK(cluster.log().size() == logged);
 }
 
-TEST_CASE("one report fences a broker whose heartbeats have stopped, unless it comes from the controller's node") {
+TEST_CASE("one report fences a broker whose heartbeats have stopped, unless the reporter is the controller's node") {
   ControllerConfig config = TestConfig();
   config.self = NodeId(GENERATE(3, 9));
   Cluster cluster(config);
@@ -62,7 +62,7 @@ TEST_CASE("one report fences a broker whose heartbeats have stopped, unless it c
   CHECK(Fences(cluster, Report(cluster, 3, 1)) == (config.self == NodeId(9)));
 }
 
-TEST_CASE("if two others can't reach a broker, it loses its leaderships and leaves each ISR that can spare it") {
+TEST_CASE("a broker that two others can't reach hands over leadership and leaves each ISR that stays large enough") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
   const PartitionId three = cluster.CreateOn("three", {1, 2, 3});
@@ -88,7 +88,7 @@ TEST_CASE("if two others can't reach a broker, it loses its leaderships and leav
   CHECK(ProposeIsr(cluster, three, {1, 2, 3}) == 0);
 }
 
-TEST_CASE("a leader resigns in favor of an ISR member, and each resignation doubles the wait for rebalancing") {
+TEST_CASE("a leader resigns in favor of an ISR member, and each resignation doubles its wait to lead again") {
   ControllerConfig config = TestConfig();
   config.broker_session_timeout = absl::Hours(10);
   Cluster cluster(config);

@@ -30,7 +30,7 @@ absl::Status Alter(Cluster& cluster, const ConfigResource& resource, std::vector
   return response->resources[0].status;
 }
 
-TEST_CASE("a topic is created with configs, and they are deleted with it") {
+TEST_CASE("a topic's configs are created and deleted with the topic") {
   Cluster cluster;
   cluster.Start({1});
   CreateTopicsRequest::Topic topic{"t", 1, 1};
@@ -147,7 +147,7 @@ TEST_CASE("broker settings are set for one broker or as the cluster default") {
   CHECK(cluster.image()->BrokerConfigs(NodeId(1)) == ConfigMap{{"log.retention.ms", "6"}});
 }
 
-TEST_CASE("config changes are refused while the cluster may still contain nodes of the first release") {
+TEST_CASE("config changes are refused while the cluster is at quorate.version 0") {
   ControllerConfig config = TestConfig();
   config.quorate_version_max = 0;
   Cluster cluster(config);

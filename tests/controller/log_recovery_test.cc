@@ -101,7 +101,7 @@ TEST_CASE("a replica leaves the ELR") {
   ProofCluster c("2");
   c.Stop({3, 2});
   REQUIRE(c.At(c.id).elr == Nodes({2}));
-  SECTION("when its broker restarts without proof") { c.Restart(2, false); }
+  SECTION("when its broker restarts and may have lost data") { c.Restart(2, false); }
   SECTION("when it is unregistered") { REQUIRE(c.Take(c.controller().UnregisterBroker({NodeId(2)}, c.ctx())).ok()); }
   SECTION("when min.insync.replicas changes") {
     REQUIRE(c.Configure(kProofTopic, "retention.ms", "1000").ok());
@@ -141,7 +141,7 @@ TEST_CASE("min.insync.replicas from the controller's properties file becomes the
   CHECK(c.At(plain).elr.empty());
 }
 
-TEST_CASE("if no broker has proof, the replica with the best log is elected once every replica has reported") {
+TEST_CASE("if all brokers may have lost data, the replica with the best log is elected once all have reported") {
   ProofCluster c(GENERATE("1", "2", "3"));
   c.RestartAllWithoutProof();
   CHECK(absl::StrContains(c.Report(1, {3, 900, 900}), "logs of these brokers: 2,3"));
@@ -184,7 +184,7 @@ TEST_CASE("a longer log with a hole wins the election over a shorter intact log"
   CHECK(c.At(c.id).leader == NodeId(2));
 }
 
-TEST_CASE("a sole replica without proof leads again, and its leader epoch is marked as possibly losing data") {
+TEST_CASE("a sole replica that may have lost data leads again, and its new leader epoch is marked as lossy") {
   ProofCluster c("1");
   const PartitionId sole = c.CreateOn("sole", {1});
   c.Stop({1});
@@ -201,11 +201,11 @@ TEST_CASE("an unclean election takes the best log that was reported") {
   c.Report(2, {0, 10, 10});
   c.Report(3, {0, 20, 20});
   REQUIRE(c.At(c.id).leader == kNoNode);
-  SECTION("by the setting") {
+  SECTION("triggered by unclean.leader.election.enable") {
     REQUIRE(c.Configure(kProofTopic, "unclean.leader.election.enable", "true").ok());
     c.PartitionSweeper();
   }
-  SECTION("by an operator") {
+  SECTION("requested by an operator") {
     ElectLeadersRequest request;
     request.unclean = true;
     REQUIRE(c.Take(c.controller().ElectLeaders(request, c.ctx())).ok());
@@ -214,7 +214,7 @@ TEST_CASE("an unclean election takes the best log that was reported") {
   CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
 }
 
-TEST_CASE("a replica in a failed directory loses its roles, and wins no unclean election") {
+TEST_CASE("a replica in a failed directory loses leadership and ISR membership, and wins no unclean election") {
   ProofCluster c("2");
   const ReportLogsRequest offline{NodeId(1), c.Beat(1).epoch, {{c.id, c.At(c.id).leader_epoch, {}, true}}};
   REQUIRE(c.Take(c.controller().ReportLogs(offline, c.ctx())).ok());
@@ -254,7 +254,7 @@ TEST_CASE("a replica whose directory fails after it has reported the best log is
   }
 }
 
-TEST_CASE("a broker without proof is removed from many ELRs a few records at a time") {
+TEST_CASE("a broker that may have lost data is removed from many ELRs a few records at a time") {
   ControllerConfig config = TestConfig();
   config.slice_records = 4;
   ProofCluster c("2", config, 20);
@@ -266,7 +266,7 @@ TEST_CASE("a broker without proof is removed from many ELRs a few records at a t
   for (int32_t p = 0; p < 20; ++p) CHECK(c.At({c.id.topic, p}).elr.empty());
 }
 
-TEST_CASE("below quorate.version 3, the last ISR member needs proof to lead, and records have no extended fields") {
+TEST_CASE("below quorate.version 3, the last ISR member must prove it lost no data, and no record is extended") {
   ControllerConfig config = TestConfig();
   config.quorate_version_max = 2;
   ProofCluster c("2", config);

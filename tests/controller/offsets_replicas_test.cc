@@ -24,7 +24,7 @@ void GrowIsrTo(Cluster& c, const PartitionId& id, const ReplicaList& isr) {
               .status.ok());
 }
 
-TEST_CASE("the offsets topic gets replicas as brokers come, up to the configured number") {
+TEST_CASE("the offsets topic gains replicas as brokers join, up to the configured number") {
   Cluster c;
   c.Start({1});
   const PartitionId offsets = c.CreateOn("__consumer_offsets", {1});
@@ -55,7 +55,7 @@ TEST_CASE("__transaction_state gets replicas up to its own configured replicatio
   CHECK(c.At(transactions).replicas.size() == 2);
 }
 
-TEST_CASE("the offsets topic keeps its replicas") {
+TEST_CASE("the offsets topic gains no replicas") {
   ControllerConfig config = TestConfig();
   SECTION("if it already has the configured number") { config.offsets_replication_factor = 1; }
   SECTION("if quorate.version is below 3") { config.quorate_version_max = 2; }

@@ -149,7 +149,7 @@ TEST_CASE("F-B03: a broker that lost its disk leaves all ISRs before it is regis
   together.CheckEach([](const PartitionInfo& p) { return p.leader == kNoNode && p.isr.size() == 2; });
 }
 
-TEST_CASE("F-B06: after a power loss, the first broker to return becomes leader, slice by slice") {
+TEST_CASE("F-B06: after a power loss, the first broker to return takes over the partitions a few at a time") {
   Large large;
   large.cluster.Pass(absl::Seconds(10));
   REQUIRE(large.cluster.Take(large.cluster.controller().Tick(large.cluster.ctx())).ok());

@@ -28,7 +28,7 @@ std::vector<NodeId> TickOnce(Cluster& cluster) {
   return ticked->fenced;
 }
 
-TEST_CASE("F-B06: after a power loss the ISR is complete, and a returning broker leads in a new epoch") {
+TEST_CASE("F-B06: after a power loss the ISR keeps all its members, and a returning broker leads in a new epoch") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
   const PartitionId p = cluster.CreateOn("t", {3, 1, 2});

@@ -87,7 +87,7 @@ TEST_CASE("a reassignment replaces a fenced broker even if another replica's bro
   CHECK(c.now_is().replicas == Nodes({1, 4, 3}));
 }
 
-TEST_CASE("a cancellation returns to the original replicas, also after a second reassignment") {
+TEST_CASE("a cancellation restores the original replicas, even after a second reassignment") {
   Reassigning c({1, 2});
   CHECK(c.Cancel() == kNoReassignmentInProgress);
   REQUIRE(c.MoveTo({1, 3}) == 0);

@@ -90,7 +90,7 @@ TEST_CASE("each filter reports the ACLs that it selects, and each ACL is deleted
   CHECK(cluster.image()->state().acls().table()->size() == 1);
 }
 
-TEST_CASE("a deletion that matches too much, or scans too much, deletes nothing") {
+TEST_CASE("DeleteAcls is refused if it would match or scan too many ACLs") {
   Cluster cluster;
   std::vector<AclBinding> acls;
   for (int i = 0; i < 250; ++i) acls.push_back(ReadAcl(std::to_string(i)));
@@ -102,7 +102,7 @@ TEST_CASE("a deletion that matches too much, or scans too much, deletes nothing"
   CHECK(refusal(8001, {.principal = "User:none"}) == kPolicyViolation);
 }
 
-TEST_CASE("Q36: SCRAM users are refused with Kafka's codes") {
+TEST_CASE("Q36: invalid changes to SCRAM users are refused with Kafka's error codes") {
   Cluster cluster;
   metadata::ScramCredentialRecord unknown = SetUser("m"), short_key = SetUser("k");
   unknown.mechanism = static_cast<ScramMechanism>(3);

@@ -312,7 +312,7 @@ TEST_CASE("an assignment that doesn't fit into a record is refused, and the grou
   CHECK(one.Synced().assignment == "x");
 }
 
-TEST_CASE("a join is refused when the members' metadata would exceed a few batches", "[groups]") {
+TEST_CASE("a join is refused if the members' total metadata would be too large to store", "[groups]") {
   Desk desk({.batch_bytes_max = 10'000});
   int16_t error = 0;
   int members = 0;

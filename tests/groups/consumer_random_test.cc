@@ -79,7 +79,7 @@ TEST_CASE("the random runs of consumer groups find seeded bugs") {
       const GroupLife life = LiveAsConsumers(seed);
       if (!life.violations.empty() || !life.settled) found = seed;
     }
-    INFO(id << ", " << what << ", survives");
+    INFO("no run found the seeded bug " << id << ": " << what);
     CHECK(found != 0);
   }
 }

@@ -39,7 +39,7 @@ void Damage(Xoshiro* random, std::string* bytes) {
   }
 }
 
-TEST_CASE("damaged records do no harm", "[groups]") {
+TEST_CASE("a coordinator still answers requests after it replays a damaged record", "[groups]") {
   const std::vector<Record> log = SomeLog();
   REQUIRE(log.size() > 5);
   Xoshiro random(9);

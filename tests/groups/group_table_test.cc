@@ -67,7 +67,7 @@ TEST_CASE("a coordinator refuses members beyond its limit until others have left
   Beat(&desk, "b", 0);
 }
 
-TEST_CASE("a coordinator at its member limit takes a static member back, but no new one", "[groups]") {
+TEST_CASE("a coordinator at its member limit lets a static member rejoin, but refuses a new member", "[groups]") {
   Desk desk({.initial_rebalance_delay = absl::ZeroDuration(), .total_members_max = 1});
   SECTION("in a classic group") {
     Member(&desk, {.instance = "first"}).Settle();

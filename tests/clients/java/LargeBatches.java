@@ -30,7 +30,9 @@ public class LargeBatches {
                 consumer.seek(partition, offset);
                 List<String> read = new ArrayList<>();
                 consumer.poll(Duration.ofSeconds(60)).forEach(record -> read.add(record.value()));
-                if (!read.equals(List.of(value))) throw new IllegalStateException(args[i] + " gave other records");
+                if (!read.equals(List.of(value))) {
+                    throw new IllegalStateException(args[i] + ": the records read differ from the record written");
+                }
             }
         }
         System.out.println("ok: " + (args.length - 1) + " topics");
