@@ -41,7 +41,7 @@ class Load:
 
     def acknowledged(self) -> int:
         if self.process.poll() is not None:
-            sys.exit(f"FAILED: the producer ended: {self.output.read_text()[-1000:]}")
+            sys.exit(f"FAILED: the producer exited unexpectedly: {self.output.read_text()[-1000:]}")
         counts = self.lines("acknowledged")
         return int(counts[-1][0]) if counts else 0
 
@@ -50,15 +50,16 @@ class Load:
         wait_until(f"{records} more records are acknowledged", lambda: self.acknowledged() >= enough)
 
     def gaps(self) -> list[tuple[float, float]]:
-        """Returns the start and end, in monotonic time, of each period in which a partition accepted no record."""
+        """Returns the start and end, in monotonic time, of each period when one partition acknowledged nothing."""
         return [(float(began), float(ended)) for began, ended in self.lines("gap")]
 
     def sent_times(self, verdict: str) -> list[float]:
-        """Returns the monotonic send times of the records whose verdict is "lost" or "twice". Call finish first."""
+        """Returns the monotonic send times of lost ("lost") or duplicated ("twice") records. Call finish() first."""
         return [float(sent) for (sent,) in self.lines(verdict)]
 
     def finish(self) -> str:
-        """Stops the producer and returns its summary. Each acknowledged record must be read back once and in order."""
+        """Stops the producer and returns its summary. Fails unless it read back every acknowledged record exactly once
+        and in order."""
         self.process.terminate()
         code = self.process.wait(3 * TIMEOUT_S)
         verdict = self.output.read_text().splitlines()[-1]

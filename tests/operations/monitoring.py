@@ -2,7 +2,7 @@
 
     monitoring.py PROGRAM quick              one fault; ctest runs this
     monitoring.py PROGRAM faults             injects ten faults and measures how soon each is reported
-    monitoring.py PROGRAM survey             faults that show only when each broker is queried
+    monitoring.py PROGRAM survey             faults that are detected only by querying each broker
     monitoring.py PROGRAM prometheus         promtool, and the shipped queries on a real Prometheus
     monitoring.py PROGRAM page DIRECTORY     the page in headless Chromium; the screenshots go to DIRECTORY
 
@@ -76,7 +76,7 @@ def produce(nodes: Nodes, topic: str, count: int, size: int = 100) -> None:
     producer = Producer({"bootstrap.servers": nodes.servers, "message.max.bytes": 1 << 24, "log_level": 0})
     for i in range(count):
         producer.produce(topic, bytes(size), partition=i % 3)
-    require(producer.flush(TIMEOUT_S) == 0, "records stay unsent")
+    require(producer.flush(TIMEOUT_S) == 0, "the producer timed out with undelivered records")
 
 
 def commit(nodes: Nodes, group: str, topic: str, offset: int) -> None:
@@ -125,7 +125,7 @@ def expect(nodes: Nodes, kind: str, inject: Callable[[], object], fault: str) ->
     seconds = {}
 
     def watch(view: str) -> None:
-        wait_until(f"{view} names {kind}", views[view], 60)
+        wait_until(f"the {view} view reports {kind}", views[view], 60)
         seconds[view] = time.monotonic() - began
 
     threads = [threading.Thread(target=watch, args=(view,)) for view in views]
@@ -133,21 +133,22 @@ def expect(nodes: Nodes, kind: str, inject: Callable[[], object], fault: str) ->
         thread.start()
     for thread in threads:
         thread.join()
-    require(len(seconds) == len(views), f"{fault}: only {list(seconds)} named {kind}")
+    require(len(seconds) == len(views), f"{fault}: only the views {list(seconds)} reported {kind}")
     print(f"{fault}: {kind} after", ", ".join(f"{seconds[view]:.1f} s ({view})" for view in views), flush=True)
 
 
 def quick(nodes: Nodes) -> None:
     start_with_data(nodes)
     await_health(nodes)
-    require(all(get(f"http://{address(nodes, 1)}/health/{probe}")[0] == 200 for probe in ("live", "ready")), "unready")
+    require(all(get(f"http://{address(nodes, 1)}/health/{probe}")[0] == 200 for probe in ("live", "ready")),
+            "a healthy node fails its liveness or readiness probe")
     require(total(nodes, "quorate_produced_records_total") == 30, "produced records are miscounted")
-    wait_until("the lag is a metric, once",
+    wait_until("the lag metrics of all nodes add up to 18",
                lambda: total(nodes, 'quorate_group_lag_records{group="billing",topic="orders"}') == 18)
-    wait_until("the page has the lag", lambda: [row["lag"] for row in status(nodes, 1)["groups"]["rows"]] == [18])
+    wait_until("the page shows the lag", lambda: [row["lag"] for row in status(nodes, 1)["groups"]["rows"]] == [18])
     for histogram in ("request", "journal_flush", "quorum_commit", "quorum_append"):
         series = f"quorate_{histogram}_duration_seconds_count"
-        wait_until(f"{histogram} has latencies", lambda series=series: total(nodes, series) > 0)
+        wait_until(f"the {histogram} histogram has samples", lambda series=series: total(nodes, series) > 0)
 
     nodes.tool("configs", "--alter", "--topic", "orders", "--add-config", "max.message.bytes=1000")
     wait_until("a large record is refused", lambda: produce(nodes, "orders", 1, 2000) or total(
@@ -162,9 +163,10 @@ def quick(nodes: Nodes) -> None:
 
     nodes.tool("topics", "--create", "--topic", "sole", "--replica-assignment", 3)
     nodes.kill(3)
-    wait_until("health names the broker", lambda: "broker_fenced: broker 3 " in health(nodes).stdout)
-    require(health(nodes).returncode == 1, "health exits with 0")
-    wait_until("the page names the partition", lambda: "sole-0" in str(status(nodes, 1)["problems"]))
+    wait_until("`quorate health` reports broker 3 as fenced",
+               lambda: "broker_fenced: broker 3 " in health(nodes).stdout)
+    require(health(nodes).returncode == 1, "`quorate health` doesn't exit with 1 although a broker is fenced")
+    wait_until("the page reports sole-0 as a problem", lambda: "sole-0" in str(status(nodes, 1)["problems"]))
     for line in (r'topic_created topic=orders partitions=6 .* principal="User:ANONYMOUS" client=.* address=\S+',
                  r'config_changed topic=orders changes="max.message.bytes=1000" principal=',
                  r'produce_refused error=MESSAGE_TOO_LARGE batches=1 topic="orders"',
@@ -172,10 +174,12 @@ def quick(nodes: Nodes) -> None:
                  r"fencing broker=3 state=fenced",
                  r"partitions_changed partitions=\d+ new_leaders=[1-9]\d* isr_shrinks=[1-9]",
                  r"leaders_lost partitions=1 first=sole-0"):
-        wait_until(f"a log has {line}", lambda line=line: any(re.search(line, nodes.log(node)) for node in IDS))
+        wait_until(f"a node's log matches {line}",
+                   lambda line=line: any(re.search(line, nodes.log(node)) for node in IDS))
     nodes.kill(2)
-    wait_until("node 1 isn't ready", lambda: get(f"http://{address(nodes, 1)}/health/ready")[0] == 503)
-    require(get(f"http://{address(nodes, 1)}/health/live")[0] == 200, "a node without a quorum counts as dead")
+    wait_until("node 1 reports that it isn't ready", lambda: get(f"http://{address(nodes, 1)}/health/ready")[0] == 503)
+    require(get(f"http://{address(nodes, 1)}/health/live")[0] == 200,
+            "a running node fails its liveness probe when the quorum is lost")
 
 
 def faults(nodes: Nodes) -> None:
@@ -202,7 +206,7 @@ def faults(nodes: Nodes) -> None:
     nodes.start(*IDS)
     nodes.wait_until_healthy()
     nodes.create_topic("orders", 6)
-    require(not nodes.any_log_has("WARN"), "a healthy start warns")
+    require(not nodes.any_log_has("WARN"), "a node logs a warning during a normal start")
     expect(nodes, "internal_topic_replicas", lambda: commit(nodes, "billing", "orders", 0),
            "the offsets get one replica")
     for node in IDS:
@@ -260,7 +264,7 @@ def survey(nodes: Nodes) -> None:
     first = status(nodes, 1)
     nodes.processes[4].send_signal(signal.SIGCONT)
     require("unknown" not in str(first["quorum"]) and all(each["disks"] for each in first["brokers"][:3]),
-            f"a broker that hangs hides the others from the first view: {first}")
+            f"while broker 4 hangs, the status page lacks data about the other nodes: {first}")
 
     nodes.tool("health", "--wait", 60)
     for _ in range(2):  # the second write carries the first write's high watermark to the follower
@@ -343,13 +347,13 @@ def prometheus(nodes: Nodes) -> None:
                 # Two kinds of alert may fire: the machine's real disk may be nearly full, and the group `billing` has
                 # no consumer.
                 require(not query(rule["expr"]) or bool(re.search("Disk|FallsBehind", rule["alert"])),
-                        f"{rule['alert']} fires in health")
+                        f"{rule['alert']} fires although the cluster is healthy")
                 for name in re.findall(r"quorate_\w+", rule["expr"]):
                     require(bool(query(name)), f"{rule['alert']} uses {name}, which has no samples")
             nodes.tool("topics", "--create", "--topic", "sole", "--replica-assignment", 3)
             nodes.kill(3)
             wanted = {"QuorateNodeDown", "QuorateUnavailable", "QuorateAtRisk"}
-            wait_until(f"{wanted} are pending",
+            wait_until(f"the alerts {wanted} are pending",
                        lambda: wanted <= {row["metric"]["alertname"] for row in query("ALERTS")})
             print(f"{len(panels)} panels have data; {len(rules)} rules evaluate, and {len(wanted)} saw a dead broker")
         finally:
@@ -378,12 +382,14 @@ def page(nodes: Nodes) -> None:
         nodes.create_topic(f"wide-{i}", 2000)
     nodes.tool("topics", "--create", "--topic", "sole", "--replica-assignment", "2,3")
     nodes.kill(3)
-    wait_until("the page has the fault", lambda: "partitions_offline" in str(status(nodes, 1)["problems"]))
-    wait_until("the page has all groups", lambda: status(nodes, 1)["groups"]["matching"] == 3)
+    wait_until("the page reports the offline partition",
+               lambda: "partitions_offline" in str(status(nodes, 1)["problems"]))
+    wait_until("the page lists all groups", lambda: status(nodes, 1)["groups"]["matching"] == 3)
     shown = render("broken", "topic=wide-0", 1500)
     require("broker 3 is fenced" in shown and "2,000 under-replicated" in shown, shown)
-    require(">follower<" in shown, f"the quorum is unknown: {shown}")
-    require("&lt;img src=x" in shown and shown.count("<") < 10_000, "the markup is lost, or the page is too large")
+    require(">follower<" in shown, f"the page shows no follower of the quorum: {shown}")
+    require("&lt;img src=x" in shown and shown.count("<") < 10_000,
+            "the page doesn't show the HTML in a group id as escaped text, or the page is too large")
     print(f"With 10,000 partitions the page has {shown.count('</')} elements")
 
 

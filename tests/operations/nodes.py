@@ -26,7 +26,7 @@ def wait_until(what: str, condition: Callable[[], bool], timeout_s: float = TIME
     deadline = time.monotonic() + timeout_s
     backoff_s = 0.05
     while not condition():
-        require(time.monotonic() < deadline, f"waited {timeout_s:.0f} s until {what}")
+        require(time.monotonic() < deadline, f"timed out after {timeout_s:.0f} s while waiting until {what}")
         time.sleep(backoff_s)
         backoff_s = min(1.5 * backoff_s, 1.0)
 

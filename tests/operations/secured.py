@@ -28,7 +28,7 @@ AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 @dataclass
 class Clients:
-    """The clients' login settings. `stranger` has invalid credentials. The other fields are for a super user."""
+    """The clients' login settings. `stranger` has invalid credentials. The other fields log in as a super user."""
 
     user: Path  # the properties file for the admin commands
     stranger: Path
@@ -54,7 +54,7 @@ def secure_listeners(nodes: Nodes, broker: str, controller: str, protocol: str) 
 
 
 def connect_with_plain(port: int) -> socket.socket:
-    """Logs in with SASL/PLAIN. With SaslHandshake v0, the token and the response to it travel without Kafka headers."""
+    """Logs in with SASL/PLAIN. After SaslHandshake v0, the token and its response have no Kafka headers."""
     with ExitStack() as stack:
         connection = stack.enter_context(connect_openly(port))
         for frame in (struct.pack(">hhihh5s", 17, 0, 0, -1, 5, b"PLAIN"), f"\0inter_broker_user\0{PASSWORD}".encode()):
@@ -187,36 +187,37 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
         nodes.wait_until_ready()
         wait_until("all replicas are in sync", is_in_sync)
     read = succeed("console-consumer", "--topic", "t", "--partition", 0, "--offset", "earliest", "--max-messages", 2)
-    require(read == "one\ntwo\n", f"the topic has {read!r}")
+    require(read == "one\ntwo\n", f"the topic has the wrong records after the kills: {read!r}")
 
     refused = command(stranger, "topics", "--list", "--timeout-ms", 3_600_000)
-    require(refused.returncode == 1, "a stranger lists the topics")
+    require(refused.returncode == 1, "listing topics with invalid credentials doesn't exit with 1")
     require("login as 'user1'" in refused.stderr or "certificate" in refused.stderr, refused.stderr)
     for complaint in (nodes.commands[0].communicate(timeout=TIMEOUT_S)[1],
                       command(careless, "topics", "--list", "--timeout-ms", 3_600_000).stderr):
         require("expects TLS" in complaint or "requires a SASL login" in complaint, complaint)
-        require(PASSWORD not in complaint, "a stray line of a client's file is shown")
+        require(PASSWORD not in complaint, "an error message leaks a password from the client's properties file")
     nodes.commands.clear()
     described = succeed("configs", "--describe", "--all", "--entity-type", "brokers", "--entity-name", 1)
     for secret in (PASSWORD, "PRIVATE KEY"):
-        require(secret not in described and not nodes.any_log_has(secret), "a secret is shown")
-    require(not nodes.any_log_has("no effect"), "a security key is said to have no effect")
+        require(secret not in described and not nodes.any_log_has(secret),
+                "a secret leaks into a log or into the output of `configs --describe`")
+    require(not nodes.any_log_has("no effect"), "a log wrongly says that a security setting has no effect")
 
 
 def enter_without_certificate(nodes: Nodes) -> None:
     """A TLS port refuses plaintext clients, and TLS clients that have no certificate (W13 in ways_in.py)."""
     context = ssl.create_default_context(cafile=nodes.folder / "ca.crt")
     for port in (*nodes.broker_ports.values(), *nodes.controller_ports.values()):
-        require(not serves_kafka(connect(port)), "a TLS port serves plain Kafka")
-        require(call_grpc(port, "Admin/DescribeCluster") is None, "a TLS port serves plain gRPC")
+        require(not serves_kafka(connect(port)), "a TLS port wrongly serves a plaintext Kafka client")
+        require(call_grpc(port, "Admin/DescribeCluster") is None, "a TLS port wrongly serves a plaintext gRPC client")
         require(not serves_kafka(context.wrap_socket(connect(port), server_hostname="127.0.0.1")),
-                "a client without a certificate is served")
+                "a TLS port wrongly serves a client without a certificate")
 
 
 def replace_a_node(nodes: Nodes) -> None:
     """Puts a server with an untrusted certificate on a voter's port. The other nodes must refuse it, and must not fall
-    back to plaintext (W14). Then checks that an unsupported or misspelled security setting stops a node from starting
-    (W15)."""
+    back to plaintext (W14 in ways_in.py). Then checks that an unsupported or misspelled security setting stops a node
+    from starting (W15)."""
     nodes.kill(3)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(nodes.folder / "stranger.crt", nodes.folder / "stranger.key")
@@ -226,11 +227,11 @@ def replace_a_node(nodes: Nodes) -> None:
         while refusals < 3:
             try:
                 context.wrap_socket(server.accept()[0], server_side=True).close()
-                require(False, "a node accepts a stranger's certificate")
+                require(False, "a node wrongly accepts an untrusted certificate")
             except (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError):
                 pass  # the node gave up on this connection attempt
             except ssl.SSLError as error:
-                require("ALERT_UNKNOWN_CA" in str(error), f"a node's handshake ends with {error}")
+                require("ALERT_UNKNOWN_CA" in str(error), f"a node's handshake fails with an unexpected error: {error}")
                 refusals += 1
     for key in ("create.topic.policy.class.name", "listener.name.replication-9091.ssl.client.auht"):
         result = subprocess.run([nodes.program, "server", nodes.write_config(3), "--override", f"{key}=required"],
@@ -240,11 +241,11 @@ def replace_a_node(nodes: Nodes) -> None:
 
 def forget_the_authorizer(nodes: Nodes) -> None:
     warning = "event=scram_without_authorizer listener=CONTROLLER"
-    require(not nodes.any_log_has(warning), "a node with an authorizer warns of its absence")
+    require(not nodes.any_log_has(warning), "a node that has an authorizer wrongly warns that it has none")
     nodes.kill(3)
     del nodes.settings[3]["authorizer.class.name"]
     nodes.start(3)
-    wait_until("it warns that SCRAM users can be peers", lambda: warning in nodes.log(3))
+    wait_until("node 3 warns that it uses SCRAM without an authorizer", lambda: warning in nodes.log(3))
 
 
 def main() -> None:

@@ -33,10 +33,11 @@ def renew(nodes: Nodes, ports: list[int], *login: object) -> None:
     command = [nodes.program, "configs", "--bootstrap-server", nodes.servers, *login, "--alter", "--broker", 1,
                "--add-config", f"listener.name.secure.ssl.keystore.location={foreign}"]
     result = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
-    require("refuse its own certificate" in result.stderr, f"the brokers would refuse each other: {result.stderr}")
+    require("refuse its own certificate" in result.stderr,
+            f"switching to an untrusted certificate isn't refused with the expected error: {result.stderr}")
     make_key_store(nodes.folder, "node.pem", "ca")
     renewed = (nodes.folder / "node.crt").read_text()
-    wait_until("all nodes show the new certificate",
+    wait_until("all nodes present the new certificate",
                lambda: all(ssl.get_server_certificate(("127.0.0.1", port)) == renewed for port in ports))
 
 
@@ -77,7 +78,8 @@ def main() -> None:
             nodes.create_topic(topic, 3)
         for method in ("Admin/CreateAcls", "Admin/DeleteAcls"):
             trailers = call_grpc(nodes.broker_ports[1], method, b"\x78\x01")  # the payload marks the call as forwarded
-            require(b"No Authorizer" in (trailers or b""), f"{method} works without an authorizer")
+            require(b"No Authorizer" in (trailers or b""),
+                    f"{method} doesn't fail with 'No Authorizer' although the cluster has no authorizer")
         issue(nodes.folder, "ca", None)
         store, trust = make_key_store(nodes.folder, "node.pem", "ca"), nodes.folder / "ca.crt"
         ports = free_ports(2 * len(IDS))
@@ -129,11 +131,12 @@ def main() -> None:
             print(load.finish())
 
         as_app = ("--command-config", client_config(nodes.folder, trust, "app", "a-secret"))
-        require(topics(nodes, *as_app, "--create", "--topic", "denied").returncode != 0, "a user without ACLs got in")
+        require(topics(nodes, *as_app, "--create", "--topic", "denied").returncode != 0,
+                "a user without ACLs is wrongly allowed to create a topic")
         created = topics(nodes, *as_node, "--create", "--topic", "allowed")
         require(created.returncode == 0, created.stderr)
         require(not nodes.any_log_has("event=halt "), "a node halted")
-        require(not nodes.any_log_has("n-secret"), "a log shows a password")
+        require(not nodes.any_log_has("n-secret"), "a log leaks a password")
 
 
 if __name__ == "__main__":

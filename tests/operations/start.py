@@ -50,7 +50,7 @@ def await_line(process: subprocess.Popen[bytes], log: Path, pattern: str) -> re.
                lambda: bool(re.search(pattern, log.read_text())) or process.poll() is not None)
     match = re.search(pattern, log.read_text())
     if match is None:
-        sys.exit(f"FAILED: the program ended before '{pattern}'")
+        sys.exit(f"FAILED: the program exited before it printed '{pattern}'")
     return match
 
 
@@ -92,19 +92,22 @@ def check_dev(folder: Path) -> None:
         write(f"127.0.0.1:{port}", b"hello")
         with urllib.request.urlopen(page, timeout=TIMEOUT_S) as response:
             require(b"<title>quorate" in response.read(), "there is no status page")
-        require("--port" in refusal("dev", "--port", port, TMPDIR=str(temporary)), "a port in use has no remedy")
+        require("--port" in refusal("dev", "--port", port, TMPDIR=str(temporary)),
+                "the error for a port in use doesn't suggest --port")
     require(not list(temporary.iterdir()), "dev leaves its temporary data behind")
-    require("WARN" not in log.read_text(), f"dev warns: {log.read_text()}")
+    require("WARN" not in log.read_text(), f"dev logs an unexpected warning: {log.read_text()}")
 
     for value in (b"first", b"second"):
         with running(log, "dev", "--nodes", 3, "--port", 0, "--dir", folder / "kept") as dev:
             servers = await_line(dev, log, r"bootstrap servers +(\S+)\n")[1]
             write(servers, value)
-            require(read_first(servers) == b"first", "--dir loses records")
-    require("a cluster of 3 nodes" in refusal("dev", "--port", 0, "--dir", folder / "kept"), "--nodes may change")
+            require(read_first(servers) == b"first", "dev with --dir loses the first record")
+    require("a cluster of 3 nodes" in refusal("dev", "--port", 0, "--dir", folder / "kept"),
+            "the error for a changed --nodes doesn't give the stored cluster's size")
     with running(log, "dev", "--secure", "--port", 0, "--dir", folder / "secured") as dev:
         await_line(dev, log, "kcat -F")
-    require("Add --secure" in refusal("dev", "--port", 0, "--dir", folder / "secured"), "a secured cluster opens")
+    require("Add --secure" in refusal("dev", "--port", 0, "--dir", folder / "secured"),
+            "the error for restarting a secured cluster without --secure doesn't suggest that flag")
 
 
 def check_compose(folder: Path) -> None:
@@ -137,7 +140,7 @@ def check_compose(folder: Path) -> None:
             await_line(process, folder / f"{name}.log", READY)
         for host, port in (("127.0.0.1", 19092), ("localhost", 9092)):
             wanted = {f"{host}:{ports[f'{name}:{port}']}" for name in services}
-            wait_until(f"clients learn of {wanted}", lambda wanted=wanted: advertised(min(wanted)) == wanted)
+            wait_until(f"the brokers advertise {wanted}", lambda wanted=wanted: advertised(min(wanted)) == wanted)
         write(f"localhost:{ports['localhost:9092']}", b"hello")
         for name in services:
             log = (folder / f"{name}.log").read_text()
@@ -167,19 +170,24 @@ def check_containers(folder: Path) -> None:
         await_line(node, log, f"(?s)cluster shop.*{READY}")
         require(advertised(f"127.0.0.1:{inner}") == {f"127.0.0.1:{inner}"}, "the inner listener has a wrong address")
         require(advertised(f"127.0.0.1:{outer}") == {f"localhost:{outer}"}, "the outer listener has a wrong address")
-        require(not re.search("WARN|warning", log.read_text()), "a healthy start warns")
+        require(not re.search("WARN|warning", log.read_text()), "the node logs a warning during a normal start")
         write(f"localhost:{outer}", b"first")
     bitnami = {name.replace("KAFKA_", "KAFKA_CFG_"): value for name, value in apache.items()}
     with running(log, "server", "--env", **bitnami) as node:
         await_line(node, log, f"(?s)cluster shop.*{READY}")
-        require(read_first(f"localhost:{outer}") == b"first", "the directory was formatted again")
-    require("belong to cluster shop" in refusal("server", "--env", CLUSTER_ID="other", **apache), "the id may change")
-    require("Java classes" in refusal("server", "--env", KAFKA_AUTHORIZER_CLASS_NAME="A", **apache), "it runs open")
-    require("\n  process.roles=" in refusal("server", "--env", KAFKA_ZOOKEEPER_CONNECT="127.0.0.1:1"), "no remedy")
+        require(read_first(f"localhost:{outer}") == b"first",
+                "the first record is lost after a restart; the directory may have been formatted again")
+    require("belong to cluster shop" in refusal("server", "--env", CLUSTER_ID="other", **apache),
+            "the error for a changed CLUSTER_ID doesn't name the stored cluster id")
+    require("Java classes" in refusal("server", "--env", KAFKA_AUTHORIZER_CLASS_NAME="A", **apache),
+            "the error for a custom authorizer doesn't say that Java classes can't be loaded")
+    require("\n  process.roles=" in refusal("server", "--env", KAFKA_ZOOKEEPER_CONNECT="127.0.0.1:1"),
+            "the error for a ZooKeeper configuration doesn't suggest process.roles")
 
     dynamic = apache | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "", "KAFKA_LOG_DIRS": str(folder / "dynamic"),
                         "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": f"127.0.0.1:{controller},127.0.0.1:{peer}"}
-    require("first voters" in refusal("server", "--env", **dynamic), "a controller founds a second cluster")
+    require("first voters" in refusal("server", "--env", **dynamic),
+            "the error for a new controller without voters doesn't ask for the first voters")
     voter = f"1@127.0.0.1:{controller}:{Nodes.run(PROGRAM, 'storage', 'random-uuid').strip()}"
     with running(log, "server", "--env", KAFKA_INITIAL_CONTROLLERS=voter, **dynamic) as node:
         await_line(node, log, READY)
@@ -213,7 +221,7 @@ def check_unit(folder: Path) -> None:
         with running(log, *command, NOTIFY_SOCKET=str(folder / "notify"), WATCHDOG_USEC="300000", JOURNAL_STREAM="",
                      KAFKA_NUM_PARTITIONS="5", KAFKA_OPTS="-Dx") as node:
             await_message(b"READY=1")
-            require("] ready after" in log.read_text(), "READY=1 comes before the node is ready")
+            require("] ready after" in log.read_text(), "the node sends READY=1 too early, before it is ready")
             await_message(b"WATCHDOG=1")
             await_message(b"WATCHDOG=1")
             node.terminate()
@@ -222,7 +230,7 @@ def check_unit(folder: Path) -> None:
     first, *rest = log.read_text().splitlines()
     require(first == "warning: without --env these variables are ignored: KAFKA_NUM_PARTITIONS.", first)
     require(all(each.startswith("<6>INFO [") for each in rest), f"these aren't plain journal lines: {rest}")
-    require("systemd" in refusal("server", "-daemon", config), "-daemon has no remedy")
+    require("systemd" in refusal("server", "-daemon", config), "the error for -daemon doesn't suggest systemd")
 
 
 if __name__ == "__main__":

@@ -71,9 +71,10 @@ def require_refusal(nodes: Nodes) -> None:
     try:
         transactional_producer(nodes.servers)
     except KafkaException as refusal:
-        require(refusal.args[0].fatal() and "quorate.version" in str(refusal), f"an unclear refusal: {refusal}")
+        require(refusal.args[0].fatal() and "quorate.version" in str(refusal),
+                f"the refusal isn't fatal, or doesn't name quorate.version: {refusal}")
     else:
-        require(False, "a transactional producer has started too early")
+        require(False, "a transactional producer wrongly starts before all nodes are upgraded")
 
 
 def pay(producer: Producer, value: str) -> None:
@@ -119,7 +120,7 @@ def main() -> None:
             for install in (install_this_release, install_last_release):
                 install(nodes, 1)
                 restart(nodes, load, 1, gracefully=True)
-            require(not nodes.any_log_has(RAISED), "quorate.version rose beside nodes of the last release")
+            require(not nodes.any_log_has(RAISED), "quorate.version wrongly rose while nodes still ran release 0.2")
             for node in IDS:
                 install_this_release(nodes, node)
                 restart(nodes, load, node, gracefully=node != 2, is_last=node == IDS[-1])
@@ -136,7 +137,8 @@ def main() -> None:
             nodes.wait_until_healthy()
             load.wait_for(RATE // 2)
             producer.commit_transaction(TIMEOUT_S)
-            require((paid := payments(nodes)) == ["old", "committed", "last"], f"the payments are {paid}")
+            require((paid := payments(nodes)) == ["old", "committed", "last"],
+                    f"the consumer read the wrong payments: {paid}")
             print(load.finish())
         require(not nodes.any_log_has("event=halt "), "a node halted")
 

@@ -60,15 +60,15 @@ def join_without_rights(nodes: Nodes) -> None:
     nodes.start(4)
     line = ('principal="User:eve" host="127.0.0.1" operation=CLUSTER_ACTION resource=CLUSTER name="kafka-cluster" '
             "api=Peer")
-    wait_until("every controller has refused it", lambda: all(line in nodes.log(node) for node in IDS))
+    wait_until("every controller has refused broker 4", lambda: all(line in nodes.log(node) for node in IDS))
 
     def has_metadata() -> bool:
         return any(TOPIC.encode() in path.read_bytes() for path in nodes.data(4).rglob("*.log"))
 
-    require(not has_metadata(), "a peer without CLUSTER_ACTION has fetched the metadata")
+    require(not has_metadata(), "broker 4 wrongly got the metadata without the ClusterAction permission")
     require(admin(nodes, "acls --add --allow-principal User:eve --operation ClusterAction --cluster"),
-            "no ACL is added")
-    wait_until("it has the metadata, now that it may", has_metadata)
+            "adding the ClusterAction ACL fails")
+    wait_until("broker 4 uses its new permission to fetch the metadata", has_metadata)
     nodes.kill(4)
 
 
@@ -102,14 +102,15 @@ def pipeline_without_rights(port: int) -> None:
 
     fetcher = Fetcher(port)
     with fetcher.socket:
-        wait_until("the ACL and the leader are there", lambda: error() == 0)
+        wait_until("a fetch succeeds, which needs the ACL and a partition leader", lambda: error() == 0)
         fetcher.send(0, 0, 0)
         session, _ = fetcher.receive()
         began = time.monotonic()
         fetcher.send(session, 1, 300)
         fetcher.send(session, 2, 0)
         fetcher.receive()
-        require(time.monotonic() - began >= 0.29, "a client id has earned pipelined fetches")
+        require(time.monotonic() - began >= 0.29,
+                "a client that poses as a broker wrongly ends its waiting fetch early")
 
 
 def is_throttled(port: int) -> bool:
@@ -122,11 +123,13 @@ def is_throttled(port: int) -> bool:
 def call_grpc_without_rights(nodes: Nodes, ports: dict[int, int]) -> None:
     """W1, W3, W6: a client port serves only the admin methods of gRPC, and checks ACLs. A SASL port serves no gRPC."""
     for node in IDS:
-        require(b"authorization failed" in (call_grpc(ports[node], "Admin/DescribeQuorum") or b""), "gRPC is open")
+        require(b"authorization failed" in (call_grpc(ports[node], "Admin/DescribeQuorum") or b""),
+                "an anonymous gRPC call to DescribeQuorum doesn't fail authorization")
         for method in ("Controller/BrokerGone", "Peer/Exchange", "Replicas/Fetch", "Replicas/Produce", "Kafka/Ask"):
-            require(b"doesn't serve" in (call_grpc(ports[node], method) or b""), f"a clients' port serves {method}")
+            require(b"doesn't serve" in (call_grpc(ports[node], method) or b""),
+                    f"a client port doesn't refuse the internal method {method}")
         for port in (nodes.broker_ports[node], nodes.controller_ports[node]):
-            require(call_grpc(port, "Admin/DescribeCluster") is None, "a SASL port serves gRPC")
+            require(call_grpc(port, "Admin/DescribeCluster") is None, "a SASL port wrongly serves gRPC")
 
 
 def main() -> None:
@@ -138,7 +141,7 @@ def main() -> None:
         for line in (f"topics --create --if-not-exists --topic {TOPIC} --replica-assignment 1",
                      "acls --add --allow-principal User:ANONYMOUS --allow-host 127.0.0.1 "
                      f"--operation Read --topic {TOPIC}"):
-            wait_until(line, lambda line=line: admin(nodes, line))
+            wait_until(f"`{line}` succeeds", lambda line=line: admin(nodes, line))
         call_grpc_without_rights(nodes, ports)
         pipeline_without_rights(ports[1])
         for line in ("acls --add --allow-principal User:ANONYMOUS --operation ClusterAction --cluster",
@@ -148,7 +151,7 @@ def main() -> None:
         wait_until("the client is throttled", lambda: is_throttled(ports[1]))
         line = "configs --alter --entity-type ips --entity-default --add-config connection_creation_rate=1"
         require(admin(nodes, line), line)
-        wait_until("the address is over its rate",
+        wait_until("the connection rate limit makes the broker drop a connection",
                    lambda: not all(serves_kafka(connect(ports[1])) for _ in range(30)))
         join_without_rights(nodes)  # the rate limit doesn't apply to the listeners between nodes
     print("ok")
