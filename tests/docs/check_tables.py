@@ -66,7 +66,7 @@ def check_keys() -> Iterator[str]:
     patterns = [pattern for row in rows(CONFIGURATION, "keys", "reason") for pattern in code_words(row[0])]
     for name, key in (topic_keys | broker_keys).items():
         if key.is_idle != any(fnmatch.fnmatch(name, pattern) for pattern in patterns):
-            yield f"keys without effect: the manual and the code disagree about {name}"
+            yield f"the manual and the code disagree about whether the key {name} has any effect"
 
 
 def check_reasons() -> Iterator[str]:

@@ -70,7 +70,7 @@ class Hunk:
 def rank(hunk: Hunk, source: Sequence[str]) -> list[tuple[int, int]]:
     """Returns the two best places for a hunk, each as (index of the first line, number of matching context lines).
 
-    The context may differ at a place, but the lines that the hunk changes must match exactly.
+    A place must match the lines that the hunk changes exactly. It need not match the context lines.
     """
     old = hunk.old()
     before, behind = hunk.margins()
@@ -96,8 +96,8 @@ def find(hunk: Hunk, source: Sequence[str]) -> int:
     ranked = rank(hunk, source)
     if not ranked or (len(ranked) == 2 and ranked[0][1] == ranked[1][1]):
         raise Misfit(
-            f"tests/mutants/{hunk.patch}: {hunk.path} has no single place for it any more. Write there how the lines "
-            f"read today ('-') and with the switch ('+'), and {REPAIR}"
+            f"tests/mutants/{hunk.patch}: {hunk.path} has no single place that matches this patch. Edit the patch so "
+            f"that its '-' lines show the current source and its '+' lines add the switch. Then {REPAIR}"
         )
     return ranked[0][0]
 
@@ -205,7 +205,7 @@ class Series:
         for file in sorted((self.root / "lib").glob("**/*.[ch]*")):
             if file.name != "simulation.h" and SWITCH.search(file.read_text()):
                 path = str(file.relative_to(self.root))
-                yield f"{path} has a seeded bug: docs/internals/simulator.md says how to make a patch of it"
+                yield f"{path} has a seeded bug: docs/internals/simulator.md says how to move it into a patch"
 
     def wrong_ids(self) -> Iterator[str]:
         places: Counter[str] = Counter()
@@ -213,7 +213,7 @@ class Series:
             for switch in SWITCH.findall("\n".join(line for line in hunk.lines if line[0] == "+")):
                 places[switch] += 1
                 if bug_of(switch) != hunk.patch.removesuffix(".patch"):
-                    yield f"tests/mutants/{hunk.patch} has the switch {switch}: that one has a patch of its own"
+                    yield f"tests/mutants/{hunk.patch} has the switch {switch}, which belongs in another patch"
         for switch, count in places.items():
             if count > 1:
                 yield f"{switch} switches {count} places: give each an id of its own"
@@ -292,7 +292,7 @@ def hunk_of(source: Sequence[str], edits: Sequence[Edit], context: int) -> tuple
 
 def main(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--root", type=Path, default=Path(__file__).resolve().parents[2], help="of the repository")
+    parser.add_argument("--root", type=Path, default=Path(__file__).resolve().parents[2], help="the repository root")
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("refresh")
     commands.add_parser("check")

@@ -60,12 +60,12 @@ class MutantsTest(unittest.TestCase):
     def seeded(self) -> str:
         return mutants.Series(self.root).seeded("lib/a.cc")
 
-    def test_the_copy_has_the_switch_and_its_header(self) -> None:
+    def test_the_patched_copy_has_the_switch_and_includes_its_header(self) -> None:
         self.assertEqual(self.problems(), [])
         switched = SOURCE.replace("epoch < epoch_", 'epoch < epoch_ && !QUORATE_MUTANT("M-01")')
         self.assertEqual(self.seeded(), mutants.HOOKS + "\n" + switched)
 
-    def test_a_copy_that_stays_the_same_keeps_its_time(self) -> None:
+    def test_an_unchanged_copy_keeps_its_modification_time(self) -> None:
         copy = self.root / "build"
         mutants.Series(self.root).write(copy, ["lib/a.cc"])
         before = (copy / "lib/a.cc").stat().st_mtime_ns
@@ -79,7 +79,7 @@ class MutantsTest(unittest.TestCase):
         self.change("lib/a.cc", '#include "a.h"\n', '#include "a.h"\n#include "b.h"\n')
         self.assertEqual(self.problems(), [])
 
-    def test_a_changed_neighbour_is_told_and_refreshed(self) -> None:
+    def test_a_changed_context_line_is_reported_and_refresh_repairs_the_patch(self) -> None:
         self.change("lib/a.cc", "Remember(epoch);", "Keep(epoch);")
         self.assertIn('!QUORATE_MUTANT("M-01")', self.seeded())  # the build still works before a refresh
         [problem] = self.problems()
@@ -87,7 +87,7 @@ class MutantsTest(unittest.TestCase):
         self.assertEqual(mutants.Series(self.root).refresh(), [])
         self.assertEqual(self.problems(), [])
 
-    def test_a_changed_line_is_for_a_human(self) -> None:
+    def test_changing_a_patched_line_requires_a_manual_edit_of_the_patch(self) -> None:
         self.change("lib/a.cc", "epoch < epoch_", "IsOld(epoch)")
         with self.assertRaisesRegex(mutants.Misfit, "M-01.patch: lib/a.cc has no single place"):
             self.seeded()
@@ -98,7 +98,7 @@ class MutantsTest(unittest.TestCase):
         self.assertEqual(mutants.Series(self.root).refresh(), [])
         self.assertEqual(self.problems(), [])
 
-    def test_a_line_that_is_there_twice_is_known_by_more_of_its_surroundings(self) -> None:
+    def test_a_patch_that_matches_two_places_needs_more_context(self) -> None:
         twin = SOURCE[SOURCE.index("bool Grants") : SOURCE.index("bool Leads")]
         self.change("lib/a.cc", "bool Leads", twin.replace("return true", "return role_") + "bool Leads")
         self.assertIn("no single place", self.problems()[0])
@@ -106,14 +106,14 @@ class MutantsTest(unittest.TestCase):
         self.assertEqual(mutants.Series(self.root).refresh(), [])
         self.assertEqual(self.problems(), [])
 
-    def test_one_id_is_for_one_place(self) -> None:
+    def test_a_switch_id_may_appear_only_once(self) -> None:
         second = '@@ @@\n-  return role_ == kLeader;\n+  return QUORATE_MUTANT("M-01") || role_ == kLeader;\n }\n'
         self.write("tests/mutants/M-01.patch", PATCH + second)
         self.assertEqual(self.problems(), ["M-01 switches 2 places: give each an id of its own"])
         self.change("tests/mutants/M-01.patch", 'return QUORATE_MUTANT("M-01")', 'return QUORATE_MUTANT("M-01.2")')
         self.assertEqual(self.problems(), [])
 
-    def test_two_bugs_may_be_neighbours_but_not_share_a_line(self) -> None:
+    def test_two_patches_may_change_adjacent_lines_but_not_the_same_line(self) -> None:
         self.write("tests/simulator/mutants.cc", LIST.replace("  };", '      {"M-02", "nothing is kept", ""},\n  };'))
         patch = PATCH.replace("M-01", "M-02")
         self.write("tests/mutants/M-02.patch", patch)
@@ -124,7 +124,7 @@ class MutantsTest(unittest.TestCase):
         self.assertEqual(self.problems(), [])
         self.assertEqual(self.seeded().count("QUORATE_MUTANT"), 2)
 
-    def test_lists_and_patches_name_the_same_bugs(self) -> None:
+    def test_a_bug_without_a_patch_and_a_patch_without_a_bug_are_reported(self) -> None:
         self.change("tests/simulator/mutants.cc", "M-01", "M-03")
         self.assertEqual(
             self.problems(),
@@ -134,7 +134,7 @@ class MutantsTest(unittest.TestCase):
             ],
         )
 
-    def test_a_switch_in_the_sources_is_told(self) -> None:
+    def test_a_switch_in_the_unpatched_sources_is_reported(self) -> None:
         self.change("lib/a.cc", "role_ == kLeader", 'QUORATE_MUTANT("M-02")')
         self.assertEqual(len(self.problems()), 1)
         self.assertIn("lib/a.cc has a seeded bug", self.problems()[0])

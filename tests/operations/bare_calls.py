@@ -16,7 +16,7 @@ def connect(port: int) -> socket.socket:
 
 
 def serves_kafka(connection: socket.socket) -> bool:
-    """Sends ApiVersions, returns whether a response arrives, and closes the connection."""
+    """Sends an ApiVersions request and returns whether a response arrives. Closes the connection afterwards."""
     with connection, suppress(ConnectionError, ssl.SSLError):
         connection.sendall(struct.pack(">ihhih", 10, 18, 0, 0, -1))
         return connection.recv(4) != b""

@@ -2,8 +2,8 @@
 
 It has one acks=all write in flight for each partition. After an error, or half a second without a response, it sends
 the write to the next broker. If no other broker takes the write, the client resumes waiting for the broker that didn't
-respond, because that broker may just be slow. The client keeps no metadata and isn't idempotent, so its records can't
-be checked for loss or duplicates.
+respond, because that broker may just be slow. The client fetches no metadata. It isn't idempotent, and its records are
+not checked for loss or duplicates.
 """
 
 import select
@@ -61,7 +61,10 @@ class EagerWriter:
         self.acknowledged_at: dict[int, float] = {}  # the time of each partition's last acknowledgement
 
     def write_until_error(self, port: int, partition: int, request: bytes, silent: dict[int, socket.socket]) -> None:
-        """`silent` holds the connections, keyed by port, on which this write still awaits a response."""
+        """Writes to the broker at `port` until a write fails or times out.
+
+        `silent` maps a port to the connection on which the current write has timed out and may still be answered.
+        """
         connection = silent.pop(port, None)
         in_flight = connection is not None
         if connection is None:

@@ -94,7 +94,7 @@ def build(folder: Path) -> None:
 
 
 class Connect:
-    """Configures the worker, and keeps its connector running."""
+    """Configures the Kafka Connect worker, and keeps its connector running."""
 
     def __init__(self, nodes: Nodes) -> None:
         self.url = f"http://127.0.0.1:{free_ports(1)[0]}"
@@ -135,7 +135,7 @@ class Connect:
             return json.load(response)
 
     def supervise(self) -> bool:
-        """Restarts a failed task, because Connect leaves that to its operator. Returns whether it restarted a task."""
+        """Restarts a failed task, which Kafka Connect never does by itself. Returns whether a task was restarted."""
         if time.monotonic() < self.next_check:
             return False
         restarted = False
@@ -224,8 +224,8 @@ class Results:
             self.last[place] += 1
             self.seen[message.topic()] += 1
             require(int(message.value()) == self.last[place],
-                    f"{message.topic()}-{message.partition()} has {int(message.value())} at offset {message.offset()}, "
-                    f"but {self.last[place]} is next for its key")
+                    f"{message.topic()}-{message.partition()} has the value {int(message.value())} at offset "
+                    f"{message.offset()}, but the next value for that key should be {self.last[place]}")
 
 
 class Workload:
@@ -253,7 +253,8 @@ class Workload:
     def run_until(self, targets: list[int], sends: bool = True) -> None:
         deadline = time.monotonic() + 3 * TIMEOUT_S
         while any(seen < target for seen, target in zip(self.outputs(), targets, strict=True)):
-            require(time.monotonic() < deadline, f"the outputs stand at {dict(self.results.seen)} of {self.sent}")
+            require(time.monotonic() < deadline,
+                    f"timed out: {self.sent} records were sent, and the output topics have {dict(self.results.seen)}")
             self.step(sends)
 
     def run_for(self, seconds: float) -> None:
@@ -319,13 +320,14 @@ def run(nodes: Nodes, minutes: float, hold_s: float) -> None:
             workload.run_for(hold_s)
             nodes.start(node)
             nodes.wait_until_healthy()
-        require(workload.producer.flush(TIMEOUT_S) == 0, "the input isn't delivered")
+        require(workload.producer.flush(TIMEOUT_S) == 0, "some input records were not delivered in time")
         expected = [workload.sent] * len(APPLICATIONS)
         workload.run_until(expected, sends=False)
         workload.applications.kill()
         wait_until("no transaction is open", lambda: "Ongoing" not in nodes.tool("transactions", "list"))
         workload.results.read(3)  # keep reading, to catch late duplicates
-        require(workload.outputs() == expected, f"{workload.outputs()} of {workload.sent}")
+        require(workload.outputs() == expected,
+                f"each output topic should have {workload.sent} records, but the counts are {workload.outputs()}")
     nodes.stop(1)
     print(f"Each application wrote {workload.sent} records exactly once.\nKills: {dict(sorted(kills.items()))}\n"
           f"Ended by themselves: {dict(+workload.applications.exits)}\n"
@@ -335,7 +337,8 @@ def run(nodes: Nodes, minutes: float, hold_s: float) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program")
-    parser.add_argument("--minutes", type=float, default=0, help="repeat for so long [each application is killed once]")
+    parser.add_argument("--minutes", type=float, default=0,
+                        help="how long to run [until each application is killed once]")
     parser.add_argument("--hold", type=float, default=3, metavar="SECONDS", help="the least time between kills [3]")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--copier", help=argparse.SUPPRESS)  # `program` is then the bootstrap servers

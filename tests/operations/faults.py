@@ -123,7 +123,7 @@ def lost_disks(nodes: Nodes, node: int) -> Iterator[Hold]:
     nodes.start(node)
     nodes.wait_until_ready()
     (directory_id,) = re.findall(r"^directory\.id=(.+)", (metadata / "meta.properties").read_text(), re.MULTILINE)
-    wait_until("it is a voter again", lambda: directory_id in nodes.quorum_status()["CurrentVoters"])
+    wait_until(f"node {node} is a voter again", lambda: directory_id in nodes.quorum_status()["CurrentVoters"])
 
 
 @contextmanager
@@ -218,7 +218,7 @@ def run_round(nodes: Nodes, load: Load, eager: EagerWriter, this: Round, hold_s:
     healed = time.monotonic()
     nodes.tool("leader-election", "--election-type", "preferred", "--all-topic-partitions")
     load.wait_for(2 * RATE)
-    wait_until("each partition takes a write", lambda: eager.has_written_since(healed))
+    wait_until("each partition accepts a write again", lambda: eager.has_written_since(healed))
     this.gap, at = longest_gap(load.gaps(), began)
     this.eager_gap, eager_at = longest_gap(eager.gaps, began)
     this.acknowledged = load.acknowledged() - before
@@ -241,7 +241,7 @@ def check_records(load: Load, rounds: list[Round]) -> None:
 
 
 def run_faults(program: str, style: str | None, kinds: list[str], minutes: float, hold_s: float) -> bool:
-    """After a failed round, the run stops that cluster, keeps its logs, and goes on with a new cluster."""
+    """Runs the rounds. After a failed round it stops the cluster, keeps the logs, and goes on with a new cluster."""
     end = time.monotonic() + 60 * minutes
     rounds: list[Round] = []
     failures = 0
@@ -263,7 +263,7 @@ def run_faults(program: str, style: str | None, kinds: list[str], minutes: float
                 finally:
                     check_records(load, rounds[first:])
         except FAILURES as failure:
-            print(f"the cluster is given up: {failure}", flush=True)
+            print(f"abandoning this cluster after a failure: {failure}", flush=True)
             failures += 1
             if len(rounds) == first:
                 break  # the cluster didn't even start
@@ -322,12 +322,13 @@ def run_without_faults(program: str, minutes: float, burners: int) -> bool:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program")
-    parser.add_argument("--minutes", type=float, default=0, help="repeat for so long [each fault once]")
+    parser.add_argument("--minutes", type=float, default=0, help="how long to run [until each fault has run once]")
     parser.add_argument("--hold", type=float, default=5, metavar="SECONDS", help="how long a fault lasts [5]")
-    parser.add_argument("--fault", action="append", choices=FAULTS, help="only this kind; once for each")
+    parser.add_argument("--fault", action="append", choices=FAULTS, help="inject only this kind of fault; repeatable")
     parser.add_argument("--secured", choices=STYLES, help="SASL everywhere, or mutual TLS everywhere [open]")
     parser.add_argument("--no-faults", action="store_true", help="only the load; fails if a leader or an ISR changes")
-    parser.add_argument("--burners", type=int, default=0, help="with --no-faults: processes that spin meanwhile [0]")
+    parser.add_argument("--burners", type=int, default=0,
+                        help="with --no-faults: the number of CPU-burning processes [0]")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="a setting of every node")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--in-namespaces", action="store_true", help=argparse.SUPPRESS)

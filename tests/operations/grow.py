@@ -3,7 +3,7 @@
     grow.py PROGRAM [ROUNDS]
 
 The first round adds a fourth broker, rebalances, decommissions broker 1 and raises a replication factor. Each further
-round moves the replicas off the next broker and back.
+round decommissions one broker (1, then 2, and so on), cancels the decommissioning, and rebalances again.
 """
 
 import json
@@ -66,7 +66,7 @@ def fill_archive(nodes: Nodes) -> None:
     producer = Producer({"bootstrap.servers": nodes.servers, "batch.num.messages": 1, "enable.idempotence": True})
     for _ in range(ARCHIVE_RECORDS):
         producer.produce("archive", bytes(RECORD_BYTES))
-    require(producer.flush(TIMEOUT_S) == 0, "the archive wasn't written")
+    require(producer.flush(TIMEOUT_S) == 0, "the writes to the topic 'archive' timed out")
 
 
 def check_throttles(nodes: Nodes) -> None:
@@ -82,10 +82,10 @@ def check_throttles(nodes: Nodes) -> None:
         began = time.monotonic()
         nodes.tool("reassign-partitions", "--execute", "--reassignment-json-file", plan)
         verify = ("reassign-partitions", "--verify", "--reassignment-json-file", plan)
-        wait_until("the archive has moved", lambda verify=verify: "is completed" in nodes.tool(*verify))
+        wait_until("archive-0 has moved", lambda verify=verify: "is completed" in nodes.tool(*verify))
         took = time.monotonic() - began
-        print(f"a second's worth of the {side}'s throttle took {took:.2f} s")
-        require(took > 0.6, f"the {side}'s throttle doesn't hold")
+        print(f"moving {size} bytes with a {side} throttle of {size} bytes/s took {took:.2f} s")
+        require(took > 0.6, f"the {side} throttle didn't slow the move, which should take about 1 s")
         nodes.tool("configs", "--alter", "--broker-defaults", "--delete-config", f"{key}.rate")
 
 
@@ -101,23 +101,24 @@ def check_cancellation(nodes: Nodes) -> None:
     described = nodes.tool("topics", "--describe", "--topic", "archive")
     require("ReplicationFactor: 1" in described and "Adding Replicas: 4\tRemoving Replicas: 3" in described, described)
     missing = nodes.tool("topics", "--describe", "--topic", "archive", "--under-replicated-partitions")
-    require(not missing, f"an adding replica counts as missing: {missing}")
+    require(not missing, f"the partition is wrongly listed as under-replicated while a replica is added: {missing}")
     nodes.tool("reassign-partitions", "--cancel", "--reassignment-json-file", plan)
     require(replicas(nodes, "archive") == [[3]], "the cancelled move has changed the replicas")
-    require(nodes.any_log_has("event=reassignment_cancelled topic=archive"), "the log doesn't name the cancellation")
+    require(nodes.any_log_has("event=reassignment_cancelled topic=archive"), "no node logged the cancellation")
 
 
 def rebalance(nodes: Nodes, load: Load) -> None:
     """Starts a rebalance, kills the command and a broker halfway through, and then runs the command again."""
     before = replicas(nodes, "orders")
-    require("Would reassign" in cluster(nodes, "rebalance", "--dry-run"), "there is nothing to rebalance")
+    require("Would reassign" in cluster(nodes, "rebalance", "--dry-run"), "the dry run proposed no moves")
     require(replicas(nodes, "orders") == before, "a dry run has moved replicas")
     begin(nodes, "cluster", "rebalance").kill()
     restart(nodes, load, NEWCOMER)
     print(cluster(nodes, "rebalance", "--throttle", FAST), end="")
     counts = Counter(broker for partition in replicas(nodes, "orders") for broker in partition)
-    require(len(counts) == 4 and max(counts.values()) - min(counts.values()) <= 2, f"uneven: {counts}")
-    require("No partition needs to move" in cluster(nodes, "rebalance"), "a second rebalance moves replicas")
+    require(len(counts) == 4 and max(counts.values()) - min(counts.values()) <= 2,
+            f"the replica counts per broker are uneven after the rebalance: {counts}")
+    require("No partition needs to move" in cluster(nodes, "rebalance"), "a balanced cluster was rebalanced again")
 
 
 def decommission(nodes: Nodes, load: Load, broker: int) -> None:
@@ -127,8 +128,10 @@ def decommission(nodes: Nodes, load: Load, broker: int) -> None:
     nodes.tool("brokers", "decommission", broker, "--throttle", FAST)
     output = process.communicate(timeout=TIMEOUT_S)[0]
     require(process.returncode == 0 and "partitions moved" in output, output)
-    require(all(broker not in partition for partition in replicas(nodes, "orders")), "the broker still has replicas")
-    require("throttled" not in nodes.tool("configs", "--describe", "--topic", "orders"), "a throttle has stayed")
+    require(all(broker not in partition for partition in replicas(nodes, "orders")),
+            f"broker {broker} still has replicas after it was decommissioned")
+    require("throttled" not in nodes.tool("configs", "--describe", "--topic", "orders"),
+            "the decommissioning left a throttle on the topic 'orders'")
 
 
 def raise_replication_factor(nodes: Nodes, load: Load) -> None:
@@ -138,12 +141,14 @@ def raise_replication_factor(nodes: Nodes, load: Load) -> None:
     errors: list[object] = []
     producer = Producer({"bootstrap.servers": nodes.servers, "enable.idempotence": True, "log_level": 0})
     producer.produce("archive", b"last", on_delivery=lambda error, _: errors.append(error))
-    require(producer.flush(TIMEOUT_S) == 0 and errors == [None], f"a growing partition refuses writes: {errors}")
+    require(producer.flush(TIMEOUT_S) == 0 and errors == [None],
+            f"a write failed while the replication factor was being raised: {errors}")
     restart(nodes, load, replicas(nodes, "archive")[0][0])
     print(nodes.tool(*words, "--throttle", FAST), end="")
-    require(sorted(replicas(nodes, "archive")[0]) == [2, 3, 4], "the cordoned broker got a replica")
+    require(sorted(replicas(nodes, "archive")[0]) == [2, 3, 4],
+            "the replicas of archive-0 are not on brokers 2, 3 and 4 (broker 1 is decommissioned)")
     end = nodes.tool("get-offsets", "--topic", "archive").strip()
-    require(end == f"archive:0:{ARCHIVE_RECORDS + 1}", f"the archive ends at {end}")
+    require(end == f"archive:0:{ARCHIVE_RECORDS + 1}", f"expected the end offset {ARCHIVE_RECORDS + 1}, but got {end}")
 
 
 def check_unregister_warns(nodes: Nodes) -> None:

@@ -43,7 +43,7 @@ def write(nodes: Nodes, topic: str, partition: int, offsets: range) -> None:
     for offset in offsets:
         producer.produce(topic, value(partition, offset), str(offset % KEYS), partition,
                          lambda error, _: errors.append(error))
-    require(producer.flush(TIMEOUT_S) == 0 and not any(errors), f"writing to {topic}-{partition}: {set(errors)}")
+    require(producer.flush(TIMEOUT_S) == 0 and not any(errors), f"can't write to {topic}-{partition}: {set(errors)}")
 
 
 def consumer_of(nodes: Nodes) -> Consumer:
@@ -60,7 +60,8 @@ def read_offsets(nodes: Nodes, topic: str, partition: int) -> list[int]:
         message = consumer.poll(TIMEOUT_S)
         require(message is not None, f"{topic}-{partition} can't be read to its end")
         if message.error() is None:
-            require(message.value() == value(partition, message.offset()), f"{topic}-{partition}: {message.offset()}")
+            require(message.value() == value(partition, message.offset()),
+                    f"{topic}-{partition} has a wrong value at offset {message.offset()}")
             offsets.append(message.offset())
         elif message.error().code() == KafkaError._PARTITION_EOF:
             consumer.close()
@@ -77,7 +78,7 @@ def delete_oldest_records(nodes: Nodes) -> None:
     request.write_text(json.dumps({"version": 1, "partitions": partitions}))
     with ThreadPoolExecutor() as pool:
         deletion = pool.submit(nodes.tool, "delete-records", "--offset-json-file", request)
-        wait_until("the leader has deleted them", lambda: read_offsets(nodes, "orders", 0)[0] == DELETED)
+        wait_until("the leader has deleted the oldest records", lambda: read_offsets(nodes, "orders", 0)[0] == DELETED)
         for offset in range(RECORDS - 300, RECORDS, 100):
             write(nodes, "orders", 0, range(offset, offset + 100))
         deletion.result()
@@ -100,7 +101,7 @@ def make(nodes: Nodes) -> None:
     nodes.stop(*IDS)
     nodes.start(*IDS)
     nodes.wait_until_healthy()
-    wait_until("prices is compacted", lambda: len(read_offsets(nodes, "prices", 0)) < RECORDS)
+    wait_until("the topic 'prices' is compacted", lambda: len(read_offsets(nodes, "prices", 0)) < RECORDS)
     delete_oldest_records(nodes)
     consumer = consumer_of(nodes)
     offsets = [TopicPartition("orders", partition, COMMITTED + partition) for partition in range(len(CODECS))]
@@ -118,11 +119,13 @@ def check_contents(nodes: Nodes, end: int) -> None:
     for partition in range(len(CODECS)):
         expected = list(range(DELETED if partition == 0 else 0, end))
         require(read_offsets(nodes, "orders", partition) == expected, f"orders-{partition} lacks records")
-    require(read_offsets(nodes, "prices", 0)[-KEYS:] == list(range(RECORDS - KEYS, RECORDS)), "prices lacks a key")
+    require(read_offsets(nodes, "prices", 0)[-KEYS:] == list(range(RECORDS - KEYS, RECORDS)),
+            "the topic 'prices' has lost the latest record of a key")
     consumer = consumer_of(nodes)
     committed = consumer.committed([TopicPartition("orders", p) for p in range(len(CODECS))], TIMEOUT_S)
     consumer.close()
-    require([each.offset - each.partition for each in committed] == [COMMITTED] * len(CODECS), f"offsets: {committed}")
+    require([each.offset - each.partition for each in committed] == [COMMITTED] * len(CODECS),
+            f"the group's committed offsets are wrong: {committed}")
 
 
 def check(nodes: Nodes) -> None:
@@ -130,7 +133,8 @@ def check(nodes: Nodes) -> None:
         archive.extractall(nodes.folder)
     nodes.start(*IDS)
     nodes.wait_until_healthy()
-    require(nodes.tool("topics", "--list", "--exclude-internal").split() == ["orders", "prices"], "other topics")
+    require(nodes.tool("topics", "--list", "--exclude-internal").split() == ["orders", "prices"],
+            "the list of topics is not exactly 'orders' and 'prices'")
     check_contents(nodes, RECORDS)
     for partition in range(len(CODECS)):
         write(nodes, "orders", partition, range(RECORDS, RECORDS + 10))
