@@ -37,7 +37,7 @@ TEST_CASE("the random runs of groups find seeded bugs", "[groups]") {
     const testing::OneMutant mutant(id);
     const uint64_t seed = FindBreak(2000);
     UNSCOPED_INFO(id << ": seed " << seed);
-    INFO(id << ", " << what << ", survives");
+    INFO(id << ", " << what << ", was not detected by any seed");
     CHECK(seed != 0);
   }
 }

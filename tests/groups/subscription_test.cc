@@ -47,7 +47,7 @@ TEST_CASE("invalid or too expensive regular expressions are refused") {
 }
 
 // This regex is a worst case: at each character, hundreds of partial matches are still alive.
-TEST_CASE("matching a slow regular expression is spread over several calls of Continue()") {
+TEST_CASE("a slow regular expression is evaluated over several calls of Continue()") {
   std::vector<NamedTopic> topics;
   for (int i = 0; i < 3000; ++i) topics.push_back({absl::StrCat("ab", std::string(100, i % 2 == 0 ? 'a' : 'b'), i), 1});
   const MetadataImagePtr image = ImageOf(topics);

@@ -75,8 +75,8 @@ void WorldReferee::CheckAnswer(const Request& request, const OffsetByPartition& 
     for (const auto& partition : fetch->groups[0].topics.at(0).partitions) {
       const auto before = floor.find(partition.partition_index);
       if (before == floor.end() || partition.committed_offset >= before->second) continue;
-      Complain(absl::StrCat("partition ", partition.partition_index, " is back at ", partition.committed_offset,
-                            ", though ", before->second, " was acknowledged"));
+      Complain(absl::StrCat("partition ", partition.partition_index, "'s committed offset went back to ",
+                            partition.committed_offset, ", though ", before->second, " was acknowledged"));
     }
   }
   if (const auto* sync = std::get_if<wire::SyncGroupRequest>(&request)) {
@@ -119,7 +119,8 @@ void WorldReferee::CompareWithLog(Coordinator* coordinator, const std::vector<Re
     Effects effects;
     other->Start(stage_.Time(), stage_.topics.image(), &effects);
     const std::string read = Known(other.get(), stage_.Time(), stable);
-    if (read != known) Complain(absl::StrCat("the log says ", read, ", the coordinator ", known));
+    if (read != known)
+      Complain(absl::StrCat("replaying the log gives ", read, ", but the running coordinator has ", known));
     ++stage_.totals.replays_compared;
   }
 }
@@ -128,7 +129,7 @@ void WorldReferee::ReplayInto(Coordinator* other, const std::vector<Record>& log
   for (const Record& record : log) {
     const std::optional<absl::string_view> value =
         record.value.has_value() ? std::optional<absl::string_view>(*record.value) : std::nullopt;
-    if (!other->Replay(record.key, value).ok()) Complain("a record can't be read");
+    if (!other->Replay(record.key, value).ok()) Complain("a record of the log failed to replay");
   }
 }
 

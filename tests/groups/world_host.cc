@@ -90,7 +90,8 @@ void WorldHost::LoseCoordinator() {
 
 void WorldHost::Send(uint64_t token, const Response& response) {
   const auto found = open_.find(token);
-  if (found == open_.end()) return referee_.Complain(absl::StrCat("an answer to nobody, or a second one: ", token));
+  if (found == open_.end())
+    return referee_.Complain(absl::StrCat("a response to an unknown or already answered request: ", token));
   const Open open = std::move(found->second);
   open_.erase(found);
   referee_.CheckAnswer(open.request, open.acknowledged, response);

@@ -19,7 +19,7 @@ await() {
     grep -qs "$1" "$2" && return
     sleep 0.1
   done
-  fail "$2 never had $1"
+  fail "'$1' didn't appear in $2 within a minute"
 }
 
 check_image() {

@@ -113,7 +113,7 @@ step "building the application" cmake --build "$work/build" -- -k 0
 if grep -E '"command".* -(O|g|W|DNDEBUG|fPIC|fno-)' "$work/build/compile_commands.json"; then
   fail "quorate added flags to the application's own command"
 fi
-if find "$work/build" -name 'libquorate_testing*' | grep .; then fail "a library that isn't linked was built"; fi
+if find "$work/build" -name 'libquorate_testing*' | grep .; then fail "libquorate_testing was built needlessly"; fi
 needed=$(readelf -d "$work/build/outside")
 if has shared && [[ $needed != *libquorate_$linked.so* ]]; then fail "the application doesn't use shared libraries"; fi
 rm -rf "$work/data"

@@ -46,7 +46,7 @@ class SlowSettler final : public ExecutorFactory {
   Instant busy_until_;
 };
 
-TEST_CASE("Producers that are faster than the settler are slowed to its rate, without a stall", "[journal]") {
+TEST_CASE("Producers that outpace the write-back to segments are slowed to its rate, without a stall", "[journal]") {
   constexpr int kBusyPartitions = 8;
   constexpr size_t kValueBytes = 64u << 10;
   constexpr double kSettlerRate = 64e6;
@@ -138,12 +138,12 @@ struct QuietPartitions {
   Machine machine;
 };
 
-TEST_CASE("The settler pauses between rounds if many partitions are due only because of their age", "[journal]") {
+TEST_CASE("Write-back to segments pauses between rounds if it is triggered only by the batches' age", "[journal]") {
   QuietPartitions quiet;
   Machine& machine = quiet.machine;
   CHECK(!quiet.directories.empty());
   CHECK(quiet.directories.size() < QuietPartitions::kCount / 4);
-  SECTION("it settles every partition eventually") { machine.RunFor(absl::Seconds(30)); }
+  SECTION("every partition is written back eventually") { machine.RunFor(absl::Seconds(30)); }
   SECTION("a shutdown skips the pauses") { machine.Settle(); }
   SECTION("a journal that is filling up skips the pauses") {
     for (int offset = 1; offset <= 9; ++offset) {
@@ -154,14 +154,14 @@ TEST_CASE("The settler pauses between rounds if many partitions are due only bec
   CHECK(quiet.directories.size() == QuietPartitions::kCount);
 }
 
-TEST_CASE("The settler skips its pauses when batches reach the journal's retention time", "[journal]") {
+TEST_CASE("Write-back to segments skips its pauses when batches reach the journal's retention time", "[journal]") {
   QuietPartitions quiet(/*journal_retention=*/absl::Seconds(15));
   CHECK(quiet.directories.size() < QuietPartitions::kCount / 4);
   quiet.machine.RunFor(absl::Seconds(4));
   CHECK(quiet.directories.size() == QuietPartitions::kCount);
 }
 
-TEST_CASE("Slow deletions of expired segments leave the disk time for syncs, unless space is short", "[journal]") {
+TEST_CASE("Slow deletions of expired segments pause so that syncs can run, unless space is short", "[journal]") {
   constexpr int kPartitions = 4;
   static constexpr absl::Duration kDeletion = absl::Milliseconds(50);
   Machine machine;

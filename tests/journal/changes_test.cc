@@ -92,7 +92,7 @@ TEST_CASE("The thread that drops the last range of a deleted segment doesn't clo
   machine.Stop();
 }
 
-TEST_CASE("Even the first read returns a file range if both the batches and their total are large", "[journal]") {
+TEST_CASE("A segment's first read returns a file range only if it covers many bytes in large batches", "[journal]") {
   Machine machine;
   SendableFiles sendable(&machine.files);
   machine.options.files = &sendable;

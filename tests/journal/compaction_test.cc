@@ -268,7 +268,7 @@ TEST_CASE("Compaction removes aborted records at once, but keeps a marker while 
   CHECK(markers() == std::set<int64_t>{2});
 }
 
-TEST_CASE("If a transaction's marker is lost, compaction treats it as aborted although a later epoch commits",
+TEST_CASE("Compaction treats a transaction without a marker as aborted, even if a later producer epoch commits",
           "[journal]") {
   Compacted log;
   log.Append({}, {{kNow, "a", "old"}});

@@ -71,7 +71,8 @@ std::string Difference(const ModelPartition& model, const PartitionState& found,
     return want == have ? std::string() : absl::StrCat(what, " is ", have, " and should be ", want, "; ");
   };
   std::string out = differ("start", model.start, found.start.value()) + differ("end", model.end, found.end.value());
-  if (found.high_watermark < found.start || found.high_watermark > found.end) out += "the watermark is outside; ";
+  if (found.high_watermark < found.start || found.high_watermark > found.end)
+    out += "the high watermark is outside the log; ";
   if (model.epochs != found.epochs) {
     out += "epochs";
     for (const EpochStart& one : found.epochs) absl::StrAppend(&out, " ", one.epoch.value(), "@", one.start.value());
@@ -85,11 +86,11 @@ std::string Difference(const ModelPartition& model, const PartitionState& found,
   const bool snapshot_offset = found.snapshot_offset != kNoOffset;
   const auto snapshot = model.snapshots.find(found.snapshot_offset.value());
   if (snapshot_offset && (snapshot == model.snapshots.end() || snapshot->second != found.snapshot)) {
-    absl::StrAppend(&out, "the note at ", found.snapshot_offset.value(), " isn't one that was saved; ");
+    absl::StrAppend(&out, "the producer snapshot at ", found.snapshot_offset.value(), " matches no saved snapshot; ");
   }
   if (model.newest_snapshot_kept && !model.snapshots.empty() &&
       (!snapshot_offset || found.snapshot_offset.value() != model.snapshots.rbegin()->first)) {
-    absl::StrAppend(&out, "the newest note is missing; ");
+    absl::StrAppend(&out, "the newest producer snapshot is missing; ");
   }
   return out;
 }

@@ -89,7 +89,7 @@ void CrashRun::LiveAndDie() {
     }
     if (error_.empty()) Live();
   } else if (!disk_.crashed()) {
-    Fail(absl::StrCat("the start fails: ", started.message()));
+    Fail(absl::StrCat("the journal failed to start: ", started.message()));
   }
   disk_.Crash();
   Stop();
@@ -338,7 +338,7 @@ void CrashRun::Truncate(const PartitionKey& key) {
     std::move(answered)(end.status());
   });
   executor_.RunUntilIdle();
-  if (!done) Fail("a truncation isn't answered");
+  if (!done) Fail("a truncation never completed");
   if (refused && journal_->CheckAppend().ok()) versions_.pop_back();  // a rejected truncation changed nothing
 }
 
@@ -356,7 +356,7 @@ void CrashRun::ReadSomething() {
   }
   for (const Held& held : held_) {
     const absl::StatusOr<std::string> now = JoinPieces(held.pieces);
-    if (now.ok() && *now != held.bytes) Fail("a piece has changed");
+    if (now.ok() && *now != held.bytes) Fail("bytes that a reader still holds have changed");
   }
   if (held_.size() > 20) held_.erase(held_.begin(), held_.begin() + 10);
 }
@@ -395,7 +395,8 @@ void CrashRun::Check() {
     }
     if (i == answered_) first = last;
   }
-  Fail(absl::StrCat("what was answered: ", first, " | what was submitted last: ", last));
+  Fail(absl::StrCat("the log matches no allowed state. Against the last acknowledged state: ", first,
+                    " | Against the last submitted state: ", last));
 }
 
 std::string CrashRun::CompareWith(const ModelState& model) {

@@ -45,7 +45,7 @@ TEST_CASE("Writes that bypass the journal keep the same guarantees as writes to 
   SECTION("a bit flips") { RunAll(Seeds(20), {.crashes = 3, .corruption = true, .direct = true}); }
 }
 
-TEST_CASE("Writes that also bypass the page cache keep the same guarantees", "[journal]") {
+TEST_CASE("Writes that bypass both the journal and the page cache keep the journal's guarantees", "[journal]") {
   SECTION("crashes") { RunAll(Seeds(20), {.direct = true, .direct_io = true}); }
   SECTION("a bit flips") { RunAll(Seeds(10), {.crashes = 3, .corruption = true, .direct = true, .direct_io = true}); }
 }

@@ -331,7 +331,8 @@ TEST_CASE("A missing journal is detected even if the catalogs remain", "[journal
   CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
 }
 
-TEST_CASE("A journal doesn't claim to be complete after its newest file is removed or truncated", "[journal]") {
+TEST_CASE("Startup fails if the newest journal file is removed, and reports no broker epoch if it is cut",
+          "[journal]") {
   Machine machine;
   for (const int64_t epoch : {7, 8}) {
     machine.Stop();

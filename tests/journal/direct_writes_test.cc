@@ -410,7 +410,7 @@ TEST_CASE("The settler bypasses the page cache for large writes, unless a segmen
   CHECK(log.HasAllFrom(0));
 }
 
-TEST_CASE("Many expired bytes leave the disk without waiting for the settler's usual delay", "[journal]") {
+TEST_CASE("Expired segments are deleted without the usual delay if they hold many bytes", "[journal]") {
   BusyLog log;
   log.Start();
   log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 50'000});

@@ -59,8 +59,7 @@ struct LastGroup {
   uint64_t frame = 0;  // the position of the last batch's frame in the journal file
 };
 
-TEST_CASE("After a kill, recovery marks the offsets of corrupt records in the last group commit as damaged",
-          "[journal]") {
+TEST_CASE("After a kill, corrupt records in the last group commit are recorded as a damaged range", "[journal]") {
   LastGroup last(3000);
   last.Crash(Survival::kAll);
   last.Overwrite(512, std::string(GENERATE(1, 512), '\0'));

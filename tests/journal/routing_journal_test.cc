@@ -157,7 +157,7 @@ TEST_CASE("The partitions of a directory that fails at startup are offline until
   for (int p = 0; p < 7; ++p) CHECK(machine.ReadAll(Key(p), 0).value() == MakeBatch(0, 1, 1, 100 + p));
 }
 
-TEST_CASE("A start needs every directory unless the placement file is complete", "[journal]") {
+TEST_CASE("Startup fails on a failed directory unless the placement file reliably lists its partitions", "[journal]") {
   TwoDirectories two;
   REQUIRE(two.Start() == absl::OkStatus());
   REQUIRE(two.Restart() == absl::OkStatus());

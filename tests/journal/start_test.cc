@@ -71,7 +71,7 @@ struct RecoveredBatches {
   int end = 0;
 };
 
-TEST_CASE("Recovered batches wait for their segment limits, however full the journal is", "[journal]") {
+TEST_CASE("Recovered batches stay in the journal until the segment limits are set, even if it is full", "[journal]") {
   const int count = GENERATE(2, 12, 26);
   RecoveredBatches log(count);
   Machine& machine = log.machine;
@@ -83,7 +83,7 @@ TEST_CASE("Recovered batches wait for their segment limits, however full the jou
   CHECK(log.Segments() == count);
 }
 
-TEST_CASE("Expired segments don't end the wait for segment limits", "[journal]") {
+TEST_CASE("Recovered batches keep waiting for the segment limits when older segments expire", "[journal]") {
   RecoveredBatches log(12);
   Machine& machine = log.machine;
   machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = RecoveredBatches::kValueBytes * 3 / 2});
@@ -98,7 +98,7 @@ TEST_CASE("Expired segments don't end the wait for segment limits", "[journal]")
   CHECK(log.Segments() == 4);
 }
 
-TEST_CASE("Segment limits that never arrive block nothing", "[journal]") {
+TEST_CASE("Recovered batches stop waiting for the segment limits when the journal must be emptied", "[journal]") {
   RecoveredBatches log(26);
   Machine& machine = log.machine;
   bool has_space = false;

@@ -111,7 +111,7 @@ TEST_CASE("Nothing is served before the login, or after a failed login", "[kafka
     CHECK(response.error_code == wire::kUnsupportedSaslMechanism);
     CHECK(response.mechanisms == std::vector<std::string>{"PLAIN"});
   }
-  SECTION("a second guess in the same packet") {
+  SECTION("a second login attempt in the same packet") {
     const std::string handshake = TestClient::Encode(wire::SaslHandshakeRequest{"PLAIN"}, 1, 1);
     const auto guess = [](const char* password) {
       return TestClient::Encode(wire::SaslAuthenticateRequest{PlainToken("alice", password)}, 2, 2);

@@ -291,7 +291,7 @@ TEST_CASE("A call fails if the broker is unknown or the client has stopped", "[k
   CHECK(ReasonOf(stopped.Wait().status()) == Reason::kShuttingDown);
 }
 
-TEST_CASE("Watch reports a dead broker again, even while a fetch waits out the reconnect backoff", "[kafka]") {
+TEST_CASE("A call of Watch reports a dead broker again, even while a fetch waits to reconnect", "[kafka]") {
   auto leader = std::make_unique<Leader>();
   Follower follower;
   follower.Knows(leader->server.port());

@@ -227,7 +227,7 @@ TEST_CASE("A server verifies an optional client certificate, and ignores the cer
   CHECK(TlsPort(authority.Server()).Visit(authority.Client("alice")) == "User:ANONYMOUS");
 }
 
-TEST_CASE("A client checks the server's authority, its name, and the common protocols", "[net]") {
+TEST_CASE("A client checks the server's issuer and host name, and needs a common protocol", "[net]") {
   const TestAuthority authority;
   TlsOptions options = TlsOptionsOf(authority.Issue({"broker", {"*.kafka.example"}}), authority.own());
   options.cipher_suites = {"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"};
@@ -253,7 +253,7 @@ TEST_CASE("A client checks the server's authority, its name, and the common prot
   CHECK_THAT(port.Visit(TlsOptions{.trust_store_file = "/no/such/file"}), Contains("can't be read"));
 }
 
-TEST_CASE("An authority that can't issue a certificate is refused with the cause", "[net]") {
+TEST_CASE("IssueCertificate says why a certificate authority is unusable", "[net]") {
   const auto refusal = [](const TlsCertificate& authority) {
     return std::string(IssueCertificate(authority, {"broker", {"127.0.0.1"}}).status().message());
   };
@@ -396,8 +396,7 @@ TEST_CASE("A changed file is loaded for new connections, and a bad file leaves t
   CHECK(open->Await(1) == "still there");
 }
 
-TEST_CASE("A listener for mutual TLS or for cluster members refuses a reload that distrusts its own certificate",
-          "[net]") {
+TEST_CASE("A mutual-TLS or cluster listener refuses a reload that would leave its own certificate untrusted", "[net]") {
   const TlsClientAuth client_auth = GENERATE(TlsClientAuth::kNone, TlsClientAuth::kRequested, TlsClientAuth::kRequired);
   const TestAuthority authority;
   const TestAuthority successor("successor");

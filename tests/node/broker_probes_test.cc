@@ -115,7 +115,7 @@ TEST_CASE("A deposed leader whose metadata log hangs doesn't tell a consumer tha
   CHECK(is_served());
 }
 
-TEST_CASE("With a short lag timeout, an unreachable broker leaves the ISR only when it stops sending probes") {
+TEST_CASE("With a short lag timeout, a broker whose client port is cut stays in the ISR until its probes stop") {
   RecordsCluster cluster(3);
   cluster.Configure([](NodeOptions& options) { options.broker.replica_lag_time_max = absl::Seconds(4); });
   cluster.StartAll();

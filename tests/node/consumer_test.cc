@@ -161,7 +161,7 @@ void SendValues(RecordsCluster& cluster, const TopicPartition& to, const std::ve
   }
 }
 
-TEST_CASE("A re-created topic is read from its beginning, or reported if the consumer doesn't reset") {
+TEST_CASE("A re-created topic is read from its beginning, or Poll fails if offset_reset is kError") {
   RecordsCluster cluster;
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 1, 1).ok());

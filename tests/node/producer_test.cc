@@ -108,7 +108,7 @@ TEST_CASE("A producer partitions records by key, spreads those without a key, an
   CHECK(used == std::vector<bool>(8, true));
 }
 
-TEST_CASE("A record that the topic refuses fails with the cause, and oversized batches are split") {
+TEST_CASE("A refused record's error gives the cause, and oversized batches are split") {
   RecordsCluster cluster;
   cluster.Configure([](NodeOptions& options) {
     options.broker.auto_create_topics = false;

@@ -75,8 +75,7 @@ TEST_CASE("A client that waits out each throttle time achieves the quota's rate"
   CHECK(sent / 600 < 1050);
 }
 
-TEST_CASE("A Fetch over the quota waits uncounted, and a Fetch larger than the whole quota is sent eventually",
-          "[security]") {
+TEST_CASE("A throttled Fetch uses no quota, and a Fetch larger than the whole quota is sent eventually", "[security]") {
   Budgets budgets({QuotaOf({QuotaName::Of("u")}, kConsumerByteRate, 100)});
   const auto fetch = [&](uint64_t bytes) {
     const Quotas::FetchVerdict verdict = budgets.quotas.RecordFetch(Budgets::Client(), bytes);

@@ -81,7 +81,7 @@ class Trio {
     raft::Recovery recovery;
     quorate::LogBounds bounds;
     for (const Batch& batch : disks_[i].log) {
-      if (!recovery.Visit(batch).ok()) std::fprintf(stderr, "the log of replica %zu can't be right\n", i + 1);
+      if (!recovery.Visit(batch).ok()) std::fprintf(stderr, "the log of replica %zu is invalid\n", i + 1);
       bounds.end = {batch.epoch(), batch.end_offset()};
     }
     raft::CoreConfig config;
