@@ -15,8 +15,8 @@
 // `Reply` converts to an absl::AnyInvocable<void(Response) &&> without an allocation. If a handler destroys its Reply
 // without responding, the connection closes, so that the client doesn't wait for ever.
 //
-// Each request first passes the table's Guard, which applies quotas and ACLs. An API without a rule in access_rules.cc
-// can't be served.
+// Before a handler runs, the table's Guard applies quotas and ACLs to the request. Each API needs an ACL rule in
+// access_rules.cc. If the rule is missing, Serve doesn't add the API to the table.
 //
 // Threads: a table is filled before its server starts, and only read afterwards. Handlers must be thread-safe, because
 // several connections may call them at once.
@@ -52,7 +52,7 @@ enum Listeners : uint8_t { kBrokerListeners = 1, kControllerListeners = 2, kAllL
 // The context of a request. It lives until the handler has returned and the reply is destroyed.
 struct Call {
   CallContext context;
-  wire::RequestHeader header;         // lacks the client id, which is in `context` instead
+  wire::RequestHeader header;         // the client id is moved from here to `context`
   std::shared_ptr<const void> frame;  // the memory that the request's records point into
   absl::string_view body;
   Listeners listener = kBrokerListeners;  // the kind of port that received the request

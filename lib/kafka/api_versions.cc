@@ -31,7 +31,7 @@ wire::ErrorCode CheckApiVersionsRequest(const NodeFacts& facts, int16_t version,
   // The request may name the cluster and the node that the client expects to reach. If either doesn't match, the client
   // has a stale address and must bootstrap again (KIP-1242).
   if (request.cluster_id.has_value()) {
-    const absl::StatusOr<ClusterId> requested = ParseClusterId(*request.cluster_id);  // also accepts a free-text id
+    const absl::StatusOr<ClusterId> requested = ParseClusterId(*request.cluster_id);  // need not be a UUID
     if (!requested.ok() || *requested != facts.cluster_id) return wire::kRebootstrapRequired;
   }
   if (request.node_id != -1 && request.node_id != facts.node_id.value()) return wire::kRebootstrapRequired;
@@ -62,8 +62,8 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
     response->supported_features.push_back({"transaction.version", kLevel, kLevel});
     response->finalized_features.push_back({"transaction.version", kLevel, kLevel});
   }
-  // A client may get different feature levels from different brokers. The response with the highest epoch has the
-  // newest levels.
+  // The epoch is the offset of the last metadata record that this node has applied. If two brokers report different
+  // feature levels, a client can compare their epochs to find the newer levels.
   response->finalized_features_epoch = image->provenance().end.value() - 1;
 }
 

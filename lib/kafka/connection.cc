@@ -140,9 +140,10 @@ void Connection::OnClosed(absl::Status why) {
     thread_->Cancel(mute_timer_);
   }
   thread_->Cancel(std::exchange(login_timer_, Executor::kNoTimer));
-  // Three kinds of close count as a refused request. InvalidArgument means that a frame's length is invalid. Aborted
-  // means that a frame or the login timed out. ResourceExhausted means that the stream was closed for lack of memory,
-  // or because the client doesn't read its responses.
+  // Count a refused request if the stream closed with one of these errors:
+  // - InvalidArgument: a frame's length is invalid.
+  // - Aborted: a frame or the login timed out.
+  // - ResourceExhausted: memory is short, or the client doesn't read its responses.
   if (absl::IsInvalidArgument(why) || absl::IsAborted(why) || absl::IsResourceExhausted(why)) {
     ++state_->refused_requests;
     Log(nullptr, why.message());
@@ -343,7 +344,7 @@ void Connection::OnLoginTimeout() {
 std::optional<Connection::Completion> Connection::Complete(Request* request, End how, std::vector<BufferSlice> frame,
                                                            absl::string_view reason) {
   const MutexLock lock(mutex_);
-  // A request must complete only once. The client would take a second response as the response to its next request.
+  // A request must complete only once. If it got two responses, the client would match the second to its next request.
   if (!QUORATE_INVARIANT(request->end == End::kNone, "ended=", static_cast<int>(request->end),
                          " again=", static_cast<int>(how))) {
     return std::nullopt;

@@ -4,10 +4,11 @@
 // pipelined. So are Fetch, AddPartitionsToTxn and WriteTxnMarkers, if they come from another broker. A pipelined
 // request may begin while earlier requests of the same API are in flight.
 //
-// Normally, the thread that completes a request also writes the response to the socket. That thread wakes the
-// connection's I/O thread only if another request is waiting to begin. So if a client waits for each response before it
-// sends its next request, no wake-up is needed. However, a thread may have a limit on how much it sends
-// (base/send_scope.h). Once it reaches that limit, it leaves the sending to the I/O thread.
+// The thread that completes a request normally writes the response to the socket itself, which saves a thread switch.
+// It wakes the connection's I/O thread in two cases:
+// - Another request is waiting to begin.
+// - The completing thread has a limit on how much it may send (base/send_scope.h), and has reached that limit. The I/O
+//   thread then writes the response.
 //
 // kafka/server.cc creates the connections. A connection receives requests on its I/O thread. Responses may come from
 // any thread.
@@ -140,7 +141,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   enum class Completion : uint8_t {
     kOnlyRequest,      // no other request is in flight
     kOneOfSeveral,     // other requests are in flight
-    kSendIsScheduled,  // an earlier completion has scheduled OnEnded, which will see this request too
+    kSendIsScheduled,  // a call of OnEnded is already scheduled, and will handle this request too
   };
   // Stores the outcome of a request. Returns nullopt if the request has already completed.
   std::optional<Completion> Complete(Request* request, End how, std::vector<BufferSlice> frame,

@@ -1,7 +1,7 @@
 // File: kafka/fill_error.h
 //
-// FillError turns an empty response into a refusal of the whole request. It sets the error code in the same fields as
-// Kafka, because clients check only those fields. A Produce response, for example, carries the code in each partition.
+// FillError fills an empty response with an error that refuses the whole request. It puts the error code where Kafka
+// puts it, because clients look nowhere else. A Produce response, for example, carries the code in each partition.
 // groups::Refuse does the same job for the group APIs.
 //
 // The functions keep no state, so any thread may call them.

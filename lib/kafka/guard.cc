@@ -84,7 +84,8 @@ bool Guard::Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, vo
   if (produce != nullptr && writable->Covers(version, call.context.principal, *produce)) return true;
   const security::Access access = parts_.authorizer->AccessOf(call.context, call.header.api->name);
   if (!access.is_unrestricted() && !rule(parts_, access, exchange, request)) return false;
-  if (produce != nullptr) writable->Add(version, call.context.principal, *produce);  // `rule` removed denied topics
+  // At this point the request holds only authorized topics, because `rule` removes the unauthorized ones.
+  if (produce != nullptr) writable->Add(version, call.context.principal, *produce);
   return true;
 }
 

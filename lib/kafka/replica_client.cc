@@ -36,9 +36,9 @@ constexpr int16_t kOffsetsOldest = 9;
 
 constexpr int16_t kMembershipOldest = 3;  // the first version in which LeaveGroup lists its members
 
-// The most parked requests that this client may have at one broker. A request is parked while the broker holds it and
-// waits for an event, such as new records or the end of a rebalance. The limit applies separately to consumer fetches
-// and to group requests (JoinGroup and SyncGroup).
+// A request is parked while it waits at a broker for an event, such as new records or the end of a rebalance. This
+// constant limits the number of requests that this client may have parked at one broker. The limit applies separately
+// to consumer fetches and to group requests (JoinGroup and SyncGroup).
 constexpr int kParkedMax = 64;
 
 class ClientImpl final : public ReplicaClient {
@@ -112,7 +112,7 @@ class ClientImpl final : public ReplicaClient {
     Send({coordinator, Lane::kTransactions}, std::move(request), kTransactionsOldest, timeout, std::move(done));
   }
   void Watch(NodeId broker, absl::Duration after) override {
-    // Only the fetch connection reports a dead broker.
+    // Use the fetch connection, because it is the only connection that calls on_broker_gone.
     const std::shared_ptr<ClientConnection> connection = ConnectionTo({broker, Lane::kFetch});
     if (connection != nullptr) connection->Connect(after);
   }
@@ -123,9 +123,9 @@ class ClientImpl final : public ReplicaClient {
   void Stop() override;
 
  private:
-  // A lane is one connection to a broker. Each lane below kFirstRead carries a fixed kind of request. Each lane from
-  // kFirstRead upward carries one request at a time, of a kind that may wait long at the broker: a consumer's Fetch,
-  // JoinGroup or SyncGroup.
+  // A lane is one connection to a broker. Each lane below kFirstRead carries a fixed kind of request. The lanes from
+  // kFirstRead upward are a pool for a consumer's Fetch, JoinGroup and SyncGroup requests, which the broker may park.
+  // Each lane in the pool carries one request at a time.
   enum class Lane : uint8_t { kFetch, kOther, kProduce, kGroups, kProbe, kVerify, kMarkers, kTransactions, kFirstRead };
   using Key = std::pair<NodeId, Lane>;
 

@@ -40,9 +40,9 @@ struct ReplicaClientOptions {
 class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChannel {
  public:
   static std::unique_ptr<ReplicaClient> Make(net::IoThreads* threads, ReplicaClientOptions options);
-  // Keeps a connection to `broker` open, even without requests, to detect when that broker dies. The connection opens
-  // after the delay `after`. If the broker is gone at that time, the client calls `on_broker_gone`, even if the
-  // callback has run for this broker before.
+  // Keeps a connection to `broker` open, even without requests, to detect when that broker dies. The client waits for
+  // the duration `after`, and then connects. If the broker is gone at that time, the client calls `on_broker_gone`. It
+  // does so even if it has already reported this broker.
   virtual void Watch(NodeId broker, absl::Duration after) = 0;
   // Probes now whether the broker is gone, even if there was never a connection to it.
   virtual void CheckAlive(NodeId broker) = 0;

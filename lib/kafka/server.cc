@@ -85,11 +85,13 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   absl::Status ListenWhenReady(std::function<absl::Status()> listen);
 
  private:
-  // A slot names the limit against which a connection counts. A new connection normally starts as kClient. If the limit
-  // on client connections is reached, the connection starts as kUnidentified instead. The connection's first request or
-  // login shows whether the peer is another node of the cluster. If so, the connection becomes kCluster. An
-  // unidentified connection that turns out to be a client becomes kClient if a client slot is free by then, and is
-  // refused otherwise. kNone means that the connection was refused and is closing.
+  // A connection's Slot says which connection limit it counts against. The server learns whether the peer is a client
+  // or another node only from the first request or the login.
+  // - kClient: a client's connection. A new connection normally starts in this slot.
+  // - kCluster: a connection from another node of the cluster.
+  // - kUnidentified: a new connection that arrived while the client limit was reached. It stays open, because the peer
+  //   may be a node. If the peer turns out to be a client and the limit is still reached, the connection is refused.
+  // - kNone: the connection was refused and is closing.
   enum class Slot : uint8_t { kNone, kClient, kCluster, kUnidentified };
   struct Entry {
     std::shared_ptr<Connection> connection;
@@ -270,9 +272,9 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
                                                                                      bool may_be_node) {
     const bool is_broker = may_be_node && IsBroker(client_id);
     const Slot slot = Identify(raw, is_broker || (may_be_node && kind == kControllerListeners));
-    // The response budget limits the memory of unsent responses by closing connections. Followers are exempt, so that
-    // slow consumers can't cause a follower's connection to close. A follower's responses are already bounded by its
-    // fetch size.
+    // When unsent responses use too much memory, the response budget closes connections. Followers are exempt from the
+    // budget, so that slow consumers can't cause a follower's connection to close. The exemption is safe, because a
+    // follower's fetch size already limits its responses.
     if (!is_broker || slot != Slot::kCluster) stream->SetResponseBudget(state_->options.response_budget);
     return slot != Slot::kNone;
   };
@@ -368,7 +370,7 @@ void ServerImpl::Stop(absl::Duration grace) {
 
 void ServerImpl::CollectMetrics(MetricsBuilder* out) const {
   const Counters now = counters();
-  out->Gauge("quorate_connections", "Open connections of Kafka's protocol.", now.live);
+  out->Gauge("quorate_connections", "Open connections that use the Kafka protocol.", now.live);
   out->Counter("quorate_connections_refused_total", "Connections that were refused because of a connection limit.",
                now.refused_connections);
   out->Counter("quorate_requests_refused_total", "Requests that made the server close their connection.",

@@ -10,8 +10,8 @@
 //   node_listener->Stop(…);                   // no new connections
 //   server->Stop(absl::Seconds(5));           // responses in flight still go out
 //
-// A listener may be configured with port 0, because the server never needs the port number. The metadata handlers
-// choose the advertised addresses by `call.context.listener`.
+// The server identifies a listener by its name, and never needs the port number. A listener may therefore be configured
+// with port 0. Handlers find the name in `call.context.listener`, and use it to choose which addresses to advertise.
 //
 // Thread-safe, but Stop must not be called from a handler.
 #ifndef QUORATE_KAFKA_SERVER_H_
@@ -69,8 +69,8 @@ struct ServerOptions {
   absl::Duration login_timeout = absl::Seconds(10);
   absl::Duration failed_login_delay = absl::Milliseconds(100);
   size_t login_frame_bytes_max = 512u << 10;
-  // Returns true if a connection's listener and principal show that the peer could be another node. A null function
-  // counts as returning true. If the result is true, the connection is eligible for two privileges:
+  // Returns true if a connection's listener and principal show that the peer could be another node. If this function
+  // is null, every peer could be a node. A connection from a possible node can get two privileges:
   // - If it has a broker's client id or is on a controller listener, it counts against the cluster's reserve instead of
   //   `connections_max`.
   // - If it has a broker's client id, its fetches and other inter-broker requests are pipelined.
@@ -91,8 +91,8 @@ class Server {
   virtual std::shared_ptr<net::ConnectionHandler> Listener(std::string name, Listeners kind) = 0;
 
   // Listen() makes the broker ports accept connections, and Open() starts serving those connections (see
-  // `waits_for_open`). Both are idempotent. The ports are already bound before Listen() is called. Listen() fails if
-  // another process has started to listen on one of the ports in the meantime.
+  // `waits_for_open`). Both are idempotent. The ports are bound before Listen() is called, but another process can
+  // still start to listen on one of them first. In that case Listen() fails.
   virtual absl::Status Listen() = 0;
   virtual void Open() = 0;
 

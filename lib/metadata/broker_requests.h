@@ -71,8 +71,8 @@ struct AlterPartitionResponse {
     absl::Status status;
     PartitionInfo info;  // the current state; set only with an OK status
   };
-  // The broker compares this epoch with the newest controller epoch that it knows. The comparison shows whether the
-  // broker or the controller has stale metadata (F-B05).
+  // The epoch of the controller that sent this response. If the broker knows of a higher controller epoch, the response
+  // is based on stale metadata (F-B05).
   Epoch controller_epoch;
   std::vector<Partition> partitions;  // one for each requested partition, in request order
 };

@@ -178,8 +178,8 @@ std::optional<Record> ProducerIdsSection::Cursor::Next(const ImageState& image) 
   return ProducerIdsRecord{kNoNode, kNoBrokerEpoch, next};
 }
 
-// The digest is a checksum of the metadata, and must be equal on all nodes. Nodes that run release 0.1 don't know
-// producer ids. So this section adds nothing to the digest until the first producer id is allocated.
+// The digest is a checksum of the metadata, and must be equal on all nodes. Nodes that run release 0.1 don't have
+// this section. To match their digest, this section adds nothing until the first producer id is allocated.
 MetadataDigest ProducerIdsSection::digest() const {
   if (next_ == 0) return {};
   return EntryHash(EntryKind::kProducerIds).Add(static_cast<uint64_t>(next_)).Finish();

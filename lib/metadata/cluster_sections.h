@@ -2,7 +2,7 @@
 //
 // The metadata image is an immutable view of the metadata at one offset, and consists of sections. This file has the
 // sections that describe the cluster as a whole: features, brokers and producer ids. Each class implements the
-// interface in section.h. Its Cursor returns the section's contents as records, one at a time, for a snapshot.
+// interface in section.h. A section's Cursor returns its contents as records, one at a time, for a snapshot.
 #ifndef QUORATE_METADATA_CLUSTER_SECTIONS_H_
 #define QUORATE_METADATA_CLUSTER_SECTIONS_H_
 

@@ -13,7 +13,7 @@
 namespace quorate::metadata {
 namespace {
 
-// The tags of the fields in proto/quorate/v1/records.proto: number * 8 + wire type.
+// The protobuf tags of the fields in proto/quorate/v1/records.proto. A tag is the field number * 8 + the wire type.
 constexpr uint8_t kPartition = 0x32;
 constexpr uint8_t kPartitionChange = 0x3a;
 constexpr uint8_t kTopicId = 0x0a;

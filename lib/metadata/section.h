@@ -10,8 +10,8 @@
 //   delta     Apply notes each change in a `Changes` object. Changes::Describe copies the changes into a MetadataDelta,
 //             which lists the differences between two images.
 //
-// Every record type must belong to a section, which then handles the type in snapshots, the digest and deltas. The
-// compiler enforces this: image_state.h lists the sections, and fails to compile if no section applies some type.
+// Every record type must be in the `Applied` list of at least one section. Otherwise image_state.h, which lists the
+// sections, fails to compile.
 //
 // A section may read the other sections of its image, but changes only itself. A record may concern several sections:
 // both the topics section and the configs section apply a topic's deletion.

@@ -42,8 +42,8 @@ bool AclTable::ForEachCovering(AclResourceType type, absl::string_view name, Vis
   }
   // Find the prefixed patterns that match `name`, without looking up every prefix of `name`. Each lookup returns the
   // first stored pattern that sorts at or after the current prefix. That pattern shows which prefixes can be skipped.
-  // For example, let `name` be "orders", and let the lookup of "o" return "ordinal". The patterns "or" and "ord"
-  // don't exist, or the lookup would have returned one of them. So the next lookup is for "orde".
+  // For example, suppose that `name` is "orders", and that the lookup of "o" returns "ordinal". Both "or" and "ord"
+  // sort before "ordinal", so neither is stored. The next prefix to look up is "orde".
   for (size_t length = 1; length <= name.size();) {
     const absl::string_view prefix = name.substr(0, length);
     const AclBinding* next = nullptr;

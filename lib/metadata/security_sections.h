@@ -50,11 +50,11 @@ class AclTable : public RefCounted {
 
   bool ForEach(Visitor visit) const;
   // Visits the bindings that apply to this resource. A binding applies if its pattern is the resource's name, a prefix
-  // of that name, or the wildcard. If `principal` is given, visits only that principal's bindings. The method finds
-  // them with one O(log n) lookup per matching pattern, and doesn't scan the bindings of other principals.
+  // of that name, or the wildcard. If `principal` is given, the method visits only that principal's bindings. This
+  // takes one O(log n) lookup per matching pattern, however many bindings other principals have.
   bool ForEachCovering(AclResourceType type, absl::string_view name, Visitor visit,
                        std::optional<absl::string_view> principal = std::nullopt) const;
-  // Visits the bindings that match `filter`. Unless the filter names a resource, this scans the whole table.
+  // Visits the bindings that match `filter`. Scans the whole table if the filter has no resource name.
   bool ForEachMatching(const AclFilter& filter, Visitor visit) const;
 
  private:

@@ -30,7 +30,7 @@ class TopicsSection final : public TopicsState {
   struct Changes {
     std::vector<MetadataDelta::Topic> created;
     std::vector<MetadataDelta::Topic> deleted;
-    std::vector<TopicId> transient;
+    std::vector<TopicId> transient;  // topics that were created and then deleted again
     std::vector<PartitionId> partitions;
     void Describe(const ImageState& after, MetadataDelta* delta);  // moves the lists above into `delta`
   };

@@ -44,8 +44,8 @@ void ServeAddOffsetsToTxn(const Backend& backend, ApiTable* table) {
         if (image->FindTopic(broker::kGroupsTopic).has_value()) {
           return AddOffsetsToTxn(backend, *image, call.version(), request, std::move(reply));
         }
-        // __consumer_offsets doesn't exist yet, so create it here. FindCoordinator normally creates this topic, but a
-        // producer sends FindCoordinator for the group only after this request.
+        // __consumer_offsets doesn't exist yet, so create it here. Normally the first FindCoordinator for a group
+        // creates the topic. However, a producer sends AddOffsetsToTxn before it looks up the group's coordinator.
         CreateTopicsAndThen(backend, call, GroupsTopic(PropertiesOf(backend), *image),
                             [backend, version = call.version(), request = std::move(request),
                              reply = std::move(reply)](const MetadataImage& now) mutable {

@@ -8,7 +8,7 @@
 // Each API's handler is in a file named after the API. A few closely related APIs share a file, such as acls.cc. Each
 // Serve function below adds one or more handlers to the table.
 //
-// Threads: the table is filled at the start. The handlers run on any thread.
+// Threads: the table is filled before the server starts. The handlers run on any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_BACKEND_H_
 #define QUORATE_KAFKA_HANDLERS_BACKEND_H_
 
@@ -53,8 +53,8 @@ struct LogDir {
 // Hooks that change and describe this node's TLS certificate configs. These configs need special handling, because only
 // this node can validate or describe them.
 struct OwnConfigs {
-  // If this function is set, the handler passes config changes to it. If it is null, the handler sends them straight to
-  // the controller through Requests::Call.
+  // Receives the config changes from the AlterConfigs handlers. If `alter` is null, the handlers send the changes
+  // straight to the controller.
   std::function<void(controller::AlterConfigsRequest, const CallContext&,
                      requests::Done<controller::AlterConfigsResponse>)>
       alter = nullptr;
@@ -150,7 +150,7 @@ void ServeListTransactions(const Backend& backend, ApiTable* table);
 void ServeDescribeTransactions(const Backend& backend, ApiTable* table);
 void ServeDescribeProducers(const Backend& backend, ApiTable* table);
 
-// Each of these functions calls one of the three groups of Serve functions above.
+// These register all the APIs that need Backend::replicas, Backend::groups and Backend::transactions, respectively.
 void ServeRecords(const Backend& backend, ApiTable* table);
 void ServeGroups(const Backend& backend, ApiTable* table);
 void ServeTransactions(const Backend& backend, ApiTable* table);

@@ -70,7 +70,7 @@ DescribeClusterResponse DescribeBrokers(const Backend& backend, const Call& call
   return response;
 }
 
-// Lists the voters. `listener` names the listener that received the request, and selects each voter's endpoint.
+// Lists the voters, each with its endpoint for `listener`. The request arrived on that listener.
 DescribeClusterResponse DescribeControllers(const std::string& cluster_id, absl::string_view listener,
                                             const DescribeClusterRequest& request,
                                             const absl::StatusOr<QuorumDescription>& quorum) {

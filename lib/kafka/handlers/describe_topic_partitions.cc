@@ -24,13 +24,13 @@ class Page {
  public:
   Page(const MetadataImage& image, const CallContext& context, const Request& request)
       : image_(image), context_(context), view_(image, context.listener), cursor_(request.cursor) {
-    // A page holds at least one partition, even if the client's limit is zero or negative. With empty pages, the client
-    // would never reach the last page (K-M10).
+    // A page holds at least one partition, even if the client's limit is zero or negative. Otherwise every page would
+    // be empty, and the client would request the next page for ever (K-M10).
     left_ = std::clamp(request.response_partition_limit, 1, kPartitionsPerPageMax);
   }
 
-  // Returns false once the page is full. `listed` is true if the request names the topic. A nonexistent topic gets an
-  // error if `listed` is true, and is skipped otherwise.
+  // Adds a topic to the page. Returns false once the page is full. `listed` is true if the request names the topic
+  // explicitly. A nonexistent topic gets an error if `listed` is true, and is skipped otherwise.
   bool Add(absl::string_view name, bool listed) {
     if (!Allows(context_.topic_filter, name)) return !listed || Hide(name);
     if (left_ == 0) return Continue(name, 0);

@@ -10,9 +10,9 @@
 namespace quorate::kafka {
 
 void ServeFetch(const Backend& backend, ApiTable* table) {
-  // Followers' fetches are pipelined. A follower that starts to replicate another partition can thus send a new fetch
-  // at once, even if its previous fetch is still waiting for records. When the new fetch arrives, the broker responds
-  // to the previous fetch (K-F11).
+  // Followers' fetches are pipelined. A follower may start to replicate another partition while its current fetch is
+  // still waiting for records. Pipelining lets the follower send a new fetch at once. When the new fetch arrives, the
+  // leader responds to the waiting fetch (K-F11).
   table->Serve<wire::FetchRequest, wire::FetchResponse>(
       {.pipelined_for_brokers = true},
       [replicas = backend.replicas](const Call& call, wire::FetchRequest request, Reply<wire::FetchResponse> reply) {

@@ -52,9 +52,9 @@ Coordinator Find(const MetadataImage& image, const ListenerView& view, const std
     return Refuse(key, wire::kInvalidRequest, absl::StrCat("There is no coordinator of type ", type, "."));
   }
   if (const absl::Status early = CheckLevel(image, type); !early.ok()) {
-    // The cluster's quorate.version is too low for transactions. librdkafka sends old versions of this request. It
-    // gives up at once after an authorization error, but keeps retrying after any other error. Old request versions
-    // therefore get an authorization error, so that the user sees the error message without delay.
+    // The cluster's quorate.version is too low for transactions. The proper error is UNSUPPORTED_VERSION, but
+    // librdkafka would keep retrying after it. Only an authorization error makes librdkafka stop and show the message
+    // at once. So send an authorization error for the old request versions, which librdkafka uses.
     const bool is_old = version < kFirstVersionOfNewClients;
     return Refuse(key, is_old ? wire::kTransactionalIdAuthorizationFailed : wire::kUnsupportedVersion, early.message());
   }

@@ -1,5 +1,5 @@
-// ListPartitionReassignments: lists the partitions that have a reassignment in progress. kafka-topics --describe sends
-// this request, too.
+// ListPartitionReassignments: lists the partitions that have a reassignment in progress. Besides the reassignment
+// tool, kafka-topics --describe sends this request.
 #include <cstdint>
 #include <optional>
 #include <string>

@@ -145,8 +145,8 @@ std::vector<std::string> TopicsToCreate(const Backend& backend, const MetadataIm
   return names;
 }
 
-// `missing` lists the topics to auto-create. Shortens that list, so that the cluster's total number of topics doesn't
-// grow beyond quorate.auto.create.topics.max. Returns the topics that were removed from the list.
+// Shortens `missing`, the list of topics to auto-create, so that the cluster's total number of topics doesn't grow
+// beyond quorate.auto.create.topics.max. Returns the topics that were removed from the list.
 absl::flat_hash_set<std::string> TakeExcess(const Backend& backend, const MetadataImage& image,
                                             std::vector<std::string>* missing) {
   const size_t room = backend.auto_create_topics_max - std::min(image.topic_count(), backend.auto_create_topics_max);

@@ -12,9 +12,9 @@
 namespace quorate::kafka {
 namespace {
 
-// The admin methods that clients may call through QuorateAdmin. All other methods use Kafka's own APIs. AlterConfigs
-// and UnregisterBroker are listed here because Kafka's APIs for them have no timeout field. Without a timeout, the node
-// would keep working after the client has given up.
+// The admin methods that clients may call through QuorateAdmin. All other methods use Kafka's own APIs. Kafka has
+// APIs for AlterConfigs and UnregisterBroker too, but those APIs have no timeout field. Without a timeout, the node
+// would keep working on a request after the client has given up, so both methods are in this list.
 constexpr absl::string_view kCarriedMethods[] = {
     requests::kListTopics,     requests::kDescribeTopics,  requests::kDescribeCluster,  requests::kDescribeConfigs,
     requests::kDescribeQuorum, requests::kAddController,   requests::kRemoveController, requests::kTransferLeadership,
