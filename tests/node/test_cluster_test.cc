@@ -79,7 +79,7 @@ std::vector<std::string> ReadAll(Node* node, const std::string& topic, size_t co
   return values;
 }
 
-TEST_CASE("A single-node cluster keeps its records through a crash, and leaves nothing behind") {
+TEST_CASE("A single-node cluster keeps its records through a crash, and leaves no files behind") {
   const OwnPlace place;
   std::unique_ptr<TestCluster> cluster = Make();
   CHECK_FALSE(place.empty());

@@ -96,7 +96,7 @@ TEST_CASE("a follower truncates committed records after an election that accepte
   Troubled t;
   t.Open({}, 50);
   SECTION("the metadata records that election") { t.info.lossy_leader_epoch = 4; }
-  SECTION("the metadata may not record such elections") { t.replica.SetKnowsLossyElections(false); }
+  SECTION("the metadata can't be relied on to record such elections") { t.replica.SetKnowsLossyElections(false); }
   t.Assign(2, 5, {2});
   t.Diverge(60);
   CHECK(t.Changed(ChangeKind::kTruncate, 60));

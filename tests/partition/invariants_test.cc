@@ -87,7 +87,7 @@ TEST_CASE("a leader detects when other code changes its log or its assignment") 
   }
 }
 
-TEST_CASE("a follower's log can't be longer than its leader's") {
+TEST_CASE("an invariant fails if a follower fetches from beyond its leader's log end") {
   PartitionInfo info;
   info.replicas = {NodeId(1), NodeId(2)};
   Followers followers;

@@ -76,7 +76,7 @@ struct LeaderOfThree {
   uint64_t token = 0;
 };
 
-TEST_CASE("a stalled follower is dropped within a second, and rejoins after a growing backoff", "[stalls]") {
+TEST_CASE("a stalled follower leaves the ISR within a second, and rejoins after a growing backoff", "[stalls]") {
   LeaderOfThree leader;
   for (const int backoff : {1, 2, 4}) {
     leader.Append();
@@ -98,7 +98,7 @@ TEST_CASE("a leader whose disk hangs hands over within a second", "[stalls]") {
   CHECK(leader.Pass(absl::Seconds(1)) == Ids{2, 3});
 }
 
-TEST_CASE("a leader whose disk hangs sends its producers away, even if it never learns of a successor", "[stalls]") {
+TEST_CASE("a leader whose disk hangs fails pending writes, even if it never learns of a successor", "[stalls]") {
   LeaderOfThree leader;
   const int16_t acks = GENERATE(int16_t{-1}, int16_t{1});
   const bool have_followers_left = GENERATE(false, true);
@@ -266,7 +266,7 @@ TEST_CASE("a new leader drops a stalled follower even if the only waiting write 
   CHECK(leader.replica.high_watermark() == leader.replica.end());
 }
 
-TEST_CASE("a member that fetches below the high watermark leaves the ISR at once", "[stalls]") {
+TEST_CASE("a follower that fetches below the high watermark leaves the ISR at once", "[stalls]") {
   LeaderOfThree leader;
   leader.Append();
   leader.Catch({1, 2, 3});
@@ -298,7 +298,7 @@ TEST_CASE("a lagging member is removed although the controller refuses another r
   CHECK(proposal.isr.front().id == NodeId(1));
 }
 
-TEST_CASE("a leader resigns with or without a log, once another member can take over", "[stalls]") {
+TEST_CASE("a leader resigns once another ISR member can take over, even if its own log is closed", "[stalls]") {
   LeaderOfThree leader;
   SECTION("its log is closed") {
     leader.replica.Close(wire::kKafkaStorageError, &leader.effects);

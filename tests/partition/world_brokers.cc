@@ -75,7 +75,7 @@ void WorldBrokers::Carry(int id, const Effects& effects) {
   for (const Finished& finished : effects.finished) {
     auto waiting = self.waiting.extract(finished.token);
     if (waiting.empty()) {
-      referee_.Complain(absl::StrCat("node ", id, " finished a write that doesn't wait"));
+      referee_.Complain(absl::StrCat("node ", id, " finished a write that wasn't pending"));
     } else {
       waiting.mapped()(finished.error, finished.offset);
     }

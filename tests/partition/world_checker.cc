@@ -26,32 +26,32 @@ void WorldReferee::Check(int id) {
   const Replica& replica = *self.replica;
   if (replica.start() > replica.last_stable() || replica.last_stable() > replica.high_watermark() ||
       replica.high_watermark() > replica.end() || replica.durable() > replica.end()) {
-    Complain(absl::StrCat("node ", id, " has its offsets in disorder"));
+    Complain(absl::StrCat("node ", id, " violates start <= last stable <= high watermark <= end, or durable <= end"));
   }
   if (!replica.open()) return;
   // A leader must have applied every DeleteRecords that was acknowledged in its own epoch or earlier. A fenced broker
   // that still believes that it leads may miss later deletions, because they don't wait for it (as in Kafka). A client
   // that knows the later epoch gets UNKNOWN_LEADER_EPOCH from that broker, and so can't read the deleted records.
   if (replica.role() == Replica::Role::kLeader && replica.start() < deleted_below(replica.assignment().leader_epoch)) {
-    Complain(absl::StrCat("leader ", id, " shows deleted records from ", replica.start().value(), " on"));
+    Complain(absl::StrCat("leader ", id, " exposes deleted records from offset ", replica.start().value(), " on"));
   }
   for (Offset offset = std::max(self.checked, replica.start()); offset < replica.high_watermark();) {
     const StoredBatch* batch = self.memory.At(offset);
     if (batch == nullptr) {
-      Complain(absl::StrCat("node ", id, " shows nothing at ", offset.value()));
+      Complain(absl::StrCat("node ", id, " has no batch at committed offset ", offset.value()));
       break;
     }
     const auto [known, is_new] = shown_.emplace(batch->info.base.value(), batch->record);
     if (known->second != batch->record) {
-      Complain(absl::StrCat("node ", id, " shows record ", batch->record, " at ", offset.value(), ", where ",
-                            known->second, " was"));
+      Complain(absl::StrCat("node ", id, " has record ", batch->record, " at committed offset ", offset.value(),
+                            " instead of record ", known->second));
     }
     for (const NodeId member : controller_.truth().isr) {
       const StoredBatch* there = stage_.node(member.value()).disk.At(offset);
       const bool deleted = offset < stage_.node(member.value()).disk.start;
       if (is_new && !deleted && (there == nullptr || there->record != batch->record)) {
-        Complain(absl::StrCat("node ", id, " shows offset ", offset.value(), ", which isn't on the disk of ",
-                              member.value(), " in the ISR"));
+        Complain(absl::StrCat("node ", id, " treats offset ", offset.value(),
+                              " as committed, but the disk of ISR member ", member.value(), " lacks it"));
       }
     }
     offset = batch->info.end();
@@ -77,7 +77,7 @@ void WorldReferee::CheckTheEnd() {
     std::set<int64_t> seen;
     for (const StoredBatch& batch : self.memory.batches) {
       if (batch.info.base < self.memory.start) continue;
-      if (!seen.insert(batch.record).second) Complain(absl::StrCat("record ", batch.record, " is there twice"));
+      if (!seen.insert(batch.record).second) Complain(absl::StrCat("record ", batch.record, " appears twice in a log"));
       const auto& [producer, sequence] = sequence_of_[batch.record];
       const auto before = last.find(producer);
       if (before != last.end() && before->second >= sequence) {
@@ -90,7 +90,7 @@ void WorldReferee::CheckTheEnd() {
       const StoredBatch* batch = self.memory.At(offset);
       if (offset < self.memory.start) continue;
       if (batch == nullptr || batch->record != record) {
-        Complain(absl::StrCat("node ", id, " hasn't got record ", record, ", acknowledged at ", offset.value()));
+        Complain(absl::StrCat("node ", id, " lacks record ", record, ", acknowledged at ", offset.value()));
       }
     }
   }

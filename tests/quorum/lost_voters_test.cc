@@ -119,7 +119,7 @@ TEST_CASE("One survivor forms a new quorum, which fences the other nodes until t
   CHECK(cluster.Propose(cluster.AwaitLeader(), {"100"}).value().results.front() == "111");
 }
 
-TEST_CASE("Quorums that are formed from equal directories begin in different epochs", "[quorum]") {
+TEST_CASE("Quorums that are formed from identical data directories begin in different epochs", "[quorum]") {
   // The epochs are random. The chance that all four are equal is 2^-51.
   std::vector<Epoch> epochs;
   for (int copy = 0; copy < 4; ++copy) {

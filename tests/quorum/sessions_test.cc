@@ -119,7 +119,7 @@ TEST_CASE("Session records have a fixed encoding, and older releases report them
   CHECK(ReasonOf(decode({records[0].substr(0, 20), records[1]}).status()) == Reason::kCorruption);
 }
 
-TEST_CASE("Large results are dropped, but their proposals still apply once", "[quorum]") {
+TEST_CASE("Old results are evicted at the size limit, but their proposals are still applied only once", "[quorum]") {
   SessionTable table;
   const SessionId session{Epoch(1), Offset(1)};
   table.Open(session, 1);

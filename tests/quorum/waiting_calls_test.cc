@@ -76,7 +76,7 @@ TEST_CASE("reads that wait for a leader don't slow down an election", "[quorum][
   CHECK(std::string(crowd.last.message()).find("no leader") != std::string::npos);
 }
 
-TEST_CASE("reads that wait for the state machine end a few at a time", "[quorum][waiting]") {
+TEST_CASE("reads that wait for the state machine are completed in small batches", "[quorum][waiting]") {
   Crowd crowd;
   crowd.node.HoldApplying(true);
   crowd.Propose();
@@ -90,7 +90,7 @@ TEST_CASE("reads that wait for the state machine end a few at a time", "[quorum]
   CHECK(crowd.last.ok() == in_time);
 }
 
-TEST_CASE("proposals that wait for the disk end a few at a time", "[quorum][waiting]") {
+TEST_CASE("proposals that wait for the disk are completed in small batches", "[quorum][waiting]") {
   Crowd crowd;
   for (int i = 0; i < kCalls; ++i) crowd.Propose();
   SECTION("because their time is up") { crowd.node.Wait(absl::Seconds(6)); }
@@ -107,7 +107,7 @@ TEST_CASE("proposals that wait for the disk end a few at a time", "[quorum][wait
   crowd.CheckTurns(kCalls);
 }
 
-TEST_CASE("pending voter changes, leader transfers and snapshots end a few at a time", "[quorum][waiting]") {
+TEST_CASE("pending voter changes, leader transfers and snapshots are completed in small batches", "[quorum][waiting]") {
   Crowd crowd;
   crowd.node.HoldApplying(true);
   const Voter newcomer{{NodeId(7), DirectoryId(Uuid(5, 7))}, {{"CONTROLLER", "node-7", 9093}}, 0, 1};

@@ -142,10 +142,11 @@ void ClusterDisks::TakeSnapshot(int id) {
     if (base < end) absl::StrAppend(&truth, BatchLine(base, record.epoch, record.crc));
   }
   if (history != truth) {
-    driver_.referee().Blame("I-18",
-                            absl::StrCat("the state of node ", n.id, " at ", end.value(), " isn't the history's"));
+    driver_.referee().Blame(
+        "I-18", absl::StrCat("the state of node ", n.id, " at ", end.value(), " doesn't match the committed records"));
   }
-  if (voters.offset >= end) driver_.referee().Blame("M-40", "a snapshot has a voter set from behind its end");
+  if (voters.offset >= end)
+    driver_.referee().Blame("M-40", "a snapshot has a voter set from beyond the snapshot's end offset");
 
   SnapshotFile file;
   file.voters = voters;

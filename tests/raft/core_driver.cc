@@ -163,7 +163,7 @@ void CoreDriver::WriteChunk(DrivenCore& node, const WriteSnapshotChunk& write) {
       if (write.begin && !goes_on) partial = SnapshotFile{write.info, "", {}};
       const bool fits = partial.has_value() && partial->bytes.size() == write.position;
       if (fits) partial->bytes += std::string(write.data.view());
-      if (!fits) written = absl::DataLossError("the piece doesn't continue the file");
+      if (!fits) written = absl::DataLossError("the snapshot chunk doesn't start at the end of the file");
     }
     if (Runs(node)) node.core->SnapshotChunkWritten(node.now, write.id, std::move(written));
   });

@@ -127,7 +127,7 @@ absl::Duration PatienceAfterPause(const IncarnationId& speaks) {
   return watch.patience();
 }
 
-TEST_CASE("leader watch: a leader's pause raises the failure-detection timeout, but its restart doesn't") {
+TEST_CASE("leader watch: the failure-detection timeout grows after a leader pauses, but not after it restarts") {
   CHECK(PatienceAfterPause(kLife) > Milliseconds(400));
   CHECK(PatienceAfterPause(IncarnationId(Uuid(8, 2))) < Milliseconds(200));
 }

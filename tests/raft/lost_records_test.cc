@@ -52,7 +52,8 @@ TEST_CASE("R-05: a voter with an empty log votes only for candidates with empty 
   }
 }
 
-TEST_CASE("R-05: after its vote for an empty log, an empty voter supports logs from that vote's epoch on", "[raft]") {
+TEST_CASE("R-05: an empty voter that voted for an empty log in epoch E supports logs that end in E or later",
+          "[raft]") {
   OneCore one;
   REQUIRE(VotesFor(one, EndAt(0, 0)));
   const int epoch = one.core->epoch().value();

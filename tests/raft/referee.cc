@@ -46,7 +46,7 @@ void Referee::OnStore(const DrivenCore& node, const ElectionState& state) {
 void Referee::OnLogOperation(const DrivenCore& node, const LogOperation& operation) {
   if (const auto* append = std::get_if<AppendLog>(&operation)) return CheckAppend(node, append->batch);
   if (node.core->role() == ReplicaRole::kLeader) {
-    Blame("I-04", absl::StrCat("node ", node.id, " leads and cuts its log"));
+    Blame("I-04", absl::StrCat("node ", node.id, " truncates its log while it is the leader"));
   }
   const auto* truncate = std::get_if<TruncateLog>(&operation);
   const Offset end = truncate != nullptr ? truncate->new_end : std::get<ResetLog>(operation).start.end;
@@ -106,7 +106,7 @@ void Referee::CheckDisk(const DrivenCore& node) {
           absl::StrCat("the log of node ", node.id, " begins at ", disk.start.end.value(), " without a snapshot"));
   }
   if (core.log_start() != disk.start || core.log_end().end != disk.End().end) {
-    Blame("I-05", absl::StrCat("node ", node.id, " and its disk differ about where the log begins or ends"));
+    Blame("I-05", absl::StrCat("node ", node.id, " and its disk disagree on where the log begins or ends"));
   }
 }
 
@@ -116,13 +116,13 @@ void Referee::OnSend(const DrivenCore& node, const Message& message) {
   const Epoch epoch = std::visit([](const auto& body) { return EpochOf(body); }, message.body);
   const Epoch stored = node.disk.election.has_value() ? node.disk.election->epoch : Epoch();
   if (epoch > stored) {
-    Blame("I-03",
-          absl::StrCat("node ", node.id, " speaks in epoch ", epoch.value(), " and has stored ", stored.value()));
+    Blame("I-03", absl::StrCat("node ", node.id, " sends a message in epoch ", epoch.value(),
+                               ", but its stored epoch is ", stored.value()));
   }
   if (const auto* fetch = std::get_if<FetchRequest>(&message.body);
       fetch != nullptr && fetch->durable_end > node.disk.synced) {
-    Blame("I-12", absl::StrCat("node ", node.id, " acknowledges ", fetch->durable_end.value(), ", on its disk is ",
-                               node.disk.synced.value()));
+    Blame("I-12", absl::StrCat("node ", node.id, " acknowledges ", fetch->durable_end.value(),
+                               ", but its disk is synced only up to ", node.disk.synced.value()));
   }
   if (const auto* vote = std::get_if<VoteResponse>(&message.body);
       vote != nullptr && vote->granted && !vote->pre_vote) {
@@ -142,14 +142,14 @@ void Referee::OnVote(const DrivenCore& node, NodeId candidate, Epoch epoch) {
   const auto& stored = node.disk.election;
   const bool kept =
       stored.has_value() && (stored->epoch > epoch || (stored->epoch == epoch && stored->voted_for.id == candidate));
-  if (!kept) Blame("M-01", absl::StrCat("node ", node.id, " speaks of a vote that it hasn't stored"));
+  if (!kept) Blame("M-01", absl::StrCat("node ", node.id, " sends or requests a vote that it hasn't stored"));
 }
 
 void Referee::OnReadAnswered(uint64_t id, const absl::StatusOr<Offset>& offset) {
   if (!answered_.insert(id).second) Blame("I-24", absl::StrCat("read ", id, " is answered twice"));
   if (offset.ok() && *offset < reads_[id]) {
     Blame("I-20", absl::StrCat("read ", id, " may be served from ", offset->value(), ", but ", reads_[id].value(),
-                               " was committed when it was asked"));
+                               " was already committed when the read began"));
   }
 }
 
@@ -166,7 +166,7 @@ void Referee::OnStep(const DrivenCore& node) {
 void Referee::CheckLeader(const DrivenCore& node) {
   const Core& core = *node.core;
   if (!core.is_voter() && core.committed_voters() == nullptr) {
-    Blame("M-35", absl::StrCat("node ", node.id, " leads though the set without it is committed"));
+    Blame("M-35", absl::StrCat("node ", node.id, " still leads after its removal from the voter set is committed"));
   }
   const auto [leader, fresh] = leaders_.try_emplace(core.epoch(), node.config.self);
   if (leader->second != node.config.self) {
@@ -205,7 +205,7 @@ void Referee::CheckHighWatermark(const DrivenCore& node) {
     const Record record{batch.epoch(), batch.crc()};
     const auto [known, fresh] = committed_.try_emplace(batch.base_offset(), record);
     if (known->second != record) {
-      Blame("I-07", absl::StrCat("two records are committed at offset ", batch.base_offset().value()));
+      Blame("I-07", absl::StrCat("two different records are committed at offset ", batch.base_offset().value()));
     }
   }
   before = high;
@@ -217,7 +217,8 @@ void Referee::CheckBacking(const DrivenCore& node, Offset high) {
   const auto newest =
       std::find_if(log.begin(), log.end(), [high](const Batch& batch) { return batch.end_offset() >= high; });
   if (newest == log.end() || newest->epoch() != node.core->epoch()) {
-    return Blame("I-09", absl::StrCat("node ", node.id, " commits ", high.value(), " by counting old records"));
+    return Blame("I-09",
+                 absl::StrCat("node ", node.id, " commits ", high.value(), " by counting records of an earlier epoch"));
   }
   size_t backing = 0;
   for (const Voter& voter : node.core->voters()) {
@@ -230,7 +231,7 @@ void Referee::CheckBacking(const DrivenCore& node, Offset high) {
     backing += has ? 1 : 0;
   }
   if (backing * 2 <= node.core->voters().size()) {
-    Blame("I-08", absl::StrCat("node ", node.id, " commits ", high.value(), ", which is on ", backing, " of ",
+    Blame("I-08", absl::StrCat("node ", node.id, " commits ", high.value(), ", which is on only ", backing, " of ",
                                node.core->voters().size(), " disks"));
   }
 }
@@ -290,7 +291,7 @@ void Referee::CheckDecidingMajorities() {
         return majority - std::min(majority, set.size() - common);
       };
       if (needed(first) + needed(second) <= common) {
-        Blame("I-15", absl::StrCat("nodes ", a, " and ", b, " can win with majorities that share nobody"));
+        Blame("I-15", absl::StrCat("nodes ", a, " and ", b, " can both win an election, with disjoint majorities"));
       }
     }
   }

@@ -13,7 +13,7 @@ absl::Status GiveLog(World& world, Arguments words) {
   const auto node = NodeOf(world, words[0]);
   if (!node.ok()) return node.status();
   if ((*node)->core != nullptr || !(*node)->disk.log.empty()) {
-    return absl::InvalidArgumentError("a log is given to a node once, before it starts");
+    return absl::InvalidArgumentError("a node can be given a log only once, before it starts");
   }
   std::vector<Epoch> epochs;
   for (const std::string& word : words.subspan(1)) {
@@ -21,7 +21,7 @@ absl::Status GiveLog(World& world, Arguments words) {
     if (!epoch.ok()) return epoch.status();
     epochs.emplace_back(static_cast<int32_t>(*epoch));
     if (epochs.size() > 1 && epochs.back() < epochs[epochs.size() - 2]) {
-      return absl::InvalidArgumentError("epochs don't fall along a log");
+      return absl::InvalidArgumentError("the epochs of a log must not decrease");
     }
   }
   world.GiveLog(**node, epochs);
@@ -84,7 +84,7 @@ absl::Status Crash(World& world, Arguments words) {
 absl::Status Wipe(World& world, Arguments words) {
   const auto node = NodeOf(world, words[0]);
   if (!node.ok()) return node.status();
-  if ((*node)->core != nullptr) return absl::InvalidArgumentError("a disk is changed while its node is down");
+  if ((*node)->core != nullptr) return absl::InvalidArgumentError("the node must be down before you change its disk");
   world.Wipe(**node);
   return absl::OkStatus();
 }
@@ -99,7 +99,7 @@ absl::Status Backup(World& world, Arguments words) {
 absl::Status Rollback(World& world, Arguments words) {
   const auto node = NodeOf(world, words[0]);
   if (!node.ok()) return node.status();
-  if ((*node)->core != nullptr) return absl::InvalidArgumentError("a disk is changed while its node is down");
+  if ((*node)->core != nullptr) return absl::InvalidArgumentError("the node must be down before you change its disk");
   if (!(*node)->backup.has_value()) return absl::InvalidArgumentError("there is no backup of that disk");
   (*node)->disk = *(*node)->backup;
   return absl::OkStatus();

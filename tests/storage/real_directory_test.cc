@@ -86,7 +86,7 @@ std::string Listing(const std::string& path) {
 TEST_CASE("a relative path keeps its meaning when the working directory changes", "[process]") {
   const Place place;
   const bool linked = GENERATE(false, true);
-  INFO((linked ? "through a symbolic link that is turned" : "below the working directory"));
+  INFO((linked ? "through a symbolic link whose target changes" : "below the working directory"));
   std::string path = "data";
   if (linked) {
     std::filesystem::create_directory("target");

@@ -25,8 +25,8 @@ TEST_CASE("No other file reuses the name of a constant in quorate/limits.h", "[t
     for (size_t i = 0; i < file.code.size(); ++i) {
       if (file.code[i].find("constexpr") == std::string::npos) continue;
       if (std::regex_search(file.code[i], found, constant) && limits.contains(found[1])) {
-        FAIL_CHECK(file.path << ":" << i + 1 << " gives " << found[1] << " a second meaning; take limits::" << found[1]
-                             << ", or another name");
+        FAIL_CHECK(file.path << ":" << i + 1 << " redefines " << found[1] << "; use limits::" << found[1]
+                             << ", or choose another name");
       }
     }
   }

@@ -96,7 +96,7 @@ TEST_CASE("Each rule id in use has a line in docs/internals/rules.md", "[tidy]")
   }
 }
 
-TEST_CASE("Public headers state a rule, and not its id", "[tidy]") {
+TEST_CASE("Public headers contain no rule ids", "[tidy]") {
   const std::map<std::string, std::string> none;
   CHECK(FirstUses({"include"}) == none);
 }

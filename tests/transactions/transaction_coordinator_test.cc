@@ -265,7 +265,7 @@ TEST_CASE("A producer whose epoch is exhausted gets a new producer id", "[transa
     CHECK(Producer{markers.producer_id, markers.producer_epoch} == Producer{7, INT16_MAX});
     CHECK(ProducerOf(shard.End(last, true, kNewEnd)) == next);
   }
-  SECTION("a timeout") {
+  SECTION("the transaction times out") {
     REQUIRE(shard.Add(last, 4) == wire::kNone);
     shard.Pass(absl::Milliseconds(kTimeoutMs));
     CHECK(shard.WriteMarkers().producer_epoch == INT16_MAX);

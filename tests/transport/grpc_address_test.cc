@@ -142,7 +142,7 @@ TEST_CASE("messages to a peer use any connection on which that peer identified i
   REQUIRE(WaitFor([&] { return a.sink.connects == 4; }, kLong));
   a.transport->Send(Request(a.identity, two, 2));
   CHECK(WaitFor([&] { return b->sink.messages == 1; }, kLong));
-  INFO(a.sink.connects << " and " << a.sink.disconnects);
+  INFO(a.sink.connects << " connects and " << a.sink.disconnects << " disconnects");
   // Setting the peer's new address causes one disconnect and one connect.
   a.transport->SetPeer(NodeId(2), b->endpoint());
   CHECK(WaitFor([&] { return a.sink.disconnects == 4 && a.sink.connects == 5; }, kLong));

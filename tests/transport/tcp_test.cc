@@ -303,7 +303,7 @@ TEST_CASE("a gRPC-only peer is reached over gRPC, and over TCP after it restarts
   CHECK(Text(*client, endpoint, "/t/Way") == "tcp");
 }
 
-TEST_CASE("a TCP peer's refusal reaches the other side", "[transport][tcp]") {
+TEST_CASE("a node logs the reason when a TCP peer refuses its connection", "[transport][tcp]") {
   Peer a(1, {}, {}, nullptr, 501);
   Peer b(2);
   a.Dial(b);
