@@ -67,9 +67,10 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   static std::shared_ptr<FrameStream> Make(IoThread* thread, int socket, FrameStreamOptions options);
   virtual ~FrameStream() = default;
 
-  // Starts reading. `first_bytes` holds any bytes that the caller has already read from the socket. The stream delivers
-  // Connection::first_bytes, then `first_bytes`, and then new bytes from the socket. It keeps `receiver` until
-  // OnClosed.
+  // Starts reading, and keeps `receiver` until OnClosed. The stream delivers bytes in this order:
+  // 1. Bytes that were already in the Connection from which the stream was made.
+  // 2. `first_bytes`, which the caller has read from the socket since then.
+  // 3. New bytes from the socket.
   virtual void Start(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) = 0;
   void Start(std::shared_ptr<FrameReceiver> receiver) { Start(std::move(receiver), ""); }
   // Sends `slices`, which must hold whole frames with their length prefixes. Frames leave in the order of the Send

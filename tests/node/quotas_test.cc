@@ -109,7 +109,8 @@ TEST_CASE("The mutation that exceeds the quota is accepted, and the next mutatio
   CHECK(budgets.quotas.TakeMutations(Budgets::Client(), 1) == kNoWait);
 }
 
-TEST_CASE("Connections are limited by address, and delayed by the node's rate", "[security]") {
+TEST_CASE("New connections are refused above an address's rate limit and delayed above the node's rate limit",
+          "[security]") {
   Budgets budgets({QuotaOf({.ip = QuotaName::Of("10.0.0.1")}, kConnectionCreationRate, 2),
                    QuotaOf({.ip = QuotaName::Of("2001:db8::7")}, kConnectionCreationRate, 3),
                    QuotaOf({.ip = QuotaName::Default()}, kConnectionCreationRate, 1)},

@@ -50,7 +50,7 @@ class Load:
         wait_until(f"{records} more records are acknowledged", lambda: self.acknowledged() >= enough)
 
     def gaps(self) -> list[tuple[float, float]]:
-        """Returns the start and end, in monotonic time, of each period when one partition acknowledged nothing."""
+        """Returns the start and end, in monotonic time, of each pause in any partition's acknowledgements."""
         return [(float(began), float(ended)) for began, ended in self.lines("gap")]
 
     def sent_times(self, verdict: str) -> list[float]:
