@@ -58,7 +58,7 @@ void Replica::OnAssignment(Instant now, const PartitionInfo& partition, std::vec
   } else if (following() != nullptr) {
     out->fetch = true;  // this follower may have joined or left the ISR
     // Wake the waiting consumers, so that PlanRead sends them to the leader.
-    if (!assignment().InIsr(options_.self)) log_.readers().WakeAll(&out->wake);
+    if (!Contains(assignment().isr, options_.self)) log_.readers().WakeAll(&out->wake);
   } else if (leading() != nullptr) {
     leading()->OnPlacement(now, out);
   } else if (resigns_from_ == partition.leader_epoch) {
@@ -292,7 +292,7 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
   if (!may_serve) return {.error = wire::kNotLeaderOrFollower};
   // A follower outside the ISR may never get more records, for example because its disk hangs. A consumer can't tell
   // the follower's empty responses from those of an idle partition, so send the consumer to the leader.
-  const bool is_out_of_sync = role() == Role::kFollower && !assignment().InIsr(options_.self);
+  const bool is_out_of_sync = role() == Role::kFollower && !Contains(assignment().isr, options_.self);
   if (is_out_of_sync && read.from >= (read.stable_only ? log_.last_stable() : log_.high_watermark()))
     return {.error = wire::kNotLeaderOrFollower};
   ReadPlan plan{.high_watermark = log_.high_watermark(), .last_stable = log_.last_stable(), .start = log_.start()};
