@@ -48,8 +48,8 @@ class PeerContact {
   bool SetDiskHangs(bool hangs) { return disk_hangs_.exchange(hangs, std::memory_order_relaxed) != hangs; }
   [[nodiscard]] bool disk_hangs() const { return disk_hangs_.load(std::memory_order_relaxed); }
 
-  // Sets whether the disk has hung for longer than journal::kHungAfter. Other brokers have probably taken over this
-  // broker's partitions by then. This broker may never learn of that, because its metadata log may be on the same disk.
+  // Sets whether this broker's disk hangs while another broker is healthy. The other brokers have then probably taken
+  // over this broker's partitions. This broker may never learn of that, because its metadata log may hang too.
   void SetRedirectsClients(bool redirects) { redirects_clients_.store(redirects, std::memory_order_relaxed); }
   [[nodiscard]] bool redirects_clients() const { return redirects_clients_.load(std::memory_order_relaxed); }
 
@@ -62,6 +62,13 @@ class PeerContact {
     const MutexLock lock(mutex_);
     const auto found = probed_at_.find(from);
     return found == probed_at_.end() ? absl::InfiniteDuration() : now - found->second;
+  }
+
+  [[nodiscard]] absl::Duration SinceAnyProbe(Instant now) const {
+    const MutexLock lock(mutex_);
+    absl::Duration since = absl::InfiniteDuration();
+    for (const auto& [from, at] : probed_at_) since = std::min(since, now - at);
+    return since;
   }
 
  private:

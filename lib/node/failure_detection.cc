@@ -185,7 +185,10 @@ bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
 bool BrokerProbes::CheckOwnDisk(bool has_probe_targets) {
   const absl::Duration write_age = has_probe_targets ? parts_.write_age() : absl::ZeroDuration();
   const bool hangs = write_age > parts_.bounds.max;
-  parts_.contact->SetRedirectsClients(hangs && write_age > journal::kHungAfter);
+  // If all disks hang at once, no broker can take over, and clients should stay. All brokers then stop sending probes
+  // after bounds.max. So a probe that arrives clearly later shows that its sender is healthy.
+  const absl::Duration last_probe = write_age - parts_.contact->SinceAnyProbe(parts_.clock->Now());
+  parts_.contact->SetRedirectsClients(hangs && last_probe > parts_.bounds.max * 3 / 2);
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {
     parts_.log_sink->Write(LogLevel::kError, "broker",
                            "event=disk_hangs effect=\"the other brokers take over this broker's partitions\"");

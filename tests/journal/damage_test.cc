@@ -290,7 +290,12 @@ TEST_CASE("The error for missing journal files names no byte position", "[journa
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  REQUIRE(machine.Call([&](auto done) { machine.journal->SetBrokerEpoch(7, std::move(done)); }).ok());
+  machine.Settle();
+  REQUIRE(machine.Append(Key(0), MakeBatch(0, 1, 1, 100)) == absl::OkStatus());
+  machine.RunFor(absl::Seconds(3));
   machine.Stop();
+  machine.options.create = false;
   const std::string lost = GENERATE("quorate-catalog.", "quorate-journal.");
   const std::vector<std::string> names = machine.files.List(kPath).value();
   for (const std::string& name : names) {

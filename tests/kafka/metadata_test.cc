@@ -39,9 +39,16 @@ TEST_CASE("A broker whose disk hangs closes the connection instead of naming its
   CHECK_FALSE(closes(AskFor({"led"}), 12));
   hangs = true;
   CHECK(closes(AskFor({"followed", "led"}), 12));
-  CHECK(closes(wire::FindCoordinatorRequest(), 4));
+
   CHECK_FALSE(closes(AskFor({"followed", "sole", "unknown"}), 12));
   CHECK_FALSE(closes(MetadataRequest(), 12));
+
+  const int coordinator = GENERATE(1, 2);
+  cluster.CreateOn("__consumer_offsets", {coordinator, 3});
+  wire::FindCoordinatorRequest find;
+  find.key = "group";
+  find.coordinator_keys = {"group"};
+  for (const int16_t version : {int16_t{3}, int16_t{4}}) CHECK(closes(find, version) == (coordinator == 1));
 }
 
 TEST_CASE("A response cuts a string to Kafka's limit of 32,767 bytes", "[kafka]") {

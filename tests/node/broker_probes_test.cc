@@ -107,12 +107,39 @@ TEST_CASE("A deposed leader whose metadata log hangs doesn't tell a consumer tha
 
   disk.hangs = true;
   REQUIRE(cluster.Create(1, "other", 1, 1).ok());
+  CHECK_FALSE(cluster.Await([] { return false; }, absl::Seconds(4)));
+  cluster.Isolate(4, true);  // node 4 gets no more metadata, but the other nodes can still probe it
   CHECK_FALSE(cluster.Await([] { return false; }, absl::Seconds(8)));
   REQUIRE(cluster.Partition(1, "t", led).value().leader != NodeId(4));
   REQUIRE(cluster.Partition(4, "t", led).value().leader == NodeId(4));
   CHECK_FALSE(is_served());
   disk.Resume();
+  cluster.Isolate(4, false);
+  CHECK(cluster.Await([&] { return cluster.Partition(4, "t", led)->isr.size() == 3; }, absl::Minutes(2)));
   CHECK(is_served());
+}
+
+TEST_CASE("Consumers are still served if the disks of all brokers hang at once") {
+  RecordsCluster cluster(3);
+  std::vector<HangingExecutors*> disks;
+  for (const int id : {1, 2, 3}) {
+    auto executors = std::make_unique<HangingExecutors>(&cluster.executor(), "quorate-journal");
+    disks.push_back(executors.get());
+    cluster.At(id).executors = std::move(executors);
+  }
+  cluster.StartAll();
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+  REQUIRE(cluster.Create(1, "t", 1, 3).ok());
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
+  ProducerRecord record;
+  record.topic = "t";
+  record.value = "v";
+  REQUIRE(cluster.Send(*producer, record).ok());
+  for (HangingExecutors* disk : disks) disk->hangs = true;
+  producer->Send(record, [](const auto& /*result*/) {});
+  CHECK_FALSE(cluster.Await([] { return false; }, absl::Seconds(15)));
+  CHECK(cluster.Read(*cluster.MakeConsumer(1), {"t", 0}, ReadFrom::At(Offset(0))).ok());
+  for (HangingExecutors* disk : disks) disk->Resume();
 }
 
 TEST_CASE("With a short lag timeout, a broker whose client port is cut stays in the ISR until its probes stop") {

@@ -244,7 +244,7 @@ std::string GroupsMisuse(const GroupsArgs& args) {
   if (Count({args.list, args.describe, args.remove, args.delete_offsets, args.reset_offsets}) != 1) {
     return "Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets";
   }
-  if (!args.list && args.groups.empty() == !args.all_groups) return "Specify either --group GROUP or --all-groups";
+  if (!args.list && args.groups.empty() == !args.all_groups) return "Specify --group GROUP, or --all-groups";
   if (!args.describe && (args.members || args.offsets || args.verbose)) {
     return "--members, --offsets and --verbose go with --describe only";
   }

@@ -70,6 +70,13 @@ Coordinator Find(const MetadataImage& image, const ListenerView& view, const std
   return Refuse(key, wire::kCoordinatorNotAvailable, "The coordinator is not available.");
 }
 
+bool Names(const FindCoordinatorResponse& response, NodeId broker) {
+  const auto names = [broker](const auto& found) {
+    return found.error_code == wire::kNone && found.node_id == broker.value() && !found.host.empty();
+  };
+  return names(response) || std::ranges::any_of(response.coordinators, names);
+}
+
 FindCoordinatorResponse MakeResponse(const MetadataImage& image, const Call& call,
                                      const FindCoordinatorRequest& request) {
   const ListenerView view(image, call.context.listener);
@@ -141,13 +148,14 @@ controller::CreateTopicsRequest TransactionsTopic(const config::Values& properti
 void ServeFindCoordinator(const Backend& backend, ApiTable* table) {
   table->Serve<FindCoordinatorRequest, FindCoordinatorResponse>(
       {}, [backend](const Call& call, FindCoordinatorRequest request, Reply<FindCoordinatorResponse> reply) {
-        if (backend.redirects_clients()) return std::move(reply).Close(kRedirected);
         const MetadataImagePtr image = backend.requests->Image();
         const bool has_keys = call.version() < kVersionWithSeveralKeys || !request.coordinator_keys.empty();
         const absl::string_view topic = InternalTopicOf(request.key_type);
         if (topic.empty() || !has_keys || image->FindTopic(topic).has_value() ||
             !CheckLevel(*image, request.key_type).ok()) {
-          return std::move(reply)(MakeResponse(*image, call, request));
+          FindCoordinatorResponse response = MakeResponse(*image, call, request);
+          if (backend.redirects_clients() && Names(response, backend.self)) return std::move(reply).Close(kRedirected);
+          return std::move(reply)(std::move(response));
         }
         const auto make_topic = request.key_type == kGroup ? GroupsTopic : TransactionsTopic;
         CreateTopicsAndThen(
