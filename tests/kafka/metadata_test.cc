@@ -34,7 +34,9 @@ TEST_CASE("A broker whose disk hangs closes the connection instead of naming its
   ApiTable table;
   ServeBrokerApis(cluster.backend, &table);
   const auto closes = [&](const auto& request, int16_t version) {
-    return testing::Ask(table, request, version).exchange->closed.has_value();
+    CallContext context;
+    context.listener = "PLAINTEXT";
+    return testing::Ask(table, request, version, context).exchange->closed.has_value();
   };
   CHECK_FALSE(closes(AskFor({"led"}), 12));
   hangs = true;
