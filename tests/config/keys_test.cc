@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/utf8.h"
 #include "quorate/status.h"
 #include "support/catch.h"
 
@@ -98,6 +99,13 @@ struct Case {
   std::string value;
   std::string error;  // Kafka's message; empty if the value is valid
 };
+
+TEST_CASE("An error message shortens a long key or value between two characters") {
+  std::string euros;
+  for (int i = 0; i < 100; ++i) euros += "€";
+  CHECK(IsUtf8(CheckTopicConfigs({{"retention.ms", euros}}).message()));
+  CHECK(IsUtf8(CheckTopicConfigs({{euros, "1"}}).message()));
+}
 
 TEST_CASE("Values are validated as in Kafka, with Kafka's error messages") {
   const std::vector<Case> cases = {
