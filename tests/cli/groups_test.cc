@@ -71,6 +71,14 @@ TEST_CASE("A group's members and state are printed as in Kafka's tables", "[cli]
   CHECK_THAT(state.str(), Contains("localhost:19092 (1)") && Contains("range") && Contains("Stable"));
 }
 
+TEST_CASE("A member's topics are separated by semicolons, as in Kafka's table", "[cli]") {
+  GroupDescription group = ExampleGroup();
+  group.members[0].assignment.push_back({"b", 0});
+  std::ostringstream members;
+  PrintMembers(members, group, true);
+  CHECK_THAT(members.str(), Contains(" a:0,1;b:0 "));
+}
+
 TEST_CASE("Times and durations are read as people write them", "[cli]") {
   const auto millis = [](const std::string& text) {
     const auto time = ParseDateTime(text, "--to-datetime");

@@ -32,7 +32,7 @@ std::string OrDash(const std::optional<int64_t>& number) { return number ? absl:
 std::string AssignmentText(const std::vector<TopicPartition>& partitions) {
   std::map<std::string, std::vector<int32_t>> topics;
   for (const auto& [topic, partition] : partitions) topics[topic].push_back(partition);
-  return OrDash(absl::StrJoin(topics, " ", [](std::string* out, const auto& topic) {
+  return OrDash(absl::StrJoin(topics, ";", [](std::string* out, const auto& topic) {
     absl::StrAppend(out, topic.first, ":", absl::StrJoin(topic.second, ","));
   }));
 }
