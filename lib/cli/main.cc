@@ -62,5 +62,8 @@ int main(int argc, char** argv) {
   context.terminal = ::isatty(STDOUT_FILENO) == 1;
   context.utf8 = ShowsUtf8();
   context.interactive = context.terminal && ::isatty(STDIN_FILENO) == 1;
-  return quorate::cli::RunProgram(std::vector<std::string>(argv, argv + argc), &context);
+  const int exit_code = quorate::cli::RunProgram(std::vector<std::string>(argv, argv + argc), &context);
+  if (!context.has_abandoned_threads) return exit_code;
+  std::cout.flush();
+  std::_Exit(exit_code);
 }

@@ -43,6 +43,9 @@ struct Context {
   bool terminal = false;     // the results are looked at, and not read by a program
   bool utf8 = false;         // and more than ASCII can be shown
   int exit_code = kExitOk;   // set by the subcommand that ran
+  // Set by a command that leaves threads of librdkafka running. The process must then skip its exit handlers, because
+  // OpenSSL's handler would free memory that those threads still use.
+  mutable bool has_abandoned_threads = false;
 };
 
 // Prints "error: <message> <remedy>" to the error stream and returns kExitFailure. The message gets its full stop.

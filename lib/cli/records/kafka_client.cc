@@ -224,6 +224,7 @@ KafkaClient::~KafkaClient() {
   if (client_ == nullptr) return;
   if (given_up) {
     rd_kafka_set_log_level(client_, 0);  // otherwise its log callback would use this destroyed object
+    context_.has_abandoned_threads = true;
     return;
   }
   // Pass NO_CONSUMER_CLOSE, because the caller has already closed any consumer that joined a group.
