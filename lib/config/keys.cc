@@ -128,7 +128,7 @@ constexpr size_t kShownBytesMax = 200;
 
 // Shortens a user's text for an error message. The cut falls between characters, because protobuf refuses to carry a
 // message with invalid UTF-8.
-absl::string_view Shown(absl::string_view text) {
+absl::string_view Shortened(absl::string_view text) {
   size_t end = std::min(text.size(), kShownBytesMax);
   while (end > 0 && end < text.size() && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80) --end;
   return text.substr(0, end);
@@ -136,7 +136,7 @@ absl::string_view Shown(absl::string_view text) {
 
 absl::Status Refuse(const Key& key, absl::string_view value, absl::string_view why) {
   return MakeKafkaError(wire::kInvalidConfig,
-                        absl::StrCat("Invalid value ", Shown(value), " for configuration ", key.name, ": ", why));
+                        absl::StrCat("Invalid value ", Shortened(value), " for configuration ", key.name, ": ", why));
 }
 
 absl::string_view TypeName(KeyType type) {
@@ -299,7 +299,7 @@ absl::Status CheckTopicConfigs(const Values& values) {
   for (const auto& [name, value] : values) {
     const Key* key = FindKey(Resource::kTopic, name);
     if (key == nullptr) {
-      return MakeKafkaError(wire::kInvalidConfig, absl::StrCat("Unknown topic config name: ", Shown(name)));
+      return MakeKafkaError(wire::kInvalidConfig, absl::StrCat("Unknown topic config name: ", Shortened(name)));
     }
     if (absl::Status bad = CheckValue(*key, value); !bad.ok()) return bad;
     if (name == "remote.storage.enable" && ParseNumber(*key, value).value_or(0) != 0) {
@@ -343,14 +343,14 @@ absl::Status CheckBrokerConfigs(const Values& values, bool for_all) {
     }
     if (key == nullptr && (absl::StartsWith(name, "ssl.") || absl::StrContains(name, ".ssl."))) {
       return InvalidRequest(
-          absl::StrCat("Cannot update ", Shown(name),
+          absl::StrCat("Cannot update ", Shortened(name),
                        " dynamically: only listener.name.NAME.ssl.keystore.location and "
                        "listener.name.NAME.ssl.truststore.location can be updated, with NAME in lower case"));
     }
     if (key == nullptr) {
       const absl::string_view nearest = NearestKey(Resource::kBroker, name);
-      return InvalidRequest(
-          absl::StrCat("Unknown broker config name: ", Shown(name), nearest.empty() ? "" : "; did you mean ", nearest));
+      return InvalidRequest(absl::StrCat("Unknown broker config name: ", Shortened(name),
+                                         nearest.empty() ? "" : "; did you mean ", nearest));
     }
     if (key->update == Update::kReadOnly) fixed.push_back(name);
     if (key->update == Update::kPerBroker && for_all) single.push_back(name);
