@@ -4,6 +4,36 @@
 namespace quorate::journal {
 namespace {
 
+TEST_CASE("Removals share one sync even if each follows its partition's producer snapshot", "[journal]") {
+  constexpr int kPartitions = 100;
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  for (int p = 0; p < kPartitions; ++p) {
+    REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
+    REQUIRE(machine.Append(Key(p), MakeBatch(0, 1, 1, 10)) == absl::OkStatus());
+  }
+  if (GENERATE(false, true)) machine.Settle();
+  const uint64_t before = machine.files.CountOf(testing::FileCall::kSync);
+  std::vector<uint64_t> syncs;
+  for (int p = 0; p < kPartitions; ++p) {
+    machine.journal->SaveProducerSnapshot(Key(p), Offset(1), "producers", [](const absl::Status& /*status*/) {});
+    machine.journal->Remove(Key(p), [&](const absl::Status& status) {
+      if (status.ok()) syncs.push_back(machine.files.CountOf(testing::FileCall::kSync) - before);
+    });
+  }
+  machine.Run();
+  REQUIRE(syncs.size() == kPartitions);
+  CHECK(syncs.back() < 10);
+  if (GENERATE(false, true)) machine.Settle();
+  machine.files.Crash();
+  machine.Stop();
+  machine.files.Restart(testing::Survival::kNone);
+  REQUIRE(machine.Start() == absl::OkStatus());
+  CHECK(machine.journal->Partitions().empty());
+  machine.Settle();
+  CHECK_FALSE(machine.files.Exists(absl::StrCat(kPath, "/orders-0")).value());
+}
+
 TEST_CASE("Appended batches are read from memory at once, and from the disk after a restart", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

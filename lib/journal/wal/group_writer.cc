@@ -91,6 +91,13 @@ bool GroupWriter::Concerns(const PartitionKey& key) const {
   return std::any_of(frames_.begin(), frames_.end(), is_of) || std::any_of(written_.begin(), written_.end(), is_of);
 }
 
+bool GroupWriter::ChangesLogOf(const PartitionKey& key) const {
+  const auto changes = [&](const Frame& frame) {
+    return frame.header.key == key && frame.header.kind != FrameKind::kProducerSnapshot;
+  };
+  return std::any_of(frames_.begin(), frames_.end(), changes) || std::any_of(written_.begin(), written_.end(), changes);
+}
+
 bool GroupWriter::IsRemoving(const PartitionKey& key) const {
   return std::any_of(frames_.begin(), frames_.end(), [&](const Frame& frame) {
     const auto* change = std::get_if<Change>(&frame.effect);

@@ -54,6 +54,8 @@ class GroupWriter {
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   // Whether a frame of this partition was added, but isn't applied to the catalog yet.
   [[nodiscard]] bool Concerns(const PartitionKey& key) const;
+  // Like Concerns, but ignores producer snapshots.
+  [[nodiscard]] bool ChangesLogOf(const PartitionKey& key) const;
   [[nodiscard]] bool IsRemoving(const PartitionKey& key) const;  // whether a removal is added but not yet written
   // Returns true if an extent frame was written but not yet flushed. Also returns true if any added batches may go to
   // the DirectWriter, and so produce an extent frame.

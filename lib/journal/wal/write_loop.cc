@@ -264,7 +264,9 @@ absl::Status WriteLoop::Stage(Call* call) {
     if (change->change->type == Change::Type::kDamage) return StageDamage(change);
     if (change->change->type == Change::Type::kRemove) {
       // Flush the partition's earlier calls first. The catalog has the topic's name only after they have taken effect.
-      if (writer_.Concerns(change->key)) {
+      // A producer snapshot needs no flush. Each partition saves one as it closes, so deleting a large topic would
+      // otherwise cost one sync per partition, and would stall all other writes.
+      if (writer_.ChangesLogOf(change->key)) {
         if (absl::Status status = FlushAll(); !status.ok()) return status;
       }
       change->change->topic = catalog_.With([&](const Catalog& catalog) {
