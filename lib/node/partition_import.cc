@@ -157,6 +157,17 @@ absl::Status CheckKafkaStopped(const PartitionExport& job) {
                    absl::StrCat("a Kafka broker is running on ", job.directory, ": stop it first"));
 }
 
+// Fails if `directory` lies in a quorate node's data directory. That node's journal wouldn't know the exported
+// segments.
+absl::Status CheckNotQuorate(FileSystem* files, const std::string& directory) {
+  const absl::StatusOr<std::vector<std::string>> names = files->List(journal::JoinPath(directory, ".."));
+  const auto is_journal_file = [](const std::string& name) { return journal::ParseSegmentName(name).has_value(); };
+  if (!names.ok() || std::ranges::none_of(*names, is_journal_file)) return absl::OkStatus();
+  return Bad(absl::StrCat(directory,
+                          " belongs to a quorate node, not to a Kafka broker. To copy a partition between quorate "
+                          "nodes, use quorate reassign-partitions or quorate storage import-partition"));
+}
+
 // Returns the files in Kafka's directory that the export replaces: the files of empty segments, and the leftovers of an
 // interrupted export.
 absl::StatusOr<std::vector<std::string>> FilesToReplace(FileSystem* files, const std::string& directory) {
@@ -245,6 +256,7 @@ absl::Status PlaceKafkaFiles(FileSystem* files, const std::string& directory, co
 // `job.files` must be set, and `job.directory` must be the destination's absolute path.
 absl::StatusOr<ExportedPartition> WriteKafkaPartition(const std::string& from, const journal::KnownPartition& partition,
                                                       const PartitionExport& job) {
+  if (absl::Status foreign = CheckNotQuorate(job.files, job.directory); !foreign.ok()) return foreign;
   if (absl::Status stopped = CheckKafkaStopped(job); !stopped.ok()) return stopped;
   const absl::StatusOr<std::vector<std::string>> replaced = FilesToReplace(job.files, job.directory);
   if (!replaced.ok()) return replaced.status();
@@ -487,12 +499,33 @@ void Transfer::AddWarnings(const journal::CopiedLog& copy) {
                      ". Unless Kafka compacted the topic, a .log file is missing: create the topic anew, and import "
                      "a complete replica"));
   }
+  if (copy.offsets_before_segments > 0) {
+    result_.warnings.push_back(absl::StrCat(
+        copy.offsets_before_segments, " offsets are missing before the first segment of ", import_.directory,
+        ", according to log-start-offset-checkpoint. Unless retention deleted them, a .log file is "
+        "missing: create the topic anew, and import a complete replica"));
+  }
+  if (copy.offsets_after_segments > 0) {
+    result_.warnings.push_back(
+        absl::StrCat(copy.offsets_after_segments, " committed offsets are missing at the end of ", import_.directory,
+                     ", according to replication-offset-checkpoint. A .log file is missing or truncated: create the "
+                     "topic anew, and import a complete replica"));
+  }
 }
 
 // An out-of-sync replica may be the last copy, so the export warns about it instead of refusing it.
 void Transfer::WarnIfOutOfSync(ExportedPartition* result) const {
   const bool is_eligible = std::ranges::find(partition_.elr, options_.id) != partition_.elr.end();
-  if (partition_.InIsr(options_.id) || is_eligible) return;
+  if (partition_.InIsr(options_.id) || is_eligible) {
+    // A killed node never learns that it has left the ISR, so its stored metadata still lists it as in sync.
+    ReplicaList others = partition_.isr;
+    std::erase(others, options_.id);
+    if (others.empty()) return;
+    result->warnings.push_back(absl::StrCat(name_, " had other in-sync replicas when this node stopped (brokers ",
+                                            JoinIds(others),
+                                            "). If they kept running, this replica may lack the latest records"));
+    return;
+  }
   const ReplicaList& complete = partition_.isr.empty() ? partition_.elr : partition_.isr;
   std::string warning = absl::StrCat("this replica of ", name_,
                                      " wasn't in the ISR when the node stopped, so it may lack the latest records");

@@ -326,7 +326,49 @@ TEST_CASE("An export of a partition whose records are all deleted gives Kafka it
   CHECK_FALSE(std::filesystem::exists(directory + "/00000000000000000000.log"));
 }
 
-TEST_CASE("An export warns only if its replica has left the ISR", "[clients]") {
+TEST_CASE("An import warns if Kafka's checkpoint files show that the first or last segment is missing", "[clients]") {
+  OneNode node;
+  node.Create("complete");
+  node.Create("incomplete");
+  node.Stop();
+  const std::string kafka = node.cluster.path("kafka");
+  std::filesystem::create_directories(kafka + "/old-0");
+  std::ofstream(kafka + "/old-0/00000000000000002000.log") << "";
+  const auto import = [&](const char* topic, int log_start, int high_watermark) {
+    std::ofstream(kafka + "/log-start-offset-checkpoint") << "0\n1\nold 0 " << log_start << "\n";
+    std::ofstream(kafka + "/replication-offset-checkpoint") << "0\n1\nold 0 " << high_watermark << "\n";
+    return node.Import(kafka + "/old-0", topic).text;
+  };
+  using Catch::Matchers::Contains;
+  CHECK_THAT(import("complete", 2000, 2000), Contains("offsets 2000 to 2000.") && !Contains("warning"));
+  CHECK_THAT(import("incomplete", 1900, 2500), Contains("100 offsets are missing before the first segment") &&
+                                                   Contains("500 committed offsets are missing at the end"));
+}
+
+TEST_CASE("An export refuses another quorate node's directory, and warns if its own node was killed", "[clients]") {
+  Cluster cluster(2, 1);
+  for (const int id : {1, 2}) cluster.Start(id);
+  REQUIRE(cluster.WaitUntilInService({1, 2}));
+  REQUIRE(cluster.Create("orders", {1}, 2).ok());
+  REQUIRE(cluster.WaitUntilKnown("orders", {1, 2}));
+  const std::string produce = absl::StrCat("echo x | ", Program(), " console-producer --topic orders ",
+                                           "--bootstrap-server localhost:", cluster.broker_port(1));
+  REQUIRE(RunCommand({"/bin/sh", "-c", produce}, kClientPatience).exit_code == 0);
+  cluster.Kill(2);
+  const auto export_to = [&](const std::string& directory) {
+    std::filesystem::create_directories(directory);
+    std::ofstream(directory + "/partition.metadata") << "theirs";
+    return RunCommand({Program(), "storage", "export-partition", directory, "-c", cluster.config(2), "--topic",
+                       "orders", "--partition", "0"})
+        .text;
+  };
+  using Catch::Matchers::Contains;
+  CHECK_THAT(export_to(cluster.data(1) + "/other-0"), Contains("belongs to a quorate node"));
+  CHECK_THAT(export_to(cluster.path("kafka/orders-0")),
+             Contains("offsets 0 to 1.") && Contains("had other in-sync replicas when this node stopped (brokers 1)"));
+}
+
+TEST_CASE("After a graceful shutdown, an export warns only if its replica has left the ISR", "[clients]") {
   Cluster cluster(3, 1);
   for (const int id : {1, 2, 3}) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2, 3}));

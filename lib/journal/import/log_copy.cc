@@ -128,6 +128,8 @@ class Copier {
       if (absl::Status status = CopySegment(sources_[i]); !status.ok()) return status;
     }
     out_.end = std::max(end_, sources_.back().base);
+    const Offset committed = ReadCheckpoint(kWatermarksName).value_or(kNoOffset);
+    if (committed > out_.end) out_.offsets_after_segments = static_cast<uint64_t>(committed - out_.end);
     out_.start = std::clamp(out_.start, sources_.front().base, out_.end);
     if (out_.start == out_.end) out_.segments.clear();  // the source log has no undeleted records
     if (job_.on_progress) job_.on_progress(all_bytes_, all_bytes_);
@@ -226,6 +228,8 @@ absl::Status Copier::FindStart() {
   if (!start.ok()) return start.status();
   out_.is_start_known = *start != kNoOffset;
   out_.start = std::max(sources_.front().base, *start);
+  // Kafka omits a partition whose log starts at a segment's base offset, so 0 says nothing about the first segment.
+  if (*start > Offset(0)) out_.offsets_before_segments = static_cast<uint64_t>(out_.start - *start);
   return absl::OkStatus();
 }
 

@@ -53,6 +53,10 @@ struct CopiedLog {
   // The number of offsets that are missing between one segment's last batch and the next segment's base offset. Either
   // compaction has removed those records, or a segment is lost.
   uint64_t offsets_between_segments = 0;
+  // The number of offsets between the log start offset in Kafka's checkpoint file and the first segment.
+  uint64_t offsets_before_segments = 0;
+  // The number of offsets between the log's end and the high watermark in Kafka's checkpoint file.
+  uint64_t offsets_after_segments = 0;
 };
 
 // Fails with kInvalidArgument if the source isn't a partition's directory, or wasn't shut down cleanly. A kCorruption
