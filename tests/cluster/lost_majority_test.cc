@@ -1,4 +1,5 @@
 // Tests with real processes that an operator can recover a cluster after most of its voters have lost their disks.
+#include <filesystem>
 #include <fstream>
 #include <string>
 #include <vector>
@@ -86,6 +87,30 @@ TEST_CASE("After two of three voters lose their disks, recovery reports the lost
         return quorum.ok() && quorum->voters.size() == 3;
       },
       absl::Seconds(60)));
+}
+
+TEST_CASE("Recovery doesn't count on a broker's backup that is older than the best metadata log", "[cluster]") {
+  namespace fs = std::filesystem;
+  LostMajority cluster;
+  for (int id = 1; id <= 4; ++id) cluster.Start(id);
+  REQUIRE(cluster.WaitUntilInService({1, 2, 3, 4}));
+  cluster.Run(cluster.Client("topics --create --topic early --replica-assignment 4", 1));
+  REQUIRE(cluster.WaitUntilKnown("early", {1, 4}));
+  REQUIRE(cluster.Stop(4).has_value());
+  const std::string backup = cluster.path("backup");
+  fs::copy(cluster.data(4), backup, fs::copy_options::recursive);
+  cluster.Start(4);
+  REQUIRE(cluster.WaitUntilInService({1, 2, 3, 4}));
+  cluster.Run(cluster.Client("topics --create --topic late --replica-assignment 4", 1));
+  REQUIRE(cluster.WaitUntilKnown("late", {1, 4}));
+  for (int id : {1, 2, 3, 4}) cluster.Kill(id);
+  fs::remove_all(cluster.data(4));
+  fs::rename(backup, cluster.data(4));
+
+  const std::string plan = cluster.Recover(1, "-c " + cluster.config(4));
+  CHECK_THAT(plan, Contains("Partitions that lose all records: 1 (late-0)."));
+  CHECK_THAT(plan, Contains("Partitions that may lose their newest records: 1 (early-0)."));
+  CHECK_THAT(plan, Contains("Broker 4 has an older metadata log"));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -128,6 +129,27 @@ void PrintPartitions(std::ostream& out, absl::string_view what, const std::vecto
   out << ".\n";
 }
 
+// A surviving broker whose metadata log is shorter than the best log. Its directory may be an older backup.
+struct OlderSurvivor {
+  MetadataImagePtr image;      // the broker's own metadata
+  bool is_last_state = false;  // true if the broker was shutting down, and hasn't registered again since
+};
+
+absl::StatusOr<std::map<NodeId, OlderSurvivor>> FindOlderSurvivors(const std::vector<Survivor>& survivors,
+                                                                   const MetadataImage& best) {
+  std::map<NodeId, OlderSurvivor> older;
+  for (const Survivor& each : survivors) {
+    if (!each.options.is_broker || each.stored.log_end == survivors.front().stored.log_end) continue;
+    const absl::StatusOr<MetadataImagePtr> image = ReadMetadataDirectory(each.storage);
+    if (!image.ok()) return image.status();
+    const BrokerInfo* then = (*image)->FindBroker(each.options.id);
+    const BrokerInfo* now = best.FindBroker(each.options.id);
+    const bool has_stayed_down = then != nullptr && now != nullptr && then->epoch == now->epoch && !now->active();
+    older[each.options.id] = {*image, has_stayed_down && !then->active()};
+  }
+  return older;
+}
+
 // Prints which partitions lose records in the recovery. The report is based on the surviving metadata log, which may be
 // outdated. The report therefore includes the time of that log's last append.
 absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const RecoveryArgs& args, const Context& context) {
@@ -139,18 +161,27 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
     uncompared.erase(each.options.id.value());
     if (each.options.is_broker && each.stored.log_end.end > Offset(0)) brokers.insert(each.options.id.value());
   }
-  const auto survives = [&](const ReplicaList& replicas) {
-    return std::any_of(replicas.begin(), replicas.end(), [&](NodeId id) { return brokers.contains(id.value()); });
+  const absl::StatusOr<std::map<NodeId, OlderSurvivor>> older = FindOlderSurvivors(survivors, **image);
+  if (!older.ok()) return older.status();
+  const auto holds = [&](NodeId broker, const PartitionId& id) {
+    const auto found = older->find(broker);
+    if (found == older->end()) return brokers.contains(broker.value());
+    const std::optional<PartitionInfo> known = found->second.image->FindPartition(id.topic, id.partition);
+    return known.has_value() && known->HasReplica(broker);
   };
+  const auto is_current = [&](NodeId broker) { return !older->contains(broker) || older->at(broker).is_last_state; };
   std::vector<std::string> lost;
   std::vector<std::string> behind;
   size_t intact = 0;
   (*image)->ForEachTopic([&](const TopicInfo& topic) {
     (*image)->ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {
-      if (survives(partition.isr) || survives(partition.elr)) {
+      const auto has_replica = [&](NodeId broker) { return holds(broker, id); };
+      const auto is_complete = [&](NodeId broker) { return has_replica(broker) && is_current(broker); };
+      if (std::ranges::any_of(partition.isr, is_complete) || std::ranges::any_of(partition.elr, is_complete)) {
         ++intact;
       } else {
-        (survives(partition.replicas) ? behind : lost).push_back(absl::StrCat(topic.name, "-", id.partition));
+        (std::ranges::any_of(partition.replicas, has_replica) ? behind : lost)
+            .push_back(absl::StrCat(topic.name, "-", id.partition));
       }
       return true;
     });
@@ -161,6 +192,11 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
       << ". Name the survivors on other machines with --other-brokers.\n";
   PrintPartitions(out, "Partitions that lose all records", lost, true);
   PrintPartitions(out, "Partitions that may lose their newest records", behind, uncompared.empty());
+  for (const auto& entry : *older) {
+    if (is_current(entry.first)) continue;
+    out << "Broker " << entry.first.value()
+        << " has an older metadata log, so its directory may be a backup. Its replicas don't count as in sync.\n";
+  }
   if (!uncompared.empty()) {
     out << "The logs of these brokers weren't compared: " << absl::StrJoin(uncompared, ",")
         << ". If any of them has newer metadata, a replica that this report counts as in sync may lack acknowledged "
