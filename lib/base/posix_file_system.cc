@@ -403,6 +403,7 @@ absl::Status PosixFileSystemAdapter::SyncDirectory(const std::string& path) {
 absl::StatusOr<uint64_t> PosixFileSystemAdapter::FreeBytes(const std::string& path) {
   struct statvfs info;
   if (RetryOnEintr([&] { return ::statvfs(path.c_str(), &info); }) != 0) return ErrnoError("statvfs", path, errno);
+  if (info.f_blocks == 0) return UINT64_MAX;  // ramfs and some FUSE file systems report no size, and aren't full
   return static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
 }
 

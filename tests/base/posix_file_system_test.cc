@@ -198,6 +198,13 @@ TEST_CASE("directories: create, list sorted, rename, remove") {
   CHECK(*files->FreeBytes(scratch.path()) > 0);
 }
 
+#ifdef __linux__
+TEST_CASE("a file system that reports no size doesn't count as full") {
+  REQUIRE(*PosixFileSystem()->TotalBytes("/proc") == 0);
+  CHECK(*PosixFileSystem()->FreeBytes("/proc") == UINT64_MAX);
+}
+#endif
+
 TEST_CASE("a directory can be synced without a free descriptor, again and again (F-P09)") {
   ScratchDirectory scratch;
   REQUIRE(PosixFileSystem()->SyncDirectory(scratch.path()).ok());
