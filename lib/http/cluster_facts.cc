@@ -156,18 +156,20 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
   const auto report = [&](const char* kind, const PartitionFacts::Tally& tally, absl::string_view state,
                           absl::string_view afterwards, absl::string_view last_resort) {
     if (tally.count == 0) return;
-    const std::string brokers =
-        absl::StrJoin(tally.missing, ", ", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
     const bool all_run = std::all_of(tally.missing.begin(), tally.missing.end(), is_running);
+    std::vector<NodeId> named(tally.missing.begin(), tally.missing.end());
+    if (!all_run) std::erase_if(named, is_running);
+    const std::string brokers =
+        absl::StrJoin(named, ", ", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
     const std::string advice =
         all_run ? "The brokers run. If the problem persists, check the logs of the partition leaders and of broker"
                 : "Bring back broker";
-    problems->push_back({kind,
-                         absl::StrCat(tally.count, tally.count == 1 ? " partition is " : " partitions are ", state,
-                                      ": ", absl::StrJoin(tally.examples, ", "),
-                                      std::cmp_greater(tally.count, kExamplesMax) ? " and more" : ""),
-                         absl::StrCat(advice, tally.missing.size() == 1 ? " " : "s ", brokers,
-                                      all_run ? "" : afterwards, last_resort)});
+    problems->push_back(
+        {kind,
+         absl::StrCat(tally.count, tally.count == 1 ? " partition is " : " partitions are ", state, ": ",
+                      absl::StrJoin(tally.examples, ", "),
+                      std::cmp_greater(tally.count, kExamplesMax) ? " and more" : ""),
+         absl::StrCat(advice, named.size() == 1 ? " " : "s ", brokers, all_run ? "" : afterwards, last_resort)});
   };
   const PartitionFacts& partitions = facts.partitions;
   report("partitions_offline", partitions.offline, "without a leader", "",

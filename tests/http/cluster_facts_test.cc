@@ -59,6 +59,14 @@ TEST_CASE("Partitions with the same problem are reported together, and the grave
   CHECK(absl::StartsWith(FindProblems(facts)[1].remedy, "The brokers run."));
 }
 
+TEST_CASE("The remedy for an offline partition names only the brokers that are down", "[http]") {
+  ClusterFacts facts;
+  facts.brokers = {{NodeId(1)}, {NodeId(3)}};
+  facts.brokers[0].fenced = true;
+  facts.partitions.Add("orders", 0, PartitionOn({1, 3}, {}), 1);
+  CHECK(absl::StartsWith(FindProblems(facts).at(0).remedy, "Bring back broker 1;"));
+}
+
 TEST_CASE("The problem list puts leader_lacks_records before under_replicated", "[http]") {
   ClusterFacts facts;
   facts.partitions.Add("orders", 0, PartitionOn({1, 2, 3}, {1, 3}), 1);
