@@ -250,10 +250,13 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
   const bool succeeds = keeps_its_data && request.previous_epoch == existing->epoch;
   const bool in_session = existing != nullptr && !same_process && sessions.Valid(request.broker, now);
   if (in_session && !succeeds) {
+    const char* hint = existing->endpoints == request.endpoints
+                           ? " If that is this broker's former process, the broker registers when that session expires."
+                           : "";
     return MakeKafkaError(
         kDuplicateBrokerRegistration,
         absl::StrCat("Another broker is registered with the id ", request.broker.value(), " and is alive",
-                     WhereItIs(*existing), " (incarnation ", existing->incarnation.ToString(), ")."));
+                     WhereItIs(*existing), " (incarnation ", existing->incarnation.ToString(), ").", hint));
   }
   if (absl::Status status = CheckRegistration(request, image); !status.ok()) return status;
 

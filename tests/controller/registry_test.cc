@@ -296,6 +296,18 @@ TEST_CASE("F-B04: a new controller fences nobody because of its own election") {
   CHECK(cluster.Take(cluster.controller().Tick(cluster.ctx()))->fenced.size() == 2);
 }
 
+TEST_CASE("a broker that is refused at its own former address is told that it only has to wait") {
+  Cluster cluster;
+  cluster.Start({1});
+  BrokerRegistrationRequest request = Registration(1, 2);
+  const auto refusal = [&] {
+    return std::string(cluster.controller().RegisterBroker(request, cluster.ctx()).status().message());
+  };
+  CHECK_THAT(refusal(), Catch::Contains("registers when that session expires"));
+  request.endpoints[0].address.host = "elsewhere";
+  CHECK_THAT(refusal(), Catch::Contains("is alive") && !Catch::Contains("expires"));
+}
+
 TEST_CASE("F-B02: who comes back with its directory needn't wait until its former session ends") {
   Cluster cluster;
   cluster.Start({1, 2});
