@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/utf8.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 
@@ -35,6 +36,29 @@ int FindUnknownField(const google::protobuf::Message& message) {
   return 0;
 }
 
+// Whether a string field anywhere in `message` isn't UTF-8. A failed parse leaves the offending string in the message.
+bool HasInvalidText(const google::protobuf::Message& message) {
+  using google::protobuf::FieldDescriptor;
+  const google::protobuf::Reflection& reflection = *message.GetReflection();
+  std::vector<const FieldDescriptor*> fields;
+  reflection.ListFields(message, &fields);
+  for (const FieldDescriptor* field : fields) {
+    const bool is_list = field->is_repeated();
+    for (int i = 0; i < (is_list ? reflection.FieldSize(message, field) : 1); ++i) {
+      if (field->type() == FieldDescriptor::TYPE_STRING &&
+          !IsUtf8(is_list ? reflection.GetRepeatedString(message, field, i) : reflection.GetString(message, field))) {
+        return true;
+      }
+      if (field->type() == FieldDescriptor::TYPE_MESSAGE &&
+          HasInvalidText(is_list ? reflection.GetRepeatedMessage(message, field, i)
+                                 : reflection.GetMessage(message, field))) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
 absl::Status Refuse(const google::protobuf::Message& message, absl::string_view what) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                    absl::StrCat("the message is no valid ", message.GetTypeName(), ": ", what));
@@ -51,7 +75,7 @@ absl::Status ParseResponse(absl::string_view bytes, google::protobuf::Message* m
                                                static_cast<int>(bytes.size()));
   input.SetRecursionLimit(kNestingMax);
   if (!message->ParseFromCodedStream(&input) || !input.ConsumedEntireMessage()) {
-    return Refuse(*message, "it can't be parsed");
+    return Refuse(*message, HasInvalidText(*message) ? "a name or value in it isn't UTF-8" : "it can't be parsed");
   }
   return absl::OkStatus();
 }

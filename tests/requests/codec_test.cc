@@ -233,6 +233,14 @@ TEST_CASE("F-X04: a request to add or remove a controller that makes no sense is
   CHECK_FALSE(DecodeAddController("\xff", &forwarded).ok());
 }
 
+TEST_CASE("A request whose text isn't UTF-8 is refused with that cause") {
+  controller::CreateTopicsRequest request;
+  request.topics.emplace_back().name = "caf\xe9";
+  bool forwarded = false;
+  CHECK(absl::StrContains(DecodeCreateTopics(EncodeCreateTopics(request), &forwarded).status().message(), "UTF-8"));
+  CHECK(absl::StrContains(DecodeCreateTopics("\xff", &forwarded).status().message(), "can't be parsed"));
+}
+
 TEST_CASE("A quorum that changes is described with the change, the committed set and the snapshot") {
   QuorumDescription quorum;
   quorum.cluster_id = ClusterId(Uuid(1, 2));
