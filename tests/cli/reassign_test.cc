@@ -121,6 +121,8 @@ TEST_CASE("decommission --cancel clears the throttles of the cancelled reassignm
   cluster.topics["other"].name = "other";
   cluster.topics["other"].configs.insert(operators_own.begin(), operators_own.end());
   cluster.configs[{ConfigResource::Type::kTopic, "other"}] = operators_own;
+  cluster.topics["moved"].name = "moved";
+  cluster.topics["moved"].configs.emplace("leader.replication.throttled.replicas", "0:1");
   std::ostringstream out;
   Context context;
   context.out = &out;
@@ -136,6 +138,7 @@ TEST_CASE("decommission --cancel clears the throttles of the cancelled reassignm
   CHECK(RunProgram(args, &context) == 0);
   CHECK_THAT(out.str(), Catch::Contains("Cancelled 1 move(s)"));
   CHECK(cluster.configs[{ConfigResource::Type::kTopic, "other"}] == operators_own);
+  CHECK_THAT(out.str(), Catch::Contains("topics that this command didn't move: moved."));
   CHECK(of_topic.empty());
   CHECK(of_broker.empty());
 }

@@ -88,7 +88,15 @@ absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacem
     const auto found = topic.configs.find("leader.replication.throttled.replicas");
     if (found != topic.configs.end() && found->second != "*") throttled.insert(topic.name);
   }
-  for (const auto& [name, target] : targets) throttled.insert(name.topic);
+  std::set<std::string> others = throttled;
+  for (const auto& [name, target] : targets) {
+    throttled.insert(name.topic);
+    others.erase(name.topic);
+  }
+  if (!others.empty()) {
+    Warn(context, absl::StrCat("also clearing the throttled replicas of topics that this command didn't move: ",
+                               ListSome({others.begin(), others.end()})));
+  }
   return ClearThrottles(admin, context, placement, throttled).status();
 }
 

@@ -170,7 +170,7 @@ absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path,
   absl::StatusOr<bool> directory = files->IsDirectory(path);
   if (directory.ok() && *directory) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     absl::StrCat(path, " is a directory, and a properties file is wanted"));
+                     absl::StrCat(path, " is a directory; specify a file"));
   }
   // A pipe gives its content only once, but some commands read the same file for two purposes.
   thread_local std::map<std::pair<dev_t, ino_t>, std::string> read_pipes;
@@ -184,7 +184,7 @@ absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path,
   if (!size.ok()) return size.status();
   if (*size > bytes_max) {
     return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                     absl::StrCat(path, " has ", *size, " bytes; a properties file may have ", bytes_max));
+                     absl::StrCat(path, " has ", *size, " bytes; the limit is ", bytes_max));
   }
   // A pipe, such as /dev/stdin, has the size 0 whatever it holds.
   if (*size == 0 && (*file)->descriptor() >= 0) {

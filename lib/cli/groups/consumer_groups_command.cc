@@ -127,7 +127,7 @@ Positions PositionsOf(const GroupDescription& group, AdminClient& admin) {
 
 // Fills in the log end offsets of all groups with a single ListOffsets call. An offline partition delays each call by
 // several seconds, so a separate call for each group would be slow.
-absl::Status AddLogEnds(AdminClient& admin, std::vector<Positions>* groups) {
+absl::Status AddLogEnds(const Context& context, AdminClient& admin, std::vector<Positions>* groups) {
   std::map<TopicPartition, std::vector<GroupPosition*>> readers;
   for (Positions& positions : *groups) {
     if (!positions.ok()) continue;
@@ -138,6 +138,13 @@ absl::Status AddLogEnds(AdminClient& admin, std::vector<Positions>* groups) {
   for (const auto& [partition, positions] : readers) partitions.push_back(partition);
   const auto ends = admin.ListOffsets(partitions, PartitionOffset::kLatest);
   if (!ends.ok()) return OfRead(ends.status());
+  const auto is_unknown = [](const PartitionOffset& end) {
+    return !end.status.ok() && KafkaErrorOf(end.status) != kafka_errors::kUnknownTopicOrPartition;
+  };
+  if (const auto first = std::ranges::find_if(*ends, is_unknown); first != ends->end()) {
+    Warn(context, absl::StrCat("the lag of ", std::ranges::count_if(*ends, is_unknown), " partition(s) is unknown; ",
+                               first->partition.topic, "-", first->partition.partition, ": ", first->status.message()));
+  }
   for (const PartitionOffset& end : *ends) {
     if (!end.status.ok()) continue;  // the topic was deleted, or the partition has no leader
     for (GroupPosition* position : readers[end.partition]) position->end = end.offset;
@@ -181,7 +188,7 @@ int Describe(const GroupsArgs& args, const Context& context, AdminClient& admin)
     positions.push_back(ShowsOffsets(args) && group.status.ok() ? PositionsOf(group, admin)
                                                                 : std::vector<GroupPosition>());
   }
-  if (absl::Status failed = AddLogEnds(admin, &positions); !failed.ok()) return Fail(context, failed);
+  if (absl::Status failed = AddLogEnds(context, admin, &positions); !failed.ok()) return Fail(context, failed);
   Json list = Json::array();
   int exit_code = groups->exit_code;
   for (size_t i = 0; i < positions.size(); ++i) {
