@@ -128,6 +128,15 @@ void Connection::Mute(absl::Duration time) {
   });
 }
 
+bool Connection::OnInputEnded() {
+  {
+    const MutexLock lock(mutex_);
+    if (in_flight_.empty() && stream_->unsent_bytes() == 0) return false;
+  }
+  Finish();
+  return true;
+}
+
 void Connection::OnClosed(absl::Status why) {
   std::deque<std::shared_ptr<Request>> in_flight;
   std::shared_ptr<Request> held;

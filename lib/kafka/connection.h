@@ -124,6 +124,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   enum class End : uint8_t { kNone, kResponse, kNothing, kClose };  // kClose may send a last response first
 
   bool OnFrame(net::Frame frame, net::BudgetShare share) override;
+  bool OnInputEnded() override;
   void OnClosed(absl::Status why) override;
 
   // These run on the I/O thread.

@@ -38,6 +38,9 @@ constexpr size_t kNextFrameBytes = 2048;
 // How long a closing connection waits for its last responses to reach the peer, and how often it checks.
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
 constexpr absl::Duration kHangUpPoll = absl::Milliseconds(5);
+// How long a stream stays open for sending after its input has ended. A peer that has gone looks the same as a peer
+// that has half-closed, so this time also bounds how long a dead connection keeps its descriptor.
+constexpr absl::Duration kHalfOpenMax = absl::Seconds(5);
 
 class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
  public:
@@ -113,6 +116,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   // Returns true if the caller should read again now; false if the socket was empty or the connection has closed.
   bool ReadOnce();
   absl::StatusOr<TlsSession::Received> Receive(absl::Span<char> space);
+  void EndInput();
   // Delivers the complete frames. Returns false if reading must stop for now.
   bool Deliver();
   bool OutputBlocksInput();
@@ -385,6 +389,16 @@ void StreamImpl::ReadTurn() {
   WaitReadable();
 }
 
+void StreamImpl::EndInput() {
+  if (reader_.in_frame()) return Finish(absl::UnavailableError("the other side closed in the middle of a frame"));
+  if (!receiver_->OnInputEnded()) return Finish(absl::OkStatus());
+  stopped_ = Stop::kForGood;
+  thread_->Cancel(idle_timer_);
+  idle_timer_ = thread_->PostAt(MonotonicNow() + kHalfOpenMax, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) static_cast<StreamImpl*>(self.get())->Finish(absl::OkStatus());
+  });
+}
+
 // Reads into `space`, and then into the thread's scratch memory.
 absl::StatusOr<TlsSession::Received> StreamImpl::Receive(absl::Span<char> space) {
   char* const scratch = io_->scratch.get();
@@ -401,8 +415,7 @@ bool StreamImpl::ReadOnce() {
   const absl::Span<char> space = reader_.Space();
   const absl::StatusOr<TlsSession::Received> received = Receive(space);
   if (!received.ok() || received->ended) {
-    const bool is_cut = received.ok() && reader_.in_frame();
-    Finish(is_cut ? absl::UnavailableError("the other side closed in the middle of a frame") : received.status());
+    received.ok() ? EndInput() : Finish(received.status());
     return false;
   }
   if (received->bytes == 0) {

@@ -54,6 +54,9 @@ class FrameReceiver {
   virtual ~FrameReceiver() = default;
   // Runs on the I/O thread, for one frame at a time. Return false to pause delivery until Resume.
   virtual bool OnFrame(Frame frame, BudgetShare share) = 0;
+  // Runs on the I/O thread when the peer's input ends between two frames. The peer may only have half-closed the
+  // connection, and may still read. Return true to keep the stream open for sending, for at most five seconds.
+  virtual bool OnInputEnded() { return false; }
   // Runs once, on the I/O thread, as the receiver's last call. `why` is OK if the peer closed the connection between
   // two frames. `why` is Unauthenticated if the peer refused the local certificate.
   virtual void OnClosed(absl::Status why) = 0;

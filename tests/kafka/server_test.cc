@@ -307,6 +307,37 @@ TEST_CASE("A client that delays reading still gets all its responses", "[kafka]"
   for (int i = 0; i < kRequests; ++i) REQUIRE(slow.Receive<MetadataResponse>(8, i).cluster_id->size() == 30'000);
 }
 
+TEST_CASE("A client that half-closes its connection still gets its responses", "[kafka]") {
+  Parked parked;
+  TestPort port(parked.Table());
+  TestClient client(port.port());
+  client.Send(Produce(1), kProduceVersion, 1);
+  client.Send(Produce(2), kProduceVersion, 2);
+  const bool is_held = GENERATE(false, true);
+  // A request for another API is held until both Produce requests have their responses.
+  if (is_held) client.Send(MetadataRequest(), 9, 3);
+  client.HalfClose();
+  REQUIRE(WaitUntil([&] { return parked.count() == 2; }, absl::Seconds(10)));
+  REQUIRE(client.IsSilentFor(absl::Milliseconds(50)));
+  parked.AnswerOne(1);
+  parked.AnswerOne(0);
+  client.Receive<ProduceResponse>(kProduceVersion, 1);
+  client.Receive<ProduceResponse>(kProduceVersion, 2);
+  if (is_held) client.Receive<MetadataResponse>(9, 3);
+  CHECK(client.IsClosed());
+}
+
+TEST_CASE("A closed client's connection is released even if its request never completes", "[kafka]") {
+  Parked parked;
+  TestPort port(parked.Table());
+  auto client = std::make_unique<TestClient>(port.port());
+  client->Send(Produce(1), kProduceVersion, 1);
+  REQUIRE(WaitUntil([&] { return parked.count() == 1; }, absl::Seconds(10)));
+  client.reset();
+  CHECK(WaitUntil([&] { return port.server->counters().live == 0; }, absl::Seconds(20)));
+  parked.DropAll();
+}
+
 TEST_CASE("F-X06: connections are limited, in total and for one address", "[kafka]") {
   Parked parked;
   ServerOptions options;

@@ -54,6 +54,9 @@ class TestClient {
     Write(Encode(request, version, correlation_id));
   }
 
+  // Ends the client's input to the server. The client can still read.
+  void HalfClose() const { ::shutdown(fd_, SHUT_WR); }
+
   [[nodiscard]] bool IsSilentFor(absl::Duration time) const {
     pollfd readable{fd_, POLLIN, 0};
     return ::poll(&readable, 1, static_cast<int>(absl::ToInt64Milliseconds(time))) == 0;
