@@ -22,10 +22,12 @@ std::string Health::NoLeaderText() const {
     return voter.key.id == context_.options.self.id || peers_.IsConnected(voter.key.id);
   });
   const std::string missing = context_.core->missing_records();
-  return absl::StrCat("no leader is known: node ", context_.options.self.id.value(), " (",
-                      ToString(context_.core->role()), ", epoch ", context_.core->epoch().value(), ") reaches ",
-                      reachable, " of ", voters.size(), " voters, a majority is ", voters.size() / 2 + 1, DiskText(),
-                      missing.empty() ? "" : "; ", missing);
+  const bool leads = context_.core->role() == ReplicaRole::kLeader;
+  return absl::StrCat(leads ? "the leader isn't ready" : "no leader is known", ": node ",
+                      context_.options.self.id.value(), " (", ToString(context_.core->role()), ", epoch ",
+                      context_.core->epoch().value(), ") reaches ", reachable, " of ", voters.size(),
+                      " voters, a majority is ", voters.size() / 2 + 1, DiskText(), missing.empty() ? "" : "; ",
+                      missing, leads ? "; a new leader must first commit and apply its whole log" : "");
 }
 
 std::string Health::DiskText() const {

@@ -19,7 +19,7 @@ class Health {
  public:
   Health(EngineContext& context, PeerLinks& peers) : context_(context), peers_(peers) {}
 
-  // Explains why there is no leader: "no leader is known: …".
+  // Explains why no leader can serve a request: "no leader is known: …", or "the leader isn't ready: …" on the leader.
   [[nodiscard]] std::string NoLeaderText() const;
   // Logs that no leader is known. `before` holds the previous epoch and its leader, if there was one.
   void WatchLeaderless(const Leadership& before);

@@ -56,5 +56,15 @@ TEST_CASE("a node without a leader logs no_leader immediately, and then once a m
   CHECK(log->lines.back().find(" lasts=") != std::string::npos);
 }
 
+// A request times out on an elected leader if the leader spends that long replaying its log.
+TEST_CASE("an elected leader doesn't tell a waiting request that no leader is known", "[quorum]") {
+  SoleVoter node(1u << 20);
+  std::string text;
+  node.engine().RunOnStrand([&] { text = node.engine().NoLeaderText(); });
+  node.Sync();
+  CHECK(text.starts_with("the leader isn't ready: node 1 (leader, epoch 1) reaches 1 of 1 voters"));
+  CHECK(text.ends_with("; a new leader must first commit and apply its whole log"));
+}
+
 }  // namespace
 }  // namespace quorate::quorum
