@@ -70,7 +70,10 @@ absl::StatusOr<std::string> ReadStoreFile(const std::string& path) {
     if (n > 0) bytes.append(buffer, static_cast<size_t>(n));
   } while ((n > 0 || (n < 0 && errno == EINTR)) && bytes.size() <= kStoreBytesMax);
   const int error = errno;
+  struct stat info = {};
+  const bool is_pipe = ::fstat(fd, &info) == 0 && S_ISFIFO(info.st_mode);
   ::close(fd);
+  if (is_pipe && (n < 0 || bytes.empty())) return BadStore("is a pipe: use a file, because it is read more than once");
   if (n < 0) return BadStore(absl::StrCat("can't be read: ", std::strerror(error)));
   if (bytes.size() > kStoreBytesMax) return BadStore("is too large for a key store");
   return bytes;

@@ -5,6 +5,7 @@
 
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
+#include <sys/stat.h>
 
 #include <fstream>
 #include <functional>
@@ -155,6 +156,9 @@ TEST_CASE("The error for invalid TLS options gives the cause, and never contains
   };
   check({.key_store_file = dir / "none"}, "none can't be read: No such file");
   check({.key_store_file = dir.Write("empty", "\n")}, "is empty");
+  REQUIRE(::mkfifo((dir / "fifo").c_str(), 0600) == 0);
+  check({.key_store_file = dir / "fifo"}, "is a pipe");
+  check({.trust_store_file = dir / "fifo"}, "is a pipe");
   check({.key_store_file = dir.Write("text", "hello")}, "neither PEM, PKCS12 nor JKS");
   check({.key_store_file = dir.Write("secret", absl::Base64Escape(node.key_pem))}, "still base64");
   check({.key_store_file = node.key_pem}, "PEM text where a file's name belongs");
