@@ -11,7 +11,7 @@ using Offsets = wire::ListOffsetsResponse::ListOffsetsPartitionResponse;
 
 constexpr int64_t kNow = 1'577'836'800'000;  // the start time of the virtual clock
 
-TEST_CASE("offsets are found by timestamp, with every compression codec", "[replicas]") {
+TEST_CASE("offsets are found by timestamp in both compressed and uncompressed batches", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("orders");
   const auto codec = GENERATE(wire::Compression::kNone, wire::Compression::kLz4);

@@ -35,7 +35,7 @@ TEST_CASE("records are acknowledged once they survive a power cut, and read back
   CHECK(broker.SendNow("orders", Sent{}.Build()).base_offset == 3);
 }
 
-// Each case has exactly one fault, and expects that fault's error code (K-P7 to K-L11).
+// Covers rules K-P7 to K-L11. A case with two faults expects the error of the check that the broker runs first.
 TEST_CASE("a batch that can't be stored is refused with Kafka's error", "[replicas]") {
   OneBroker broker;
   broker.settings["small"].max_message_bytes = 200;
@@ -145,8 +145,8 @@ TEST_CASE("an idempotent producer's batch is stored once, also when it is sent a
   CHECK(broker.ReadNow("orders", 0).high_watermark == 14);
 }
 
-// Clients give up on OUT_OF_ORDER_SEQUENCE_NUMBER. Right after a leader change, a gap in the sequence may only mean
-// that the previous batch is about to be retried, so the broker returns a retriable error instead.
+// Right after a leader change, a gap in the sequence may be temporary: the producer is about to resend the missing
+// batch. The broker returns a retriable error then, because clients treat OUT_OF_ORDER_SEQUENCE_NUMBER as fatal.
 TEST_CASE("a sequence gap right after a leader change gets a retriable error", "[replicas]") {
   OneBroker broker;
   const PartitionId id{broker.CreateTopic("orders"), 0};
@@ -165,11 +165,11 @@ TEST_CASE("a sequence gap right after a leader change gets a retriable error", "
   CHECK(send(2) == wire::kNotLeaderOrFollower);
   CHECK(send(1) == 0);
   CHECK(send(2) == 0);
-  // A gap can also mean that an accepted batch was lost in a leader change. That gap gets a retriable error too.
+  // This broker never sees sequence 3, as if that batch were lost in the leader change. The error is retriable too.
   lead(kNoNode);
   lead(NodeId(1));
   CHECK(send(4) == wire::kNotLeaderOrFollower);
-  // After a few seconds the missing batch is no longer expected, so the gap is a sequence error.
+  // After a few seconds the broker stops waiting for sequence 3, and reports the gap as a sequence error.
   broker.machine.RunFor(absl::Seconds(6));
   CHECK(send(4) == wire::kOutOfOrderSequenceNumber);
 }
@@ -192,9 +192,9 @@ TEST_CASE("after a leader change, a new producer's second batch is refused until
   CHECK(send(10, 1) == wire::kNotLeaderOrFollower);
   CHECK(send(10, 0) == 0);
   CHECK(send(10, 1) == 0);
-  // Producer 11 is unknown and starts at sequence 5. Its earlier batches may be about to be retried, so the broker
-  // refuses this batch at first. A few seconds later, the broker assumes that the producer's state has expired, and
-  // accepts the batch.
+  // 1. Producer 11, which the broker doesn't know, sends sequence 5.
+  // 2. The broker refuses the batch, because the producer may be about to resend sequences 0 to 4.
+  // 3. A few seconds later, the broker assumes instead that the producer's state has expired, and accepts the batch.
   CHECK(send(11, 5) == wire::kNotLeaderOrFollower);
   broker.machine.RunFor(absl::Seconds(6));
   CHECK(send(11, 5) == 0);
@@ -247,7 +247,7 @@ TEST_CASE("while the journal's write queue is full, batches wait in order instea
   }
 }
 
-TEST_CASE("batches stop waiting for a full write queue when the disk hangs", "[replicas]") {
+TEST_CASE("when the disk hangs, the batches that wait for room in the write queue fail", "[replicas]") {
   std::optional<testing::HangingExecutors> disk;
   OneBroker broker;
   broker.Stop();
@@ -315,7 +315,7 @@ TEST_CASE("a broker that restarts deletes the topics that were deleted while it 
   CHECK(broker.ReadNow("kept", 0).high_watermark == 1);
 }
 
-TEST_CASE("producer ids come from blocks, and COORDINATOR_LOAD_IN_PROGRESS is returned while there is no block",
+TEST_CASE("InitProducerId returns COORDINATOR_LOAD_IN_PROGRESS until the controller allocates a block of ids",
           "[replicas]") {
   OneBroker broker;
   broker.controller_answers = false;
@@ -358,7 +358,8 @@ TEST_CASE("a stopping broker completes its waiting requests, and accepts no new 
   CHECK(broker.ReadNow("orders", 0).error_code == wire::kNotLeaderOrFollower);
 }
 
-TEST_CASE("a broker returns a non-retriable error only if the quorum confirms that it still leads", "[replicas]") {
+TEST_CASE("a broker returns a non-retriable error only if it is certain that it still leads the partition",
+          "[replicas]") {
   OneBroker broker;
   const PartitionId id{broker.CreateTopic("orders", 1, {NodeId(1), NodeId(2)}), 0};
   broker.CreateTopic("alone");

@@ -178,7 +178,7 @@ TEST_CASE("Batches keep their order while the coordinator verifies the first bat
   CHECK(Values(broker.one.ReadNow("out", 0).records) == std::vector<std::string>{"0", "1", "2", "3", "4"});
 }
 
-TEST_CASE("A partition refuses the markers of old epochs and deposed coordinators", "[transactions]") {
+TEST_CASE("A partition refuses a marker that has an old producer epoch or an old coordinator epoch", "[transactions]") {
   TransactionalBroker broker;
   const std::string topic = GENERATE("out", "__consumer_offsets");
   REQUIRE(broker.Write("first") == wire::kNone);
@@ -189,7 +189,8 @@ TEST_CASE("A partition refuses the markers of old epochs and deposed coordinator
   broker.Restart(GENERATE(false, true));
   const int64_t id = broker.producer;
   CHECK(broker.Mark({id, 0, true, {}, 0, 0}, topic) == wire::kInvalidProducerEpoch);
-  CHECK(broker.Mark({id, 1, true, {}, 0, 2}, topic) == wire::kInvalidProducerEpoch);  // the first transaction's marker
+  // This marker has producer epoch 1, so it is a duplicate of the marker that committed "first".
+  CHECK(broker.Mark({id, 1, true, {}, 0, 2}, topic) == wire::kInvalidProducerEpoch);
   CHECK(broker.Mark({id, 2, true, {}, -1, 2}, topic) == wire::kTransactionCoordinatorFenced);
   CHECK(broker.ReadCommitted().last_stable_offset == 2);
   CHECK(broker.CommittedOffset(false) == 1);
@@ -242,7 +243,11 @@ TEST_CASE("A fetch doesn't list an aborted transaction after compaction removes 
   CHECK(part.aborted_transactions.value().empty());
 }
 
-TEST_CASE("An old producer snapshot doesn't keep a transaction open after retention deletes its records",
+// 1. A graceful stop writes a producer snapshot, in which the transaction at offset 0 is open.
+// 2. The transaction commits, with its marker at offset 1. The broker crashes before it writes another snapshot.
+// 3. Retention deletes offsets 0 and 1.
+// 4. The next request makes the broker load the partition. The transaction must not count as open.
+TEST_CASE("A stale producer snapshot doesn't reopen a committed transaction whose marker was deleted",
           "[transactions]") {
   partition::Settings settings;
   settings.retention = absl::Minutes(1);
@@ -252,7 +257,7 @@ TEST_CASE("An old producer snapshot doesn't keep a transaction open after retent
   CHECK(broker.ReadCommitted().last_stable_offset == 0);
   broker.End(true);
   broker.Restart();
-  broker.one.machine.RunFor(absl::Minutes(6));  // retention deletes the records before any request opens the partition
+  broker.one.machine.RunFor(absl::Minutes(6));  // step 3
   REQUIRE(broker.one.SendNow("out", Sent{.values = {"later"}}.Build()).error_code == wire::kNone);
   CHECK(broker.ReadCommitted(2).last_stable_offset == 3);
 }

@@ -175,7 +175,9 @@ TEST_CASE("configs escapes control characters in the values that it prints", "[c
   CHECK_THAT(Configs(&cluster, {"--alter", "--topic", "t", "--add-config", "\x1b=burn"}).err, Contains("\\x1b"));
 }
 
-TEST_CASE("configs takes Java's properties, a trailing comma, and repeated keys and deletions", "[cli]") {
+// The fake cluster refuses the value "burn". Here a later value of the same key replaces it before it is sent.
+TEST_CASE("configs accepts Java's properties syntax, a trailing comma, a repeated key and a repeated --delete-config",
+          "[cli]") {
   FakeCluster cluster;
   cluster.topics["t"].name = "t";
   const auto alter = [&](std::vector<std::string> args) {

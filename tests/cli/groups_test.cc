@@ -179,7 +179,9 @@ TEST_CASE("consumer-groups --list fails while some groups have no coordinator", 
   CHECK(Run(&cluster, args).exit_code == 0);
 }
 
-// Partition t-1 is offline. The groups a and b have an offset in it, and c has one only in t-0.
+// Returns a cluster in which partition t-0 is online and t-1 is offline. Groups "a" and "b" have committed offsets in
+// both partitions, and group "c" only in t-0. Each fake log starts at offset 2 and ends at offset 10. A lookup by time
+// always finds offset 5.
 FakeCluster ClusterWithGroups() {
   FakeCluster cluster;
   cluster.topics["t"].partitions.resize(2);
@@ -229,7 +231,7 @@ TEST_CASE("Each --reset-offsets option picks the right offset, clamped to the lo
   CHECK(plan("c", "--to-datetime=2026-01-01T00:00") == "t,0,5\n");
 }
 
-TEST_CASE("--export names the groups if several were asked for, even if only one can be reset", "[cli]") {
+TEST_CASE("With two --group options, --export prints the group column even when one group can't be reset", "[cli]") {
   FakeCluster cluster = ClusterWithGroups();
   cluster.groups[0].state = "Stable";
   const CommandResult result = RunGroupsTool(

@@ -82,7 +82,8 @@ TEST_CASE("a rebalance prefers rack diversity to equal replica counts, and skips
   CHECK(ReplicaCounts(layout) == std::vector{3, 3, 3, 9, 0});
 }
 
-TEST_CASE("a rebalance evens out a random layout, is idempotent, and without racks copies the fewest replicas") {
+// If all brokers are in one rack, the rebalance must also copy as few replicas as possible.
+TEST_CASE("a rebalance evens out a random layout, and a second rebalance changes nothing") {
   std::mt19937 random(GENERATE(range(1U, 21U)));
   const bool has_racks = random() % 2 == 0;
   Layout before = WithRacks(has_racks ? "abcabc" : "aaaaaa");
@@ -114,7 +115,7 @@ TEST_CASE("emptying a broker moves only its own replicas, and keeps each partiti
   CHECK(CopiesBetween(before, after) == 12);
 }
 
-TEST_CASE("an evacuation replaces an unregistered broker, and fails if no broker is left") {
+TEST_CASE("an evacuation moves replicas off an unregistered broker, and fails if too few brokers would remain") {
   Layout layout = WithRacks("aaa");
   layout.partitions = {{{"t", 0}, {NodeId(9), NodeId(1), NodeId(2)}}};
   REQUIRE(PlanEvacuation({NodeId(9)}, &layout).ok());

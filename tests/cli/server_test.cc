@@ -44,8 +44,7 @@ TEST_CASE("The Kafka container images' security variables become configuration k
         "KAFKA_CLIENT_PASSWORDS must have one password for each user of KAFKA_CLIENT_USERS");
 }
 
-TEST_CASE("Environment variables become configuration keys, except the variables of the JVM and of Kubernetes",
-          "[cli]") {
+TEST_CASE("KAFKA_ variables become configuration keys, unless they belong to the JVM or to Kubernetes", "[cli]") {
   const KafkaVariables variables = ReadKafkaVariables({{"KAFKA_BROKER_RACK", "apache"},
                                                        {"KAFKA_CFG_BROKER_RACK", "bitnami"},
                                                        {"KAFKA_NODE_ID", "1"},

@@ -54,9 +54,9 @@ class ScriptedBroker {
     return *AdminClient::Create({.servers = {{"", "127.0.0.1", port_->port()}}, .timeout = timeout});
   }
 
-  // Unless this is -1, the Metadata response lists a partition with this leader epoch.
+  // If this is 0 or more, the Metadata response lists a partition with this leader epoch.
   std::atomic<int32_t> leader_epoch = -1;
-  // Unless this is 0, the Metadata response lists a broker 2 on this port, and a partition that broker 1 leads.
+  // If this is set, the Metadata response also lists broker 2 on this port, and one partition whose leader is broker 1.
   std::atomic<int32_t> second_port = 0;
 
  private:
@@ -219,7 +219,8 @@ TEST_CASE("ListGroups doesn't fail for a frozen broker that coordinates nothing"
   CHECK(broker.Start()->ListGroups().value_or(std::vector<GroupListing>()).size() == 1);
 }
 
-TEST_CASE("With Apache Kafka, only the stopped broker's config change fails, and no other broker gets it", "[client]") {
+// The call changes the configs of brokers 3 and 1, but only broker 1 is running. Broker 1 must get only its own change.
+TEST_CASE("With Apache Kafka, a config change for a stopped broker fails without affecting other changes", "[client]") {
   std::atomic<int> requests = 0;
   ScriptedBroker broker;
   broker.Serve<wire::IncrementalAlterConfigsRequest, wire::IncrementalAlterConfigsResponse>(
@@ -237,7 +238,7 @@ TEST_CASE("With Apache Kafka, only the stopped broker's config change fails, and
   CHECK(requests == 1);
 }
 
-TEST_CASE("At Apache Kafka's controller port, a node's configuration comes from that controller", "[client]") {
+TEST_CASE("Through Apache Kafka's controller port, DescribeConfigs finds a controller by its node id", "[client]") {
   std::atomic<int32_t> port = 0;
   ScriptedBroker controller;
   controller.Serve<wire::DescribeClusterRequest, wire::DescribeClusterResponse>(

@@ -135,8 +135,9 @@ TEST_CASE("The first record of a partition is replicated at once, even while the
   Cluster cluster(3, 3, "replica.fetch.wait.max.ms=200000\nreplica.lag.time.max.ms=400000\n");
   for (int id = 1; id <= 3; ++id) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
-  // Each broker leads two partitions. When the second partition gets its first record, the followers' fetches are
-  // already waiting for data in the first partition. The write must not wait for those fetches to time out.
+  // Each broker leads two of the six partitions. Call them A and B.
+  // 1. A gets a record. The followers copy it, and their next fetches wait up to 200 s for more data in A.
+  // 2. B gets its first record. That write must not wait for the fetches to time out.
   REQUIRE(cluster.Create(NewTopic{.name = "wide", .partitions = 6, .replication_factor = 3}, {1, 2, 3}).ok());
   REQUIRE(cluster.WaitUntilKnown("wide", {1, 2, 3}));
   for (int partition = 0; partition < 6; ++partition) {

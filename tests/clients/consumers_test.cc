@@ -64,7 +64,7 @@ void ShareInJava(const std::string& protocol) {
   CHECK(output.text.find("ok: 400 records in 4 partitions") != std::string::npos);
 }
 
-TEST_CASE("two Java consumers share a topic, and a third goes on from their offsets", "[clients]") {
+TEST_CASE("two Java consumers share a topic, and a third resumes from their committed offsets", "[clients]") {
   ShareInJava("classic");
 }
 

@@ -111,8 +111,8 @@ TEST_CASE("kafka-dump-log finds no errors in quorate's segments, including compa
   };
   REQUIRE(node.Files("table", ".log").size() > 1);
   node.Start();
-  // Compaction runs only on an open partition, so this request opens the partition of "table". The topic "orders" got
-  // the same records and isn't compacted, so its size is the baseline.
+  // After a restart, the broker compacts a partition only once a request has used it. GetOffsetShell sends that request
+  // for "table". The topic "orders" got the same records and isn't compacted, so its size is the baseline.
   RunCommand(Java({"org.apache.kafka.tools.GetOffsetShell", "--bootstrap-server", node.server(), "--topic", "table"}),
              kClientPatience);
   REQUIRE(WaitUntil([&] { return size_of("table") < size_of("orders") * 3 / 4; }, kClientPatience));
@@ -201,7 +201,7 @@ TEST_CASE("A partition's directory is imported, whole or not at all", "[clients]
   CHECK(read("theirs", "%o %T %s\\n") == sent);
 }
 
-// Writes offsets 0 to 9, mostly with the transactional producers a and b:
+// This script has two transactional producers, "a" and "b". It writes these offsets:
 //   0     a record outside any transaction
 //   1, 4  a's record and its abort marker
 //   2, 3  b's record and its abort marker
@@ -277,7 +277,8 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
   CHECK(read(directory + "/leader-epoch-checkpoint") == "0\n1\n0 1\n");
   CHECK(read(kafka + "/log-start-offset-checkpoint") == "0\n2\nnew-orders 0 1\nother 3 7\n");
 
-  // No coordinator knows the open transaction of an imported partition, so the transaction hangs.
+  // Import the exported files into the topic "unused". The open transaction at offset 9 hangs there, because no
+  // coordinator knows that it includes unused-0.
   CHECK(node.Import(directory, "unused").exit_code == 0);
   node.Start();
   const auto tool = [&](const char* name, std::vector<std::string> args) {
@@ -296,8 +297,8 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
 
   if (!Have("Kafka's tools", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-tools-[0-9]*.jar"}))
     return;
-  // The test deleted the record at offset 0. The broker may have copied that record from the journal into a segment
-  // before the test killed the broker. If so, the first segment begins at offset 0. If not, it begins at offset 1.
+  // The first segment's name depends on timing. It begins at offset 0 if the broker had already written the deleted
+  // record 0 to a segment when it was killed. Otherwise it begins at offset 1.
   const bool has_deleted = std::filesystem::exists(directory + "/00000000000000000000.log");
   const std::string first = absl::StrCat(directory, "/0000000000000000000", has_deleted ? 0 : 1);
   CHECK_THAT(Dump({first + ".log", first + ".txnindex", directory + "/00000000000000000010.snapshot"}, {}),
@@ -345,7 +346,8 @@ TEST_CASE("An import warns if Kafka's checkpoint files show that the first or la
                                                    Contains("500 committed offsets are missing at the end"));
 }
 
-TEST_CASE("An export refuses another quorate node's directory, and warns if its own node was killed", "[clients]") {
+TEST_CASE("An export refuses to write into a quorate node's directory, and warns if the source node was killed",
+          "[clients]") {
   Cluster cluster(2, 1);
   for (const int id : {1, 2}) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2}));
