@@ -11,9 +11,10 @@
 namespace quorate::testing {
 namespace {
 
-// The longest normal time between two responses to the client. A gap (a pause in the responses) is measured from the
-// last response, which may arrive this long before the fault. So Gaps::Report blames each gap on the last fault that
-// was injected no later than kBetweenAnswers after the gap began.
+// The longest normal time between two responses to the client.
+//
+// A gap is a pause in the responses. It begins at the last response, so it may begin up to 50 ms before the fault that
+// causes it. Gaps::Report therefore adds 50 ms to the start of a gap, and blames the last fault before that time.
 constexpr absl::Duration kBetweenAnswers = absl::Milliseconds(50);
 
 std::string Summary(std::vector<absl::Duration> times) {

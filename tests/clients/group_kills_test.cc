@@ -36,10 +36,10 @@ absl::Duration Wanted() {
 // librdkafka's reconnect backoff grows to ten seconds by default, which would dominate the measured stalls.
 const std::string kSoonAgain = "reconnect.backoff.max.ms=500";
 
-// With QUORATE_GROUP_KILLS_SECONDS set, members use the shortest session timeout that Kafka allows, so that a dead
-// member is detected soon. Otherwise the timeout is longer, because on a busy machine a live member's session could
-// expire while it processes a record. Member 1 is static (KIP-345): after a restart it gets the same partitions without
-// a rebalance.
+// The session timeout is normally 12 s, so that a live member's session doesn't expire on a busy machine. With
+// QUORATE_GROUP_KILLS_SECONDS set, it is 6 s (Kafka's minimum), so that a dead member is detected soon.
+//
+// Member 1 is static (KIP-345): after a restart it gets the same partitions without a rebalance.
 std::vector<std::string> SettingsOf(int member) {
   std::vector<std::string> settings = {
       absl::StrCat("session.timeout.ms=", Wanted() > absl::ZeroDuration() ? 6000 : 12'000), "heartbeat.interval.ms=500",
@@ -90,7 +90,7 @@ std::vector<int64_t> EndsOf(const Cluster& cluster) {
   return ends;
 }
 
-TEST_CASE("A group processes every record in order, whichever process is killed", "[clients]") {
+TEST_CASE("A group processes every record in order while brokers and members are killed", "[clients]") {
   if (!HaveSteadyProducer()) return;
   Cluster cluster(3, 3, "quorate.start.backoff.max.ms=0\ngroup.initial.rebalance.delay.ms=0\n");
   for (int id = 1; id <= 3; ++id) cluster.Start(id);

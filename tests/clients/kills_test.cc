@@ -21,10 +21,11 @@ namespace {
 
 constexpr int kKills = 6;
 constexpr int kPartitions = 6;
-// librdkafka's reconnect backoff grows to ten seconds, even after successful connections. That backoff would dominate
-// the measured waits, so these settings shorten it when QUORATE_KILLS is set. Other runs keep the default backoff.
-// With a short backoff, the client may reach a newly elected leader before that broker knows of its election, and
-// librdkafka 2.0 can then stop with an error.
+// These settings shorten librdkafka's backoffs. By default its reconnect backoff grows to ten seconds, which would
+// dominate the measured waits.
+//
+// The test uses these settings only when QUORATE_KILLS is set, because they carry a risk. The client may reach a new
+// leader before that broker knows of its election, and librdkafka 2.0 can then stop with an error.
 const std::vector<std::string> kWithoutBackoff = {"reconnect.backoff.ms=10", "reconnect.backoff.max.ms=50",
                                                   "retry.backoff.ms=10", "topic.metadata.refresh.fast.interval.ms=10"};
 
@@ -44,7 +45,7 @@ std::string KindOf(Cluster& cluster, const std::vector<int>& victims) {
   return cluster.WaitForLeader() == NodeId(victims[0]) ? "active controller killed" : "broker killed";
 }
 
-TEST_CASE("An idempotent producer's records survive kills of any node, once and in order", "[clients]") {
+TEST_CASE("An idempotent producer's records are stored once and in order while nodes are killed", "[clients]") {
   if (!HaveSteadyProducer()) return;
   // Disable the crash-loop backoff, because the repeated kills are intended.
   Cluster cluster(3, 3, "quorate.start.backoff.max.ms=0\n");
@@ -85,8 +86,8 @@ TEST_CASE("An idempotent producer's records survive kills of any node, once and 
   }
 }
 
-// Followers normally notice a dead broker when their fetches from it fail. A broker that leads no partition gets no
-// fetches. If it dies, it must still leave the ISRs quickly, because each acks=all write waits for every ISR member.
+// A dead broker must leave the ISRs quickly, because each acks=all write waits for every ISR member. Normally its
+// followers notice its death, when their fetches fail. This test kills a broker that has no followers.
 TEST_CASE("A broker that leads no partition leaves the ISRs as soon as it dies", "[clients]") {
   Cluster cluster(3, 3, "broker.session.timeout.ms=300000\n");
   for (int id = 1; id <= 3; ++id) cluster.Start(id);
@@ -99,7 +100,7 @@ TEST_CASE("A broker that leads no partition leaves the ISRs as soon as it dies",
   };
   const NodeId leader = partition(*cluster.Admin({1, 2, 3})).leader;
   REQUIRE(leader != kNoNode);
-  const int victim = leader.value() % 3 + 1;
+  const int victim = leader.value() % 3 + 1;  // a follower of the topic's only partition
   const std::unique_ptr<AdminClient> survivors = cluster.Admin({leader.value()});
   cluster.Kill(victim);
   CHECK(WaitUntil([&] { return partition(*survivors).isr.size() == 2; }, absl::Seconds(30)));

@@ -49,7 +49,7 @@ void SteadyGroup::Read() {
     std::stringstream rest;
     rest << in.rdbuf();
     std::string text = rest.str();
-    text.resize(text.rfind('\n') + 1);  // without a newline, npos + 1 is 0 and nothing is kept
+    text.resize(text.rfind('\n') + 1);  // if `text` has no newline, npos + 1 wraps to 0
     life.read += text.size();
     for (const absl::string_view line : absl::StrSplit(text, '\n', absl::SkipEmpty())) {
       const std::vector<absl::string_view> words = absl::StrSplit(line, ' ');

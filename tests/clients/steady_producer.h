@@ -13,8 +13,7 @@
 
 namespace quorate::testing {
 
-// Returns true if the producer's Python client is installed. Otherwise the test should skip itself: see Have() in
-// clients.h.
+// Returns true if the producer's Python client is installed. Otherwise the test should skip itself.
 bool HaveSteadyProducer();
 
 // The methods fail the current test case on any error.

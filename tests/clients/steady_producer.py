@@ -119,7 +119,7 @@ def main() -> None:
     sender = Sender(servers, topic, settings)
     try:
         sender.run(rate)
-    except (KafkaException, BufferError, SystemError) as error:  # the client gave up; its records are still checked
+    except (KafkaException, BufferError, SystemError) as error:  # the producer gave up; check the topic anyway
         sender.failed += 1
         print(f"fatal {error.__cause__ or error}", flush=True)
     lost = twice = misplaced = 0

@@ -89,7 +89,10 @@ TEST_CASE("After two of three voters lose their disks, recovery reports the lost
       absl::Seconds(60)));
 }
 
-TEST_CASE("Recovery doesn't count on a broker's backup that is older than the best metadata log", "[cluster]") {
+// 1. Topic "early" is created on broker 4 alone, and broker 4's disk is backed up.
+// 2. Topic "late" is created, also on broker 4 alone.
+// 3. All nodes are killed, and broker 4's disk is restored from the backup.
+TEST_CASE("The recovery plan reports the data that a broker's old backup may lack", "[cluster]") {
   namespace fs = std::filesystem;
   LostMajority cluster;
   for (int id = 1; id <= 4; ++id) cluster.Start(id);

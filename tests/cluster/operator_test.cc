@@ -16,7 +16,7 @@ using Json = nlohmann::json;
 
 constexpr absl::Duration kOperatorPatience = absl::Seconds(60);
 
-TEST_CASE("An operator sees a lost broker and unregisters it, and other brokers lead its partitions", "[cluster]") {
+TEST_CASE("An operator can see that a dead broker is fenced and can unregister it", "[cluster]") {
   Cluster cluster(3, 3);
   for (int id = 1; id <= 3; ++id) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
@@ -39,7 +39,7 @@ TEST_CASE("An operator sees a lost broker and unregisters it, and other brokers 
   CHECK_THAT(run({"leader-election", "--election-type", "preferred", "--topic", "t", "--partition", "0"}).text,
              Contains("Valid replica already elected for partitions t-0"));
 
-  // Broker 3 dies and restarts. Another broker leads t-0 until a preferred leader election returns it to broker 3.
+  // Broker 3 dies and restarts. Another broker leads t-0 until a preferred election makes broker 3 the leader again.
   cluster.Kill(3);
   REQUIRE(
       WaitUntil([&] { return state_of_3()["state"] == "fenced" && state_of_3()["leads"] == 0; }, kOperatorPatience));

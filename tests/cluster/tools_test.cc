@@ -171,9 +171,10 @@ TEST_CASE("console-consumer measures --timeout-ms from its last record", "[clust
   const auto consumer = shell.Start("console-consumer --topic mail --partition 0 --offset earliest --timeout-ms 1000",
                                     shell.path("read"));
   std::string expected;
-  // Each record restarts the consumer's timeout. `reset_after` is when the test sent the previous record (at first,
-  // when the test began). The consumer must keep running for at least kTimeout after that time. On a busy machine the
-  // next record may take longer than kTimeout. The consumer is then allowed to exit, so the test ends early.
+  // The loop sends records for 2 s. Each record restarts the consumer's 1 s timeout, so the consumer must read them
+  // all. On a busy machine, two records may be more than 1 s apart. The consumer may then exit, so the test ends early.
+  //
+  // `reset_after` is the time when the previous record was sent.
   for (absl::Time reset_after = began; reset_after < began + 2 * kTimeout;) {
     const absl::Time sent = absl::Now();
     shell.Text("console-producer --topic mail", "x\n");
@@ -184,7 +185,7 @@ TEST_CASE("console-consumer measures --timeout-ms from its last record", "[clust
     if (absl::Now() - reset_after >= kTimeout) return;
     REQUIRE(has_read());
     reset_after = sent;
-    WaitUntil(has_ended, kTimeout / 4);  // longer than one poll, so that the consumer finds no record in between
+    WaitUntil(has_ended, kTimeout / 4);  // pause, so that the consumer has an empty poll before the next record
   }
 }
 

@@ -27,8 +27,8 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
     for (const auto& machine : machines_) writes += machine->disk().writes();
     return writes;
   };
-  // A follower with a tiny fetch size runs so many tasks to copy a log that it seems to be in a busy loop. `catches_up`
-  // detects that case: it returns true if the fetch size is tiny and a disk has been written since the previous call.
+  // With a tiny fetch size, a follower needs very many tasks to catch up. That must not count as a busy loop.
+  // `catches_up` returns true if the fetch size is tiny and a disk has been written since the previous call.
   auto catches_up = [&, before = disk_writes()]() mutable {
     constexpr int32_t kSmallFetchBytes = 512;
     const auto& broker = plan_.options.broker;
@@ -39,7 +39,7 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
   while (!condition()) {
     if (report_.failed() || scheduler_.Now() >= end) return false;
     // RunFor returns false if too many tasks ran. An extreme setting, such as an interval of 1 ms, can cause that
-    // without any bug. So report a busy loop only if EndExtremeSettings finds no extreme setting to remove.
+    // without any bug. If a node has such a setting, remove the setting and continue.
     if (!scheduler_.RunFor(std::min(kStep, end - scheduler_.Now())) && !EndExtremeSettings() && !catches_up()) {
       report_.Violate("busy-loop", "too many tasks run in one second");
       return false;

@@ -48,9 +48,9 @@ class Disk::WatchedFile final : public File {
     return written;
   }
   absl::Status Sync() override {
-    // The journal (write-ahead log) preallocates its files with zeros. To save time, ZeroFill below doesn't write those
-    // zeros, so a simulated file ends where its data ends. If that end is exactly at a block boundary, the file looks
-    // truncated to the journal. Append one zero byte to prevent that.
+    // A real journal (write-ahead log) file has preallocated zeros after its data. A simulated file lacks them, because
+    // ZeroFill below skips them to save time. If such a file ends exactly at a block boundary, the journal concludes
+    // that the file was truncated. Append one zero byte to prevent that.
     if (const uint64_t size = file_->Size().value_or(UINT64_MAX); size < allocated_ && size % 4096 == 0) {
       file_->ZeroFill(size, 1).IgnoreError();
     }

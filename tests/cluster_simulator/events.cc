@@ -97,8 +97,8 @@ void Events::Apply(const Event& event) {
       return;
     }
     default:
-      // The remaining events are disk faults. They hit only brokers. Disk faults on voters are covered by the Raft
-      // quorum's own simulator.
+      // The remaining events are disk faults. They hit only a broker's data directory. The Raft simulator covers
+      // faults in a voter's metadata log.
       return ApplyToBroker(event.kind, machine.is_broker() ? machine : cluster_->At(1), random);
   }
 }
@@ -148,8 +148,7 @@ void Events::ApplyToPartition(EventKind kind, PartitionHistory* partition, Rando
       return admin_.Configure(topic, {{"unclean.leader.election.enable", "true"}});
     case EventKind::kDeleteRecords:
       if (partition->by_offset.empty()) return;
-      // Sometimes delete all records. The partition then keeps each producer's state, although the log has none of
-      // that producer's batches. No other event tests this case.
+      // Sometimes delete all records. The partition must then remember its producers, although their batches are gone.
       if (random.Below(3) == 0) {
         admin_.DeleteRecords(partition, partition->by_offset.rbegin()->first + 1);
         return;
@@ -181,8 +180,8 @@ void Events::ApplyToReassignments(EventKind kind, Random& random) {
     }
     return;
   }
-  // Reassign the partition up to three times in a row. If it is on all three brokers, the first reassignment has no
-  // broker to add. A later reassignment can add back a replica that the first one removed.
+  // Reassign one partition up to three times in a row. A partition that starts on all three brokers can then gain a
+  // replica too: for example, it moves from brokers {1, 2, 3} to {1}, and then to {1, 2}.
   const PartitionHistory& partition = *partitions[random.Below(partitions.size())];
   for (uint64_t steps = 1 + random.Below(3); steps > 0; --steps) {
     std::vector<int32_t> target;

@@ -31,13 +31,17 @@ class Events {
   void StopGracefully(Machine& machine);
   void CutPower(Machine& machine);
   void ReplaceDisk(Machine& broker, bool keep_directory_id);
-  // Turns on retention or compaction for a topic, snapshots the metadata, and turns the policy off again. Then restarts
-  // all nodes, so that they load the stale policy from their snapshots. The nodes must not delete records under it.
+  // 1. Turns on a cleanup policy (retention or compaction) for a topic.
+  // 2. Takes a metadata snapshot on every node, and then turns the policy off.
+  // 3. Restarts all nodes. They load the stale policy from their snapshots, but must not apply it.
   void RestartFromStalePolicy(Random& random);
   // Restarts this machine, or all machines, with a few settings drawn from their whole allowed range.
   void RestartWithExtremeSettings(Machine& machine, Random& random);
-  // Stops the two other brokers one after the other, so that only `last` is running. Flips a bit in a segment on
-  // `last`. Then restarts the broker that stopped first, whose log lacks the newest records.
+  // Of the three brokers, call the other two A and B.
+  // 1. Stops A, which then misses the newest records.
+  // 2. Stops B, so that `last` is the only running broker.
+  // 3. Flips a bit in a segment on `last`.
+  // 4. Restarts A.
   void DamageLastReplica(Machine& last, Random& random);
   void Damage(EventKind kind, Machine& broker, Random& random);
   void StartAll(Random& random);

@@ -62,8 +62,8 @@ std::vector<PartitionHistory*> Ledger::Refresh() {
   return added;
 }
 
-// When a reassignment removes a broker from a partition, that broker's log stops counting as a copy of the records. The
-// old log doesn't count even if the broker is added back before it has deleted the log.
+// Updates which brokers count as holding the partition's records. A broker that a reassignment removes stops counting.
+// If that broker is added back, it counts as empty, even if its old log is still on its disk.
 void Ledger::RefreshBrokers(PartitionHistory* partition, const ReplicaList& brokers) {
   const ReplicaList before = std::exchange(partition->brokers, brokers);
   if (before.empty() || before == brokers) return;
@@ -165,8 +165,8 @@ void Ledger::CheckCopies(RecordId id) {
     Machine& machine = cluster_->At(broker.value());
     if (machine.disk().Holds(id) && !machine.IsDamaged(record.partition->name)) return;
   }
-  // No intact copy is left, so losing this record is not a violation. Mark the partition as lossy even if the record
-  // was never acknowledged, because the record may have been committed without any client knowing.
+  // No intact copy is left, so losing this record is not a violation. `lossy` means that the partition may reuse the
+  // offsets of lost records.
   record.last_copy_lost = record.partition->lossy = true;
 }
 
@@ -217,9 +217,11 @@ void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64
   partition->log_start = log_start;
 }
 
-// A new log start offset counts as committed after three more batches are acknowledged. The first batch proves nothing,
-// because it may have been written before the offset changed. Writing the second batch also makes the offset durable
-// on the leader. The followers then receive the offset when they fetch the third batch.
+// After a leader reports a new log start offset, the ledger waits for three acknowledged batches before it treats that
+// offset as committed:
+// 1. The first batch proves nothing, because the leader may have written it before the log start offset changed.
+// 2. When the leader writes the second batch, it also makes the log start offset durable.
+// 3. When the followers fetch the third batch, they also receive the log start offset.
 void Ledger::OnBatchAcknowledged(PartitionHistory* partition) {
   std::optional<PendingLogStart>& pending = partition->pending_log_start;
   const std::optional<PartitionInfo> info = cluster_->Find(partition->id);

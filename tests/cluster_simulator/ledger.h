@@ -1,6 +1,8 @@
-// Ledger is the simulator's safety checker. It knows every record that was sent, acknowledged or read. A missing record
-// is a violation, unless retention, compaction or DeleteRecords may have deleted it. A loss is also acceptable
-// ("excused") if no intact disk held the record, or if an unclean election was allowed.
+// Ledger is the simulator's safety checker. It knows every record that was sent, acknowledged or read.
+//
+// A committed record that goes missing is a violation, except in two cases:
+// * Retention, compaction or DeleteRecords may have deleted the record.
+// * The loss is "excused": faults destroyed every copy of the record, or an unclean election was allowed.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_LEDGER_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_LEDGER_H_
 
@@ -51,7 +53,7 @@ struct PartitionHistory {
   bool unclean = false;             // an unclean election was allowed at some time
   bool lossy = false;               // an excused loss may have happened, so offsets may be reused
   int64_t log_start = 0;            // the highest log start offset that a client has seen
-  int64_t committed_log_start = 0;  // every replica that may become leader starts at or above this offset
+  int64_t committed_log_start = 0;  // no future leader may have a lower log start offset
   std::optional<PendingLogStart> pending_log_start;
   std::vector<RecordId> records;
   std::map<int64_t, RecordId> by_offset;  // the records that were acknowledged or read

@@ -58,9 +58,10 @@ class Machine final : private Clock, private ExecutorFactory {
   }
   [[nodiscard]] bool has_damage() const { return !damaged_.empty(); }
 
-  // Whether a halted node needs an empty disk and a new directory id. That is the case if its disk is damaged, or if
-  // the disk was emptied but kept its directory id. In the second case the quorum refuses the node, because the node's
-  // metadata log has become shorter.
+  // Whether a halted node needs an empty disk and a new directory id. There are two such cases:
+  // * Its disk is damaged.
+  // * Its disk was emptied but kept its directory id. The quorum refuses such a node, because the node has lost
+  //   metadata log entries that it once had.
   [[nodiscard]] bool NeedsNewDiskAfterHalt() const { return has_damage() || reuses_replica_key_; }
 
   [[nodiscard]] int id() const { return options_.id.value(); }

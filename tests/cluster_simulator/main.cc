@@ -79,7 +79,7 @@ Verdict RunSeed(uint64_t seed, const Arguments& arguments) {
   Verdict verdict = Simulate(plan, arguments.shrink ? quiet : arguments.run);
   if (arguments.twice && Simulate(plan, quiet).digest != verdict.digest) {
     verdict.property = "deterministic";
-    verdict.detail = "two runs differ";
+    verdict.detail = "two runs of the same seed produced different traces";
   } else if (arguments.shrink && !verdict.property.empty()) {
     plan = Shrink(std::move(plan), quiet, verdict.property);
     verdict = Simulate(plan, arguments.run);

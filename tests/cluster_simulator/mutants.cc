@@ -37,8 +37,8 @@ std::vector<Mutant> AllMutants() {
   const std::set<std::string> stalls = {"fails-over", "writable"};
   const std::set<std::string> spins = {"bounded-work", "busy-loop"};
   const absl::Duration lasts = absl::Seconds(3);
-  // For its first 5 s, a new leader returns a retriable error instead of OUT_OF_ORDER_SEQUENCE_NUMBER. Wait longer, so
-  // that a producer can see the real error.
+  // Some mutants cause OUT_OF_ORDER_SEQUENCE_NUMBER. For its first 5 s, a new leader returns a retriable error instead.
+  // Waiting 7 s lets a producer see the real error.
   const absl::Duration settles = absl::Seconds(7);
   const Focus new_disk = {IsReplicated, {{kStopAllReplaceDisk}}};
   const Focus restarts = {IsReplicated, {{kGracefulStop, lasts}, {kRestartAll}, {kGracefulStop, lasts}, {kRestartAll}}};
@@ -60,7 +60,8 @@ std::vector<Mutant> AllMutants() {
     focus.transactions = true;
     return focus;
   };
-  // This step only lets the clients run. After 11 s their records have moved from the write-ahead log into segments.
+  // This step injects no fault. It lets the clients run for 11 s, which is long enough for records to move from the
+  // write-ahead log into segments.
   const Focus::Step traffic = {kHeal, absl::Seconds(11)};
   const Focus late_requests = transactional({IsReplicated, {traffic}});
   const Focus coordinator_changes =
@@ -69,6 +70,9 @@ std::vector<Mutant> AllMutants() {
   const Focus::Step mend = {kHeal, absl::Seconds(2)};
   const Focus truncations = transactional({HasLongTimeouts, {mend, cut, mend, cut, mend, cut, mend, cut, mend}});
   const Focus compactions = transactional({SingleCleansOften, {traffic, traffic, traffic, {kCrash}, {kStart}}});
+  // Each row is a deliberate bug: its id, its wrong behavior, the properties that it violates, and a scenario that
+  // exposes it. In the descriptions, "eligible" means in the ELR (eligible leader replicas). A "witness" is a broker
+  // that reports another broker as unreachable. A "hole" is a range of offsets that the leader lost to disk damage.
   std::vector<Mutant> mutants = {
       {"B-11", "the last member of an ISR stays in it with an empty disk", loses, new_disk},
       {"B-12", "a broker with a new directory id counts as intact", loses, new_disk},

@@ -20,7 +20,7 @@ namespace {
 constexpr char kSearchUsage[] = R"(usage: quorate-cluster-mutants [OPTION...] [BUG...]
   --focused    run only the events that each bug needs
   --first N    begin with this seed (default 1)
-  --limit N    give up after so many seeds (default 1000)
+  --limit N    give up after N seeds (default 1000)
   --finds N    go on until N seeds have found the bug (default 1)
   --verbose    print each seed's violation
   --trace      print the trace of each run with the bug

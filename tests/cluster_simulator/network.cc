@@ -23,8 +23,8 @@ absl::Status Refused(const Endpoint& to) {
 
 }  // namespace
 
-// Delivers a transport's events on one of the process's simulated threads (a Lane). A paused process therefore gets the
-// events only when it resumes.
+// Delivers a transport's events on a Lane, which is a simulated thread. While a process is paused, its Lanes don't run,
+// so the events wait until the process resumes.
 class PeerRelay final : public PeerHandler {
  public:
   PeerRelay(std::unique_ptr<Transport> transport, Scheduler* scheduler, const Gate* gate,

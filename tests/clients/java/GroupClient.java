@@ -66,7 +66,7 @@ public class GroupClient {
     static void await(String what, Condition condition) throws Exception {
         for (long end = System.currentTimeMillis() + PATIENCE_MS; !condition.holds(); Thread.sleep(20)) {
             if (System.currentTimeMillis() < end) continue;
-            System.out.println("not seen: " + what + "; read " + count.get() + " records");
+            System.out.println("timed out waiting until " + what + "; read " + count.get() + " records");
             System.exit(1);
         }
     }
@@ -83,16 +83,16 @@ public class GroupClient {
         write(common, args[1]);
         Member first = new Member(group, args[1]);
         first.start();
-        await("the first member reads everything", () -> count.get() == COUNT && first.partitions > 0);
+        await("the first member has read all records", () -> count.get() == COUNT && first.partitions > 0);
         int all = first.partitions;
         Member second = new Member(group, args[1]);
         second.start();
-        await("both have half of the partitions", () -> first.partitions == all / 2 && second.partitions == all / 2);
+        await("each member has half the partitions", () -> first.partitions == all / 2 && second.partitions == all / 2);
         write(common, args[1]);
-        await("the records that came later", () -> count.get() >= 2 * COUNT);
+        await("the members have read the new records", () -> count.get() >= 2 * COUNT);
         first.leave = true;
         first.join();
-        await("the second takes over", () -> second.partitions == all);
+        await("the second member has all partitions", () -> second.partitions == all);
         second.leave = true;
         second.join();
         if (!written.equals(read)) {
@@ -102,7 +102,7 @@ public class GroupClient {
 
         try (var next = new KafkaConsumer<>(group, new StringDeserializer(), new StringDeserializer())) {
             next.subscribe(List.of(args[1]));
-            await("whoever comes next has partitions", () -> {
+            await("the third member has all partitions", () -> {
                 if (!next.poll(Duration.ofMillis(100)).isEmpty()) System.exit(2);  // no record should be left
                 return next.assignment().size() == all;
             });

@@ -12,7 +12,7 @@ public class OneRecord {
     public static void main(String[] args) throws Exception {
         Properties options = new Properties();
         options.put("bootstrap.servers", args[0]);
-        // An idempotent producer needs a producer id first. If that request failed, the record would never be sent.
+        // Turn idempotence off, so that the record is sent even if the cluster can't hand out a producer id.
         options.put("enable.idempotence", "false");
         options.put("acks", "all");
         int broker = Integer.parseInt(args[2]);
