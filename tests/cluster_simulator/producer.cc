@@ -62,8 +62,8 @@ void ProducerClient::Send() {
   }
 
   if (std::exchange(leader_epoch_, info->leader_epoch) != info->leader_epoch) {
-    // Earlier attempts may have written this batch to some replicas, and the new leader may make them truncate it. A
-    // simulated Disk tracks which records it holds, but doesn't notice a truncation. So every Disk forgets the batch.
+    // Each simulated Disk keeps a list of the records that it holds, but doesn't notice a truncation. After a leader
+    // change, replicas may truncate the copies that earlier attempts wrote. So remove this batch from every list.
     for (const auto& machine : cluster_->machines()) {
       for (const RecordId id : records_) machine->disk().Forget(id);
     }
@@ -100,7 +100,8 @@ void ProducerClient::OnResponse(const wire::ProduceResponse::PartitionProduceRes
                             " error=", response.error_code, " offset=", response.base_offset));
   if (last_error_ == wire::kOutOfOrderSequenceNumber || last_error_ == wire::kUnknownProducerId) {
     if (!partition_->lossy && !partition_->unclean) {
-      return report.Violate("in-sequence", absl::StrCat(partition_->name, " refuses the sequence number ", sequence_));
+      return report.Violate("in-sequence",
+                            absl::StrCat(partition_->name, " wrongly refused sequence number ", sequence_));
     }
     // The broker lacks the previous batch, so start over with a new producer id. Later, when the consumer reads the
     // partition, the Ledger decides whether the loss of that batch is acceptable.

@@ -12,8 +12,8 @@ namespace {
 
 std::optional<int> ReplicaToRepair(Cluster& cluster, const PartitionHistory& partition) {
   const std::optional<PartitionInfo> info = cluster.Find(partition.id);
-  // Skip topics that had retention. Each replica applies retention independently, so the check can't know where the
-  // repaired replica's log should start.
+  // Skip topics that ever had a retention limit. Each replica applies retention independently, so the check can't
+  // know where the repaired replica's log should start.
   if (!info.has_value() || partition.had_retention) return std::nullopt;
   // After a data loss or an unclean election, no intact copy of the damaged range may be left to repair from.
   if (info->replicas.size() > 1 && (partition.lossy || partition.unclean)) return std::nullopt;
@@ -25,8 +25,8 @@ std::optional<int> ReplicaToRepair(Cluster& cluster, const PartitionHistory& par
   return damaged.front();
 }
 
-// Returns the offset after the newest record, which is the record with the highest id. The highest known offset would
-// be wrong, because it may belong to an older record that was lost.
+// Returns the offset after the newest record, which is the record with the highest id. That record doesn't always have
+// the highest offset: after a data loss, the log is shorter and new records reuse the offsets of lost ones.
 int64_t EndOfNewestRecord(const PartitionHistory& partition) {
   const auto newest = std::ranges::max_element(partition.by_offset, {}, [](const auto& entry) { return entry.second; });
   return newest == partition.by_offset.end() ? 0 : newest->first + 1;

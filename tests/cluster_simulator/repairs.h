@@ -7,7 +7,7 @@
 namespace quorate::cluster_simulator {
 
 // For each partition with exactly one damaged replica, reads from that replica. The replica must eventually serve the
-// whole log. If the partition has no other replica, only the undamaged records are required. Call this function only
+// whole log. If it is the partition's only replica, it must serve just the undamaged records. Call this function only
 // while the cluster is idle and has no other faults.
 void CheckRepairs(Cluster& cluster, Workload& workload, absl::Duration limit);
 

@@ -149,9 +149,10 @@ class Simulation {
     return healthy >= partition.min_isr;
   }
 
-  // Whether the controller has made the faulty node the partition's leader. That node may respond to liveness probes
-  // but be unable to reach the controller, so it never learns of its election. The partition then recovers only when
-  // the node's session expires.
+  // Whether the controller has made the faulty node the partition's leader. That can happen with kRejectingLinks:
+  // 1. The node can't reach the controller, but still responds to liveness probes.
+  // 2. The controller elects the node, and the node never learns of its election.
+  // 3. The partition stays unavailable until the node's session expires.
   bool WasGivenToFaultyNode(const PartitionHistory& partition) {
     const PartitionId& id = partition.id;
     const std::optional<PartitionInfo> before = image_before_fault_->FindPartition(id.topic, id.partition);
@@ -168,7 +169,7 @@ class Simulation {
       const PartitionHistory& partition = *clients.partition;
       if (!clients.producer.busy() || !MustBeWritable(partition)) continue;
       if (early_failover_only && (partition.replicas < 3 || WasGivenToFaultyNode(partition))) continue;
-      return absl::StrCat(partition.name, " refuses a write with error ", clients.producer.last_error());
+      return absl::StrCat(partition.name, " still fails a write with error ", clients.producer.last_error());
     }
     return "";
   }
@@ -218,12 +219,12 @@ class Simulation {
       const absl::Duration timeout = cluster_.plan().calms_down ? bounds.min : bounds.max;
       Require("fails-over", timeout + kFailoverMargin, [this] { return PendingWrite(true); });
     }
-    // Allow for twice replica.lag.time.max.ms. If the ISR is too small for early failure detection, a hung replica
-    // stays in the ISR for that whole timeout. The replica may be elected leader just before the timeout ends, and
-    // writes then wait a second time.
+    // Writes may have to wait for replica.lag.time.max.ms twice:
+    // 1. A follower hangs, and too few other replicas exist to report it. It stays in the ISR and blocks writes.
+    // 2. Just before the timeout would remove it from the ISR, it is elected leader. Writes then wait a second time.
     const absl::Duration limit = kRecoveryLimit + 2 * cluster_.plan().options.broker.replica_lag_time_max;
     Require("writable", limit, [this] { return PendingWrite(false); });
-    // Give the broker time to notice a full disk. Then write to every partition, even to the unwritable ones.
+    // Give the broker time to notice a full disk. Then write to every partition, even where a write may fail.
     cluster_.RunFor(absl::Milliseconds(300));
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Produce();
     Require("writable", limit, [this] { return PendingWrite(false); });
@@ -359,9 +360,10 @@ class Simulation {
     }
   }
 
-  // Begins a controlled shutdown on the last active broker, and restarts the broker that was shut down first. The
-  // restarted broker can't prove that its logs are complete, so partitions may go offline. A log line must then name
-  // the cause.
+  // Checks that a log line names the cause when a partition is offline:
+  // 1. ReadEveryReplica has left only one broker (`last`) active. This broker now does a controlled shutdown too.
+  // 2. The broker that shut down first (`first`) restarts. It may have missed writes, so it can't prove that its logs
+  //    are complete, and partitions may stay without a leader.
   void CheckOfflineCause() {
     const int brokers = cluster_.plan().brokers();
     if (brokers == 1) return;

@@ -25,7 +25,8 @@ void TransactionLedger::OnEnded(SentTransaction* transaction, bool committed) {
   cluster_->report().Count(committed ? "transactions committed" : "transactions aborted");
   (committed ? transaction->committed : transaction->aborted) = true;
   if (committed && transaction->fenced) {
-    Violate("fenced", absl::StrCat("a fenced producer commits transaction ", transaction->number));
+    Violate("fenced",
+            absl::StrCat("a fenced producer was wrongly allowed to commit transaction ", transaction->number));
   }
   if (transaction->committed && transaction->aborted) {
     Violate("read-committed", absl::StrCat("transaction ", transaction->number,
@@ -113,8 +114,8 @@ void TransactionLedger::OnRecord(size_t output, int64_t offset, absl::string_vie
   SentTransaction& transaction = transactions_[number];
   const std::string where = absl::StrCat(NameOfOutput(output), " shows transaction ", number, " at offset ", offset);
   if (!transaction.commit_requested || transaction.aborted)
-    Violate("read-committed", where + ", which isn't committed");
-  if (transaction.fenced) Violate("fenced", where + ", whose producer was fenced");
+    Violate("read-committed", where + ", although the transaction isn't committed");
+  if (transaction.fenced) Violate("fenced", where + ", although its producer was fenced");
   if (readers_[output].offsets.try_emplace(number, offset).first->second != offset)
     Violate("exactly-once", where + ", and also at another offset");
   transaction.committed = true;
@@ -139,7 +140,8 @@ std::string TransactionLedger::PartialTransaction(const std::string& loop, int64
       return absl::StrCat(NameOfOutput(output), " lacks the committed transaction ", transaction.number);
     }
     if (transaction.input == next_input++) continue;
-    return absl::StrCat("transaction ", transaction.number, " has input ", transaction.input, ", not ", next_input - 1);
+    return absl::StrCat("transaction ", transaction.number, " consumed input offset ", transaction.input,
+                        " instead of ", next_input - 1);
   }
   if (committed_offset == next_input) return "";
   return absl::StrCat(loop, " has committed the outputs of ", next_input, " inputs, but its committed input offset is ",

@@ -118,7 +118,7 @@ class TransactionLoops::Process {
     dead_ = is_fenced || error == wire::kInvalidProducerIdMapping || error == wire::kInvalidTxnState ||
             error == wire::kTransactionAbortable || error == wire::kOutOfOrderSequenceNumber;
     if (error == wire::kOutOfOrderSequenceNumber)
-      ledger_.Violate("in-sequence", loop_.name + " gets OUT_OF_ORDER_SEQUENCE_NUMBER for a batch");
+      ledger_.Violate("in-sequence", loop_.name + " unexpectedly got OUT_OF_ORDER_SEQUENCE_NUMBER for a batch");
     return error == wire::kNone;
   }
 
@@ -361,7 +361,7 @@ std::string TransactionLoops::OpenTransaction() {
       const wire::DescribeTransactionsRequest request{{loop.name}};
       cluster_->Send<wire::DescribeTransactionsResponse>(coordinator, request, 0, kStepTimeout, on_response);
     }
-    return absl::StrCat("the transaction of ", loop.name, " is ", loop.state);
+    return absl::StrCat("the transaction of ", loop.name, " is still in state ", loop.state);
   }
   return "";
 }
@@ -379,7 +379,7 @@ std::string TransactionLoops::UnstableOffset() {
                                                     loop.committed_offset = StableOffsetIn(*response);
                                                 });
     }
-    return absl::StrCat("the offset of ", loop.name, " isn't stable");
+    return absl::StrCat("group ", loop.name, " still has no stable committed offset");
   }
   return ledger_.UnstableOutput();
 }

@@ -1,7 +1,6 @@
 // Runs two consume-transform-produce loops: one on the old transaction protocol, and one on KIP-890's protocol. Now and
 // then a new process takes over a loop, and the old process may keep running as a zombie. Some client requests are sent
-// again after a delay. Some transaction requests between brokers are delayed too. The loops use their own random number
-// generator.
+// again after a delay, and some transaction requests between brokers are delayed.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LOOPS_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LOOPS_H_
 

@@ -100,7 +100,7 @@ struct Case {
   std::string error;  // Kafka's message; empty if the value is valid
 };
 
-TEST_CASE("An error message shortens a long key or value between two characters") {
+TEST_CASE("An error message stays valid UTF-8 when it shortens a long key or value") {
   std::string euros;
   for (int i = 0; i < 100; ++i) euros += "€";
   CHECK(IsUtf8(CheckTopicConfigs({{"retention.ms", euros}}).message()));
@@ -171,7 +171,7 @@ TEST_CASE("Keys that a running broker can't change are refused with Kafka's erro
 }
 
 TEST_CASE("Secrets, and values that might be secrets, are never shown") {
-  CHECK(IsSensitive(nullptr));
+  CHECK(IsSensitive(nullptr));  // nullptr stands for an unknown key
   CHECK_FALSE(IsSensitive(FindKey(Resource::kTopic, "retention.ms")));
 }
 

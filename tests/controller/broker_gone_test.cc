@@ -7,6 +7,7 @@
 namespace quorate::controller {
 namespace {
 
+// Builds a report that broker `gone` refused a connection from `reporter`. `ago` is the time since the refusal.
 BrokerGoneRequest Report(const Cluster& cluster, int reporter, int gone, absl::Duration ago = absl::ZeroDuration()) {
   const auto epoch = [&](int id) { return cluster.image()->FindBroker(NodeId(id))->epoch; };
   return {NodeId(reporter), epoch(reporter), NodeId(gone), epoch(gone), ago};
@@ -18,13 +19,15 @@ bool Fences(Cluster& cluster, const BrokerGoneRequest& request) {
   return response->fenced;
 }
 
+// Builds a report that broker `silent` doesn't respond to probes from `reporter`. That broker may still be alive.
 BrokerGoneRequest Silent(const Cluster& cluster, int reporter, int silent) {
   BrokerGoneRequest request = Report(cluster, reporter, silent);
   request.silent = true;
   return request;
 }
 
-// Sends AlterPartition from the partition's leader with `isr` as the new ISR. Returns Kafka's error code.
+// Sends AlterPartition from the partition's leader with `isr` as the new ISR. Returns Kafka's error code. The leader
+// resigns by leaving itself out of `isr`.
 int16_t ProposeIsr(Cluster& cluster, const PartitionId& id, std::initializer_list<int> isr) {
   const PartitionInfo now = cluster.At(id);
   AlterPartitionRequest::Partition change{id, now.leader_epoch, {}, now.recovery, now.partition_epoch};
@@ -51,7 +54,9 @@ TEST_CASE("healthy brokers aren't fenced just because one broker reports them as
   CHECK(cluster.log().size() == logged);
 }
 
-TEST_CASE("one report fences a broker whose heartbeats have stopped, unless the reporter is the controller's node") {
+// One report is enough to fence a broker whose heartbeats have stopped. A report from the controller's own node is the
+// exception. Broker 3 is the reporter, and the controller runs either on node 3 or on a separate node 9.
+TEST_CASE("one report from outside the controller's node fences a broker whose heartbeats have stopped") {
   ControllerConfig config = TestConfig();
   config.self = NodeId(GENERATE(3, 9));
   Cluster cluster(config);
@@ -62,7 +67,9 @@ TEST_CASE("one report fences a broker whose heartbeats have stopped, unless the 
   CHECK(Fences(cluster, Report(cluster, 3, 1)) == (config.self == NodeId(9)));
 }
 
-TEST_CASE("a broker that two others can't reach hands over leadership and leaves each ISR that stays large enough") {
+// Brokers 2 and 3 report that broker 1 is silent. Broker 1 isn't fenced, but another ISR member takes over as leader
+// where there is one. Broker 1 also leaves each ISR that is large enough without it.
+TEST_CASE("a broker that two others can't reach loses its leaderships without being fenced") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
   const PartitionId three = cluster.CreateOn("three", {1, 2, 3});
@@ -88,7 +95,7 @@ TEST_CASE("a broker that two others can't reach hands over leadership and leaves
   CHECK(ProposeIsr(cluster, three, {1, 2, 3}) == 0);
 }
 
-TEST_CASE("a leader resigns in favor of an ISR member, and each resignation doubles its wait to lead again") {
+TEST_CASE("a leader resigns in favor of an ISR member, and waits twice as long to lead again after each resignation") {
   ControllerConfig config = TestConfig();
   config.broker_session_timeout = absl::Hours(10);
   Cluster cluster(config);
@@ -110,7 +117,9 @@ TEST_CASE("a leader resigns in favor of an ISR member, and each resignation doub
   }
 }
 
-TEST_CASE("the only ISR member hands leadership to an eligible leader replica (ELR), and doesn't join the ELR") {
+// Broker 1 is the only ISR member, and resigns. Brokers 2 and 3 are the eligible leader replicas (ELR). Broker 2 is
+// reported as silent, so broker 3 becomes the leader. Broker 1 doesn't join the ELR.
+TEST_CASE("an eligible leader replica takes over when the only ISR member resigns") {
   ControllerConfig config = TestConfig();
   config.min_insync_replicas = 3;
   Cluster cluster(config);
@@ -154,11 +163,11 @@ TEST_CASE("a broker that refuses all other brokers' connections and sends no hea
   CHECK(cluster.At(id).leader == NodeId(2));
   CHECK(cluster.At(id).isr == Nodes({2}));
   const size_t logged = cluster.log().size();
-  CHECK(Fences(cluster, Report(cluster, 3, 1)));  // a second report changes nothing
+  CHECK(Fences(cluster, Report(cluster, 3, 1)));  // a repeated report changes nothing
   CHECK(cluster.log().size() == logged);
 }
 
-TEST_CASE("a reported broker isn't fenced if it has sent a heartbeat or registered again since") {
+TEST_CASE("a report doesn't fence a broker that sent a heartbeat or registered again after it was found dead") {
   Cluster cluster;
   cluster.Start({1, 2});
   cluster.Pass(absl::Milliseconds(100));
@@ -200,6 +209,9 @@ TEST_CASE("once a report has proved false, further reports fence the broker only
   CHECK(Fences(cluster, Report(cluster, 2, 1)));
 }
 
+// 1. All three brokers lose power, and a new controller is elected. Broker 3 stays down.
+// 2. Brokers 1 and 2 restart. The controller refuses their registrations, because their old sessions are still open.
+// 3. Broker 1 reports broker 3 as dead, and retries its registration. The controller accepts it and fences broker 3.
 TEST_CASE("F-B06: after a power loss, restarted brokers needn't wait for a dead broker's session to expire") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
