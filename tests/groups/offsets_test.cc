@@ -1,4 +1,6 @@
 // Tests the committed offsets of simple consumers, which assign their partitions manually and never join a group.
+// Desk runs one group coordinator, with the topics "t" (4 partitions) and "u" (2 partitions). The second argument of
+// Desk::Ask() is the request's API version.
 #include "groups/coordinator_fixture.h"
 #include "groups/records.h"
 #include "wire/errors.h"
@@ -182,7 +184,7 @@ TEST_CASE("a simple consumer's offsets expire a week after the commit", "[groups
   CHECK(desk.Compacted().empty());
 }
 
-TEST_CASE("an old client sets its offset's retention time in the commit", "[groups]") {
+TEST_CASE("an offset expires after the retention time given in a version 3 OffsetCommit", "[groups]") {
   Desk desk;
   OffsetCommitRequest request = Commit("g", "t", 0, 5);
   request.retention_time_ms = 3'600'000;

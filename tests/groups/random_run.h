@@ -46,7 +46,7 @@ inline void OneFault(World& world, Xoshiro& random, int members) {
       if (world.members().alive(member)) world.members().StopMember(member);
       return;
     case 5:
-      // Restart the member immediately, while its previous incarnation is still in the group.
+      // Restart the member at once, while the coordinator still lists its old member id.
       if (world.members().alive(member)) world.members().CrashMember(member);
       return world.members().StartMember(member);
     case 6:

@@ -24,13 +24,13 @@ TEST_CASE("a static member rejoins without a rebalance", "[groups]") {
   CHECK(other.Heartbeat() == 0);
   again.Sync({});
   CHECK(again.Synced().assignment == assigned);
-  // The previous incarnation is fenced.
+  // `again` has taken over the instance id "i1", so `fixed` is fenced.
   CHECK(fixed.Heartbeat() == wire::kFencedInstanceId);
   CHECK(fixed.Commit(1) == wire::kFencedInstanceId);
   CHECK(desk.Ask<wire::JoinGroupResponse>(JoinRequest({.id = fixed.id, .instance = "i1"})).error_code ==
         wire::kFencedInstanceId);
-  // The new incarnation asked for a 20 s session timeout. It survives 15 s without a heartbeat, although the old
-  // timeout was 10 s.
+  // `again` sends no heartbeat for 15 s. It stays a member, because its session timeout of 20 s has replaced the
+  // default of 10 s.
   for (int i = 0; i < 3; ++i) {
     desk.Pass(absl::Seconds(5));
     CHECK(other.Heartbeat() == 0);
@@ -85,7 +85,7 @@ TEST_CASE("a static member that restarts before the leader's SyncGroup still get
   CHECK(again.Synced().assignment == "yes");
 }
 
-TEST_CASE("an absent static leader is replaced as leader, but stays a member until its session ends", "[groups]") {
+TEST_CASE("a static leader that misses a rebalance stays as an ordinary member until its session ends", "[groups]") {
   Desk desk({.initial_rebalance_delay = absl::ZeroDuration()});
   Member away(&desk, {.session_ms = 30'000, .rebalance_ms = 5000, .instance = "i1"});
   Member one(&desk, {.session_ms = 30'000, .rebalance_ms = 5000});

@@ -97,9 +97,8 @@ void WorldReferee::CheckClaim(const wire::SyncGroupRequest& sync, const std::str
   }
 }
 
-// owners_ records which member owned each partition in each generation. This function clears owners_ if a record shows
-// that the group is empty or deleted. Such a group may reuse a generation number, and a partition would then seem to
-// have two owners in one generation.
+// Forgets the partitions' past owners when a record shows that the group is empty or deleted. Such a group may reuse
+// generation numbers. CheckClaim() would then mistake an old and a new owner for two owners in one generation.
 void WorldReferee::LookAtLog(const std::vector<Record>& records) {
   for (const Record& record : records) {
     if (record.key != EncodeGroupKey("g")) continue;

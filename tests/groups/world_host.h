@@ -1,6 +1,6 @@
 // The simulated broker that runs the group coordinator in the simulation of world.h. The broker appends the
-// coordinator's records to a log. A response may depend on such records, so the broker holds it until they are
-// committed. After a failed append, a new coordinator loads the log.
+// coordinator's records to a log. If a response depends on uncommitted records, the broker delays the response until
+// they are committed. After a failed append, a new coordinator loads the log.
 #ifndef QUORATE_TESTS_GROUPS_WORLD_HOST_H_
 #define QUORATE_TESTS_GROUPS_WORLD_HOST_H_
 

@@ -120,7 +120,11 @@ TEST_CASE("A user without rights sees an authorization error, not an outage", "[
   CHECK(KindsOf(facts) == Kinds{"unreachable"});
 }
 
-TEST_CASE("A disk is low if free space is under the reserve plus 5 % of the disk, and full at the reserve", "[http]") {
+// A broker refuses records when its free space falls to the reserve, here 100 bytes. The rules are:
+//   - disk_full: the free space is at most 9/8 of the reserve.
+//   - disk_low: the free space is less than the reserve plus 5 % of the disk.
+// If the disk's size is unknown (-1), the limit for disk_low is twice the reserve.
+TEST_CASE("A disk is reported first as low and then as full while its free space shrinks", "[http]") {
   const auto kinds = [](int64_t free, int64_t total) {
     ClusterFacts facts;
     facts.disks = {{.node = NodeId(1), .path = "/d", .free_bytes = free, .total_bytes = total, .reserve_bytes = 100}};

@@ -77,7 +77,7 @@ TEST_CASE("The listener serves GET, and refuses other requests with a status tha
   CHECK(ReasonOf(second.status()) == Reason::kInUse);
 }
 
-TEST_CASE("A request that never ends loses its connection", "[http]") {
+TEST_CASE("The listener closes a connection whose request is still incomplete at the timeout", "[http]") {
   const std::unique_ptr<Listener> listener = StartListener(EchoRequest, {.request_timeout = absl::Milliseconds(20)});
   CHECK(HttpConnection(*listener, "GET / HTTP/1.1\r\n").ReadToEnd().empty());
 }

@@ -72,8 +72,8 @@ check_example() {
 case ${1:-} in
   --image-install)  # the second stage of the Dockerfile, before anything else is installed
     cp /check/quorate_*.deb /tmp/
-    # Installed-Size (in KiB) must stay below twice the size of the package's uncompressed files. A larger value means
-    # that each link to the program was counted as a full copy.
+    # The package has many links to one program, and its Installed-Size (in KiB) must not count each link as a copy.
+    # Check that Installed-Size is less than twice the size of the uncompressed package.
     (($(dpkg-deb --field /tmp/quorate_*.deb Installed-Size) * 512 < $(dpkg-deb --fsys-tarfile /tmp/quorate_*.deb | wc -c)))
     sh -c "$(sed -n '/^FROM debian:12-slim/,$s/^RUN //p' /check/Dockerfile)"
     ;;
@@ -92,7 +92,7 @@ case ${1:-} in
     root=$(mktemp -d)
     trap 'rm -rf --one-file-system "$root"' EXIT
     chmod 755 "$root"
-    # shellcheck disable=SC2016  # apt expands it
+    # shellcheck disable=SC2016  # apt expands $(REPO_URI)
     mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Codename: bookworm' | sed -n 1p)
     debootstrap --variant=minbase bookworm "$root" "$mirror" >/dev/null
     cp -r /etc/apt/apt.conf.d "$root/etc/apt/"
@@ -102,7 +102,7 @@ case ${1:-} in
     # inside [UNSHARE_FLAG] STEP: runs one step of this script in the chroot. The step's processes and mounts disappear
     # when the step ends.
     inside() {
-      # shellcheck disable=SC2016  # the inner shell expands them
+      # shellcheck disable=SC2016  # the inner shell expands $0 and $1
       unshare --mount --pid --fork "${@:1:$#-1}" sh -c 'mount --bind "$0" "$0" && mount -t proc proc "$0/proc" &&
         ip link set lo up && exec chroot "$0" /check/bare_debian.sh "$1"' "$root" "${!#}"
     }

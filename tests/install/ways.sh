@@ -3,13 +3,15 @@
 #
 #   tests/install/ways.sh WAY[+WAY...] [quorum|node]      for example: fetchcontent+conda+shared node
 #
-#   installed      from `cmake --install` (the default source)
+# The second argument is the quorate library that the application links. Each WAY says how to get or build quorate:
+#
+#   installed      from `cmake --install` (the default)
 #   fetchcontent   from the checkout's last commit, by a git URL
 #   conan          from cmake/packaging/conanfile.py; needs conan 2
 #   shared         with BUILD_SHARED_LIBS=ON
 #   posix          with QUORATE_POSIX_FALLBACKS=ON
 #   conda          with conda-forge's compiler and libraries; needs micromamba
-#   aarch64        cross-compiled, runs the base, raft and storage tests; needs g++-aarch64-linux-gnu and qemu-user
+#   aarch64        cross-compiled; needs g++-aarch64-linux-gnu and qemu-user; also runs the base, raft and storage tests
 #
 # Builds are unoptimised: `quorum` takes about 1 CPU minute and `node` about 5. Set QUORATE_WAYS_DIR to reuse them.
 set -euo pipefail
@@ -24,7 +26,7 @@ way='(installed|fetchcontent|conan|shared|posix|conda|aarch64)'
 [[ $ways =~ ^$way(\+$way)*$ && $linked =~ ^(quorum|node)$ ]] || fail "usage: $0 WAY[+WAY...] [quorum|node]; WAY is $way"
 if has conan && [[ ! $ways =~ ^(conan|conan\+shared|shared\+conan)$ ]]; then fail "conan combines only with shared"; fi
 if has aarch64 && [[ $linked == node || ! $ways =~ ^(aarch64|aarch64\+posix|posix\+aarch64)$ ]]; then
-  fail "aarch64 builds the quorum, and combines only with posix"
+  fail "aarch64 supports only the quorum library, and combines only with posix"
 fi
 if has installed && has fetchcontent; then fail "installed and fetchcontent exclude each other"; fi
 
@@ -90,7 +92,7 @@ create_conan_package() {
     -c 'tools.cmake.cmaketoolchain:extra_variables={"CMAKE_UNITY_BUILD": "ON", "CMAKE_UNITY_BUILD_BATCH_SIZE": "0"}' \
     -c 'tools.build:cxxflags=["-g0"]'
   version=$(sed -n 's/^project(quorate VERSION \([0-9.]*\).*/\1/p' "$root/CMakeLists.txt")
-  step "requiring it" conan install "--requires=quorate/$version" "${settings[@]}" -g CMakeToolchain -of "$work/generated"
+  step "installing the Conan package" conan install "--requires=quorate/$version" "${settings[@]}" -g CMakeToolchain -of "$work/generated"
   common+=("-DCMAKE_TOOLCHAIN_FILE=$work/generated/conan_toolchain.cmake")
 }
 

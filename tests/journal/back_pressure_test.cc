@@ -1,6 +1,6 @@
-// Tests back pressure on producers. The settler is the background task that copies batches from the journal (the shared
-// write-ahead log) into the partitions' segments. If producers are faster than the settler, the journal must slow them
-// down smoothly, without long stalls. All times are virtual.
+// Tests back pressure on producers. Batches go first to the journal, a shared write-ahead log. A background task, the
+// settler, later copies them into the partitions' segments; this is called write-back. If producers are faster than the
+// settler, the journal must slow them down smoothly, without long stalls. All times are virtual.
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -109,8 +109,9 @@ TEST_CASE("A full journal frees space without waiting for another append", "[jou
   }
 }
 
-// Many partitions with one batch each. The constructor waits until the batches are old enough for the settler to copy
-// them, and then a few seconds more. A hook makes the creation of each partition's directory take a millisecond.
+// 600 partitions with one batch each. The constructor returns a few seconds after the batches' age has triggered the
+// write-back. The write-back creates each partition's directory, so `directories` shows its progress. Creating a
+// directory takes 1 ms.
 struct QuietPartitions {
   static constexpr size_t kCount = 600;
 
@@ -138,7 +139,7 @@ struct QuietPartitions {
   Machine machine;
 };
 
-TEST_CASE("Write-back to segments pauses between rounds if it is triggered only by the batches' age", "[journal]") {
+TEST_CASE("Write-back to segments takes pauses while it isn't urgent", "[journal]") {
   QuietPartitions quiet;
   Machine& machine = quiet.machine;
   CHECK(!quiet.directories.empty());
@@ -161,7 +162,8 @@ TEST_CASE("Write-back to segments skips its pauses when batches reach the journa
   CHECK(quiet.directories.size() == QuietPartitions::kCount);
 }
 
-TEST_CASE("Slow deletions of expired segments pause so that syncs can run, unless space is short", "[journal]") {
+// The pauses let syncs run between the deletions.
+TEST_CASE("The journal pauses between slow segment deletions only while it has enough disk space", "[journal]") {
   constexpr int kPartitions = 4;
   static constexpr absl::Duration kDeletion = absl::Milliseconds(50);
   Machine machine;

@@ -18,8 +18,8 @@ struct Written {
   std::string body;
 };
 
-// Records one new batch each for the first and the last partition in `catalog`, and adds the journal entries to
-// `frames`. The journal's writer updates the catalog in the same way after it has written a batch.
+// Simulates an append of one batch to the first partition, and of one to the last. Updates `catalog` as the journal's
+// writer would, and adds the two journal entries to `frames`.
 void AppendToEnds(SharedCatalog* catalog, std::vector<Written>* frames) {
   for (const PartitionKey& key : {Key(0), Key(kPartitions - 1)}) {
     catalog->With([&](Catalog& now) {
@@ -72,6 +72,7 @@ bool ComesBack() {
 
 TEST_CASE("Recovery restores the live state, even if batches were appended during the catalog write", "[journal]") {
   CHECK(ComesBack());
+  // Switch on a deliberate bug: recovery replays journal entries that the catalog already includes.
   const testing::OneMutant frames_take_effect_twice("J-as-of");
   bool comes_back = true;
   const std::string broken = BrokenInvariant([&] { comes_back = ComesBack(); });

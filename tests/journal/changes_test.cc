@@ -54,7 +54,8 @@ TEST_CASE("A file range that a reader holds keeps its bytes after a truncation",
   machine.Settle();
   machine.Stop();
   REQUIRE(machine.Start() == absl::OkStatus());
-  const std::string all = machine.ReadAll(Key(0), 0, 1 << 20).value();  // later reads return a file range
+  // The first read of this segment returns a copy in memory. The second read returns a range of the file.
+  const std::string all = machine.ReadAll(Key(0), 0, 1 << 20).value();
   const std::vector<BufferSlice> held = machine.Read(Key(0), 0, 1 << 20).value();
   REQUIRE(held.size() == 1);
   REQUIRE(held[0].file != nullptr);
@@ -65,7 +66,7 @@ TEST_CASE("A file range that a reader holds keeps its bytes after a truncation",
   machine.Stop();
 }
 
-TEST_CASE("The thread that drops the last range of a deleted segment doesn't close the file", "[journal]") {
+TEST_CASE("A deleted segment's file is closed in the background once no reader holds a range of it", "[journal]") {
   Machine machine;
   SendableFiles sendable(&machine.files);
   machine.options.files = &sendable;
@@ -81,7 +82,7 @@ TEST_CASE("The thread that drops the last range of a deleted segment doesn't clo
   if (GENERATE(false, true)) {
     machine.Stop();
     held.clear();
-    CHECK(sendable.open() == 0);  // the journal's threads are gone
+    CHECK(sendable.open() == 0);  // the background threads have stopped, so clear() has closed the file
     return;
   }
   const size_t open = sendable.open();
@@ -238,7 +239,7 @@ TEST_CASE("Opening a log returns the newest producer snapshot at or below its en
   CHECK(state.snapshot_offset == Offset(6));
 }
 
-TEST_CASE("Retention drops whole files from the beginning, below the high watermark", "[journal]") {
+TEST_CASE("Retention deletes the oldest segments, and stops at the high watermark", "[journal]") {
   Machine machine;
   machine.clock.JumpWall(absl::FromUnixMillis(1'700'000'000'000) - machine.clock.WallNow());
   REQUIRE(machine.Start() == absl::OkStatus());

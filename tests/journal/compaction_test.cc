@@ -137,10 +137,10 @@ TEST_CASE("The background scrubber reports no damage when compaction replaces th
   log.machine.Stop();
 }
 
-TEST_CASE("Compaction loses no records when it merges segments that were rolled for a full index", "[journal]") {
+TEST_CASE("Compaction loses no records when it merges segments that rolled because their index was full", "[journal]") {
   Compacted log;
   SegmentLimits files;
-  files.index_interval_bytes = 0;  // an entry for each batch: the index is full after 1.3 MB
+  files.index_interval_bytes = 0;  // the index then counts as full after 1.3 MB of batches
   log.machine.journal->SetSegmentLimits(Key(0), files);
   constexpr int kBatches = 45;
   for (int i = 0; i < kBatches; ++i) {
@@ -254,8 +254,8 @@ TEST_CASE("Compaction removes aborted records at once, but keeps a marker while 
   };
   CHECK(markers() == std::set<int64_t>{1, 2});
   log.machine.RunFor(absl::Hours(2));
-  SECTION("the marker is removed by the next compaction") {}
-  SECTION("the marker stays while a replica may lack it") {
+  SECTION("the next compaction removes the abort marker") {}
+  SECTION("the abort marker stays while a replica may lack it") {
     log.limits.keeps_markers = true;
     log.Roll();
     log.Compact();
@@ -374,8 +374,8 @@ TEST_CASE("On a full disk, the newest segment is compacted too, and records are 
   log.machine.Stop();
   log.machine.options.reserve_bytes = kReserve;
   REQUIRE(log.machine.Start() == absl::OkStatus());
-  // With 40 unique keys, the first segment has no record that compaction can remove. The disk has no space for a full
-  // copy of that segment, but the later records must still be compacted.
+  // If `unique` is 40, the first segment holds only unique keys, so compaction can't shrink it. The disk has no space
+  // for a copy of that segment. Compaction must still clean the later records.
   const int unique = GENERATE(0, 40);
   log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 810'000});
   for (int i = 0; i < unique; ++i) log.Append({}, {{kNow, absl::StrCat("unique ", i), std::string(20'000, 'u')}});
@@ -402,7 +402,7 @@ TEST_CASE("On a full disk, the newest segment is compacted too, and records are 
   CHECK(std::ssize(log.Records()) == unique + 3);
 }
 
-TEST_CASE("A compaction whose output doesn't fit stops no writer, and waits for more space", "[journal]") {
+TEST_CASE("A compaction that runs out of disk space waits for more, and doesn't block appends", "[journal]") {
   constexpr uint64_t kReserve = 2u << 20;
   Compacted log;
   log.machine.Stop();

@@ -125,8 +125,8 @@ void CrashRun::LiveWithCorruption() {
   if (const absl::Status started = Start(); !started.ok()) return Fail(std::string(started.message()));
   Check();
   Live();
-  // During this wait the journal writes one more entry. The new entry proves that the earlier writes were durable.
-  // Recovery therefore treats a flipped bit in those writes as corruption, not as a torn write.
+  // Recovery can mistake a flipped bit in the journal's last entry for a torn write. Wait until the journal writes one
+  // more entry, so that a flipped bit in any write made so far counts as corruption.
   executor_.RunFor(absl::Seconds(3));
   const size_t proven = answered_;
   for (uint64_t i = Below(10); i > 0; --i) Act();
@@ -264,8 +264,8 @@ void CrashRun::Append() {
       PartitionAppend append{key, {}, Offset(0)};
       ModelPartition& partition = Next()[key];
       for (uint64_t i = 1 + Below(2); i > 0; --i) {
-        // Leave no offset gaps if the run will flip a bit. The journal couldn't detect a corrupt base offset that
-        // happens to fall into a gap.
+        // Leave no gaps between offsets if the run will flip a bit. A batch's CRC doesn't cover its base offset, so a
+        // flipped bit could move the batch into a gap unnoticed.
         const int64_t gap = !options_.corruption && Below(8) == 0 ? static_cast<int64_t>(Below(5)) : 0;
         const int records = 1 + static_cast<int>(Below(3));
         const std::string value(Below(Below(10) == 0 ? 9000 : 700), static_cast<char>('a' + Below(26)));

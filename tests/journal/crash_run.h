@@ -57,8 +57,10 @@ class CrashRun {
   void Advance();
   void ReadSomething();
   // Returns the completion callback for the next journal call. If the call succeeds, the callback records that the
-  // model's current state must survive a crash. Set `may_be_unflushed` if the call can succeed before it is durable.
-  // The callback then requires survival only in runs with FlushMode::kJournal or `process_dies_only`.
+  // model's current state must survive a crash.
+  //
+  // Set `may_be_unflushed` for a call that isn't synced under FlushMode::kNone, such as an append. In that mode, a
+  // power failure is allowed to lose the call's change.
   [[nodiscard]] Journal::Done Answered(bool may_be_unflushed = false);
   ModelState& Next();  // adds a copy of the newest model version, for the caller to change
 

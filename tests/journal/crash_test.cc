@@ -24,7 +24,7 @@ void RunAll(uint64_t seeds, CrashRun::Options options) {
   CHECK(answers > seeds * 20);
 }
 
-TEST_CASE("Any crash keeps all acknowledged appends, and a prefix of the others", "[journal]") {
+TEST_CASE("All acknowledged appends and a prefix of the unacknowledged ones survive any crash", "[journal]") {
   RunAll(Seeds(60), {});
 }
 

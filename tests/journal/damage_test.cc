@@ -71,8 +71,8 @@ TEST_CASE("A corrupt batch in the journal is detected at startup", "[journal]") 
   REQUIRE(machine.Start() == absl::OkStatus());
   CheckOnlyThird(&machine, log, place);
   CHECK(machine.Open(Key(1)).value().damage.empty());
-  // LastBrokerEpoch() returns nullopt if any partition may have lost data unnoticed. Here the journal knows exactly
-  // which offsets are damaged, so LastBrokerEpoch() returns the stored epoch.
+  // The journal withholds the stored broker epoch only if it can't tell which records it may have lost. Here it knows
+  // that the damage is at offset 2.
   CHECK(machine.journal->LastBrokerEpoch() == 7);
   // The journal copies the corrupt batch unchanged into a segment, and reads of it still fail.
   machine.Settle();
@@ -115,6 +115,7 @@ TEST_CASE("A batch in a segment isn't served if any byte of its header is corrup
     CHECK(ReasonOf(corrupt) == Reason::kCorruption);
     CHECK(absl::StrContains(corrupt.message(), place.path));
     CHECK(Join(machine.Read(Key(0), 0, 1 << 20).value()) == log.batches[0] + log.batches[1]);
+    // The later batches are checked only if the length (bytes 8 to 11) and the magic (byte 16) are intact.
     const bool length_is_right = byte < 8 || byte >= 12;
     if (length_is_right && byte != 16) CHECK(machine.ReadAll(Key(0), 3).value() == log.batches[3] + log.batches[4]);
     machine.Stop();
@@ -140,7 +141,7 @@ TEST_CASE("A batch corrupted at run time is served neither from the journal nor 
   CHECK(absl::StrContains(machine.Open(Key(0)).value().damage, place.path));
 }
 
-TEST_CASE("Damage to a batch's unchecksummed header bytes loses at most one append at startup", "[journal]") {
+TEST_CASE("Recovery loses at most one append if a batch's header is damaged outside the CRC's range", "[journal]") {
   const bool is_followed = GENERATE(true, false);  // a later frame proves that the damaged frame was durable
   const std::string appended[] = {MakeBatch(0, 1, 2, 30), MakeBatch(2, 1, 2, 40), MakeBatch(7, 2, 1, 50)};
   const std::string& hit = appended[GENERATE(0, 1, 2)];
@@ -170,8 +171,8 @@ TEST_CASE("Damage to a batch's unchecksummed header bytes loses at most one appe
       CHECK(ReasonOf(machine.Read(Key(0), 2, 1 << 20).status()) == Reason::kCorruption);
       CHECK(machine.ReadAll(Key(0), 8).value() == next);
     } else {
-      // The damaged frame is the last one, so it looks like a torn write. But it may have been acknowledged, so
-      // recovery keeps the frame and corrects the damaged byte. Reads then return the original batches.
+      // The damaged frame is the last one. Recovery must not drop it as a torn write, because the append may have been
+      // acknowledged. Recovery corrects the damaged byte instead.
       CHECK(machine.ReadAll(Key(0), 0).value() == all);
     }
     machine.Stop();
@@ -336,8 +337,7 @@ TEST_CASE("A missing journal is detected even if the catalogs remain", "[journal
   CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
 }
 
-TEST_CASE("Startup fails if the newest journal file is removed, and reports no broker epoch if it is cut",
-          "[journal]") {
+TEST_CASE("Startup detects that the newest journal file was removed or truncated", "[journal]") {
   Machine machine;
   for (const int64_t epoch : {7, 8}) {
     machine.Stop();
@@ -365,6 +365,7 @@ TEST_CASE("Startup fails if the newest journal file is removed, and reports no b
   SECTION("truncated between two group commits") {
     machine.files.SetContents(newest, bytes.substr(0, bytes.find(last) / 4096 * 4096));
     REQUIRE(machine.Start() == absl::OkStatus());
+    // A missing broker epoch means that acknowledged records may be lost.
     CHECK(machine.journal->LastBrokerEpoch() == std::nullopt);
   }
 }
@@ -481,7 +482,7 @@ TEST_CASE("A re-created topic takes over its directory only after the old topic'
   CHECK(machine.journal->DamagedRanges(successor).empty());
 }
 
-TEST_CASE("A data directory that is removed under a running journal goes offline", "[journal]") {
+TEST_CASE("A data directory goes offline if it is removed while the journal is running", "[journal]") {
   absl::Status reported;
   Machine machine;
   machine.options.on_offline = [&](const absl::Status& status) { reported = status; };

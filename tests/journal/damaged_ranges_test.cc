@@ -142,7 +142,7 @@ void FailReads(SettledLog* log, bool whole_disk = false) {
   });
 }
 
-TEST_CASE("A sector that stays unreadable damages its batches only", "[journal]") {
+TEST_CASE("A lasting read error marks only the unreadable batches as damaged", "[journal]") {
   SettledLog log;
   FailReads(&log);
   CHECK(ErrnoOf(log.machine.Read(Key(0), 10, 1).status()) == EIO);
@@ -165,7 +165,7 @@ TEST_CASE("A temporary read error isn't recorded as damage", "[journal]") {
   SECTION("repeated short errors") {
     for (int i = 0; i < 4; ++i) fail_for(BadBlocks::kLostAfter / 2, false);
   }
-  SECTION("a long error of the whole disk") { fail_for(10 * BadBlocks::kLostAfter, true); }
+  SECTION("a long outage of the whole disk") { fail_for(10 * BadBlocks::kLostAfter, true); }
   SECTION("in a producer snapshot") {
     Machine& machine = log.machine;
     const auto save = [&](auto done) {
@@ -302,7 +302,7 @@ TEST_CASE("Known damage survives a crash even if the catalog couldn't be written
   });
   log.Flip(14, 100);
   const bool is_replaced = GENERATE(false, true);
-  // This read finds the damage while the truncation below is still queued.
+  // The read finds the damage at offset 14. If `is_replaced`, a truncation to offset 12 is already queued by then.
   log.machine.journal->Read(Key(0), Offset(14), 1, [](const auto& /*pieces*/) {});
   if (is_replaced) {
     REQUIRE(log.machine.Truncate(Key(0), 12).ok());
@@ -419,7 +419,7 @@ TEST_CASE("The scrubber rebuilds an index that is damaged or gone", "[journal]")
   CHECK(log.reports == 0);
 }
 
-TEST_CASE("A segment's indexes need no rebuild after retention or a crash interrupts the settler", "[journal]") {
+TEST_CASE("A segment's indexes need no rebuild if retention or a crash interrupts writes to the segment", "[journal]") {
   SettledLog log(1u << 20);
   const bool crashes = GENERATE(false, true);
   log.machine.journal->SetSegmentLimits(Key(0), {});
@@ -460,7 +460,7 @@ TEST_CASE("Deleted segments are closed", "[journal]") {
   CHECK(log.files.open() == before);
 }
 
-TEST_CASE("Settling removes truncated records from the segment files", "[journal]") {
+TEST_CASE("Write-back from the journal removes truncated records from the segment files", "[journal]") {
   SettledLog log;
   REQUIRE(log.machine.Truncate(Key(0), 14).ok());
   log.machine.RunFor(absl::Seconds(GENERATE(0, 30)));
