@@ -1,7 +1,5 @@
 // Tests how the controller picks a leader after failures. It prefers an ISR member, and then an eligible leader replica
-// (ELR). As a last resort it compares the logs that the replicas report, and elects the most complete one. In these
-// tests, a restarted broker "has proof" if it registers with its previous broker epoch. That epoch shows that the
-// broker lost no data.
+// (ELR). As a last resort it compares the logs that the replicas report, and elects the most complete one.
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -15,7 +13,7 @@
 namespace quorate::controller {
 namespace {
 
-// Three brokers and a topic on all of them.
+// Brokers 1, 2 and 3, and the topic "t" with a replica on each. Broker 1 is the first leader.
 struct ProofCluster : Cluster {
   explicit ProofCluster(const std::string& min_isr, const ControllerConfig& config = TestConfig(),
                         int32_t partitions = 1)
@@ -32,6 +30,7 @@ struct ProofCluster : Cluster {
       PartitionSweeper();
     }
   }
+  // If `has_proof` is true, the broker registers with its previous broker epoch, which proves that it lost no data.
   void Restart(int broker, bool has_proof) {
     Pass(absl::Seconds(10));
     image()->ForEachBroker([this](const BrokerInfo& other) {
@@ -51,7 +50,8 @@ struct ProofCluster : Cluster {
     Stop({3, 2, 1});
     for (const int broker : {1, 2, 3}) Restart(broker, false);
   }
-  // Reports the state of the broker's log to the controller, and returns the lines that the controller logs.
+  // Reports the state of the broker's replica to the controller, and returns the messages that the controller logs.
+  // `log` is {last leader epoch, end offset of the undamaged prefix, log end offset}.
   std::string Report(int broker, ReplicaLog log) {
     const auto response =
         Take(controller().ReportLogs({NodeId(broker), Beat(broker).epoch, {{id, At(id).leader_epoch, log}}}, ctx()));
@@ -148,7 +148,9 @@ TEST_CASE("if all brokers may have lost data, the replica with the best log is e
   CHECK(c.Report(1, {3, 900, 900}).empty());
   c.Report(2, {4, 50, 100});
   REQUIRE(c.At(c.id).leader == kNoNode);
-  SECTION("elected at once") { CHECK(absl::StrContains(c.Report(3, {4, 100, 100}), "offset 100 on may be missing")); }
+  SECTION("the last report triggers the election") {
+    CHECK(absl::StrContains(c.Report(3, {4, 100, 100}), "offset 100 on may be missing"));
+  }
   SECTION("a new controller needs all reports again") {
     c.Elect();
     c.Report(3, {4, 100, 100});
@@ -230,7 +232,7 @@ TEST_CASE("a replica in a failed directory loses leadership and ISR membership, 
   CHECK(c.At(c.id).leader == NodeId(2));
 }
 
-TEST_CASE("a replica whose directory fails after it has reported the best log isn't elected") {
+TEST_CASE("the replica with the best log isn't elected while its directory is offline") {
   ProofCluster c("2");
   c.RestartAllWithoutProof();
   c.Report(1, {4, 100, 100});
@@ -240,7 +242,7 @@ TEST_CASE("a replica whose directory fails after it has reported the best log is
   CHECK(absl::StrContains(c.Report(3, {4, 40, 40}), "the logs of these brokers: 1"));
   REQUIRE(c.At(c.id).leader == kNoNode);
 
-  SECTION("it leads after a restart") {
+  SECTION("it is elected once its broker restarts and reports the log again") {
     c.Stop({1});
     c.Restart(1, false);
     c.Report(1, {4, 100, 100});
@@ -266,13 +268,14 @@ TEST_CASE("a broker that may have lost data is removed from many ELRs a few reco
   for (int32_t p = 0; p < 20; ++p) CHECK(c.At({c.id.topic, p}).elr.empty());
 }
 
-TEST_CASE("below quorate.version 3, the last ISR member must prove it lost no data, and no record is extended") {
+TEST_CASE("below quorate.version 3, the last ISR member isn't elected if it may have lost data") {
   ControllerConfig config = TestConfig();
   config.quorate_version_max = 2;
   ProofCluster c("2", config);
   c.Stop({3, 2, 1});
   c.Restart(1, false);
   CHECK(c.At(c.id).leader == kNoNode);
+  // No record uses a field that needs quorate.version 3, such as the ELR.
   for (const metadata::Record& record : c.log()) {
     const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record);
     CHECK((change == nullptr || !change->is_extended()));

@@ -114,8 +114,8 @@ TEST_CASE("if a broker returns during its fencing, the partitions that it led st
   }
   CHECK(large.image().LeaderCount(NodeId(1)) == 0);
   large.cluster.PartitionSweeper();
-  // The partitions that broker 1 led have a new leader epoch. The partitions that it only followed keep their leader
-  // epoch, because broker 1 has returned with every acknowledged record.
+  // The partitions that broker 1 led are now in leader epoch 1. Its other partitions stay in leader epoch 0, because
+  // broker 1 has returned with every acknowledged record.
   large.CheckEach([](const PartitionInfo& p) { return p.leader_epoch == (p.replicas[0] == NodeId(1) ? 1 : 0); });
 }
 
@@ -125,10 +125,12 @@ TEST_CASE("F-B03: a broker that lost its disk leaves all ISRs before it is regis
     large.Die(id);
     large.cluster.PartitionSweeper();
   }
-  REQUIRE(large.image().IsrCount(NodeId(3)) == kPartitions);
   // Broker 3 died last and is still in every ISR, because fencing never removes an ISR's last member.
+  REQUIRE(large.image().IsrCount(NodeId(3)) == kPartitions);
+  // Broker 1 is in no ISR, so it can register at once.
   REQUIRE(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(1, false), large.cluster.ctx())).ok());
 
+  // In this cluster all three brokers die together, so all stay in the ISRs. Broker 1 must wait to register.
   Large together;
   together.cluster.Pass(absl::Seconds(10));
   REQUIRE(together.cluster.Take(together.cluster.controller().Tick(together.cluster.ctx())).ok());
@@ -203,8 +205,7 @@ TEST_CASE("an unregistered broker's id can be reused only after the broker has l
   CHECK(large.cluster.TakeLargest() <= kSlice);
 }
 
-TEST_CASE("the sweeper asserts that its Draft has no records that the metadata image lacks",
-          "[controller][invariant]") {
+TEST_CASE("an assertion fails if the sweeper is given a Draft with unapplied records", "[controller][invariant]") {
   Large large;
   large.Die(1);
   const ControllerConfig config = Large::Config();

@@ -133,9 +133,9 @@ TEST_CASE("Brokers that died together are fenced together, although their last h
   CHECK(TickOnce(cluster).empty());
   const Instant deadline = cluster.controller().NextDeadline();
   CHECK(deadline > cluster.now());
-  // The controller waits until `deadline` to fence all three brokers together, which keeps them all in the ISR. Until
-  // then it rejects broker 1's registration with DUPLICATE_BROKER_REGISTRATION. Accepting the registration would fence
-  // broker 1 before brokers 2 and 3, and so drop broker 1 from the ISR.
+  // 1. Broker 1 restarts and tries to register. Accepting it now would fence broker 1 alone and drop it from the ISR.
+  // 2. The controller rejects the registration with DUPLICATE_BROKER_REGISTRATION (101).
+  // 3. At `deadline` it fences brokers 1, 2 and 3 together, which keeps all three in the ISR.
   CHECK(KafkaErrorOf(cluster.controller().RegisterBroker(Back(1), cluster.ctx()).status()) == 101);
   cluster.Pass(deadline - cluster.now());
   CHECK(TickOnce(cluster) == Nodes({1, 2, 3}));
@@ -153,8 +153,8 @@ TEST_CASE("The next controller elects a leader for a leaderless partition that h
   auto back = cluster.controller().Heartbeat(cluster.Beat(2), cluster.ctx());
   REQUIRE(back.ok());
   REQUIRE(back->records.size() == 2);
-  // The controller splits a large change into several batches, and may die after the first batch. Simulate that by
-  // applying only the first record.
+  // The first record unfences broker 2, and the second makes it the leader. Apply only the first, as if the controller
+  // had split the change into two batches and died between them.
   metadata::ImageBuilder builder(cluster.image());
   REQUIRE(builder.Replay(back->records.front()).ok());
   const MetadataImagePtr cut = std::move(builder).Build({cluster.end() + 1, cluster.epoch()}).image;

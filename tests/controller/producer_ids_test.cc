@@ -53,7 +53,7 @@ TEST_CASE("a broker with a stale epoch or an unknown id gets no producer ids") {
   CHECK(cluster.image()->NextProducerId() == 0);
 }
 
-TEST_CASE("no producer id record is written while nodes of the first release may be running") {
+TEST_CASE("no producer id record is written while quorate.version is 0") {
   ControllerConfig config = TestConfig();
   config.quorate_version_max = 0;
   Cluster cluster(config);

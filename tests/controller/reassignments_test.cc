@@ -58,7 +58,7 @@ TEST_CASE("a leader that is being removed steps down once the new replica is in 
   CHECK_FALSE(metadata::IsExtended(c.now_is()));
 }
 
-TEST_CASE("a reassignment that adds nothing completes at once, and only a removal raises the leader epoch") {
+TEST_CASE("reordering or removing replicas completes at once, and only a removal raises the leader epoch") {
   Reassigning c({1, 2, 3});
   REQUIRE(c.MoveTo({3, 2, 1}) == 0);
   CHECK(c.now_is().isr == Nodes({3, 2, 1}));
@@ -87,16 +87,16 @@ TEST_CASE("a reassignment replaces a fenced broker even if another replica's bro
   CHECK(c.now_is().replicas == Nodes({1, 4, 3}));
 }
 
-TEST_CASE("a cancellation restores the original replicas, even after a second reassignment") {
+TEST_CASE("a second reassignment replaces one that is in progress") {
   Reassigning c({1, 2});
   CHECK(c.Cancel() == kNoReassignmentInProgress);
   REQUIRE(c.MoveTo({1, 3}) == 0);
   REQUIRE(c.MoveTo({1, 4}) == 0);
-  SECTION("cancelled") {
+  SECTION("cancelling it restores the original replicas") {
     REQUIRE(c.Cancel() == 0);
     CHECK(c.now_is().replicas == Nodes({1, 2}));
   }
-  SECTION("completed without the superseded replica") {
+  SECTION("completing it drops the replica that the first reassignment added") {
     c.SetIsr({1, 2, 4});
     CHECK(c.now_is().replicas == Nodes({1, 4}));
   }

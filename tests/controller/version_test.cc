@@ -34,8 +34,8 @@ TEST_CASE("quorate.version rises when all brokers and the whole quorum know the 
   RaiseVersionResponse answer = Raise(updated, cluster, {NodeId(5), 0});
   CHECK(answer.level == 0);
   CHECK(answer.waits_for == "node 5 knows levels up to 0");
-  // Broker 3 is registered but down, and may come back with its old release. So the controller must not raise the
-  // cluster's quorate.version level yet.
+  // Broker 3 registered with a release that supports only level 0. It is down, but may return with the same release,
+  // so the level must stay at 0.
   answer = Raise(updated, cluster, {NodeId(1), kQuorateVersionMax});
   CHECK(answer.level == 0);
   CHECK(answer.waits_for == "the registered broker 3 knows levels up to 0");

@@ -34,14 +34,14 @@ def keys_of(file: str) -> dict[str, Key]:
         broker_keys = re.findall(r'"([a-z0-9]+(?:\.[a-z0-9]+)+)"', text[match.end():end])
         value = {"kNone": None, "kEndless": "no limit", '""': None}.get(default, default.strip('"'))
         is_dynamic = "ClusterWide" in wrappers or "PerBroker" in wrappers
-        if "Replicas(" in match[0]:  # this key's string is its description, not a default
+        if "Replicas(" in match[0]:  # the string after this key's name is a description, not a default
             value = None
         keys[name] = Key(value, is_dynamic, "Idle" in wrappers, broker_keys)
     return keys
 
 
 def default_of(cell: str) -> str | None:
-    """Returns the default value that a table cell shows in backticks, or None for words such as "required"."""
+    """Returns the default value in a table cell. Returns None if the cell shows no value, as in "required"."""
     if cell == "no limit":
         return cell
     return cell.strip("`") if re.fullmatch(r"`[^`]+`", cell) else None

@@ -39,7 +39,7 @@ Frames Cut(absl::string_view stream, size_t part) {
       if (!frame->has_value()) break;
       frames.whole.emplace_back((*frame)->bytes);
     }
-    Promise(reader.memory() <= kFrameMax, "a frame's memory has a limit");
+    Promise(reader.memory() <= kFrameMax, "the reader holds more memory than the frame size limit");
   }
   return frames;
 }
@@ -51,15 +51,18 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const absl::string_view stream = quorate::fuzz::AsText(data + 1, size - 1);
   const Frames at_once = Cut(stream, stream.size() + 1);
   const Frames in_parts = Cut(stream, data[0] + size_t{1});
-  Promise(at_once.whole == in_parts.whole && at_once.refused == in_parts.refused, "frames are where they are");
+  Promise(at_once.whole == in_parts.whole && at_once.refused == in_parts.refused,
+          "the parsed frames differ between two read sizes");
 
   using quorate::net::WireProtocol;
   const absl::string_view first = stream.substr(0, quorate::net::kSniffBytesMax);
   const WireProtocol verdict = quorate::net::Sniff(first);
-  Promise(first.size() < quorate::net::kSniffBytesMax || verdict != WireProtocol::kUndecided, "it decides in time");
+  Promise(first.size() < quorate::net::kSniffBytesMax || verdict != WireProtocol::kUndecided,
+          "the protocol is still undecided after kSniffBytesMax bytes");
   for (size_t n = 0; n < first.size(); ++n) {
     const WireProtocol early = quorate::net::Sniff(first.substr(0, n));
-    Promise(early == WireProtocol::kUndecided || early == verdict, "no verdict changes");
+    Promise(early == WireProtocol::kUndecided || early == verdict,
+            "the detected protocol changed when more bytes arrived");
   }
   return 0;
 }

@@ -20,7 +20,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   rules.compression = wire::Compression::kZstd;
   const wire::BatchError error = wire::CheckBatch(batch, rules, header.max_timestamp, &accepted);
   if (!error.ok()) {
-    fuzz::Promise(!error.message.empty(), "a refusal says why");
+    fuzz::Promise(!error.message.empty(), "the batch was rejected without an error message");
     return 0;
   }
   std::string stored(wire::kBatchHeaderBytes, '\0');
@@ -28,6 +28,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   stored.append(accepted.records.data(), accepted.records.size());
   absl::string_view rest = stored;
   fuzz::Promise(wire::HasRightCrc(stored) && wire::TakeBatch(&rest).has_value() && rest.empty(),
-                "what is stored is one whole batch");
+                "the bytes to store aren't exactly one batch with a correct CRC");
   return 0;
 }

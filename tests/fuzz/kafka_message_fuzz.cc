@@ -16,11 +16,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const wire::Codecs::Codec codec = (data[1] & 0x80) != 0 ? codecs.request : codecs.response;
   const absl::StatusOr<wire::Again> first = codec(fuzz::AsText(data + 2, size - 2), version);
   if (!first.ok()) {
-    fuzz::Promise(!first.status().message().empty(), "a refusal says why");
+    fuzz::Promise(!first.status().message().empty(), "the input was rejected without an error message");
     return 0;
   }
   const absl::StatusOr<wire::Again> second = codec(first->bytes, version);
   fuzz::Promise(second.ok() && second->bytes == first->bytes && second->text == first->text,
-                "what was written is read as the same message");
+                "the re-encoded message doesn't decode to the same message");
   return 0;
 }

@@ -12,12 +12,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto& [subject, rules] = input;
   const auto mapper = net::PrincipalMapper::Parse(rules);
   if (!mapper.ok()) {
-    fuzz::Promise(mapper.status().message().find('\n') == absl::string_view::npos, "a refusal is one line");
+    fuzz::Promise(mapper.status().message().find('\n') == absl::string_view::npos,
+                  "the error message has more than one line");
     return 0;
   }
   const std::optional<std::string> name = (*mapper)->Map(subject);
   const auto longer = net::PrincipalMapper::Parse(rules + ",DEFAULT");
-  fuzz::Promise(longer.ok(), "a rule can follow any rules");
-  fuzz::Promise(!name.has_value() || (*longer)->Map(subject) == name, "the first match wins");
+  fuzz::Promise(longer.ok(), "appending DEFAULT made valid rules invalid");
+  fuzz::Promise(!name.has_value() || (*longer)->Map(subject) == name,
+                "appending DEFAULT changed the result of an earlier rule");
   return 0;
 }

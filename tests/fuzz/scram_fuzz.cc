@@ -26,8 +26,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     const std::unique_ptr<security::SaslServer> server = *accounts->Begin(mechanism, "server");
     for (const absl::string_view token : tokens) {
       const absl::Status status = server->Step(token).status();
-      fuzz::Promise(status.ok() || security::IsLoginFailure(status), "a refusal is a failed login");
-      fuzz::Promise(!server->done(), "nobody logs in without the password");
+      fuzz::Promise(status.ok() || security::IsLoginFailure(status),
+                    "the server returned an error that isn't a login failure");
+      fuzz::Promise(!server->done(), "the server accepted a client that doesn't know the password");
     }
   }
   static const auto login = std::make_shared<security::SaslLogin>(SaslOptions{kScramSha256, "user", password});
@@ -35,7 +36,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   client->Step("").IgnoreError();
   for (const absl::string_view token : tokens) {
     client->Step(token).IgnoreError();
-    fuzz::Promise(!client->done(), "no server is believed without the password");
+    fuzz::Promise(!client->done(), "the client accepted a server that doesn't know the password");
   }
   return 0;
 }

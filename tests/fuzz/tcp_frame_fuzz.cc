@@ -16,14 +16,17 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     for (const quorate::BufferSlice& slice : frame) bytes += std::string(slice.memory);
     return bytes.substr(5) == body;
   };
-  if (const auto open = transport::DecodeOpen(body)) Promise(is_same(EncodeOpen(*open)), "kOpen is kept");
-  if (const auto accept = transport::DecodeAccept(body)) Promise(is_same(EncodeAccept(*accept)), "kAccept is kept");
+  if (const auto open = transport::DecodeOpen(body))
+    Promise(is_same(EncodeOpen(*open)), "re-encoding changed a kOpen frame");
+  if (const auto accept = transport::DecodeAccept(body))
+    Promise(is_same(EncodeAccept(*accept)), "re-encoding changed a kAccept frame");
   if (const auto call = transport::DecodeRequest(body); call.has_value() && call->timeout > absl::ZeroDuration()) {
     Promise(is_same(transport::EncodeRequest(call->id, call->timeout, call->method, std::string(call->payload))),
-            "kRequest is kept");
+            "re-encoding changed a kRequest frame");
   }
   if (const auto response = transport::DecodeResponse(*type, body)) {
-    Promise(response->result.ok() == (*type == transport::FrameType::kResponse), "an error stays an error");
+    Promise(response->result.ok() == (*type == transport::FrameType::kResponse),
+            "the decoded result's status doesn't match the frame type");
   }
   return 0;
 }

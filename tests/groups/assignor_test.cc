@@ -131,8 +131,8 @@ void CheckComplete(const AssignedWorld& world) {
   CHECK(readers.empty());  // no member owns a partition that doesn't exist
 }
 
-// Checks that the assignment is balanced. If member A has at least two partitions more than member B, then A must have
-// no partition that B could take over. B can take over any partition of a topic that it subscribes to.
+// Checks that the assignment is balanced. It is unbalanced if member A has at least two partitions more than member B,
+// and B subscribes to the topic of one of A's partitions.
 void CheckEven(const AssignedWorld& world) {
   for (size_t reader = 0; reader < world.members.size(); ++reader) {
     for (size_t other = 0; other < world.members.size(); ++other) {
@@ -258,7 +258,7 @@ TEST_CASE("range assigns every partition, in contiguous ranges that match across
 }
 
 // A quadratic algorithm would take minutes at this size.
-TEST_CASE("uniform: a thousand members and ten thousand partitions") {
+TEST_CASE("uniform scales to a thousand members and ten thousand partitions") {
   for (const bool alike : {true, false}) {
     Xoshiro random(5);
     AssignedWorld world;

@@ -20,7 +20,7 @@ TEST_CASE("a first member without an id is given an id, and becomes the leader w
   CHECK(joined.leader == first.member_id);
   REQUIRE(joined.members.size() == 1);
   CHECK(joined.members[0].metadata == Subscription({"t"}));
-  // Up to version 3, a member joins without the MEMBER_ID_REQUIRED round trip.
+  // Up to JoinGroup v3, a member joins without the MEMBER_ID_REQUIRED round trip.
   CHECK(desk.Ask<wire::JoinGroupResponse>(JoinRequest({.group = "other"}), 3).error_code == 0);
 }
 
@@ -212,6 +212,7 @@ TEST_CASE("an unused pending member id delays a rebalance for one session timeou
   Desk desk({.initial_rebalance_delay = absl::ZeroDuration()});
   Member one(&desk, {.session_ms = 30'000, .rebalance_ms = 60'000});
   one.Settle();
+  // This client is given a member id but doesn't join with it, so the id stays pending.
   const auto stray = desk.Ask<wire::JoinGroupResponse>(JoinRequest({.session_ms = 7000}));
   CHECK(stray.error_code == wire::kMemberIdRequired);
   CHECK(desk.Ask<wire::HeartbeatResponse>(wire::HeartbeatRequest{.group_id = "g", .member_id = stray.member_id})

@@ -1,6 +1,7 @@
 // Tests the coordinator's responses to members of KIP-848 groups. Some of the expected responses were recorded from
 // Kafka 4.4. The tests write each response as a short string, such as "2 t:0,1" for member epoch 2 with partitions 0
-// and 1 of topic t. consumer_fixture.h has more examples.
+// and 1 of topic t. A response of just "2" carries no assignment. State() returns the group's state, its group epoch
+// and its assignment epoch, such as "Assigning 3 2".
 #include "groups/consumer/consumer_group.h"
 
 #include <string>
@@ -21,8 +22,7 @@ TEST_CASE("the first member is assigned all partitions at once") {
   CHECK(a.Beat() == "2");
   CHECK(a.Join({"t"}) == "2 t:0,1,2,3");  // a retry after a lost response
   CHECK(a.Beat({.owns = "t:0,1,2,3"}) == "2");
-  // A heartbeat that repeats all of the member's fields gets the assignment again, even though the assignment is
-  // unchanged.
+  // If a heartbeat repeats all of the member's fields, the response repeats the assignment.
   CHECK(a.Beat({.topics = {{"t"}}, .owns = "t:0,1,2,3", .rebalance_timeout_ms = 60'000}) == "2 t:0,1,2,3");
 }
 
@@ -130,7 +130,7 @@ TEST_CASE("an instance id becomes free when its member rejoins with a different 
   OneGroup world;
   world.topics.Create("t", 2);
   Consumer(&world, "A", "i1").Join({"t"});
-  if (GENERATE(false, true)) {  // instance id i2 belongs to a static member that has left temporarily
+  if (GENERATE(false, true)) {  // in one of the two runs, B takes instance id i2 first and then leaves temporarily
     Consumer b(&world, "B", "i2");
     b.Join({"t"});
     CHECK(b.Beat({.epoch = -2}) == "-2");
@@ -197,7 +197,7 @@ TEST_CASE("a regex subscription includes topics that are created later") {
   CHECK(Consumer(&world, "B").Beat(words) == "3 nothing");
 }
 
-TEST_CASE("many regular expressions are resolved in turn, and bump the group epoch once") {
+TEST_CASE("new topics that match many regex subscriptions bump the group epoch only once") {
   OneGroup world;
   std::vector<Consumer> members;
   for (int i = 0; i < 20; ++i) {
@@ -297,9 +297,10 @@ TEST_CASE("a new coordinator resumes a consumer group from the previous coordina
   CHECK(world.Describe().error_code == wire::kGroupIdNotFound);
 }
 
-// The log rejects an oversized batch, and the coordinator reloads its state after every rejected batch. If the
-// coordinator tried to write an oversized assignment, it would reload and retry forever. That loop would make all of
-// the coordinator's groups unavailable.
+// Writing an oversized assignment would make all of the coordinator's groups unavailable, in an endless loop:
+// 1. The log rejects the batch.
+// 2. The coordinator reloads its state, as it does after any rejected batch.
+// 3. It computes the assignment again, and tries to write it.
 TEST_CASE("a target assignment is applied only if it fits into a batch") {
   for (const size_t batch : {4000, 4320, 5000}) {
     INFO("batches of " << batch << " bytes");

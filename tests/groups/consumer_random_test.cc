@@ -56,7 +56,7 @@ ConsumerWorld::Totals LiveAll(uint64_t first, uint64_t last) {
 
 TEST_CASE("random runs of consumer groups keep one owner for each partition, and converge") {
   const ConsumerWorld::Totals totals = LiveAll(1, 300);
-  // The simulations must cause enough of each event, or passing them would prove little.
+  // The runs prove little unless they produce enough of the events counted below.
   CHECK(totals.moves > 5000);
   CHECK(totals.fenced > 50);
   CHECK(totals.restarts > 500);

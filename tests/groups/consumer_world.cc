@@ -43,7 +43,7 @@ std::unique_ptr<ConsumerGroup> ConsumerWorld::Replayed() {
     if (!status.ok()) stage_.violations.push_back(absl::StrCat("replay: ", status.message()));
   }
   const Effects effects = With([&](Event* event) { group->Start(event); });
-  if (!effects.append.empty()) stage_.violations.emplace_back("a start appends something");
+  if (!effects.append.empty()) stage_.violations.emplace_back("the coordinator appended records while starting");
   return group;
 }
 
@@ -68,7 +68,7 @@ void ConsumerWorld::Send(const Request& request, const std::string& from) {
   if (Chance(world_.lost_percent)) return;
   Effects effects = With(
       [&](Event* event) { group_->Handle(event, {.version = 1, .client_id = "c", .host = "/h"}, token, request); });
-  if (effects.responses.size() != 1) stage_.violations.emplace_back("a request without an answer");
+  if (effects.responses.size() != 1) stage_.violations.emplace_back("a request didn't get exactly one response");
   const bool waits = effects.responses.front().after_log;
   if (!waits) Deliver(effects.responses.front());
   uncommitted_.push_back({std::move(effects.append), waits ? std::move(effects.responses) : std::vector<Reply>()});
@@ -183,7 +183,7 @@ void ConsumerWorld::CheckReaders() {
     for (const PartitionId& id : consumer.reads()) {
       const auto [other, is_first] = readers.emplace(id, consumer.settings().id);
       if (!is_first) {
-        stage_.violations.push_back(absl::StrCat(other->second, " and ", consumer.settings().id, " read ",
+        stage_.violations.push_back(absl::StrCat(other->second, " and ", consumer.settings().id, " both read ",
                                                  id.topic.ToString(), "-", id.partition, " at ", stage_.now.wall_ms));
       }
     }
@@ -219,7 +219,8 @@ void ConsumerWorld::CheckReplay() {
   Commit();
   const std::unique_ptr<ConsumerGroup> other = Replayed();
   if (Text(other.get()) != Describe()) {
-    stage_.violations.push_back(absl::StrCat("another broker has ", Text(other.get()), " and not ", Describe()));
+    stage_.violations.push_back(
+        absl::StrCat("replaying the log gives ", Text(other.get()), ", but the running coordinator has ", Describe()));
   }
 }
 

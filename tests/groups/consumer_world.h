@@ -22,7 +22,7 @@ namespace quorate::groups {
 struct ConsumerWorldOptions {
   uint64_t seed = 1;
   int lost_percent = 0;
-  int uncommitted_percent = 0;  // the chance that pending records stay uncommitted past the next event
+  int uncommitted_percent = 0;  // the chance that a commit is delayed past the next event
   int failed_percent = 0;       // share of appends that fail; another broker then takes over
   int classic_percent = 0;      // share of consumers on the classic protocol
   bool same_topics = false;     // all consumers have the same subscription

@@ -1,5 +1,6 @@
 // Tests a group that mixes classic consumers with KIP-848 consumers (K-G9). Such a group exists while its members
-// switch protocols one by one, in either direction.
+// switch protocols one by one, in either direction. The tests write an assignment as a string: "reads 0 1" stands for
+// partitions 0 and 1 of topic t.
 #include <string>
 #include <utility>
 #include <vector>

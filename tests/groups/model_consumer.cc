@@ -120,13 +120,14 @@ void ModelConsumer::OnHeartbeat(Instant sent, const wire::ConsumerGroupHeartbeat
     ++stage_->totals.fenced;
     GiveUp();
   } else if (response.error_code == wire::kFencedInstanceId) {
-    stage_->violations.push_back(absl::StrCat(id, " was fenced, though nobody else has its instance id"));
+    stage_->violations.push_back(absl::StrCat(id, " was fenced, although no other consumer has its instance id"));
   } else if (response.error_code == wire::kUnreleasedInstanceId) {
     beats_at_ = stage_->now.time + absl::Seconds(1);
   } else if (response.error_code != 0) {
-    stage_->violations.push_back(absl::StrCat(id, " hears ", response.error_code, " ", *response.error_message));
+    stage_->violations.push_back(
+        absl::StrCat(id, " got the unexpected error ", response.error_code, ": ", *response.error_message));
   } else {
-    if (response.member_epoch < epoch_) stage_->violations.push_back(absl::StrCat(id, "'s epoch goes back"));
+    if (response.member_epoch < epoch_) stage_->violations.push_back(absl::StrCat(id, "'s member epoch decreased"));
     heard_ = sent;
     epoch_ = response.member_epoch;
     says_all_ = says_reads_ = false;
@@ -194,7 +195,7 @@ Request ModelConsumer::BeatClassic() {
 
 void ModelConsumer::OnJoined(const wire::JoinGroupResponse& response) {
   if (response.error_code != 0) {
-    stage_->violations.push_back(absl::StrCat(settings_.id, " can't join: ", response.error_code));
+    stage_->violations.push_back(absl::StrCat(settings_.id, " failed to join with error ", response.error_code));
     return;
   }
   epoch_ = response.generation_id;
@@ -225,7 +226,7 @@ void ModelConsumer::OnBeaten(int16_t error) {
     ++stage_->totals.fenced;
     GiveUp();
   } else {
-    stage_->violations.push_back(absl::StrCat(settings_.id, " hears ", error));
+    stage_->violations.push_back(absl::StrCat(settings_.id, " got the unexpected error ", error));
   }
 }
 

@@ -89,7 +89,7 @@ class ModelConsumer {
   std::optional<std::set<PartitionId>> told_;  // the assignment that takes effect at `obeys_at_`
   Instant obeys_at_;
   bool says_all_ = true;     // the next heartbeat repeats all fields, as it must after a lost response
-  bool says_reads_ = false;  // the next heartbeat reports the owned partitions, which have changed
+  bool says_reads_ = false;  // the next heartbeat reports the partitions that the consumer now owns
   Instant beats_at_;
   Instant asked_;  // when the consumer sent its last request (classic protocol only)
   Instant heard_;  // the send time of the last request that got a response
