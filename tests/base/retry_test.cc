@@ -10,7 +10,7 @@ namespace {
 
 absl::Status Error(Reason reason, Outcome outcome = Outcome::kNotApplied) { return MakeError(reason, outcome, "x"); }
 
-TEST_CASE("An error is retriable when the same call may succeed later, at the same node") {
+TEST_CASE("An error is retriable if the same call may succeed later on the same node") {
   const std::set<Reason> retriable = {Reason::kNotLeader,        Reason::kNoLeader,      Reason::kLeadershipLost,
                                       Reason::kDeadlineExceeded, Reason::kOverloaded,    Reason::kShuttingDown,
                                       Reason::kUnreachable,      Reason::kChangePending, Reason::kLeaderNotReady,
@@ -40,7 +40,7 @@ TEST_CASE("A call is retried only if its caller can meet the error's retry condi
                           {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode, RetryCondition::kQueueSpace}));
 }
 
-TEST_CASE("kUnreachable is retried at another node, but needs an operator if it carries a Kafka error code") {
+TEST_CASE("kUnreachable is retried on another node, but kUnreachable with a Kafka error code needs an operator") {
   StatusDetail detail;
   detail.reason = Reason::kUnreachable;
   detail.outcome = Outcome::kNotApplied;

@@ -55,7 +55,10 @@ struct TransactionLog {
   Strings batches;
 };
 
-// Returns a log with two transactions of the same producer and epoch. Only the abort marker at offset 2 separates them.
+// Returns a log in which producer 5 aborts one transaction and commits the next, both in the same epoch:
+//   offset 0: a record outside any transaction
+//   offsets 1 and 2: a record and its abort marker
+//   offsets 3 and 4: a record and its commit marker
 TransactionLog AbortThenCommit() {
   TransactionLog log;
   log.Write(-1, "plain");
@@ -66,7 +69,8 @@ TransactionLog AbortThenCommit() {
   return log;
 }
 
-// A broker that finds `log` on its disk, without a producer snapshot.
+// Broker 1 as the leader of a partition that holds `log` and has no producer snapshot. `damaged` is the offset of a
+// batch to corrupt, and `on` lists the partition's replicas.
 struct BrokerWithLog {
   explicit BrokerWithLog(const TransactionLog& log, std::optional<size_t> damaged = {},
                          const ReplicaList& on = {NodeId(1)}) {
@@ -149,7 +153,7 @@ TEST_CASE("Transaction outcomes are recomputed when a damaged batch is readable 
   CHECK(broker.ReadCommitted() == Strings{"plain", "committed"});
 }
 
-TEST_CASE("A follower gets an abort marker even if the leader's copy is damaged", "[transactions]") {
+TEST_CASE("A leader sends its follower an abort marker in place of a damaged marker", "[transactions]") {
   BrokerWithLog broker(AbortThenCommit(), 2, {NodeId(1), NodeId(2)});
   wire::FetchRequest request = OneBroker::From("orders", 2);
   request.max_wait_ms = 0;
@@ -163,8 +167,8 @@ TEST_CASE("A follower gets an abort marker even if the leader's copy is damaged"
   CHECK((first.header.is_control() && wire::CommitsTransaction(first) == false));
 }
 
-// Corrupts a follower's batch at offset `damaged` in a compacted topic. Then repairs the batch as if the leader had
-// returned the batches in `sent`. Returns the follower's batches from `damaged` to the end.
+// Corrupts a follower's batch at offset `damaged` in a compacted topic, and lets the follower repair it. `sent` is the
+// leader's response to the repair fetch. Returns the follower's batches from `damaged` to the end.
 std::string Repaired(const TransactionLog& log, int64_t damaged, const std::string& sent) {
   Partitions follower;
   log.Store(&follower.machine, journal::Key(0));
@@ -180,7 +184,8 @@ std::string Repaired(const TransactionLog& log, int64_t damaged, const std::stri
   return follower.machine.ReadAll(journal::Key(0), damaged).value();
 }
 
-TEST_CASE("A repair restores an abort marker that the leader has compacted", "[transactions]") {
+TEST_CASE("A repair restores a follower's abort marker even if compaction has removed the leader's copy",
+          "[transactions]") {
   const TransactionLog log = AbortThenCommit();
   const std::string bytes = Repaired(log, 2, log.batches[3]);
   absl::string_view rest = bytes;
@@ -190,9 +195,9 @@ TEST_CASE("A repair restores an abort marker that the leader has compacted", "[t
   CHECK(rest == log.batches[3] + log.batches[4]);
 }
 
-TEST_CASE("A repair omits aborted records because the follower may have compacted their abort marker away",
-          "[transactions]") {
+TEST_CASE("A repair restores a damaged batch only if its transaction was not aborted", "[transactions]") {
   const TransactionLog log = AbortThenCommit();
+  // Restoring the aborted record at offset 1 would be unsafe: compaction may have removed its abort marker.
   CHECK(Repaired(log, 1, log.batches[1]) == log.batches[2] + log.batches[3] + log.batches[4]);
   CHECK(Repaired(log, 3, log.batches[3]) == log.batches[3] + log.batches[4]);
 }

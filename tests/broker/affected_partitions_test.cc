@@ -53,8 +53,7 @@ struct Node {
     image = built.image;
   }
 
-  // Calls Take until it has returned all affected partitions. Each call may check at most `looks` partitions, so it
-  // must not return more than that.
+  // Collects all affected partitions with repeated calls to Take. Each call examines at most `looks` partitions.
   std::set<PartitionId> All(size_t looks) {
     std::set<PartitionId> all;
     for (int slices = 0; !news.empty(); ++slices) {
@@ -104,7 +103,7 @@ TEST_CASE("A node finds all its changed partitions, even if each call checks onl
   }
   SECTION("the image comes without a delta") {
     node.Apply({metadata::TopicRecord{Topic(3), "alone"}, PartitionOn(3, 0, {1})}, true);
-    // The result omits the new partition. A partition with a single replica isn't opened until a client uses it.
+    // Topic 3 isn't in the result, because a partition with a single replica stays closed until a client uses it.
     CHECK(node.All(looks) == created);
   }
 }
@@ -119,7 +118,7 @@ TEST_CASE("Fencing another broker affects only the partitions that this node lea
   CHECK(node.All(64).size() == 2);
 }
 
-TEST_CASE("A scan returns partitions with a new leader first, and misses none if a broker is fenced midway") {
+TEST_CASE("Partitions with a new leader are returned first, and fencing a broker during a scan loses no partition") {
   Node node;
   node.Apply(TwoTopics());
   (void)node.All(100'000);
@@ -138,7 +137,7 @@ TEST_CASE("A scan returns partitions with a new leader first, and misses none if
   CHECK(node.All(100).count({Topic(1), 7}) == 1);
 }
 
-TEST_CASE("An unused partition counts as affected only if the partition's ISR has to expand") {
+TEST_CASE("A partition that no client has used is affected only if a broker can rejoin its ISR") {
   Node node;
   node.Apply({metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kDormancyLevel}});
   node.Apply(TwoTopics());

@@ -25,9 +25,10 @@ void ClusterClients::Produce(int producer) {
   // The leader remembers only a producer's last five batches for deduplication. So, like a real client, stay within
   // five batches of the oldest unacknowledged batch.
   if (!self.open.empty() && self.batches - self.open.front().number >= kInFlightMax) return;
-  // A non-empty partition accepts any sequence from an unknown producer (K-I5). If the producer's second batch arrived
-  // first, the leader would accept it, and then reject the first batch as out of order forever. Unlike a real
-  // connection, this network can reorder requests. So the second batch waits until the first is acknowledged.
+  // Batch 1 waits until batch 0 is acknowledged, because the simulated network can reorder requests. Without the wait:
+  // 1. Batch 1 reaches the leader first.
+  // 2. The leader accepts it, because a non-empty partition accepts any sequence from an unknown producer (K-I5).
+  // 3. The leader rejects every retry of batch 0 as out of order.
   if (self.batches == 1 && !self.open.empty()) return;
   Batch batch;
   batch.number = self.batches++;

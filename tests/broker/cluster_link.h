@@ -21,8 +21,8 @@ struct OpenCall {
   int from = 0;
   int to = 0;
   uint64_t number = 0;
-  std::map<uint64_t, std::shared_ptr<OpenCall>>* open = nullptr;
-  absl::AnyInvocable<void(absl::Status) &&> fail;  // null once the call has ended
+  std::map<uint64_t, std::shared_ptr<OpenCall>>* open = nullptr;  // null once the call has ended
+  absl::AnyInvocable<void(absl::Status) &&> fail;
 
   // Ends the call. Returns false if the call had already ended.
   bool End() {

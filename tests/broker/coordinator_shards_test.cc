@@ -176,7 +176,7 @@ TEST_CASE("a group can still commit offsets when the disk is too full for Produc
   CHECK(commit_with(48u << 20) == 0);
 }
 
-TEST_CASE("a loading coordinator skips a damaged batch only if no other replica may have it") {
+TEST_CASE("a coordinator skips a damaged batch while loading only if the partition has a single replica") {
   const bool is_sole = GENERATE(true, false);
   Groups groups;
   groups.Create(is_sole ? ReplicaList{NodeId(1)} : ReplicaList{NodeId(1), NodeId(2)});
@@ -277,7 +277,7 @@ TEST_CASE("joining members wait for each other, and are notified when the coordi
   CHECK(broker.Beat() == wire::kCoordinatorNotAvailable);
 }
 
-TEST_CASE("a coordinator's response waits a limited time for the in-sync replicas", "[groups]") {
+TEST_CASE("a coordinator delays its response until the commit is replicated or a timeout passes", "[groups]") {
   Groups broker;
   broker.Create({NodeId(1), NodeId(2)});
   const auto commit = broker.Commit(1);
@@ -383,7 +383,7 @@ TEST_CASE("a coordinator discards the changes that it couldn't append", "[groups
   broker.machine.Run();
   CHECK(Groups::ErrorOf(refused) == wire::kCoordinatorNotAvailable);
   CHECK(waits->value().error_code == wire::kCoordinatorNotAvailable);
-  CHECK(broker.Beat() == wire::kCoordinatorNotAvailable);  // the coordinator waits before it reloads its log
+  CHECK(broker.Beat() == wire::kCoordinatorNotAvailable);  // the coordinator hasn't reloaded its log yet
   broker.machine.files.SetQuotaBytes(UINT64_MAX);
   broker.machine.RunFor(absl::Seconds(1));
   CHECK(broker.Fetched() == 1);
@@ -395,7 +395,7 @@ TEST_CASE("a coordinator learns of new topics, and fails all pending requests wh
   CHECK(broker.Beat() == 0);
   broker.one.CreateTopic("orders");
   broker.machine.Run();
-  // The coordinator wrote a record about the new topic.
+  // At each metadata change, the fake coordinator writes the number of topics: here __consumer_offsets and "orders".
   CHECK(Values(broker.one.ReadNow(std::string(kGroupsTopic), 0).records) == std::vector<std::string>{"2"});
   const auto waits = broker.AskGroups<wire::JoinGroupResponse>(wire::JoinGroupRequest());
   const auto late = broker.Commit(1);

@@ -111,7 +111,7 @@ TEST_CASE("K-R22: the first write to a dormant partition also waits for a propos
     leader.Reply(wire::kIneligibleReplica);
     CHECK(leader.Write() == wire::kNone);
   }
-  SECTION("the request was refused, but an earlier copy of it may still arrive") {
+  SECTION("a retry was refused, but the first request may still reach the controller") {
     leader.Reply(MakeError(Reason::kUnreachable, Outcome::kUnknown, "the connection broke"));
     leader.Reply(wire::kIneligibleReplica);
     CHECK(leader.Write() == std::nullopt);

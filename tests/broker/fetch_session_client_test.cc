@@ -98,7 +98,7 @@ TEST_CASE("A fetch response is matched to the position in its request") {
   CHECK(session.PositionIn({kOrders, 0}, parked) == At(5));
   CHECK(session.PositionIn({kOrders, 7}, parked) == std::nullopt);
 
-  // The request that waits at the leader stays valid if only the follower's log start offset changes.
+  // The request `parked` is waiting at the leader. A change of the follower's log start offset doesn't invalidate it.
   FetchSessionClient::Position raised = At(5);
   raised.start = Offset(2);
   session.Set({kOrders, 0}, raised, Offset(4));
@@ -135,9 +135,9 @@ TEST_CASE("A fetch session is reopened after the leader evicts it or a request i
     session.OnLost(asked);
     CHECK_FALSE(session.is_open());
     const FetchSessionClient::NumberedRequest anew = session.Next(kLimits);
-    CHECK(Show(*anew.request) == "9/0: +1.0@5 +1.1@6 +2.0@7");  // this also closes the old session
-    // The response to the lost request may still arrive. The follower can use the records in that response, but
-    // ignores an error about the old session.
+    CHECK(Show(*anew.request) == "9/0: +1.0@5 +1.1@6 +2.0@7");  // epoch 0 asks for a new session in place of 9
+    // The follower has given up on `asked`, but a late response may still arrive. The follower uses the records of
+    // such a response, and ignores its session error.
     CHECK(session.PositionIn({kOrders, 0}, asked) == At(5));
     CHECK(session.OnResponse(asked, wire::kFetchSessionIdNotFound, 0) == Verdict::kOvertaken);
     CHECK(session.is_opening());

@@ -1,4 +1,5 @@
-// Tests which requests a follower sends, and how it handles each response. The test plays the leader.
+// Tests which requests a follower sends, and how it handles each response. The follower is broker 1, and the test plays
+// the leader. Assign(0, 2, 4) makes broker 2 the leader of partition 0 in leader epoch 4.
 #include "broker/replication/fetchers.h"
 
 #include <algorithm>
@@ -210,7 +211,7 @@ TEST_CASE("A newly followed partition doesn't wait for a fetch that is parked at
   CHECK(overtaking.request->session_epoch == parked.request->session_epoch + 1);
   f.Answer(std::move(parked), {}, wire::kInvalidFetchSessionEpoch);
   CHECK(f.leaders.open.empty());
-  // `overtaking` lists only partition 1, but its fetch session also covers partition 0.
+  // The second request lists only partition 1. Its response can still hold partition 0, which is in the same session.
   f.Answer(std::move(overtaking), {FetchersFixture::Data(0, 0, journal::MakeBatch(0, 4, 1, 10))});
   CHECK(Named(f.Next()) == "0@1");
 }
@@ -232,7 +233,7 @@ TEST_CASE("Newly followed partitions are batched, so that few fetches are parked
   CHECK(named > 40);
 }
 
-TEST_CASE("A follower outside the ISR gives the leader time to answer a large fetch before sending a new one") {
+TEST_CASE("After a large fetch a follower outside the ISR waits briefly before it sends the next fetch") {
   FetchersFixture f;
   const std::vector<int> others = {2, 3};
   f.Assign(0, 2, 4, others);
@@ -355,7 +356,7 @@ TEST_CASE("A follower backs off if it can't append the leader's batches") {
   CHECK(f.End(0) == 1);
 }
 
-TEST_CASE("To rejoin the ISR, a follower lists an idle partition in its fetch again") {
+TEST_CASE("A follower that needs to rejoin the ISR lists the partition in its next fetch even if it is idle") {
   FetchersFixture f;
   f.Assign(0, 2, 4);
   f.Answer(f.Next(), {});

@@ -85,7 +85,7 @@ TEST_CASE("retention uses the effective settings", "[housekeeping]") {
     CHECK(table.Bytes() >= 9000);
     CHECK(table.Bytes() < 9000 + 4096);
   }
-  SECTION("a compacted topic keeps old records") {
+  SECTION("retention.ms has no effect until cleanup.policy includes delete") {
     table.Change([](partition::Settings& now) {
       now.retention = absl::Minutes(30);
       now.delete_old = false;
@@ -143,7 +143,7 @@ TEST_CASE("segment.bytes applies after a restart, even if no request opens the p
   CHECK(table.Bytes() > 40 * 400);
 }
 
-TEST_CASE("segments written by crash recovery obey the current segment.bytes, even if registration is late",
+TEST_CASE("crash recovery writes segments with the current segment.bytes, even if the broker registers late",
           "[housekeeping]") {
   Table table;
   table.settings().segment_bytes = 1 << 20;
@@ -244,8 +244,7 @@ TEST_CASE("delete.retention.ms starts at the first compaction that sees the tomb
   table.Fill(20);
   table.Wait(absl::Minutes(2));
   CHECK(has_tombstone());
-  // The first compaction has set the tombstone to expire in 24 hours. Lowering delete.retention.ms, as the test does
-  // below, affects only later tombstones.
+  // The first compaction has set the tombstone to expire in 24 hours.
   table.Wait(absl::Hours(25));
   table.Fill(20);
   table.Wait(absl::Minutes(2));
@@ -308,7 +307,7 @@ class LeaderOfOneKey final : public ReplicaChannel {
   const int64_t end_;
 };
 
-TEST_CASE("a follower whose disk fills with a compacted topic compacts it and catches up", "[housekeeping]") {
+TEST_CASE("a follower with a full disk frees space by compaction and then catches up", "[housekeeping]") {
   constexpr uint64_t kReserve = 1u << 20;
   constexpr int64_t kRecords = 300;
   LeaderOfOneKey leader(kRecords);
@@ -498,8 +497,7 @@ TEST_CASE("a stray log is renamed with all its data, and deleted after the delay
   CHECK(Values(table.broker.ReadNow(kTopicName, 0).records) == std::vector<std::string>{"new"});
 }
 
-TEST_CASE("no acknowledged record is lost if a replica moves back while its old log becomes a stray",
-          "[housekeeping]") {
+TEST_CASE("a broker that regains a replica refuses writes until it has set the old log aside", "[housekeeping]") {
   Table table;
   const TopicId topic = table.broker.CreateTopic(kTopicName);
   table.Fill(3);
@@ -515,9 +513,9 @@ TEST_CASE("no acknowledged record is lost if a replica moves back while its old 
   table.broker.has_quorum = false;
   table.broker.Start();
   table.broker.has_quorum = true;
-  // The broker is about to set its unassigned log aside as a stray. First it moves the log's batches from the
-  // write-ahead log into a segment. During that write, the hook assigns the replica to this broker again and produces a
-  // record.
+  // 1. The partition has moved to broker 2, so broker 1 begins to set its own log aside as a stray.
+  // 2. As the first step, broker 1 copies the log's batches from the write-ahead log into a segment.
+  // 3. During that copy, the hook moves the partition back to broker 1 and produces a record.
   Later<wire::ProduceResponse> early;
   table.broker.machine.files.SetHook([&](const testing::FileCallInfo& call) {
     if (early == nullptr && absl::EndsWith(call.path, ".log")) {
@@ -546,7 +544,7 @@ TEST_CASE("a topic that is re-created under the same name has none of the old to
   CHECK(table.Start() == 0);
   CHECK(table.broker.OffsetNow(kTopicName, -1).offset == 0);
   REQUIRE(table.Put("key", "new") == 0);
-  table.Wait(absl::Hours(1));  // the old topic's retention no longer applies
+  table.Wait(absl::Hours(1));  // longer than the old topic's retention
   CHECK(Values(table.broker.ReadNow(kTopicName, 0).records) == std::vector<std::string>{"new"});
   const auto directories = [&] {
     std::vector<std::string> names = table.broker.machine.files.List(journal::kPath).value();

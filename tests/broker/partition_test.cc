@@ -119,8 +119,8 @@ TEST_CASE("a batch that is sent again after a crash gets its original offset", "
   machine.RunFor(absl::Seconds(6));
   CHECK(again->value() == Acknowledged{0, 8});
   CHECK(next->value() == Acknowledged{0, 14});
-  // Six seconds have passed, so the producer has had time to retry any batch that the former leader rejected. The new
-  // leader therefore treats a gap in the sequence numbers as an error.
+  // A new leader gives producers a few seconds to resend missing batches. That period is over, so a jump from sequence
+  // 16 to 40 is an error.
   const auto gap = life.Send(MakeBatch(2, 77, 40));
   machine.Run();
   CHECK(gap->value().error == wire::kOutOfOrderSequenceNumber);
@@ -190,7 +190,7 @@ TEST_CASE("a replica that breaks an invariant fails its waiting requests, and it
   CHECK_FALSE(waiting->has_value());
   const std::string broken = BrokenInvariant([&] {
     life.host->Notify([](partition::Replica& replica, partition::Effects* out) {
-      // The partition must discard this log reset, because the invariant on the next line fails.
+      // This task asks for a log reset and then breaks an invariant. The partition must not carry out the reset.
       out->log.push_back({.kind = partition::LogChange::Kind::kReset, .offset = Offset(0)});
       QUORATE_INVARIANT(replica.end() == Offset(99), "end=", replica.end().value());
     });
@@ -206,7 +206,7 @@ TEST_CASE("a replica that breaks an invariant fails its waiting requests, and it
   CHECK(machine.journal->Partitions().front().end == Offset(1));
 }
 
-TEST_CASE("a Partition runs its queued tasks even if one task drops the last outside reference", "[partition]") {
+TEST_CASE("a Partition runs all its queued tasks even if its last owner releases it", "[partition]") {
   Machine machine;
   HostedLife life(&machine);
   int ran = 0;
@@ -214,8 +214,7 @@ TEST_CASE("a Partition runs its queued tasks even if one task drops the last out
   Partition* const bare = host.get();
   std::weak_ptr<Partition> watched = host;
   bare->Notify([&, host = std::move(host)](partition::Replica&, partition::Effects*) mutable {
-    // The partition's serial executor runs a limited number of tasks at a time, and then reschedules itself. It can't
-    // run all 100 at once, so the tasks that are still queued must keep the partition alive.
+    // The partition's executor needs several turns to run 100 tasks. The partition must stay alive between the turns.
     for (int i = 0; i < 100; ++i) {
       host->Notify([&ran](partition::Replica&, partition::Effects*) { ++ran; });
     }

@@ -148,7 +148,7 @@ TEST_CASE("a full table of producers fits into a snapshot", "[producer_state]") 
   CHECK(restored->Check(batch(0, 0), Producers::kProducersMax).error == wire::kOutOfOrderSequenceNumber);
 }
 
-TEST_CASE("a snapshot preserves the set of producers that may skip sequence numbers", "[producer_state]") {
+TEST_CASE("a snapshot records which producers may skip sequence numbers after a gap in the log", "[producer_state]") {
   const auto batch = [](int64_t id, int32_t sequence) {
     return partition::BatchInfo{.base = Offset(id), .producer_id = id, .producer_epoch = 0, .first_sequence = sequence};
   };

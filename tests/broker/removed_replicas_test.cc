@@ -56,7 +56,7 @@ TEST_CASE("A removed replica keeps its log if the replica returns during the del
   CHECK_FALSE(cluster.DeletesLog(3));
 }
 
-TEST_CASE("A throttle saves up at most one burst, and a new rate also applies to bytes that were already charged") {
+TEST_CASE("An idle throttle earns credit for at most one burst, and a new rate also applies to bytes already charged") {
   Throttle throttle;
   const Instant start = Instant() + absl::Hours(1);
   CHECK(throttle.Wait(start, 1000) == absl::ZeroDuration());

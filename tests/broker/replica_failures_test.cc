@@ -166,7 +166,7 @@ TEST_CASE("a sole replica serves the batches before and after a damaged batch, a
   CHECK(broker.SendNow("orders", Sent().Build()).base_offset == 3);
 }
 
-TEST_CASE("on a sole replica, a fetch from a compacted-away offset skips the damaged batches that follow") {
+TEST_CASE("a sole replica skips damaged batches even if the fetch starts in a gap left by compaction") {
   OneBroker broker;
   broker.Stop();
   const journal::PartitionKey key{Uuid(7, 1), 0};
@@ -214,7 +214,7 @@ TEST_CASE("a leader whose disk is nearly full gives up leadership, and rejoins t
   CHECK(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
 }
 
-TEST_CASE("a follower that waits for disk space delays each leader by about one timeout, not one per partition") {
+TEST_CASE("a follower with a full disk costs each leader one timeout in total, not one per partition") {
   constexpr int kPartitions = 30;
   static constexpr absl::Duration kTimeout = absl::Milliseconds(400);
   ReplicasCluster cluster({.partitions = kPartitions,
@@ -248,11 +248,12 @@ TEST_CASE("a follower that waits for disk space delays each leader by about one 
   }
 }
 
-TEST_CASE("leaders don't wait out a timeout for a follower that can append to only some of its partitions") {
+TEST_CASE(
+    "a follower promptly leaves the ISRs of the partitions that it has no space for and stays in the other ISRs") {
   constexpr uint64_t kReserve = 8u << 20;
   constexpr int kPartitions = 30;
-  // The first kRoomy partitions stay writable when the disk is full, because they may use its reserved space. This
-  // simulates a second log directory that still has room. Each broker leads one of these partitions.
+  // Broker 3's disk fills up. Partitions 0 to 2 stay writable there, because the test lets them use the disk's reserved
+  // space. They stand for partitions in a second log directory that still has room. Each broker leads one of the three.
   constexpr int kRoomy = 3;
   constexpr absl::Duration kTimeout = absl::Milliseconds(400);
   ReplicasCluster cluster({.partitions = kPartitions,

@@ -55,7 +55,7 @@ TEST_CASE("a crash at any moment loses no acknowledged record", "[replicas]") {
     const int64_t start = broker.OffsetNow("orders", -2).offset;
     REQUIRE(start >= done.deleted_below);
     REQUIRE(start <= 3);
-    // The producer doesn't know the outcome of its last batch, and sends it again.
+    // Resend the last acknowledged batch, and then send all later batches. None of them may be stored twice.
     for (int i = std::max(done.batches - 1, 0); i < kBatches; ++i) {
       const OneBroker::ProducePart part = broker.SendNow("orders", Batch(i));
       CHECK(part.error_code == 0);

@@ -10,7 +10,7 @@ namespace {
 
 using Strings = std::vector<std::string>;
 
-TEST_CASE("a fetch that finds no records completes when the next record arrives, before its timeout", "[replicas]") {
+TEST_CASE("a fetch that finds no records waits until the next record arrives, or until its timeout", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("orders");
   const auto waiting = broker.Fetch(OneBroker::From("orders", 0));
@@ -120,7 +120,7 @@ TEST_CASE("when the memory budget for responses is used up, responses shrink and
   OneBroker broker(options);
   broker.CreateTopic("orders", 2);
   for (int i = 0; i < 8; ++i) broker.SendNow("orders", Sent{.values = {std::string(50'000, 'x')}}.Build(), -1, i % 2);
-  broker.machine.RunFor(absl::Seconds(30));  // moves all batches into segments, so one read covers a partition
+  broker.machine.RunFor(absl::Seconds(30));  // lets the batches move from the write-ahead log into segments
   wire::FetchRequest request = OneBroker::From("orders", 0);
   request.topics.at(0).partitions.push_back(OneBroker::From("orders", 0, 1).topics.at(0).partitions.at(0));
   request.min_bytes = 1 << 20;
@@ -172,8 +172,7 @@ TEST_CASE("a leader sends a consumer to the in-sync follower in its rack", "[rep
     request.rack_id = rack;
     const auto response = broker.Fetch(request);
     broker.machine.Run();
-    // A leader that redirects the consumer to another replica responds at once. No response therefore means no
-    // redirect: the leader is waiting for records.
+    // A redirect arrives at once. If the fetch is still waiting for records, the leader has not redirected it.
     return response->has_value() ? response->value().responses.at(0).partitions.at(0).preferred_read_replica : -1;
   };
   CHECK(preferred("east") == -1);  // the follower hasn't fetched yet, so its offsets are unknown
@@ -210,7 +209,8 @@ TEST_CASE("a fetch response holds whole batches, and only its first batch may ex
   CHECK(counts(1 << 20, 800) == std::pair<size_t, size_t>{2, 2});
 }
 
-TEST_CASE("a fetch returns partition errors at once, but an unknown partition doesn't block the others", "[replicas]") {
+TEST_CASE("a fetch returns errors at once, but keeps waiting if it lists both an unknown and a valid partition",
+          "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("orders");
   broker.CreateTopic("elsewhere", 1, {NodeId(2)});
@@ -497,7 +497,7 @@ struct FollowerSession {
   int32_t epoch = 0;
 };
 
-TEST_CASE("A session records the offsets of a queued fetch, even if a newer fetch replaces that fetch") {
+TEST_CASE("The offsets in a follower's queued fetch count, even if a newer fetch replaces the queued one") {
   FollowerSession s;
   s.Write(2);
   (void)s.one.Fetch(s.Naming(1, 0));  // keeps the session busy until partition 1's log is open
