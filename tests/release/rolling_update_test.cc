@@ -1,9 +1,9 @@
 // Updates a cluster of real processes node by node, under load. The variable QUORATE_LAST_RELEASE names the last
 // release's program. rolling_update.sh builds that program and runs this test.
 //
-// In CI the variable isn't set. The current program then stands in for the last release, with the feature level
-// quorate.version capped at that release's level. protocol_test.cc checks that such a node sends and writes only what
-// the last release understands.
+// In CI the variable isn't set, and the current program stands in for the last release. The stand-in's feature level,
+// quorate.version, is capped at 0, the last release's level. protocol_test.cc checks that the stand-in sends and
+// writes only what the last release understands.
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
@@ -129,8 +129,8 @@ class LastRelease {
   const char* const program_ = std::getenv("QUORATE_LAST_RELEASE");
 };
 
-// Checks that a downgrade is no longer possible. The attempt must fail with an error message. The node must then run
-// normally on the newer release.
+// Checks that node 3 can't be downgraded after quorate.version has risen. The last release must log an error. Node 3
+// must then run normally once the current program is installed again.
 void TryTheWayBack(Cluster& cluster, const LastRelease& last_release) {
   REQUIRE(cluster.Stop(3).has_value());
   last_release.Install(cluster, 3);
@@ -153,8 +153,8 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, no node halts, an
   REQUIRE(cluster.WaitUntilInService(kAll));
   const bool has_clients = HaveKafkaClients();
   CreateFirstTopics(cluster);
-  // CheckRefusal needs a node that speaks Kafka's protocol, and the real last release doesn't. If the real release is
-  // used, the loop below calls CheckRefusal once two nodes are updated.
+  // CheckRefusal checks that node 1 refuses a producer's records while quorate.version is still at the old level.
+  // The real last release doesn't speak Kafka's protocol. With that release, the check runs later, in the loop below.
   if (has_clients && !last_release.is_real()) CheckRefusal(cluster);
   Load load(cluster);
   for (int id : kAll) {

@@ -97,14 +97,14 @@ TEST_CASE("DescribeConfigs sorts keys by name, and omits unknown keys and unset 
   CHECK(all.resources[3].configs.empty());
 }
 
-TEST_CASE("A broker key lists its synonyms, and doesn't take the value of a synonym with another unit") {
+TEST_CASE("If only log.retention.hours is set then log.retention.ms has no value but lists it as a synonym") {
   const config::Values file = {{"log.retention.hours", "2"}};
   const auto answer = DescribeConfigs({{{Broker("1"), {"log.retention.ms"}}, {Broker("1"), {"log.retention.hours"}}}},
                                       *ImageWith({}), kSelf, file);
   const ConfigState& finest = answer.resources[0].configs.at(0);
   CHECK_FALSE(finest.value.has_value());
   CHECK(finest.source == config::Source::kDefault);
-  REQUIRE(finest.synonyms.size() == 2);  // the second synonym holds the default of log.retention.hours
+  REQUIRE(finest.synonyms.size() == 2);  // log.retention.hours twice: the file's value, then the default
   CHECK(finest.synonyms[0].name == "log.retention.hours");
   const ConfigState& hours = answer.resources[1].configs.at(0);
   CHECK(hours.value == "2");

@@ -1,6 +1,6 @@
-// The active controller builds a metadata image (an immutable view of the metadata) when it decides on a change. Once
-// the change's records commit, the controller's node may reuse that image instead of replaying the records. The reused
-// image must equal the replayed one.
+// A decision is a group of records that the active controller proposes together. For each decision, the controller
+// builds a metadata image (an immutable view of the metadata), and DecidedImages caches it. Once the records commit,
+// the node may reuse that image instead of replaying the records. The reused image must equal the replayed one.
 #include "requests/decided_images.h"
 
 #include "support/catch.h"
@@ -8,6 +8,7 @@
 namespace quorate::requests {
 namespace {
 
+// Starts with three decisions in epoch 3, which end at offsets 2, 4 and 5.
 struct Decisions {
   Decisions() {
     for (const uint64_t number : {9, 4}) {
@@ -49,11 +50,11 @@ TEST_CASE("Decisions that commit together give the same image and delta as a rep
   CHECK(taken->delta.topics_created[0].name == replayed.delta.topics_created[0].name);
 }
 
-TEST_CASE("A cached image is reused only if the commit consists of whole cached decisions") {
+TEST_CASE("A cached image is reused only if the committed records match the cached decisions exactly") {
   Decisions d;
   SECTION("another leader wrote these offsets") { CHECK_FALSE(d.decided.Take(d.base, {Offset(5), Epoch(4)})); }
   SECTION("the commit ends inside a decision") { CHECK_FALSE(d.decided.Take(d.base, {Offset(3), Epoch(3)})); }
-  SECTION("a commit with a no-op record is replayed, but the next commit reuses its image") {
+  SECTION("a no-op record isn't cached and forces a replay of only the commit that contains it") {
     d.Decide({metadata::NoOpRecord{}});
     d.Decide({d.change});
     const MetadataImagePtr replayed = d.Replayed().image;

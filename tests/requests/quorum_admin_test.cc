@@ -142,8 +142,8 @@ TEST_CASE("An application opens each member with one call, and an operator descr
   REQUIRE(ReadBarrierAndWait(*again[1].member->node(), absl::Seconds(30)).ok());
   CHECK(again[1].sum.total == 11);
 
-  // The third member starts on a new disk, with a new directory id. The voter list still names the old id, so the
-  // member joins as an observer.
+  // The third member starts on a new disk, with a new directory id. The voter list still names the old directory id,
+  // so the member joins as an observer.
   Host replaced;
   disks.voters[2].key.directory = DirectoryId(Uuid(9, 2000));
   std::filesystem::remove_all(disks.root / "2");

@@ -11,7 +11,7 @@
 namespace quorate::requests {
 namespace {
 
-TEST_CASE("Each declared RPC method has one table row, which is found by method name and request type") {
+TEST_CASE("Each declared RPC method has one table row that lookups by name and by request type both find") {
   std::set<std::string> served;
   for (const Row& row : Rows()) {
     CAPTURE(row.method);

@@ -32,7 +32,8 @@ absl::Status Start(World& world, Arguments words) {
   const auto nodes = NodesOf(world, words);
   if (!nodes.ok()) return nodes.status();
   for (Node* node : *nodes) {
-    if (node->core != nullptr) return absl::InvalidArgumentError(absl::StrCat("node ", node->id, " runs already"));
+    if (node->core != nullptr)
+      return absl::InvalidArgumentError(absl::StrCat("node ", node->id, " is already running"));
   }
   for (Node* node : *nodes) world.Start(*node);
   for (Node* node : *nodes) {
@@ -54,7 +55,7 @@ absl::Status Restart(World& world, Arguments words) {
   const auto node = NodeOf(world, words[0]);
   if (!node.ok()) return node.status();
   if ((*node)->core != nullptr && !(*node)->halt.has_value()) {
-    return absl::InvalidArgumentError(absl::StrCat("node ", words[0], " runs; crash it first"));
+    return absl::InvalidArgumentError(absl::StrCat("node ", words[0], " is still running; crash it first"));
   }
   (*node)->jobs.clear();
   world.Start(**node);
@@ -69,7 +70,7 @@ absl::Status Restart(World& world, Arguments words) {
 absl::Status Crash(World& world, Arguments words) {
   const auto node = NodeOf(world, words[0]);
   if (!node.ok()) return node.status();
-  if ((*node)->core == nullptr) return absl::InvalidArgumentError(absl::StrCat("node ", words[0], " is down already"));
+  if ((*node)->core == nullptr) return absl::InvalidArgumentError(absl::StrCat("node ", words[0], " is already down"));
   size_t kept = 0;
   if (words.size() > 1) {
     if (words[1] != "keep") return absl::InvalidArgumentError("write: crash NODE [keep [N]]");
@@ -135,7 +136,7 @@ absl::Status HoldDisk(World& world, Arguments words) {
     } else if (word == "snapshot") {
       (*node)->held.insert(DiskJob::kSnapshot);
     } else {
-      return absl::InvalidArgumentError(absl::StrCat("a disk has no \"", word, "\" to hold"));
+      return absl::InvalidArgumentError(absl::StrCat("unknown kind of disk job \"", word, "\""));
     }
   }
   if (words.size() == 1) (*node)->held = {DiskJob::kStore, DiskJob::kLog, DiskJob::kRead, DiskJob::kSnapshot};
@@ -159,7 +160,7 @@ absl::Status FinishJob(World& world, Arguments words, DiskJob kind) {
     n = static_cast<size_t>(*number);
   }
   if (!world.Finish(**node, kind, n)) {
-    return absl::InvalidArgumentError("the disk has nothing of that kind to finish; was it held?");
+    return absl::InvalidArgumentError("the disk has no such pending job; use hold-disk to keep jobs pending");
   }
   return absl::OkStatus();
 }

@@ -123,8 +123,8 @@ TEST_CASE("Members with and without gRPC form a quorum, and a member with the wr
 
 TEST_CASE("W5: a proposer's principal survives forwarding") {
   using Operation = ProposalAccess::Operation;
-  // Member 0 isn't a voter, and forwards every client's proposals. The leader accepts proposals only from alice, and
-  // allows only members to forward them.
+  // The clients connect to member 0, which isn't a voter. It accepts proposals from any client, and forwards them to
+  // the leader. The leader accepts a proposal only if alice made it, and lets only members forward proposals.
   const auto authorize = [](int member, const ProposalAccess& access) {
     if (access.operation == Operation::kForward) return absl::StartsWith(access.principal, "User:CN=member-");
     return access.principal == "User:CN=alice" || (member == 0 && access.operation == Operation::kPropose);
@@ -160,7 +160,7 @@ TEST_CASE("W5: a proposer's principal survives forwarding") {
   CHECK(absl::StrContains(claimed.status().message(), "User:CN=bob may not forward"));
 }
 
-TEST_CASE("TLS options that don't load are refused at once") {
+TEST_CASE("Creating a member or a client fails if its TLS key store can't be loaded") {
   SecuredMembers members;
   const TlsOptions broken{.key_store_file = "/nonexistent/keys.p12"};
   QuorumMemberOptions options = members.OptionsOf(0);

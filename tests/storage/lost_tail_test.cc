@@ -1,6 +1,7 @@
-// Recovery must tell two kinds of damaged last batch apart. A batch that a power failure cut short was never
-// acknowledged, and is simply dropped (R-04). A corrupt batch may have been acknowledged, so the log must remember the
-// loss (R-05).
+// Recovery drops a damaged batch at the end of the log. It must distinguish two kinds of damage:
+// * A power failure interrupted the write. The batch was never acknowledged, so nothing is lost (R-04).
+// * The batch was written completely and corrupted later. It may have been acknowledged, so the log must record the
+//   loss (R-05). lost_end() then returns the position where the log ended before the loss.
 #include "storage/lost_tail.h"
 
 #include "base/xoshiro.h"
@@ -12,7 +13,7 @@ namespace {
 
 using testing::SimDisk;
 
-constexpr LogPosition kWhole{Epoch(1), Offset(6)};
+constexpr LogPosition kWhole{Epoch(1), Offset(6)};  // the end of three batches with two records each
 
 // Writes three batches. If `ends_with_sector` is set, the last batch ends exactly at a sector boundary.
 Written TwoAndALast(bool ends_with_sector) {
@@ -27,7 +28,7 @@ Written TwoAndALast(bool ends_with_sector) {
   return aligned;
 }
 
-TEST_CASE("R-05: any flipped bit in the last batch is remembered as a loss, until the log regains its length",
+TEST_CASE("R-05: a flipped bit in the last batch is reported as a loss until the batch is appended again",
           "[storage]") {
   const Written written = TwoAndALast(GENERATE(false, true));
   const uint64_t begin = written.PositionOf(2);
@@ -73,7 +74,7 @@ TEST_CASE("R-04: a write torn by a power failure isn't recorded as a loss", "[st
   }
 }
 
-TEST_CASE("a log doesn't open if its marker of lost records is unreadable", "[storage]") {
+TEST_CASE("a log doesn't open if the file that records its lost tail is corrupt", "[storage]") {
   const Written written(Groups{{100}, {300}});
   Revived machine(written);
   const std::string path = JoinPath(kPath, kLostTailName);

@@ -170,7 +170,7 @@ TEST_CASE("a data directory's files aren't accessible to other users", "[process
   }
 }
 
-TEST_CASE("each store reports its owner", "[process]") {
+TEST_CASE("each store reports the cluster and the replica that own its directory", "[process]") {
   const Place place;
   REQUIRE(FormatDirectory(PosixFileSystem(), "data", Member(3)).ok());
   auto directory = Open("data");

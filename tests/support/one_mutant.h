@@ -1,5 +1,5 @@
-// Enables one deliberately inserted bug (a mutant) on this thread, for as long as the object lives. The bugs exist only
-// as patches in tests/mutants. So the test must link a patched copy of the module that it tests.
+// OneMutant enables one deliberately inserted bug (a mutant) on this thread until it is destroyed. The bugs exist only
+// as patches in tests/mutants, so a test that uses OneMutant must link a patched copy of the module under test.
 #ifndef QUORATE_TESTS_SUPPORT_ONE_MUTANT_H_
 #define QUORATE_TESTS_SUPPORT_ONE_MUTANT_H_
 

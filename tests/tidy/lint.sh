@@ -15,8 +15,8 @@ if [[ ! -x $ruff_home/bin/ruff ]]; then
   setup_run "installing ruff" ruff /usr/bin/python3 -m pip install --target "$ruff_home" "ruff==$ruff_version"
 fi
 
-# git diff fails if the checkout lacks the commit $first_release. In this assignment, that failure stops the script.
-# Inside <(...), the failure would be ignored, and the script would pass without linting any file.
+# Don't move git diff into the <(...) below, where bash ignores failures. git diff fails if the checkout lacks the
+# commit $first_release, and that failure must stop the script.
 added=$(git diff --name-only --diff-filter=A "$first_release" -- '*.py' '*.sh')
 mapfile -t python < <(grep '\.py$' <<<"$added")
 mapfile -t typed < <(grep '\.py$' <<<"$added" | grep -v '^tests/')

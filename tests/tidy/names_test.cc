@@ -14,7 +14,7 @@
 namespace quorate::tidy {
 namespace {
 
-// The folders that have no unity build. Each either holds several programs, or is excluded in CMakeLists.txt.
+// The folders that have no unity build.
 const std::set<std::string> kApart = {"tests/fuzz", "tests/install"};
 
 // Extracts the parameter types: "const std::string& name, int count = 1)…" gives "const std::string&,int".
@@ -93,8 +93,8 @@ bool Includes(const SourceFile& file, const SourceFile& header) {
 
 // Whether the two declarations can't share a translation unit.
 bool Collide(const Seen& one, const Seen& other) {
-  // A function in an unnamed namespace can hide a header's functions of the same name. If the source file includes that
-  // header itself, it always sees both declarations, so a unity build changes nothing. Otherwise the two collide.
+  // Suppose that a.h and b.cc both declare Size. If b.cc includes a.h, every build sees both declarations, which is
+  // safe. If it doesn't, only a unity build may see both, and a call may then resolve differently. That is a collision.
   if (IsHeader(*one.file) != IsHeader(*other.file)) {
     return IsHeader(*one.file) ? !Includes(*other.file, *one.file) : !Includes(*one.file, *other.file);
   }

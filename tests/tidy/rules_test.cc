@@ -1,5 +1,5 @@
-// Rules are named by ids (M-08, K-L41), which docs/internals/rules.md defines. Each id in use must have a line there,
-// and each line's id, file and test must still exist.
+// Comments and tests cite design rules by ids such as M-08 and K-L41. docs/internals/rules.md has one line per rule.
+// Every cited id must have a line, and every line's id must be cited. The files that a line names must exist.
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -85,7 +85,7 @@ TEST_CASE("Each rule id in use has a line in docs/internals/rules.md", "[tidy]")
   for (const Rule& rule : RulesOf(TextOf(root / "docs/internals/rules.md"))) {
     INFO(rule.id);
     CHECK(known.insert(rule.id).second);
-    CHECK(uses.count(rule.id) == 1);  // otherwise the rule's line is unused
+    CHECK(uses.count(rule.id) == 1);  // fails if no file cites this rule
     for (const std::string& file : rule.files) {
       INFO(file);
       CHECK(fs::exists(root / file));

@@ -13,6 +13,8 @@
 namespace quorate::transactions {
 namespace {
 
+// Versions of EndTxn. The old protocol uses EndTxn v4 and AddPartitionsToTxn v3. The new protocol (transaction.version
+// 2) uses v5 and v4, and bumps the producer epoch at the end of each transaction.
 constexpr int16_t kOldEnd = 4;
 constexpr int16_t kNewEnd = 5;
 constexpr int32_t kTimeoutMs = 1000;
@@ -164,8 +166,7 @@ TEST_CASE("A new producer aborts its predecessor's transaction", "[transactions]
   CHECK(ProducerOf(shard.Init()) == Producer{100, 2});
 }
 
-TEST_CASE("The old protocol never bumps the epoch to add or verify partitions or to end a transaction",
-          "[transactions]") {
+TEST_CASE("Under the old protocol a producer keeps the same epoch through a whole transaction", "[transactions]") {
   Shard shard;
   const Producer producer = ProducerOf(shard.Init());
   CHECK(ErrorOf(shard.End(producer, true, kOldEnd)) == wire::kInvalidTxnState);
@@ -276,7 +277,7 @@ TEST_CASE("A producer whose epoch is exhausted gets a new producer id", "[transa
   CHECK(shard.Add(next, 4) == wire::kNone);
 }
 
-TEST_CASE("Transactional ids expire when idle or over ids_max, unless they have an open transaction",
+TEST_CASE("A transactional id without an open transaction expires after id_expiration or to make room at ids_max",
           "[transactions]") {
   Shard shard({.id_expiration = absl::Milliseconds(500), .ids_max = 2});
   REQUIRE(shard.Add(ProducerOf(shard.Init())) == wire::kNone);

@@ -122,7 +122,8 @@ TEST_CASE("a peer is reached even if resolving its name takes longer than the co
   CHECK(WaitFor([&] { return a.sink.connects >= 1; }, kLong));
 }
 
-TEST_CASE("messages to a peer use any connection on which that peer identified itself", "[transport][grpc]") {
+TEST_CASE("a peer with an outdated address is reached through a bootstrap connection to the same node",
+          "[transport][grpc]") {
   const uint16_t nobody = MakeListener(0)->port();
   Node a(1);
   auto b = std::make_unique<Node>(2);
@@ -134,8 +135,8 @@ TEST_CASE("messages to a peer use any connection on which that peer identified i
   REQUIRE(WaitFor([&] { return a.sink.connects == 2; }, kLong));
   a.transport->Send(Request(a.identity, two, 1));
   CHECK(WaitFor([&] { return b->sink.messages == 1; }, kLong));
-  // The transport knows node b under two ids: 2, and the bootstrap id -2. So stopping b causes two disconnects, and
-  // restarting it causes two connects.
+  // a's transport knows b both as node 2 and as bootstrap server -2, and reports each event under both ids. Stopping b
+  // therefore counts as two disconnects, and restarting b as two connects.
   b.reset();
   REQUIRE(WaitFor([&] { return a.sink.disconnects == 3; }, kLong));
   b = std::make_unique<Node>(2, port);

@@ -70,7 +70,7 @@ std::string Http2Frame(uint8_t type, uint8_t flags, size_t size) {
          std::string(size, '\1');
 }
 
-TEST_CASE("Each gRPC call over TLS has the principal and the address of its own connection", "[transport]") {
+TEST_CASE("Each gRPC call over TLS carries its caller's principal and address", "[transport]") {
   const TestAuthority authority;
   const auto listener = StartWhoListener(authority.Server(TlsClientAuth::kRequested));
   const auto alice = WhoClient(authority.Client("alice"));
@@ -153,7 +153,7 @@ TEST_CASE("The header limit applies to each header block, however its bytes are 
   }
 }
 
-TEST_CASE("An endless HTTP/2 header closes its connection, and no other", "[transport]") {
+TEST_CASE("The listener closes only the connection that sends an oversized HTTP/2 header", "[transport]") {
   const auto listener = StartWhoListener(std::nullopt);
   const auto client = WhoClient(std::nullopt);
   CHECK_THAT(CallWho(*client, listener->port()).value_or(""), StartsWith(" ipv4:127.0.0.1:"));

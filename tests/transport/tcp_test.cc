@@ -327,7 +327,8 @@ TEST_CASE("F-N13: a TCP peer that doesn't read is cut off", "[transport][tcp]") 
   CHECK(WaitFor([&] { return a.sink.connects >= 2; }));
 }
 
-TEST_CASE("W4: an unauthorized peer learns nothing, and losing authorization disconnects a peer", "[transport][tcp]") {
+TEST_CASE("W4: an unauthorized peer is refused without details and a peer that loses authorization is cut off",
+          "[transport][tcp]") {
   const Speaks speaks = GENERATE(Speaks::kTcp, Speaks::kGrpc);
   std::atomic<bool> allowed{true};
   Peer guarded(2, {.speaks = speaks, .tls = TlsOf("node-2")}, {}, [&](const PeerIntroduction& peer) {
@@ -421,7 +422,8 @@ TEST_CASE("a TCP call completes exactly once when either side goes away", "[tran
   }
 }
 
-TEST_CASE("TCP calls from many threads each complete once while the server and the client stop", "[transport][tcp]") {
+TEST_CASE("every concurrent TCP call completes exactly once even if the server and the client stop",
+          "[transport][tcp]") {
   auto port = std::make_unique<Port>(PortSettings{.port = ReservedPort()});
   port->Start();
   const Endpoint to = port->endpoint();

@@ -51,7 +51,7 @@ int16_t CodeOf(const std::string& bytes, const BatchRules& rules = {}, int16_t v
   return Check(bytes, rules, version).error.code;
 }
 
-TEST_CASE("a partition takes exactly one whole batch (K-L2)", "[wire][batch_check]") {
+TEST_CASE("a Produce request must carry exactly one whole batch per partition (K-L2)", "[wire][batch_check]") {
   const std::string good = MakeBatch({Simple()});
   Batch batch;
   CHECK(TakeProducedBatch(std::nullopt, 9, &batch).code == kInvalidRecord);
@@ -158,9 +158,9 @@ TEST_CASE("keys and timestamps are validated for each record (K-L8, K-L9)", "[wi
   CHECK(early.error.records[0].index == 1);
   CHECK(CodeOf(MakeBatch({Simple(kNow - 11)}), {.timestamp_before_max_ms = 10}) == kInvalidTimestamp);
   CHECK(CodeOf(MakeBatch({Simple(kNow + 2 * kHour)}), {.log_append_time = true}) == kNone);
-  // In a compacted topic, a record without a key causes INVALID_RECORD, whatever its timestamp. But if the batch also
-  // holds a record with a key and a bad timestamp, the error is INVALID_TIMESTAMP.
+  // If one record has both a missing key and a bad timestamp, the missing key decides the error.
   CHECK(CodeOf(MakeBatch({Simple(kNow + 2 * kHour)}), compacted) == kInvalidRecord);
+  // If the two faults are in different records, the bad timestamp decides the error.
   keyed.timestamp = kNow + 2 * kHour;
   CHECK(CodeOf(MakeBatch({Simple(), keyed}), compacted) == kInvalidTimestamp);
 }

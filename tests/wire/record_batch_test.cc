@@ -94,7 +94,7 @@ TEST_CASE("a transaction marker has the same bytes as the marker that Kafka writ
   CHECK(markers == 2);
 }
 
-TEST_CASE("a built batch is read back, with every codec", "[wire][batch]") {
+TEST_CASE("a batch from BatchBuilder can be read back with every codec", "[wire][batch]") {
   for (const Compression compression :
        {Compression::kNone, Compression::kGzip, Compression::kSnappy, Compression::kLz4, Compression::kZstd}) {
     INFO(ToString(compression));
