@@ -122,13 +122,13 @@ struct Follower {
   }
 
   MetadataImagePtr image = MetadataImage::Empty();
-  std::atomic<int> gone{0};
-  std::atomic<int> lookups{0};  // the client looks up the leader once per connection attempt
+  std::atomic<int> gone{0};     // how often the client has reported the leader as dead
+  std::atomic<int> lookups{0};  // counts connection attempts: the client reads the image once per attempt
   const std::unique_ptr<net::IoThreads> threads = *net::IoThreads::Start();
   std::unique_ptr<ReplicaClient> client;
 };
 
-TEST_CASE("A follower fetches from the broker that the metadata names", "[kafka]") {
+TEST_CASE("A follower finds the leader's address in the metadata and fetches over one connection", "[kafka]") {
   Leader leader;
   Follower follower;
   follower.Knows(leader.server.port());
@@ -175,7 +175,7 @@ TEST_CASE("Up to 64 consumer reads can wait concurrently, and each completes exa
   AnswerHeard<wire::FetchResponse> one_more;
   follower.client->Read(kLeader, Fetch(64), absl::Minutes(5), one_more.Done());
   CHECK(ReasonOf(one_more.Wait().status()) == Reason::kOverloaded);
-  // A response frees a slot for the next request.
+  // The leader responds to one of the 64 reads, which makes room for a new read.
   {
     const std::lock_guard<std::mutex> lock(leader.mutex);
     std::move(leader.kept.front())({});
@@ -228,6 +228,7 @@ TEST_CASE("A leader's death is detected, and the client reconnects when the lead
   CHECK(back.Wait().ok());
 }
 
+// Watch(broker, after) connects once `after` has passed, and keeps the connection open to notice the broker's death.
 TEST_CASE("Watch detects a broker's death while no request is in flight, and tries to reconnect", "[kafka]") {
   auto leader = std::make_unique<Leader>();
   const uint16_t port = leader->server.port();
@@ -291,7 +292,7 @@ TEST_CASE("A call fails if the broker is unknown or the client has stopped", "[k
   CHECK(ReasonOf(stopped.Wait().status()) == Reason::kShuttingDown);
 }
 
-TEST_CASE("A call of Watch reports a dead broker again, even while a fetch waits to reconnect", "[kafka]") {
+TEST_CASE("Watch reports a dead broker a second time, even during a fetch's reconnect backoff", "[kafka]") {
   auto leader = std::make_unique<Leader>();
   Follower follower;
   follower.Knows(leader->server.port());
@@ -303,7 +304,7 @@ TEST_CASE("A call of Watch reports a dead broker again, even while a fetch waits
   REQUIRE(fetches());
   leader.reset();
   REQUIRE(WaitUntil([&] { return follower.gone == 1; }, absl::Seconds(10)));
-  for (int i = 0; i < 4; ++i) REQUIRE_FALSE(fetches());  // the backoff grows
+  for (int i = 0; i < 4; ++i) REQUIRE_FALSE(fetches());  // each failure lengthens the reconnect backoff
   AnswerHeard<wire::FetchResponse> waiting;
   follower.client->Fetch(kLeader, Fetch(2), absl::Seconds(20), waiting.Done());
   follower.client->Watch(kLeader, absl::ZeroDuration());

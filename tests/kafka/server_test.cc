@@ -178,7 +178,7 @@ TEST_CASE("Responses that complete inside nested send scopes are all sent, in re
   for (int i = 0; i < kInFlight; ++i) CHECK(client.Receive<ProduceResponse>(kProduceVersion, i).throttle_time_ms == i);
 }
 
-TEST_CASE("A thread that has reached its send limit leaves the other responses to the I/O threads", "[kafka]") {
+TEST_CASE("A thread sends responses up to its SendScope's limit and leaves the rest to the I/O threads", "[kafka]") {
   const SendScope::Limit limit = GENERATE(SendScope::Limit{.sends = 1}, SendScope::Limit{.bytes = 20});
   Parked parked;
   TestPort port(parked.Table());
@@ -189,7 +189,7 @@ TEST_CASE("A thread that has reached its send limit leaves the other responses t
   for (const int id : {2, 3}) second.Send(Produce(id), kProduceVersion, id);
   REQUIRE(WaitUntil([&] { return parked.count() == 3; }, absl::Seconds(20)));
 
-  // A SendScope lets the thread that completes requests send a limited number of the responses itself. The I/O threads
+  // Inside a SendScope, a thread that completes requests also sends their responses, up to `limit`. The I/O threads
   // send the rest. Block the I/O threads, so that the clients get only the responses that the test's thread sends.
   std::promise<void> unblock;
   const std::shared_future<void> unblocked = unblock.get_future().share();
@@ -240,7 +240,7 @@ TEST_CASE("K-B1: a request that can't be served closes the connection without a 
   SECTION("a body that ends early") { client.Write(std::string("\0\0\0\x0b\0\x03\0\x01\0\0\0\x01\xff\xff\x01", 15)); }
   SECTION("a frame without room for a header") { client.Write(std::string("\0\0\0\x02\0\x03", 6)); }
   SECTION("too large a frame") { client.Write(std::string("\0\0\x27\x11\0\x03", 6)); }
-  SECTION("two gigabytes") { client.Write(std::string("\x7f\xff\xff\xff\0\x03", 6)); }
+  SECTION("a length prefix of two gigabytes") { client.Write(std::string("\x7f\xff\xff\xff\0\x03", 6)); }
   CHECK(client.IsClosed());
   CHECK(WaitUntil([&] { return log->Count("event=connection_closed") == 1; }, absl::Seconds(10)));
   CHECK(port.server->counters().refused_requests == 1);
@@ -343,7 +343,8 @@ TEST_CASE("F-X06: connections are limited, in total and for one address", "[kafk
   ServerOptions options;
   SECTION("in total") { options.connections_max = 2; }
   SECTION("for one address") { options.connections_per_address_max = 2; }
-  // The per-address limit defaults to half of the total, which would allow only one connection.
+  // All clients here share one address. By default an address gets half of `connections_max`, which would be only 1 in
+  // the section "in total". Raise the per-address limit, so that this section reaches the total limit.
   if (options.connections_max == 2) options.connections_per_address_max = 2;
   TestPort port(parked.Table(), options);
   auto first = std::make_unique<TestClient>(port.port());
@@ -360,8 +361,7 @@ TEST_CASE("F-X06: connections are limited, in total and for one address", "[kafk
   fourth.Ask<MetadataResponse>(MetadataRequest(), 9);
 }
 
-TEST_CASE("Connections to a broker wait until its listener opens, so that no client gets incomplete metadata",
-          "[kafka]") {
+TEST_CASE("A starting broker serves no connection before Open, so that no client gets incomplete metadata", "[kafka]") {
   Parked parked;
   ServerOptions options;
   options.waits_for_open = true;
@@ -379,13 +379,13 @@ TEST_CASE("Connections to a broker wait until its listener opens, so that no cli
   gone.Send(MetadataRequest(), 9, 1);
   REQUIRE(WaitUntil([&] { return port.loop->counters().handed_over == 2; }, absl::Seconds(10)));
   CHECK(port.server->counters().live == 0);
-  SECTION("the listener opens") {
+  SECTION("Open is called") {
     port.server->Open();
     early.Receive<MetadataResponse>(9, 1);
     TestClient late(port.port());
     late.Ask<MetadataResponse>(MetadataRequest(), 9);
   }
-  SECTION("the server stops first") {
+  SECTION("the server stops before Open is called") {
     port.Stop(absl::Seconds(10));
     CHECK(early.IsClosed());
   }

@@ -129,7 +129,7 @@ TEST_CASE("A topic that appears twice in a request gets a single error entry", "
   CHECK(grown.results[0].error_code == wire::kInvalidRequest);
 }
 
-TEST_CASE("DescribeQuorum shows the metadata log and nothing else", "[kafka]") {
+TEST_CASE("DescribeQuorum describes the metadata partition and treats all other partitions as unknown", "[kafka]") {
   SmallCluster cluster({1});
   cluster.requests.On<requests::DescribeQuorumRequest>([](const auto&, const CallContext&) {
     QuorumDescription quorum;

@@ -55,7 +55,7 @@ TEST_CASE("the fast codec encodes partition records exactly as protobuf does") {
     message.DiscardUnknownFields();
     REQUIRE(message.SerializeAsString() == bytes.substr(1));
     const auto decoded = DecodePartitionRecord(bytes);
-    // The fast decoder declines a record with an id of 2^30 or more, and DecodeRecord then uses protobuf.
+    // The fast decoder returns nullopt for a record with an id of 2^30 or more. DecodeRecord then uses protobuf.
     if (decoded.has_value()) REQUIRE(*decoded == record);
     const auto general = DecodeRecord(bytes);
     REQUIRE(general.ok());
@@ -63,7 +63,7 @@ TEST_CASE("the fast codec encodes partition records exactly as protobuf does") {
   }
 }
 
-TEST_CASE("F-P12: a damaged partition record decodes only if it is the exact encoding of another record") {
+TEST_CASE("F-P12: the fast codec rejects damaged bytes unless they happen to be a valid record's exact encoding") {
   Draw draw(2);
   int taken = 0;
   for (int i = 0; i < 2000; ++i) {

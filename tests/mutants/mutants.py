@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Manages the mutation tests' bugs. Each bug is a patch that adds a QUORATE_MUTANT switch to a copy of lib/.
+"""Manages the bugs that the mutation tests seed on purpose.
+
+Each bug is a patch for a copy of lib/. The patch guards the faulty code with a "switch": a condition such as
+QUORATE_MUTANT("M-25"), which is true only while a test enables that bug.
 
   mutants.py refresh            updates the patches after a change of lib/
   mutants.py check              checks that each patch applies exactly, and that each bug has a patch
@@ -70,7 +73,7 @@ class Hunk:
 def rank(hunk: Hunk, source: Sequence[str]) -> list[tuple[int, int]]:
     """Returns the two best places for a hunk, each as (index of the first line, number of matching context lines).
 
-    A place must match the lines that the hunk changes exactly. It need not match the context lines.
+    At such a place, the source must contain the hunk's '-' lines exactly. The context lines may differ.
     """
     old = hunk.old()
     before, behind = hunk.margins()
@@ -170,7 +173,7 @@ class Series:
         return "\n".join(lines + source[at:])
 
     def write(self, directory: Path, paths: Sequence[str]) -> None:
-        """Writes the patched sources. An unchanged copy keeps its modification time, so that it isn't recompiled."""
+        """Writes the patched sources. Skips a copy that is already up to date, so that it isn't recompiled."""
         for path in paths:
             text = self.seeded(path)
             copy = directory / path

@@ -36,7 +36,8 @@ TEST_CASE("Only one reader at a time may exceed the byte budget to finish a part
   CHECK_FALSE(budget.EnterOrWait(&b, true, [&woken] { ++woken; }));
   budget.Leave(&b);
   CHECK(woken == 0);
-  // Reader `a` completes its frame. Once that frame is freed, `b` may finish its own frame despite the full budget.
+  // Reader `a` completes its frame, whose 30 bytes are held by `above`. The right to exceed the budget passes to `b`
+  // only after `above` is destroyed.
   auto above = std::make_unique<BudgetShare>(&budget, 30);
   budget.EndFrame(&a, above.get());
   CHECK_FALSE(budget.EnterOrWait(&a, true, [] {}));

@@ -16,8 +16,8 @@
 namespace quorate::net {
 namespace {
 
-// Feeds `bytes` to the reader as a connection does. The first bytes go directly into the incomplete frame's buffer, and
-// the rest are passed to Next(). Returns the completed frames.
+// Feeds `bytes` to the reader as a connection does, and returns the completed frames. If the reader holds a partial
+// frame, the first bytes go directly into that frame's buffer. The remaining bytes are passed to Next().
 std::vector<std::string> Feed(FrameReader* reader, absl::string_view bytes) {
   const absl::Span<char> space = reader->Space();
   const size_t in_place = std::min(space.size(), bytes.size());
@@ -162,7 +162,8 @@ TEST_CASE("A frame's memory outlives its reader", "[net]") {
 }
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // sanitizers need terabytes of address space
-// Runs in a separate process, because the memory limit applies to a whole process.
+// Returns 0 if the reader reports that it is out of memory. Call it in a child process, because it limits the memory of
+// the whole process.
 int ReadWithoutMemory() {
   const rlimit little{256u << 20, 256u << 20};
   if (::setrlimit(RLIMIT_AS, &little) != 0) return 10;

@@ -155,13 +155,13 @@ TEST_CASE("A stream reports why its connection closed", "[net]") {
     end.Write(std::string("\x7f\xff\xff\xff", 4));
     CHECK(absl::IsInvalidArgument(closed(&end)));
   }
-  SECTION("half a frame") {
+  SECTION("the peer hangs up in the middle of a frame") {
     End end(threads->Next(), options);
     end.Write(std::string("\0\0\0\x09half", 8));
     end.HangUp();
     CHECK(absl::IsUnavailable(closed(&end)));
   }
-  SECTION("silence") {
+  SECTION("the peer sends nothing") {
     options.idle_max = absl::Milliseconds(50);
     End silent(threads->Next(), options);
     CHECK(absl::IsDeadlineExceeded(closed(&silent)));
@@ -172,7 +172,7 @@ TEST_CASE("A stream reports why its connection closed", "[net]") {
     half.Write(std::string("\0\0\0\x09half", 8));
     CHECK(absl::IsAborted(closed(&half)));
   }
-  SECTION("closed after sending") {
+  SECTION("CloseWhenSent sends all output first") {
     End end(threads->Next(), options);
     const std::string much(3 << 20, 'x');
     end.stream->Send({InMemory(much)});
@@ -180,7 +180,7 @@ TEST_CASE("A stream reports why its connection closed", "[net]") {
     CHECK(end.Read(much.size() + 1) == much);
     CHECK(absl::IsAborted(closed(&end)));
   }
-  SECTION("closed after sending: unread input causes no connection reset") {
+  SECTION("CloseWhenSent doesn't reset the connection even if some input is unread") {
     End end(threads->Next(), options);
     end.recorder->one_by_one = true;
     end.Write(Framed("taken") + Framed("not taken"));
@@ -239,7 +239,8 @@ TEST_CASE("Sockets aren't read while the byte budget is full, and reading resume
   CHECK(WaitUntil([&] { return budget.used() == 0; }, absl::Seconds(10)));
 }
 
-TEST_CASE("A stalled frame that fills the byte budget doesn't block small frames, and eventually times out", "[net]") {
+// A peer sends most of a large frame and then stalls. The partial frame fills the byte budget that all streams share.
+TEST_CASE("A stalled frame doesn't block other streams' small frames, and eventually times out", "[net]") {
   const auto threads = *IoThreads::Start(2);
   ByteBudget budget(100'000);
   FrameStreamOptions options;

@@ -16,7 +16,7 @@ TEST_CASE("FrameReader detects a Fill() past the end of the frame") {
   CHECK(Breaks("arrived_ == length_", [&] { CHECK_FALSE(reader.Next(&bytes).ok()); }));
 }
 
-TEST_CASE("A BudgetShare may exceed the byte budget for only one frame at a time") {
+TEST_CASE("ByteBudget detects an EndFrame() with a share that already holds another over-budget frame") {
   ByteBudget first(0);
   ByteBudget second(0);
   BudgetShare share(&first, 10);

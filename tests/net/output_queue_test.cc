@@ -75,8 +75,7 @@ TEST_CASE("Output larger than kTurnBytes takes several WriteTo calls, and arrive
   std::string body;
   for (int i = 0; body.size() < 3 * OutputQueue::kTurnBytes; ++i) body += std::to_string(i);
   Pair pair;
-  // Enlarge the send buffer, so that the first WriteTo stops at kTurnBytes rather than at a full socket. The system may
-  // grant a smaller buffer.
+  // Enlarge the send buffer, so that the first WriteTo stops at kTurnBytes rather than at a full socket.
   const int buffer_bytes = 4 * OutputQueue::kTurnBytes;
   ::setsockopt(pair.fds[0], SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof(buffer_bytes));
   OutputQueue queue;
@@ -133,9 +132,9 @@ TEST_CASE("Sending a file to a closed socket leaves the thread's signals as they
   REQUIRE(file->WriteAt(0, {&bytes, 1}).ok());
   bool blocked = true;
   bool pending = false;
-  SECTION("SIGPIPE is unblocked, so it would end the process") { blocked = false; }
+  SECTION("SIGPIPE is unblocked, so raising it would end the process") { blocked = false; }
   SECTION("SIGPIPE is blocked") {}
-  SECTION("a SIGPIPE of the application is pending") { pending = true; }
+  SECTION("SIGPIPE is blocked and already pending") { pending = true; }
   sigset_t pipe;
   sigset_t original;
   sigemptyset(&pipe);

@@ -85,7 +85,7 @@ class TlsEnd final : public FrameReceiver {
   }
   // Waits for the frame with this index and returns it. If the stream closes first, returns the reason.
   std::string Await(size_t index) {
-    std::string result = "nothing came";
+    std::string result = "timed out waiting for a frame";
     WaitUntil(
         [&] {
           const std::lock_guard<std::mutex> lock(mutex_);
@@ -215,7 +215,7 @@ TEST_CASE("A client's certificate gives its principal, and both sides learn why 
   CHECK(port.loop->counters().handed_over == 1);
 }
 
-TEST_CASE("A server verifies an optional client certificate, and ignores the certificate if it requested none",
+TEST_CASE("A client's certificate is verified if client authentication is optional, and ignored if it is off",
           "[net]") {
   const TestAuthority authority;
   TlsPort requested(authority.Server(TlsClientAuth::kRequested));
@@ -363,7 +363,7 @@ TEST_CASE("Encrypted bytes count as unsent until the socket takes them, and a co
   ::close(ends[1]);
 }
 
-TEST_CASE("A changed file is loaded for new connections, and a bad file leaves the old certificate in use", "[net]") {
+TEST_CASE("New connections use a replaced key store, and an invalid one leaves the old certificate in use", "[net]") {
   const TestAuthority authority;
   const TestAuthority successor("successor");
   const cli::TempDir dir;
@@ -396,7 +396,8 @@ TEST_CASE("A changed file is loaded for new connections, and a bad file leaves t
   CHECK(open->Await(1) == "still there");
 }
 
-TEST_CASE("A mutual-TLS or cluster listener refuses a reload that would leave its own certificate untrusted", "[net]") {
+// This check applies only to a listener that requires client certificates or that connects the cluster's nodes.
+TEST_CASE("A reload is refused if the new trust store would reject the listener's own certificate", "[net]") {
   const TlsClientAuth client_auth = GENERATE(TlsClientAuth::kNone, TlsClientAuth::kRequested, TlsClientAuth::kRequired);
   const TestAuthority authority;
   const TestAuthority successor("successor");

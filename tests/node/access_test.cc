@@ -1,4 +1,8 @@
 // Tests authorization for users who have only some permissions. The tests cover Kafka's APIs and quorate's own RPCs.
+//
+// GuardedCluster has three nodes and the topics "open" and "secret". The user "node" is a super user. The other users
+// have only the ACLs that a test grants. Kafka's error codes 29, 30 and 31 mean that authorization failed for a topic,
+// a group and the cluster respectively.
 #include <string>
 #include <vector>
 
@@ -80,6 +84,7 @@ TEST_CASE("W2: the controller authorizes the original client, and accepts a forw
   CHECK(created.topics.at(1).topic_config_error_code == 29);
   CHECK(created.topics.at(1).configs->empty());
 
+  // Sends CreateTopics as a forwarded request. `envelope` is the payload's prefix, which names the original client.
   const auto forward = [&](const std::string& sender, const Endpoint& to, const std::string& envelope) {
     std::string payload = envelope + requests::EncodeCreateTopics({{{.name = "forged"}}});
     requests::MarkForwarded(&payload);
@@ -93,7 +98,7 @@ TEST_CASE("W2: the controller authorizes the original client, and accepts a forw
   CHECK(forward("ann", port, as_super_user) == 31);
   CHECK(forward("node", cluster.Clients(controller), as_super_user) == 31);
   CHECK(forward("node", port, requests::EncodeEnvelope(client)) == 29);
-  // The envelope is the prefix that identifies a forwarded request's client. Older releases send no envelope.
+  // Older releases forward requests without an envelope. The controller refuses those, because the client is unknown.
   CHECK(forward("node", port, "") == 31);
   for (size_t size = 2; size < as_super_user.size(); ++size) {
     CHECK_FALSE(cluster.CallAs("node", port, requests::kDescribeQuorum, as_super_user.substr(0, size)).ok());
@@ -249,7 +254,8 @@ TEST_CASE("W12: in-process clients have their node's rights on every broker, and
     cluster.Crash(node);
     cluster.At(node).options.security.authorizer.allow_everyone_if_no_acl_found = true;
   }
-  // Without a quorum, node 1 can't load its ACLs. It must not fall back on allow.everyone.if.no.acl.found.
+  // Node 1 restarts alone, and can't load its ACLs without a quorum. It must refuse "eve" for now, although
+  // allow.everyone.if.no.acl.found is true.
   REQUIRE(cluster.Start(1).ok());
   CHECK_FALSE(cluster.TryAs<wire::FetchResponse>("eve", 1, fetch).ok());
   CHECK(IsRetriable(cluster.CallAs("eve", cluster.Controllers(1), requests::kTransferLeadership, "").status()));

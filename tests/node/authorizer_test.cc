@@ -61,6 +61,7 @@ AclBinding OnTopic(std::string name, std::string principal, Op operation, bool a
           allows ? AclPermission::kAllow : AclPermission::kDeny};
 }
 
+// For example, allowing READ also allows DESCRIBE, but denying READ doesn't deny DESCRIBE.
 TEST_CASE("Only ALLOW ACLs imply other operations, and DENY overrides ALLOW", "[security]") {
   const Resource topic = Resource::Topic("t");
   CHECK(Judge({OnTopic("t", "User:a", Op::kRead)}).Of("User:a").OperationsOn(topic) == 264);
@@ -106,7 +107,8 @@ TEST_CASE("An ACL's host matches an address in every spelling", "[security]") {
   CHECK_FALSE(allows("0.0.0.0/0", "in-process"));
 }
 
-TEST_CASE("AllowsOnSome accepts an ALLOW ACL unless a DENY ACL covers all of the same topics", "[security]") {
+// AllowsOnSome tells whether a user may perform an operation on at least one topic.
+TEST_CASE("AllowsOnSome ignores an ALLOW ACL whose topics are all covered by a DENY ACL", "[security]") {
   const auto may_write = [](std::vector<AclBinding> acls) {
     return Judge(std::move(acls)).Of("User:a").AllowsOnSome(Op::kWrite, AclResourceType::kTopic);
   };
@@ -118,7 +120,7 @@ TEST_CASE("AllowsOnSome accepts an ALLOW ACL unless a DENY ACL covers all of the
   CHECK_FALSE(may_write({OnTopic("t", "User:a", Op::kRead), OnTopic("t", "User:b", Op::kWrite)}));
 }
 
-TEST_CASE("The index agrees with a scan of all ACLs", "[security]") {
+TEST_CASE("The authorizer's indexed lookup agrees with a scan of all ACLs", "[security]") {
   std::mt19937 random(7);
   const auto any = [&](const auto& values) { return values[random() % std::size(values)]; };
   const char* const names[] = {"*", "a", "a+", "ab", "ab+", "abc", "b+", "*+"};

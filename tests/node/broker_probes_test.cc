@@ -10,7 +10,7 @@ namespace {
 
 using testing::HangingExecutors;
 
-TEST_CASE("A broker that falls silent loses its partitions within two seconds, and gets back into their ISRs") {
+TEST_CASE("A broker that is cut off leaves all ISRs within two seconds, and rejoins them when it reconnects") {
   const bool is_controller = GENERATE(false, true);
   RecordsCluster cluster(3);
   cluster.StartAll();
@@ -34,11 +34,13 @@ TEST_CASE("A broker that falls silent loses its partitions within two seconds, a
     record.value = "v";
     return cluster.Send(*producer, record).ok();
   };
-  for (int32_t p = 0; p < 2; ++p) REQUIRE(write(p));  // the third partition gets no write, so no broker opens it
+  // Leave partition 2 empty, so that the test also covers a partition that no broker has opened yet.
+  for (int32_t p = 0; p < 2; ++p) REQUIRE(write(p));
   CHECK_FALSE(cluster.Await([&] { return !all([](const PartitionInfo& p) { return p.partition_epoch == 0; }); },
                             absl::Seconds(10)));
 
-  if (GENERATE(false, true)) {  // first all nodes freeze for 5 s; that must not delay the later failure detection
+  // In one variant, a jump of the clock freezes all nodes for 5 s. Failure detection must be just as fast afterwards.
+  if (GENERATE(false, true)) {
     cluster.clock().Advance(absl::Seconds(5));
     CHECK_FALSE(cluster.Await([] { return false; }, absl::Seconds(6)));
     REQUIRE(cluster.Await([&] { return all([](const PartitionInfo& p) { return p.isr.size() == 3; }); }));
@@ -66,7 +68,7 @@ TEST_CASE("A broker that falls silent loses its partitions within two seconds, a
   CHECK(cluster.Await([&] { return all([](const PartitionInfo& p) { return p.isr.size() == 3; }); }, absl::Minutes(2)));
 }
 
-TEST_CASE("A broker whose disk hangs loses a partition that has no records yet") {
+TEST_CASE("A leader whose disk hangs is removed from the ISR even if the partition is still empty") {
   RecordsCluster cluster(3, 1, /*brokers_only=*/1);
   auto executors = std::make_unique<HangingExecutors>(&cluster.executor(),
                                                       GENERATE(as<std::string>(), "quorate-journal", "quorate-log"));
@@ -90,7 +92,10 @@ TEST_CASE("A broker whose disk hangs loses a partition that has no records yet")
   CHECK(cluster.Await([&] { return cluster.Partition(1, "t", led)->isr.size() == 3; }, absl::Minutes(1)));
 }
 
-TEST_CASE("A deposed leader whose metadata log hangs doesn't tell a consumer that there are no new records") {
+// 1. Node 4 leads a partition. Its metadata log hangs, and the partition gets a new leader.
+// 2. Node 4 doesn't learn of that change, so its own metadata still shows it as the leader.
+// 3. A read at node 4 must fail. An empty response would hide any records that the new leader has accepted.
+TEST_CASE("A deposed leader whose metadata log hangs stops serving consumers") {
   RecordsCluster cluster(3, 1, /*brokers_only=*/1);
   auto executors = std::make_unique<HangingExecutors>(&cluster.executor(), "quorate-log");
   HangingExecutors& disk = *executors;
@@ -142,7 +147,10 @@ TEST_CASE("Consumers are still served if the disks of all brokers hang at once")
   for (HangingExecutors* disk : disks) disk->Resume();
 }
 
-TEST_CASE("With a short lag timeout, a broker whose client port is cut stays in the ISR until its probes stop") {
+// 1. One broker's client port becomes unreachable, but the broker still sends probes, which show that it is alive.
+// 2. The other brokers don't report it as failed. (They would if replica.lag.time.max.ms were above 5 s.)
+// 3. The broker crashes, so its probes stop. It must then leave the ISR within two seconds.
+TEST_CASE("With a short lag timeout, an unreachable broker stays in the ISR while it still sends probes") {
   RecordsCluster cluster(3);
   cluster.Configure([](NodeOptions& options) { options.broker.replica_lag_time_max = absl::Seconds(4); });
   cluster.StartAll();
