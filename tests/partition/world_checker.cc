@@ -29,9 +29,10 @@ void WorldReferee::Check(int id) {
     Complain(absl::StrCat("node ", id, " violates start <= last stable <= high watermark <= end, or durable <= end"));
   }
   if (!replica.open()) return;
-  // A leader must have applied every DeleteRecords that was acknowledged in its own epoch or earlier. A fenced broker
-  // that still believes that it leads may miss later deletions, because they don't wait for it (as in Kafka). A client
-  // that knows the later epoch gets UNKNOWN_LEADER_EPOCH from that broker, and so can't read the deleted records.
+  // A leader must have applied every DeleteRecords that was acknowledged in its own epoch or earlier. Later epochs are
+  // exempt, as in Kafka. For example, a fenced broker still acts as the leader of epoch 4. The leader of epoch 5
+  // deletes records without waiting for the fenced broker. A client that knows epoch 5 still can't read the deleted
+  // records, because the fenced broker answers that client with UNKNOWN_LEADER_EPOCH.
   if (replica.role() == Replica::Role::kLeader && replica.start() < deleted_below(replica.assignment().leader_epoch)) {
     Complain(absl::StrCat("leader ", id, " exposes deleted records from offset ", replica.start().value(), " on"));
   }

@@ -17,12 +17,13 @@ void WorldClients::Produce(int producer) {
   // The leader remembers only a producer's last five batches when it checks for duplicates. So, like a real client, the
   // producer stays within five batches of its oldest unacknowledged batch.
   if (!self.open.empty() && self.batches - self.open.front().number >= kInFlightMax) return;
-  // The producer sends its second batch only after the first is acknowledged. Unlike a real connection, the simulated
-  // network reorders messages. If batch 2 arrived first, a non-empty partition would accept it, because an unknown
-  // producer may start at any sequence number (K-I5). The leader would then reject batch 1 forever.
+  // The producer sends batch 2 only after batch 1 is acknowledged. Otherwise, this could happen:
+  // 1. Batch 2 overtakes batch 1. Unlike a real connection, the simulated network reorders messages.
+  // 2. The leader accepts batch 2. On a non-empty partition, an unknown producer may start at any sequence (K-I5).
+  // 3. The leader rejects batch 1 as out of order, on every retry.
   //
-  // With `deletes_records`, the producer always sends one batch at a time. A deletion can make the leader forget the
-  // producer, and the same problem could then hit any batch.
+  // A deletion can make the leader forget the producer, so these steps could then happen with any two batches. With
+  // `deletes_records`, the producer therefore always sends one batch at a time.
   if ((self.batches == 1 || stage_.options.deletes_records) && !self.open.empty()) return;
   Batch batch;
   batch.number = self.batches++;

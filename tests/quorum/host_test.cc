@@ -157,7 +157,7 @@ TEST_CASE("a null callback is allowed, and its result is dropped", "[quorum][hos
   CHECK(host.node->Shutdown(absl::Seconds(5)).ok());
 }
 
-TEST_CASE("Shutdown in a callback is refused, and the node goes on", "[quorum][host]") {
+TEST_CASE("Shutdown is refused inside a callback, and the node keeps running", "[quorum][host]") {
   Host host;
   std::promise<absl::Status> on_fault;
   host.dependencies.on_fault = [&](const absl::Status&) { on_fault.set_value(host.node->Shutdown(absl::Seconds(1))); };
@@ -193,7 +193,7 @@ TEST_CASE("after a callback destroys its node, the node stops and no longer call
   host.Lead();
   std::promise<int> gone;
   std::promise<absl::Status> pending;
-  SECTION("in a completion") {
+  SECTION("in the callback of a read") {
     host.node->ReadBarrier(absl::Seconds(5), [&](const absl::StatusOr<Offset>&) {
       host.node->Propose({.records = {"y"}}, [&](const absl::StatusOr<Proposed>& r) { pending.set_value(r.status()); });
       host.node.reset();
@@ -235,8 +235,7 @@ TEST_CASE("F-H02: no success callback runs while Apply is stuck", "[quorum][host
   while (!host.machine.inside) std::this_thread::yield();
   for (int i = 0; i < 10; ++i) {
     host.node->ReadStale([&](LogPosition) { count(absl::OkStatus()); });
-    // These calls don't depend on any new record. Even so, their callbacks must not report success while Apply is
-    // stuck.
+    // Neither call needs the stuck record "y". Even so, neither may report success until Apply returns.
     host.node->TakeSnapshot([&](const auto& r) { count(r.status()); });
     host.node->TransferLeadership(NodeId(1), kPatience, [&](const auto& r) { count(r); });
   }
@@ -254,7 +253,7 @@ TEST_CASE("F-H02: no success callback runs while Apply is stuck", "[quorum][host
   CHECK(beside == 0);
 }
 
-TEST_CASE("Shutdown waits only for the running Apply call, and names that call in the log", "[quorum][host]") {
+TEST_CASE("Shutdown logs that it waits for the running Apply call, and skips the queued calls", "[quorum][host]") {
   Host host;
   host.Lead();
   std::atomic<bool> hold{true};
@@ -278,7 +277,7 @@ TEST_CASE("Shutdown waits only for the running Apply call, and names that call i
   CHECK(entered == 1);
 }
 
-TEST_CASE("Shutdown also logs when it waits for a SnapshotSource", "[quorum][host]") {
+TEST_CASE("Shutdown logs when it waits for a SnapshotSource", "[quorum][host]") {
   Host host;
   host.dependencies.snapshots = NewMemorySnapshotStore();
   std::atomic<bool> entered{false};

@@ -50,7 +50,7 @@ TEST_CASE("A new kind of record is refused until all voters can read it, so no m
     cluster.Crash(updated);
     StartProgram(cluster, updated, 2);
     if (updated == 3) break;
-    // Member 3 isn't updated yet. It reports application version 0, so LowestHostVersion names member 3.
+    // Member 3 is updated last. Until then, it runs application version 0, which is the lowest in the quorum.
     for (int id = 1; id <= 3; ++id) {
       CHECK(AwaitLowest(cluster, id, {0, NodeId(3), id == 3 ? Source::kItself : Source::kConnected}));
     }
@@ -66,7 +66,7 @@ TEST_CASE("A new kind of record is refused until all voters can read it, so no m
   }
 }
 
-TEST_CASE("LowestHostVersion reports how the member's version is known", "[quorum]") {
+TEST_CASE("LowestHostVersion names the voter with the lowest version and the source of that information", "[quorum]") {
   QuorumCluster cluster(3);
   StartProgram(cluster, 1, 2);
   CHECK(cluster.At(1).node->LowestHostVersion() == HostVersion{0, NodeId(2), Source::kNotHeard});

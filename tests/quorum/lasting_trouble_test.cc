@@ -55,7 +55,8 @@ struct LastRecord : QuorumCluster {
     Crash(lagging);
     REQUIRE(Propose(leader, {"20"}).ok());
   }
-  // Checks that every member has all committed records.
+  // Commits one more record, and checks that no running member lacks a record. The state machine adds up the records:
+  // 1 + 20 + 300 = 321.
   void CheckNothingLost() {
     REQUIRE(Await([&] { return Leader() != 0; }, absl::Minutes(1)));
     REQUIRE(Propose(Leader(), {"300"}).ok());
@@ -77,7 +78,8 @@ TEST_CASE("R-05: a voter with a corrupt last batch doesn't vote for a candidate 
   const std::string segment = storage::JoinPath("/data", storage::SegmentName(Offset(0)));
   const std::string bytes = files.Contents(segment);
   const size_t end = bytes.find_last_not_of('\0');
-  // The damage hits the last record's payload, its epoch, or the previous frame's checksum.
+  // `back` selects the byte to corrupt. 0 is in the last record's payload, 29 is in that record's epoch, and 55 is in
+  // the checksum of the previous log frame.
   const size_t back = GENERATE(0, 29, 55);
   INFO(back << " bytes before the end");
   files.FlipBit(segment, (end - back) * 8 + 1);
@@ -125,7 +127,8 @@ TEST_CASE("a voter that returns with an empty disk votes for no candidate that h
   CHECK_FALSE(cluster.Await([&] { return cluster.Leader() != 0; }, absl::Seconds(30)));
   REQUIRE(cluster.Start(cluster.leader).ok());
   cluster.CheckNothingLost();
-  // The reformatted voter has caught up, so it may vote again. The next election needs its vote.
+  // The reformatted voter has caught up, so it may vote again. With the original leader down, an election succeeds only
+  // if that voter takes part.
   cluster.executor().RunFor(absl::Seconds(1));
   cluster.Crash(cluster.leader);
   REQUIRE(cluster.Await([&] { return cluster.Leader() != 0; }));

@@ -70,7 +70,7 @@ TEST_CASE("A static voter recovers if it loses its disk before the voter set has
   CHECK(cluster.At(victim).fault == absl::OkStatus());
 }
 
-TEST_CASE("One survivor forms a new quorum, which fences the other nodes until they rejoin", "[quorum]") {
+TEST_CASE("After one survivor forms a new quorum, the other nodes stay fenced until they rejoin", "[quorum]") {
   QuorumCluster cluster(3);
   MakeStatic(cluster);
   cluster.StartAll();
@@ -79,8 +79,9 @@ TEST_CASE("One survivor forms a new quorum, which fences the other nodes until t
   REQUIRE(cluster.Read(1).ok());
   CHECK(ReasonOf(FormNewQuorum(StorageOfMember(cluster, 1)).status()) == Reason::kInUse);
   cluster.Crash(1);
-  // Node 2 gets a committed record that the new quorum will lack. In one variant, node 2 also takes a snapshot. Node 3
-  // loses its disk.
+  // 1. While node 1 is down, nodes 2 and 3 commit the record "1000". In one variant, node 2 also takes a snapshot.
+  // 2. Nodes 2 and 3 crash, and node 3 loses its disk.
+  // 3. The operator forms a new quorum from node 1, whose log lacks "1000".
   REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"1000"}).ok());
   REQUIRE(cluster.Read(2).ok());
   if (GENERATE(false, true)) REQUIRE(cluster.TakeSnapshot(2).ok());
@@ -120,7 +121,7 @@ TEST_CASE("One survivor forms a new quorum, which fences the other nodes until t
 }
 
 TEST_CASE("Quorums that are formed from identical data directories begin in different epochs", "[quorum]") {
-  // The epochs are random. The chance that all four are equal is 2^-51.
+  // FormNewQuorum picks a random epoch. The test fails only if all four epochs are equal, which has a chance of 2^-51.
   std::vector<Epoch> epochs;
   for (int copy = 0; copy < 4; ++copy) {
     QuorumCluster cluster(1);

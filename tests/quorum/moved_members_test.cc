@@ -8,7 +8,7 @@
 namespace quorate::quorum {
 namespace {
 
-TEST_CASE("All members come back under other addresses, and find each other by their bootstrap servers", "[quorum]") {
+TEST_CASE("All members restart at new addresses, and find each other through the bootstrap servers", "[quorum]") {
   QuorumCluster cluster(3);
   cluster.StartAll();
   REQUIRE(cluster.AwaitLeader() != 0);

@@ -56,14 +56,14 @@ TEST_CASE("M-30: any later leader returns the original response to a repeated pr
   CHECK(cluster.At(leader).machine->sum == 13);
   CHECK(OpenSessionAt(cluster, leader).ok());
 
-  // The next proposal says that the client is done with sequence 7, so the quorum forgets the response to 7. A repeat
-  // of 7 is refused, and isn't applied again.
+  // The next id has sequence 8 and settled_below 8, which tells the quorum to forget the responses to all lower
+  // sequences. A repeat of the first proposal (sequence 7) is then refused, and isn't applied again.
   CHECK(ProposeWithId(cluster, leader, {"100"}, {id.session, 8, 8}).ok());
   CHECK(ReasonOf(ProposeWithId(cluster, leader, {"1", "2"}, id).status()) == Reason::kRefused);
   CHECK(cluster.At(leader).machine->sum == 113);
 }
 
-TEST_CASE("The least recently used session expires, on all members alike", "[quorum]") {
+TEST_CASE("The least recently used session expires on every member", "[quorum]") {
   QuorumCluster cluster(3);
   cluster.adjust = [](QuorumOptions& options) { options.sessions_max = 2; };
   cluster.StartAll();

@@ -1,7 +1,6 @@
-// Waiting calls must not slow down consensus. One serial executor handles both the calls and the elections. A turn is
-// one task of that executor. Each turn must stay short, even with ten thousand waiting calls of each kind. The tests
-// count the work of a turn instead of timing it. Only the last test measures time. Its limit is far above a linear cost
-// and far below a quadratic cost.
+// Tests that pending API calls, such as reads and proposals, don't slow down consensus. One serial executor handles
+// both the calls and the elections. A turn is one task of that executor. Each turn must stay short, even when ten
+// thousand calls of each kind are waiting. The tests count the work of a turn instead of timing it.
 #include <algorithm>
 #include <ctime>
 #include <functional>
@@ -15,10 +14,9 @@ namespace quorate::quorum {
 namespace {
 
 constexpr int kCalls = 10'000;
-// These limits hold for any number of waiting calls. The first bounds the calls that complete in one turn. The second
-// bounds the reads that reach the Raft core in one step.
-constexpr int kEndsPerTurnMax = 1024;
-constexpr size_t kReadsPerStepMax = 32;
+// These limits hold for any number of waiting calls.
+constexpr int kEndsPerTurnMax = 1024;    // the most calls that may complete in one turn
+constexpr size_t kReadsPerStepMax = 32;  // the most reads that the Raft core may answer in one step
 
 class TurnCounter final : public raft::Observer {
  public:
@@ -93,16 +91,16 @@ TEST_CASE("reads that wait for the state machine are completed in small batches"
 TEST_CASE("proposals that wait for the disk are completed in small batches", "[quorum][waiting]") {
   Crowd crowd;
   for (int i = 0; i < kCalls; ++i) crowd.Propose();
-  SECTION("because their time is up") { crowd.node.Wait(absl::Seconds(6)); }
-  SECTION("because the node stops itself") {
+  SECTION("when they time out") { crowd.node.Wait(absl::Seconds(6)); }
+  SECTION("when the node halts") {
     crowd.node.engine().RunOnStrand([&] { crowd.node.engine().Halt(absl::InternalError("asked to")); });
     crowd.node.Wait(absl::Seconds(1));
   }
-  SECTION("because the node is shut down") {
+  SECTION("when the node is shut down") {
     crowd.node.engine().ShutdownAsync(absl::Seconds(1), [](const absl::Status&) {});
     crowd.node.Wait(absl::Seconds(2));
     CHECK(crowd.turns.ended == kCalls);
-    return;  // long turns do no harm once the node shuts down
+    return;  // skip CheckTurns: a long turn is harmless during shutdown
   }
   crowd.CheckTurns(kCalls);
 }
@@ -131,6 +129,7 @@ TEST_CASE("the cost of waiting calls is linear in their number, not quadratic", 
   for (int i = 0; i < 100'000; ++i) writers.Propose(absl::Milliseconds(5000 - i % 100));
   writers.node.Wait(absl::Seconds(6));
   CHECK(writers.turns.ended == 100'000);
+  // A linear algorithm needs far less than 20 s of CPU time here. A quadratic algorithm needs far more.
   CHECK(static_cast<double>(std::clock() - began) / CLOCKS_PER_SEC < 20);
 }
 

@@ -27,9 +27,9 @@ class ClusterNetwork {
   void OnStart(int id);
   void CutLink(int from, int to) { cut_.insert({from, to}); }
   void HealLinks() { cut_.clear(); }
-  // From now on, messages to a node's former addresses reach the node too. Voters that have moved can be stuck: they
-  // learn each other's new addresses only through an election, but an election needs working addresses. This method
-  // simulates an operator's last resort, which is to make the old addresses work again.
+  // From now on, messages to a node's former addresses reach the node too. This simulates an operator who resolves a
+  // deadlock: voters that have moved need an election to learn each other's new addresses, but they can't hold an
+  // election until they reach each other.
   void KeepFormerAddresses() { keep_former_addresses_ = true; }
 
  private:

@@ -25,9 +25,9 @@ Peers::Addresses AddressesAt(const std::vector<std::pair<int, int>>& peers) {
   return addresses;
 }
 
-TEST_CASE("peers: the driver is notified only of changes") {
+TEST_CASE("peers: Want reports only the peers that were added or moved or removed") {
   Peers peers;
-  CHECK(peers.TakeRecheck());  // true at first, because Want has never been called
+  CHECK(peers.TakeRecheck());  // a new Peers object starts with the recheck flag set
   CHECK_FALSE(peers.TakeRecheck());
   std::vector<PeerAddress> changes;
   peers.Want(AddressesAt({{2, 2}, {3, 3}}), &changes);
@@ -43,7 +43,7 @@ TEST_CASE("peers: the driver is notified only of changes") {
   CHECK_FALSE(changes[1].endpoint.has_value());
 }
 
-TEST_CASE("peers: a disconnect means a lost peer only if the connection was established and the peer hasn't moved") {
+TEST_CASE("peers: Disconnected tells a broken connection from a failed attempt and from a change of address") {
   Peers peers;
   std::vector<PeerAddress> changes;
   peers.Want(AddressesAt({{2, 2}, {3, 3}}), &changes);
@@ -89,7 +89,7 @@ TEST_CASE("leader watch: a leader that resigns stays deposed for its epoch, but 
   CHECK(watch.id() == NodeId(3));
 }
 
-TEST_CASE("leader watch: a leader that is marked silent keeps the mark until that leader sends a message") {
+TEST_CASE("leader watch: a leader that has timed out counts as silent until it sends a message") {
   Watch watch;
   watch.Lead(2, kStart);
   watch.Heard(kStart, true);
@@ -103,11 +103,14 @@ TEST_CASE("leader watch: a leader that is marked silent keeps the mark until tha
   CHECK(watch.silent() == kNoNode);
 }
 
-// Returns a follower's failure-detection timeout after these events. Leader 2 is silent for 400 ms, and node 3 replaces
-// it. Node 2 then sends a message with the incarnation id `speaks`, and node 3 sends regular heartbeats.
+// Returns a follower's failure-detection timeout after these events:
+// 1. Leader 2 sends regular heartbeats with the incarnation id kLife.
+// 2. Leader 2 is silent for 400 ms, and node 3 becomes the leader.
+// 3. Node 2 sends a message with the incarnation id `speaks`.
+// 4. Leader 3 sends regular heartbeats.
 //
-// An unchanged id means that node 2 was only paused. The follower gave up on it too early, and should raise its
-// timeout. A new id means that node 2 really restarted, so the timeout should stay short.
+// If `speaks` is kLife, node 2 was only paused. The follower gave up on node 2 too early, and should raise its timeout.
+// Any other id means that node 2 restarted, so the timeout should stay short.
 absl::Duration PatienceAfterPause(const IncarnationId& speaks) {
   Watch watch;
   Instant now = kStart;
@@ -132,7 +135,7 @@ TEST_CASE("leader watch: the failure-detection timeout grows after a leader paus
   CHECK(PatienceAfterPause(IncarnationId(Uuid(8, 2))) < Milliseconds(200));
 }
 
-TEST_CASE("leader watch: a repeated read round is ignored until the epoch changes") {
+TEST_CASE("leader watch: NoteReadRound accepts a round number only once in each epoch") {
   Watch watch;
   watch.Lead(2, kStart);
   CHECK(watch.NoteReadRound(1));
@@ -165,7 +168,7 @@ TEST_CASE("successors: an immediate handover ranks by log end offset, and a hand
   CHECK(Rank({}, Handover::kAtOnce).empty());
 }
 
-TEST_CASE("a voter change: each requester waits until its own deadline, and a replica's repeated request counts once") {
+TEST_CASE("a voter change: each requester has its own deadline, and a repeated request adds no second requester") {
   RunningChange change({VoterChange::Kind::kRemove, Voter{OneCore::Key(3), {}, 0, 1}, /*automatic=*/true});
   const auto at = [](int ms) { return kStart + Milliseconds(ms); };
   change.probe_until = change.probe_resend_at = Instant::Infinite();
@@ -192,7 +195,10 @@ TEST_CASE("a voter change: each requester waits until its own deadline, and a re
 
 LogPosition End(int epoch, int64_t offset) { return {Epoch(epoch), Offset(offset)}; }
 
-TEST_CASE("R-05: after losing its log's end, a voter rejects shorter logs unless all voters lack the lost records") {
+// The voter's log ended at offset 10, but ends at offset 8 after the loss. The voter refuses a candidate whose log ends
+// before 10. The restriction ends when the voter catches up. It also ends when all voters grant this voter's pre-vote,
+// because a voter that still had the lost records would refuse.
+TEST_CASE("R-05: a voter that has lost records refuses candidates that lack those records") {
   RecoveredState recovered;
   recovered.election = ElectionState{Epoch(3), ReplicaKey(), kNoNode};
   recovered.log = {End(0, 0), End(3, 8)};
@@ -213,10 +219,14 @@ TEST_CASE("R-05: after losing its log's end, a voter rejects shorter logs unless
   CHECK_FALSE(lost.Lacks(end));
 }
 
-TEST_CASE("R-05: an empty replica rejects a log with records, unless the replica's first vote predates the records") {
+// A replica with an empty log may have lost records with an earlier disk. IsBlankBefore(end) returns true if the
+// replica must therefore refuse a candidate whose log ends at `end`.
+TEST_CASE("R-05: a replica with an empty log restricts its vote until it has caught up") {
   LostRecords blank{RecoveredState()};
   CHECK(blank.IsBlankBefore(End(1, 3)));
   CHECK_FALSE(blank.IsBlankBefore(End(0, 0)));
+  // This replica votes in epoch 4 for a candidate with an empty log. From then on, the replica also accepts candidates
+  // whose last record is from epoch 4 or later.
   LostRecords present{RecoveredState()};
   present.VotedFor(End(0, 0), Epoch(4));
   CHECK(present.IsBlankBefore(End(3, 3)));

@@ -36,7 +36,7 @@ TEST_CASE("F-P06: repeated leader pauses cause few elections, because followers 
   }
 }
 
-TEST_CASE("F-N03: a new leader is elected when the leader can send to only one follower and hear only the other") {
+TEST_CASE("F-N03: a leader is replaced if it can't send to one follower and can't receive from the other") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     RunningCluster c({.seed = seed});
     const int leader = c.Leader();

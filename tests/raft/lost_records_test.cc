@@ -42,7 +42,8 @@ TEST_CASE("R-05: a voter with an empty log votes only for candidates with empty 
   SECTION("it votes normally once it has caught up") {
     const int epoch = one.core->epoch().value() + 1;
     one.Follow(3, epoch);
-    // This leader doesn't know the high watermark yet, because no record of its own epoch is committed.
+    // The voter reaches high watermark 4, but doesn't count as caught up. Leader 3 hasn't committed a record of its own
+    // epoch yet, so its high watermark may be too low.
     one.Receive(one.From(3, one.Push(OneCore::Log(0, 4, 1), 4)));
     CHECK_FALSE(VotesFor(one, EndAt(1, 5)));
     one.Follow(3, epoch + 2);
@@ -52,7 +53,9 @@ TEST_CASE("R-05: a voter with an empty log votes only for candidates with empty 
   }
 }
 
-TEST_CASE("R-05: an empty voter that voted for an empty log in epoch E supports logs that end in E or later",
+// The voter has an empty log. In epoch E, it votes for a candidate whose log is empty too. From then on, the voter also
+// accepts a candidate whose last record is from epoch E or later.
+TEST_CASE("R-05: a voter with an empty log accepts candidates with records from the epoch of its first vote",
           "[raft]") {
   OneCore one;
   REQUIRE(VotesFor(one, EndAt(0, 0)));
@@ -64,7 +67,10 @@ TEST_CASE("R-05: an empty voter that voted for an empty log in epoch E supports 
   }
 }
 
-TEST_CASE("R-05: an empty voter may have forgotten a vote, so it supports only the most up-to-date log", "[raft]") {
+// A restarted voter with an empty log first waits for a vote request from each other voter. It may then vote for the
+// candidate with the most up-to-date log, because that log has every committed record that still exists. A voter that
+// has never run before refuses even that candidate.
+TEST_CASE("R-05: a restarted voter with an empty log may vote for the most up-to-date candidate", "[raft]") {
   const bool ran_before = GENERATE(true, false);
   OneCore::Setup setup;
   if (ran_before) setup.election = ElectionState{Epoch(2), {}, kNoNode};

@@ -148,8 +148,8 @@ void Referee::OnVote(const DrivenCore& node, NodeId candidate, Epoch epoch) {
 void Referee::OnReadAnswered(uint64_t id, const absl::StatusOr<Offset>& offset) {
   if (!answered_.insert(id).second) Blame("I-24", absl::StrCat("read ", id, " is answered twice"));
   if (offset.ok() && *offset < reads_[id]) {
-    Blame("I-20", absl::StrCat("read ", id, " may be served from ", offset->value(), ", but ", reads_[id].value(),
-                               " was already committed when the read began"));
+    Blame("I-20", absl::StrCat("read ", id, " got the stale offset ", offset->value(), ": the log was committed up to ",
+                               reads_[id].value(), " when the read began"));
   }
 }
 
@@ -196,7 +196,7 @@ void Referee::CheckHighWatermark(const DrivenCore& node) {
   Offset& before = high_watermarks_[node.config.self];
   if (high < before) Blame("I-10", absl::StrCat("the high watermark of node ", node.id, " fell"));
   if (high > node.core->log_end().end) {
-    Blame("I-10", absl::StrCat("the high watermark of node ", node.id, " is above its log"));
+    Blame("I-10", absl::StrCat("the high watermark of node ", node.id, " is past the end of its log"));
   }
   if (high <= before) return;
   if (node.core->role() == ReplicaRole::kLeader) CheckBacking(node, high);

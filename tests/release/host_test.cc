@@ -128,7 +128,7 @@ std::unique_ptr<QuorumNode> StartQuorum(HostMachine& machine, DataDirectory& dir
   return *std::move(node);
 }
 
-TEST_CASE("An application's own quorum, written for release 0.1, still runs and finds its log and snapshot") {
+TEST_CASE("An application written for release 0.1 still runs a quorum and recovers its state after a restart") {
   HostMachine machine;
   REQUIRE(FormatDirectory(&machine.files, machine.path + "/data", {kHostCluster, kSelf.id, kSelf.directory, {}}).ok());
   {
@@ -152,7 +152,7 @@ TEST_CASE("An application's own quorum, written for release 0.1, still runs and 
   CHECK(machine.log->lines > 0);
 }
 
-TEST_CASE("An application's node, written for release 0.1, still creates a topic and notifies its publisher") {
+TEST_CASE("An application written for release 0.1 still creates a topic and receives the metadata update") {
   HostMachine machine;
   const std::vector<Voter> voters = {{kSelf, {kAddress}}};
   REQUIRE(
