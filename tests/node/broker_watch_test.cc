@@ -14,7 +14,7 @@ namespace {
 
 constexpr absl::Duration kSession = absl::Seconds(9);
 
-// Watch() normally schedules a check of a broker. This fake only records the requested delay.
+// The real Watch() checks after a delay whether a broker is alive. This fake only appends the delay to `looks`.
 class WatchingClient : public kafka::ReplicaClient {
  public:
   void Watch(NodeId, absl::Duration after) override { looks.push_back(after); }
@@ -45,7 +45,7 @@ class WatchingClient : public kafka::ReplicaClient {
   std::vector<absl::Duration> looks;
 };
 
-// Gives the same response to every request.
+// Stands in for the controller. Fails the next `breaks` requests, and answers all others with `fenced`.
 class OneAnswer : public requests::Requests {
  public:
   [[nodiscard]] MetadataImagePtr Image() const override { return image; }
@@ -57,7 +57,7 @@ class OneAnswer : public requests::Requests {
   MetadataImagePtr image;
   absl::StatusOr<bool> fenced = true;
   int asked = 0;
-  int breaks = 0;  // the number of upcoming requests that fail
+  int breaks = 0;
 
  protected:
   void Send(const void*, std::shared_ptr<const void>, const CallContext&,
@@ -88,12 +88,13 @@ TEST_CASE("BrokerWatch retries an unanswered report of a dead broker quickly, an
 
   watch->OnGone(NodeId(2));
   CHECK(requests.asked == 1);
-  CHECK(client.looks.empty());  // the broker is fenced, so it needs no further check
-  // The first report fails, as if the dead broker had been the controller. BrokerWatch resends the report at once.
+  CHECK(client.looks.empty());  // the controller has fenced broker 2, so no further check is needed
+  // The next report fails, as if the dead broker had been the controller. BrokerWatch resends the report at once.
   requests.breaks = 1;
   watch->OnGone(NodeId(2));
   CHECK(requests.asked == 3);
   CHECK(client.looks.empty());
+  // The controller rejects the report: it doesn't fence broker 2.
   requests.fenced = false;
   watch->OnGone(NodeId(2));
   CHECK(client.looks == std::vector<absl::Duration>{kSession / 3});

@@ -99,7 +99,7 @@ TEST_CASE("Poll reads all assigned partitions, keeps their positions, and follow
   CHECK(PollFor(cluster, *consumer, 11).front() == "2");
 }
 
-TEST_CASE("A consumer reads from the local replica, even a follower, or from the leader if there is no local replica") {
+TEST_CASE("A consumer reads from its own node's replica if there is one, and otherwise from the leader") {
   RecordsCluster cluster(3);
   cluster.StartAll();
   NewTopic topic;
@@ -281,7 +281,7 @@ TEST_CASE("A paused partition keeps its position and returns no records until it
   CHECK(PollFor(cluster, *consumer, 1) == std::vector<std::string>{"prefetched"});
 }
 
-TEST_CASE("Seek and FindOffset find the first record since a time") {
+TEST_CASE("Seek and FindOffset find the first record at or after a timestamp") {
   RecordsCluster cluster;
   cluster.StartAll();
   const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
@@ -338,7 +338,7 @@ TEST_CASE("A group's committed offsets are available to the next consumer on any
       REQUIRE(Commit(cluster, *consumer, {{second, Offset(at)}, {bills, Offset(7)}}).ok());
     }
   }
-  // The last of several commits wins, even if the group's coordinator dies while the commits are in flight.
+  // Node 3 crashes while commits are in flight. The last commit must win, even if node 3 was the group's coordinator.
   const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1, {.group_id = "a"});
   int done = 0;
   for (int i = 0; i < 50; ++i) {
@@ -424,7 +424,7 @@ TEST_CASE("Members share a topic, hand partitions over without repeats, and leav
   const size_t shared = first.consumer->Assignment().size();
   second.consumer.reset();
   send("c");
-  // Ten seconds is less than the session timeout, so the rebalance must come from the second member's LeaveGroup.
+  // The second member's session can't expire within ten seconds. Only its LeaveGroup can cause a rebalance that soon.
   REQUIRE(cluster.Await([&] { return first.Poll() == 3 && first.values.count("c") == 3; }, absl::Seconds(10)));
   CHECK(first.values.count("a") == 3);
   CHECK(first.values.count("b") == shared);
@@ -435,7 +435,7 @@ TEST_CASE("Members share a topic, hand partitions over without repeats, and leav
   CHECK(first.error.ok());
 }
 
-TEST_CASE("A Seek in on_assigned sets the position, and the next owner resumes from a commit in on_revoked") {
+TEST_CASE("A member can Seek in on_assigned, and can commit in on_revoked for the partition's next owner") {
   RecordsCluster cluster;
   cluster.StartAll();
   SendValues(cluster, {"orders", 0}, {"a", "b", "c"});
@@ -561,7 +561,7 @@ TEST_CASE("K-F5: the consumer skips transaction markers, and skips aborted recor
   CHECK(committed->next == Offset(8));
 }
 
-TEST_CASE("K-F5: an abort marker without its records doesn't hide the producer's next transaction") {
+TEST_CASE("K-F5: a read that starts at an abort marker returns the producer's next transaction") {
   RawRecords raw = RawOf({MarkerAt(3, 7, false), Batch(4, 7, true, {"d"}), MarkerAt(5, 7, true)}, Offset(3));
   raw.data.aborted_transactions = {{7, 0}};
   CHECK(ValuesOf(*DecodeRecords(raw)) == std::vector<std::string>{"d"});

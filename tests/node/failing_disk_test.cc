@@ -27,7 +27,7 @@ void FailRecords(NodeCluster& cluster, int id) {
 TEST_CASE("F-D08: a broker that can't store records hands over its leaderships, logs the cause, and halts") {
   NodeCluster cluster(3, 1);
   cluster.StartAll();
-  constexpr int kVictim = 4;
+  constexpr int kVictim = 4;  // the broker whose disk fails; nodes 1 to 3 are also controllers
   const int controller = cluster.AwaitController();
   REQUIRE(cluster.Create(controller, "orders", kDiskPartitions, 4).ok());
   const auto leads = [&] {
@@ -44,7 +44,7 @@ TEST_CASE("F-D08: a broker that can't store records hands over its leaderships, 
   const Instant began = cluster.clock().Now();
   (*producer)->Send({.topic = "orders", .value = "meets the disk"}, [](const absl::StatusOr<RecordPosition>&) {});
   REQUIRE(cluster.Await([&] { return !leads(); }));
-  CHECK(cluster.clock().Now() - began < absl::Seconds(1));  // long before its session expires
+  CHECK(cluster.clock().Now() - began < absl::Seconds(1));  // long before broker 4's session expires
   REQUIRE(cluster.Await([&] { return !cluster.At(kVictim).fault.ok(); }));
   CHECK(ReasonOf(cluster.At(kVictim).fault) == Reason::kStorage);
   const NodeStatus status = cluster.At(kVictim).node->status();
@@ -61,7 +61,7 @@ TEST_CASE("F-D08: a broker that can't store records hands over its leaderships, 
   CHECK(cluster.Await([&] { return cluster.Partition(controller, "orders", 0)->isr.size() == 4; }));
 }
 
-TEST_CASE("A broker that halts without a hand-over loses its partitions long before its session ends") {
+TEST_CASE("A broker that halts abruptly is removed from the ISR long before its session expires") {
   NodeCluster cluster(3, 1);
   cluster.StartAll();
   REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
@@ -93,7 +93,8 @@ TEST_CASE("A broker halts, and keeps its metadata, when its sole controller was 
   controller.identity.directory_id = DirectoryId(Uuid(6, 6));
   if (!static_voters) controller.identity.initial_voters = {cluster.VoterOf(1)};
   REQUIRE(FormatDirectory(&controller.files, controller.path, controller.identity).ok());
-  // Start the reformatted controller twice, so that its new log overtakes the old log in both length and epoch.
+  // Start the reformatted controller twice. Its new metadata log then is longer than broker 2's copy of the old log,
+  // and has a higher epoch.
   for (int life = 0; life < 2; ++life) {
     if (life > 0) cluster.Crash(1);
     REQUIRE(cluster.Start(1).ok());

@@ -20,8 +20,8 @@
 
 namespace quorate::node {
 
-// The cluster has the topics "open" and "secret", each with one partition on all three nodes. User:node is a super
-// user.
+// The cluster has the topics "open" and "secret", each with one partition on all three nodes. The nodes call each other
+// as the principal "User:node", which is a super user.
 class GuardedCluster : public RecordsCluster {
  public:
   GuardedCluster() : RecordsCluster(3) {

@@ -127,8 +127,8 @@ class OrderReader {
 };
 
 TEST_CASE("An in-process consumer shares a group with librdkafka, whichever of them leads it") {
-  // The first member to join leads the group. The loop runs the in-process consumer on each node, so the coordinator is
-  // local in one iteration and remote in the other.
+  // If `leads` is true, the in-process consumer joins first and becomes the group's leader. The test runs that consumer
+  // on both nodes in turn, to cover a local and a remote coordinator.
   const bool leads = GENERATE(true, false);
   const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(2, 4);
   OrderWriter writer(*cluster);

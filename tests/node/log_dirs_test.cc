@@ -67,7 +67,7 @@ TEST_CASE("records and the metadata log are still found after a directory is pre
   node.Add("/new", node.NewIdentity());
   node.options().log_dirs = {"/new", "/data"};
   CHECK(FindMetadataDirectory(node.options(), node.files()).value() == "/data");
-  node.options().metadata_log_dir = "/new";  // refused, because an empty /new would start a new cluster
+  node.options().metadata_log_dir = "/new";  // refused: the node would start with an empty metadata log
   CHECK(absl::StrContains(FindMetadataDirectory(node.options(), node.files()).status().message(), "is empty"));
 
   node.options().metadata_log_dir = "/data";
@@ -79,7 +79,7 @@ TEST_CASE("records and the metadata log are still found after a directory is pre
   CHECK(node.Lock().ok());
 }
 
-TEST_CASE("a broker never overwrites a partition's directory that was moved into one of its log.dirs") {
+TEST_CASE("a broker refuses to run if a partition was moved by hand between log.dirs, and keeps its records") {
   UsedNode node;
   node.StartAll();
   node.executor().RunFor(absl::Seconds(12));
@@ -104,7 +104,7 @@ TEST_CASE("a broker never overwrites a partition's directory that was moved into
   CHECK(node.ReadAll(*node.MakeConsumer(1), {"orders", 0}) == std::vector<std::string>{"kept"});
 }
 
-TEST_CASE("a broker doesn't start on log.dirs that may hide or mix records") {
+TEST_CASE("a broker refuses to start if its log.dirs setting is unsafe") {
   UsedNode node;
   node.options().metadata_log_dir = "/data";
   node.options().log_dirs = {"/data", "/other"};
@@ -148,7 +148,7 @@ TEST_CASE("a broker doesn't start on log.dirs that may hide or mix records") {
     node.Add("/other", identity);
     expected = "the same directory.id";
   }
-  SECTION("the records are left in the metadata directory") {
+  SECTION("the metadata directory holds records but isn't in log.dirs") {
     node.Add("/other", identity);
     node.options().log_dirs = {"/other"};
     expected = "add it to log.dirs";
@@ -196,8 +196,8 @@ class SecondDirectory : public RecordsCluster {
                  : absl::OkStatus();
     });
   }
-  // Restarts node 3, and makes every file operation in `directory` fail with `error`. ENOENT simulates an unmounted
-  // disk.
+  // Restarts node 3, and makes every file operation in `directory` fail with `error`. For ENOENT it renames the
+  // directory, to simulate an unmounted disk.
   absl::Status RestartWithout(const std::string& directory, int error) {
     Crash(3);
     if (error == ENOENT) {
@@ -232,7 +232,7 @@ TEST_CASE("partitions spread over log.dirs, and a failed directory takes only it
 
   cluster.Break("/more");
   REQUIRE(cluster.Write(held.front(), "during").ok());
-  // Broker 3 also leaves the ISRs of idle partitions.
+  // Only one partition in /more got a write, but broker 3 must leave the ISR of every partition in /more.
   for (const int32_t p : held) CHECK(cluster.Await([&] { return !in_sync(p); }));
   cluster.executor().RunFor(absl::Seconds(20));
   CHECK(cluster.At(3).fault.ok() == !halts);
@@ -304,7 +304,7 @@ TEST_CASE("a restarted broker removes the directories of a topic that was delete
   }
 }
 
-TEST_CASE("a directory that can't be read is a health problem, even if nobody uses it") {
+TEST_CASE("an unreadable directory is reported as a health problem, even if it holds no partition") {
   SecondDirectory cluster;
   const auto count_offline = [&] {
     const Metrics metrics = cluster.At(3).node->CollectMetrics();

@@ -1,4 +1,4 @@
-// Nodes lose their disks, or can't prove that their data is intact. The records must survive on the other replicas.
+// Tests how a broker describes its log to the controller, and that records survive when a broker loses its disk.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -24,7 +24,7 @@ TEST_CASE("A wiped broker isn't elected while other replicas hold records, and a
   const DataFlush flush = GENERATE(DataFlush::kJournal, DataFlush::kNone);
   const bool keeps_id = GENERATE(false, true);
   CAPTURE(flush, keeps_id);
-  constexpr int32_t kPartitions = 6;  // only partition 0 gets records; the others are never opened
+  constexpr int32_t kPartitions = 6;  // only partition 0 gets a record
   RecordsCluster cluster(1, 1, 2);
   cluster.Configure([&](NodeOptions& options) { options.broker.flush = flush; });
   cluster.StartAll();
@@ -42,7 +42,10 @@ TEST_CASE("A wiped broker isn't elected while other replicas hold records, and a
     REQUIRE(cluster.Send(*producer, {.topic = "orders", .partition = 0, .value = "kept"}).ok());
   }
   cluster.executor().RunFor(absl::Seconds(5));  // long enough for the record to reach the disk even with flush=none
-  // Shut down brokers 1 and 2, so that broker 3 is the only member of every ISR.
+  // 1. Brokers 1 and 2 shut down, which leaves broker 3 as the only member of every ISR.
+  // 2. Broker 3 crashes and loses its disk.
+  // 3. Brokers 1 and 3 restart. Partition 0 stays leaderless, because broker 2 might have more records.
+  // 4. Broker 2 restarts, and all partitions recover.
   for (const int id : {1, 2}) REQUIRE(cluster.ControlledShutdown(id, absl::Seconds(30)).ok());
   for (const int id : {3, 2, 1}) cluster.Crash(id);
   cluster.ReplaceDisk(3, keeps_id);

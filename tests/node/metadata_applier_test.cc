@@ -116,7 +116,7 @@ TEST_CASE("Other events keep running while the deletion of thousands of partitio
   CHECK(turns > 0);
 }
 
-TEST_CASE("A call that waits for a commit completes once, even if the node stops while it applies the commit") {
+TEST_CASE("A proposal's callback runs exactly once if the node stops while applying the proposal") {
   const bool halts = GENERATE(false, true);
   int answers = 0;
   absl::Status answer;

@@ -68,7 +68,7 @@ TEST_CASE("After a power cut every partition has a leader within a second after 
 TEST_CASE("F-B03: after a power loss, a node that restarts with an empty disk leads none of its partitions") {
   NodeCluster cluster(3, 2);
   cluster.StartAll();
-  // The topic also has replicas on the two broker-only nodes.
+  // Each partition has a replica on all five nodes. Nodes 4 and 5 aren't controllers.
   const int controller = cluster.AwaitController();
   REQUIRE(cluster.Create(controller, "orders", kOrdersPartitions, 5).ok());
   for (int id : {1, 2, 3, 4, 5}) cluster.Crash(id);

@@ -178,8 +178,8 @@ TEST_CASE("A refused TrySend doesn't consume the callback, and buffer space is f
   int called = 0;
   const auto refill = [&](const absl::StatusOr<RecordPosition>&) {
     ++called;
-    // The producer frees a record's buffer space just before that record's callback, not for the whole batch at once.
-    // The buffer was full, so exactly one new record fits now.
+    // The buffer was full. Just before this callback, the producer freed the space of this record only, not of its
+    // whole batch. Exactly one new record fits now.
     CHECK(producer->TrySend(record, nullptr).ok());
     CHECK(ReasonOf(producer->SendOrWait(record, nullptr, absl::Hours(1))) == Reason::kOverloaded);
   };

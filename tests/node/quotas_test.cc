@@ -75,7 +75,7 @@ TEST_CASE("A client that waits out each throttle time achieves the quota's rate"
   CHECK(sent / 600 < 1050);
 }
 
-TEST_CASE("A throttled Fetch uses no quota, and a Fetch larger than the whole quota is sent eventually", "[security]") {
+TEST_CASE("A withheld Fetch response uses no quota, and an oversized response is sent after a wait", "[security]") {
   Budgets budgets({QuotaOf({QuotaName::Of("u")}, kConsumerByteRate, 100)});
   const auto fetch = [&](uint64_t bytes) {
     const Quotas::FetchVerdict verdict = budgets.quotas.RecordFetch(Budgets::Client(), bytes);
@@ -100,7 +100,7 @@ TEST_CASE("The request-time quota throttles a client for at most a second", "[se
   CHECK(record(0) == absl::Seconds(1));
 }
 
-TEST_CASE("The mutation that exceeds the quota is accepted, and the next mutation must wait", "[security]") {
+TEST_CASE("A request may overdraw the controller mutation quota, but the next request must wait", "[security]") {
   Budgets budgets({QuotaOf({QuotaName::Of("u")}, kControllerMutationRate, 2)});
   CHECK(budgets.quotas.TakeMutations(Budgets::Client(), 30) == kNoWait);
   CHECK(budgets.quotas.TakeMutations(Budgets::Client(), 1) == absl::Seconds(4));

@@ -53,7 +53,7 @@ class Sender {
   std::vector<absl::Status> failures_;
 };
 
-TEST_CASE("Records for partitions of other brokers are sent on to them") {
+TEST_CASE("A producer sends each record to its partition's leader, even on another node") {
   RecordsCluster cluster(3);
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 3, 1).ok());
@@ -86,9 +86,9 @@ TEST_CASE("F-B02: a leader dies or is cut off, and no acknowledged record is los
   const int leader = cluster.Partition(1, "orders", 0)->leader.value();
   const int second = leader % 3 + 1;
   const int third = second % 3 + 1;
-  // Two producers and the consumer run on the followers, and keep working during the failover. If the leader is only
-  // isolated, a third producer runs on it. That producer must resend its records, because the isolated leader's appends
-  // are discarded.
+  // Producers `one` and `two` and the consumer run on the followers, and keep working during the failover.
+  // In the "cut off" case, producer `zero` runs on the leader. Records that the leader appends while it is cut off are
+  // truncated later, so `zero` must resend them.
   Sender one(cluster, second, "one", 0);
   Sender two(cluster, third, "two", 0);
   std::optional<Sender> zero;

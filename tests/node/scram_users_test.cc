@@ -69,7 +69,7 @@ TEST_CASE("Q44: nodes know their users before the log is applied, and a deleted 
   for (int id = 1; id <= 4; ++id) CHECK((HasUser(cluster.Image(id), "admin") && !HasUser(cluster.Image(id), "first")));
 }
 
-TEST_CASE("The stored SCRAM users apply until the metadata image catches up with them") {
+TEST_CASE("Logins use the scram-users file while the metadata image is older than that file") {
   NodeCluster cluster(1);
   cluster.StartAll();
   NodeCluster::Member& member = cluster.At(1);

@@ -15,7 +15,7 @@
 namespace quorate {
 namespace {
 
-// The client's timeout exceeds the test's time limit, so the test passes only if errors are reported promptly.
+// The client must report a refusal at once. If it retried until its one-hour timeout, the test would time out.
 absl::Status CreateTopicAs(TestCluster& cluster, ClientSecurity security, const std::string& topic) {
   const auto admin = AdminClient::Create({.servers = {cluster.node(1)->bound_endpoints().front()},
                                           .timeout = absl::Hours(1),

@@ -51,7 +51,7 @@ std::string RunSettingsWorkload(RecordsCluster& cluster) {
     if (const absl::Status started = cluster.Start(id); !started.ok())
       return absl::StrCat("start: ", started.message());
   }
-  if (!cluster.Await([&] { return cluster.AllBrokersRunning(); })) return "start: no broker runs";
+  if (!cluster.Await([&] { return cluster.AllBrokersRunning(); })) return "start: not all brokers are running";
   const absl::StatusOr<Results> created = cluster.Create(1, "orders", 1, 3);
   if (!created.ok() || !created->at(0).status.ok()) return "create";
   const std::unique_ptr<Producer> producer =
@@ -153,7 +153,7 @@ TEST_CASE("a cluster works at the minimum and the maximum of every key that has 
   }
 }
 
-TEST_CASE("settings that would destroy records or promise tiered storage are refused", "[settings]") {
+TEST_CASE("a broker-wide retention of zero is refused, and so is tiered storage", "[settings]") {
   for (const char* key : {"log.retention.ms", "log.retention.minutes", "log.retention.hours"}) {
     RecordsCluster cluster;
     CHECK(absl::StrContains(ConfigureFromText(cluster, 1, "", {{key, "0"}}).message(), key));

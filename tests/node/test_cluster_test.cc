@@ -133,7 +133,7 @@ TEST_CASE("A producer shared by several threads keeps each thread's order, and F
   CHECK(ReasonOf(within.get_future().get()) == Reason::kRefused);
 }
 
-TEST_CASE("SendOrWait drops no record, and a blocked callback keeps the buffer full") {
+TEST_CASE("A blocked callback makes the producer's buffer fill up, and SendOrWait loses no record") {
   const std::unique_ptr<TestCluster> cluster = Make();
   REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
   const std::unique_ptr<Producer> producer = *Producer::Create(cluster->node(1), {.buffer_bytes = 10'000});
@@ -146,8 +146,8 @@ TEST_CASE("SendOrWait drops no record, and a blocked callback keeps the buffer f
   };
   while (sent < 1000 && send(absl::Milliseconds(50))) ++sent;
   CHECK(sent < 110);
-  // The callbacks of rejected records queue behind the blocked callback. Once 4096 are queued, each further Send is
-  // slowed down by a millisecond.
+  // The buffer is full, so the producer rejects the records below. Their callbacks queue behind the blocked callback.
+  // Once 4096 callbacks are queued, the producer delays each further Send by a millisecond.
   const auto before = std::chrono::steady_clock::now();
   const std::string large(1000, 'x');
   for (int i = 0; i < 4096 + 200; ++i) {
@@ -270,7 +270,7 @@ TEST_CASE("Kill closes a node's ports before it stops anything else") {
   CHECK_FALSE(was_open.get_future().get());
 }
 
-TEST_CASE("A record for a new topic waits until its node has joined the cluster") {
+TEST_CASE("A record for a new topic can be sent before the producer's node has started") {
   const OwnPlace place;
   const std::unique_ptr<Node> node = *Node::Create(SingleNodeOptions(std::getenv("TMPDIR"), 0), {});
   std::promise<absl::Status> stored;

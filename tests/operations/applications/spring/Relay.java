@@ -1,4 +1,5 @@
-// Copies the topic "input" to the topic "spring" with a transactional listener container. Rolls some transactions back:
+// Copies the topic "input" to the topic "spring" with a transactional listener container. It rolls back some
+// transactions on purpose. Usage:
 //
 //   java -cp 'libs/*:.' relay.Relay HOST:PORT,…
 package relay;
@@ -44,7 +45,7 @@ public class Relay {
     }
 
     // By default, Spring skips a record after ten rollbacks. If the producer is fenced, Spring also skips the remaining
-    // records of that poll.
+    // records of that poll. This bean prevents both: Spring retries forever, and stops the container when fenced.
     @Bean
     ContainerCustomizer<Object, Object, ConcurrentMessageListenerContainer<Object, Object>> skipNothing() {
         return container -> {

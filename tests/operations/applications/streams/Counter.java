@@ -1,4 +1,5 @@
-// Counts the records of each key of the topic "input" with exactly_once_v2, and writes every new count to "streams":
+// Counts the records per key in the topic "input", and writes every new count to the topic "streams". It uses
+// exactly_once_v2. Usage:
 //
 //   java -cp 'libs/*:.' Counter HOST:PORT,… STATE_DIRECTORY
 import java.util.Properties;
