@@ -1,9 +1,10 @@
 """A minimal Kafka client that retries at once, so that gaps between its writes show only the cluster's downtime.
 
-It has one acks=all write in flight for each partition. After an error, or half a second without a response, it sends
-the write to the next broker. If no other broker takes the write, the client resumes waiting for the broker that didn't
-respond, because that broker may just be slow. The client fetches no metadata. It isn't idempotent, and its records are
-not checked for loss or duplicates.
+The client has one acks=all write in flight for each partition. It fetches no metadata, and tries the brokers in turn
+instead. It moves on after an error, or after half a second without a response. A silent broker may just be slow, so the
+client keeps that connection open, and waits on it again at the broker's next turn.
+
+The client isn't idempotent, and its records are not checked for loss or duplicates.
 """
 
 import select

@@ -1,11 +1,11 @@
-"""Kills brokers and exactly-once applications in turn, and checks that the applications' results are exact.
+"""Kills brokers and exactly-once applications in turn, and checks that no output record is lost or duplicated.
 
 Numbered records go into a topic on three nodes. Each of five applications writes to an output topic that is named
 after the application. The librdkafka application is in this file, and the others are in the folder applications/.
 
-* Two librdkafka processes, two franz-go processes and a Spring Boot application copy the records in transactions, some
-  of which they abort.
-* Kafka Streams counts them by key with exactly_once_v2.
+* Three applications copy the records in transactions, and abort some transactions on purpose. They use librdkafka
+  (two processes), franz-go (two processes) and Spring Boot.
+* Kafka Streams counts the records by key with exactly_once_v2.
 * A distributed Connect worker with exactly.once.source.support runs a connector that generates the same records.
 
 A read_committed consumer must see each record of each topic once and in order. Killed applications must resume.
@@ -266,7 +266,7 @@ class Workload:
 
 
 def count_aborts(nodes: Nodes, topic: str) -> tuple[int, int]:
-    """Returns the number of aborted transactions, counted once per partition, and the number of their records."""
+    """Counts the topic's aborted transactions and aborted records. A transaction on two partitions counts twice."""
     transactions = records = 0
     for partition in range(PARTITIONS):
         log = b"".join(path.read_bytes() for path in sorted(nodes.data(1).glob(f"{topic}-{partition}/*.log")))
@@ -302,7 +302,7 @@ def run(nodes: Nodes, minutes: float, hold_s: float) -> None:
             print(f"{time.strftime('%T')} {workload.sent} records; killing {' and '.join(victims)}", flush=True)
             for _ in range(random.randint(2, 5)):
                 workload.step()
-            workload.step(read_s=random.uniform(0, 0.03))  # a short last step, so the kill hits open transactions
+            workload.step(read_s=random.uniform(0, 0.03))  # short, so that transactions are still open at the kill
 
         end = time.monotonic() + 60 * minutes
         for node, application in zip(itertools.cycle(IDS), itertools.cycle(APPLICATIONS)):
@@ -330,7 +330,7 @@ def run(nodes: Nodes, minutes: float, hold_s: float) -> None:
                 f"each output topic should have {workload.sent} records, but the counts are {workload.outputs()}")
     nodes.stop(1)
     print(f"Each application wrote {workload.sent} records exactly once.\nKills: {dict(sorted(kills.items()))}\n"
-          f"Ended by themselves: {dict(+workload.applications.exits)}\n"
+          f"Exits without a kill: {dict(+workload.applications.exits)}\n"
           f"Aborted (transactions, records): { {topic: count_aborts(nodes, topic) for topic in APPLICATIONS} }")
 
 
@@ -341,7 +341,7 @@ def main() -> None:
                         help="how long to run [until each application is killed once]")
     parser.add_argument("--hold", type=float, default=3, metavar="SECONDS", help="the least time between kills [3]")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--copier", help=argparse.SUPPRESS)  # `program` is then the bootstrap servers
+    parser.add_argument("--copier", help=argparse.SUPPRESS)  # with this flag, `program` holds the bootstrap servers
     arguments = parser.parse_args()
     if arguments.copier:
         copy(arguments.program, arguments.copier)

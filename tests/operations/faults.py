@@ -2,8 +2,10 @@
 
 The run fails if an acknowledged record is lost, duplicated or misplaced, or if the cluster doesn't heal afterwards. For
 each kind of fault it reports the write gaps of two clients: that producer (librdkafka), and an "eager" client that
-retries at once. It needs root and nftables. The nodes run in their own network and mount namespaces, where a firewall
-cuts links and each data directory is a small tmpfs.
+retries at once.
+
+The script needs root and nftables. It runs the nodes in a private network namespace, where a firewall can cut links.
+Each data directory is a small tmpfs in a private mount namespace.
 """
 
 import argparse
@@ -37,8 +39,9 @@ CLIENT_SETTINGS = ("socket.timeout.ms=500", "socket.connection.setup.timeout.ms=
 FIRST_GROUP = 61000
 FAILURES = (SystemExit, OSError, subprocess.SubprocessError)
 
-# A fault is a context manager, and lasts until its context ends. It yields a Hold function, usually time.sleep. The
-# caller passes that function the number of seconds for which the fault should last.
+# A fault is a context manager that yields a Hold function, usually time.sleep. This pauses node 2 for five seconds:
+#     with paused(nodes, 2) as hold:
+#         hold(5)
 Hold = Callable[[float], None]
 Fault = Callable[[Nodes, int], AbstractContextManager[Hold]]
 
@@ -202,7 +205,7 @@ class Round:
 
 
 def longest_gap(gaps: list[tuple[float, float]], since: float) -> tuple[float, float]:
-    """Finds the longest write gap that ends after `since`. Returns its length, and its start time minus `since`."""
+    """Finds the longest write gap that ends after `since`. Returns (length, seconds from `since` to its start)."""
     return max(((end - begin, max(begin - since, 0)) for begin, end in gaps if end > since), default=(0, 0))
 
 
@@ -223,7 +226,7 @@ def run_round(nodes: Nodes, load: Load, eager: EagerWriter, this: Round, hold_s:
     this.eager_gap, eager_at = longest_gap(eager.gaps, began)
     this.acknowledged = load.acknowledged() - before
     this.failed = False
-    print(f"gap {this.eager_gap * 1000:.0f} ms at {eager_at:.1f} s, of librdkafka {this.gap * 1000:.0f} ms at "
+    print(f"eager gap {this.eager_gap * 1000:.0f} ms at {eager_at:.1f} s, librdkafka gap {this.gap * 1000:.0f} ms at "
           f"{at:.1f} s, healed after {healed - began:.1f} s", flush=True)
 
 
@@ -275,7 +278,7 @@ def print_table(rounds: list[Round]) -> None:
     def spread(gaps: list[float]) -> str:
         return f"{statistics.median(gaps) * 1000:.0f} / {max(gaps) * 1000:.0f}"
 
-    print("Write gaps are median / longest in ms; 0 is under 50 ms.")
+    print("The last two columns show the median / longest write gap in ms. A gap under 50 ms counts as 0.")
     print("fault            rounds  failed  acknowledged  lost  duplicated  eager client    librdkafka")
     for kind in dict.fromkeys(each.kind for each in rounds):
         own = [each for each in rounds if each.kind == kind]
@@ -326,7 +329,7 @@ def main() -> None:
     parser.add_argument("--hold", type=float, default=5, metavar="SECONDS", help="how long a fault lasts [5]")
     parser.add_argument("--fault", action="append", choices=FAULTS, help="inject only this kind of fault; repeatable")
     parser.add_argument("--secured", choices=STYLES, help="SASL everywhere, or mutual TLS everywhere [open]")
-    parser.add_argument("--no-faults", action="store_true", help="only the load; fails if a leader or an ISR changes")
+    parser.add_argument("--no-faults", action="store_true", help="inject no faults; fail if a leader or ISR changes")
     parser.add_argument("--burners", type=int, default=0,
                         help="with --no-faults: the number of CPU-burning processes [0]")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="a setting of every node")

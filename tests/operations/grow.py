@@ -70,7 +70,7 @@ def fill_archive(nodes: Nodes) -> None:
 
 
 def check_throttles(nodes: Nodes) -> None:
-    """Checks that each throttle, the leader's and the follower's, slows a reassignment down by itself."""
+    """Checks that a reassignment is slowed down by the leader throttle alone, and by the follower throttle alone."""
     size = ARCHIVE_RECORDS * RECORD_BYTES
     for side, target in (("leader", 2), ("follower", 3)):
         key = f"{side}.replication.throttled"
@@ -85,7 +85,7 @@ def check_throttles(nodes: Nodes) -> None:
         wait_until("archive-0 has moved", lambda verify=verify: "is completed" in nodes.tool(*verify))
         took = time.monotonic() - began
         print(f"moving {size} bytes with a {side} throttle of {size} bytes/s took {took:.2f} s")
-        require(took > 0.6, f"the {side} throttle didn't slow the move, which should take about 1 s")
+        require(took > 0.6, f"the move was too fast: with the {side} throttle it should take about 1 s")
         nodes.tool("configs", "--alter", "--broker-defaults", "--delete-config", f"{key}.rate")
 
 
@@ -118,7 +118,7 @@ def rebalance(nodes: Nodes, load: Load) -> None:
     counts = Counter(broker for partition in replicas(nodes, "orders") for broker in partition)
     require(len(counts) == 4 and max(counts.values()) - min(counts.values()) <= 2,
             f"the replica counts per broker are uneven after the rebalance: {counts}")
-    require("No partition needs to move" in cluster(nodes, "rebalance"), "a balanced cluster was rebalanced again")
+    require("No partition needs to move" in cluster(nodes, "rebalance"), "a second rebalance wrongly found moves")
 
 
 def decommission(nodes: Nodes, load: Load, broker: int) -> None:

@@ -3,9 +3,9 @@
     keepsake.py check PROGRAM
     keepsake.py make PROGRAM      writes the archive; PROGRAM must be release 0.2
 
-The archive holds the directories of three killed nodes. They contain a compacted topic, a deleted topic, a raised log
-start offset and a group's offsets. They also contain records of every codec, both in segments and in the journal (the
-write-ahead log).
+The test data is the archive tests/release/0.2/cluster.tar.xz. It holds the data directories of three nodes, saved after
+the nodes were killed. The directories contain a compacted topic, a deleted topic, a raised log start offset and a
+group's offsets. They also contain records of every codec, both in segments and in the journal (the write-ahead log).
 """
 
 import json

@@ -54,12 +54,16 @@ class Load:
         return [(float(began), float(ended)) for began, ended in self.lines("gap")]
 
     def sent_times(self, verdict: str) -> list[float]:
-        """Returns the monotonic send times of lost ("lost") or duplicated ("twice") records. Call finish() first."""
+        """Returns the monotonic send times of the records with this verdict: "lost", or "twice" for duplicates.
+
+        Call finish() first."""
         return [float(sent) for (sent,) in self.lines(verdict)]
 
     def finish(self) -> str:
-        """Stops the producer and returns its summary. Fails unless it read back every acknowledged record exactly once
-        and in order."""
+        """Stops the producer and returns its summary.
+
+        The producer reads the topic back before it exits. The test fails if an acknowledged record is missing,
+        duplicated or out of order."""
         self.process.terminate()
         code = self.process.wait(3 * TIMEOUT_S)
         verdict = self.output.read_text().splitlines()[-1]

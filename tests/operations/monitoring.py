@@ -143,6 +143,7 @@ def quick(nodes: Nodes) -> None:
     require(all(get(f"http://{address(nodes, 1)}/health/{probe}")[0] == 200 for probe in ("live", "ready")),
             "a healthy node fails its liveness or readiness probe")
     require(total(nodes, "quorate_produced_records_total") == 30, "produced records are miscounted")
+    # "billing" has committed offset 4 in three partitions of 10 records each, so its lag is 3 * 6 = 18.
     wait_until("the lag metrics of all nodes add up to 18",
                lambda: total(nodes, 'quorate_group_lag_records{group="billing",topic="orders"}') == 18)
     wait_until("the page shows the lag", lambda: [row["lag"] for row in status(nodes, 1)["groups"]["rows"]] == [18])
@@ -208,7 +209,7 @@ def faults(nodes: Nodes) -> None:
     nodes.create_topic("orders", 6)
     require(not nodes.any_log_has("WARN"), "a node logs a warning during a normal start")
     expect(nodes, "internal_topic_replicas", lambda: commit(nodes, "billing", "orders", 0),
-           "the offsets get one replica")
+           "the offsets topic is created with only one replica")
     for node in IDS:
         restart(node)
         nodes.wait_until_healthy()
@@ -219,7 +220,7 @@ def faults(nodes: Nodes) -> None:
     expect(nodes, "voter_lost", lambda: nodes.processes[2].send_signal(signal.SIGSTOP), "a node hangs")
     nodes.processes[2].send_signal(signal.SIGCONT)
     heal()
-    expect(nodes, "under_replicated", lambda: nodes.stop(3), "a node is stopped and forgotten")
+    expect(nodes, "under_replicated", lambda: nodes.stop(3), "a node is stopped and stays down")
     heal(3)
     nodes.tool("topics", "--create", "--topic", "sole", "--replica-assignment", 2)
     expect(nodes, "partitions_offline", lambda: nodes.kill(2), "a sole replica dies")
@@ -250,9 +251,9 @@ def survey(nodes: Nodes) -> None:
     nodes.format(*IDS)
     nodes.start(*IDS)
     nodes.wait_until_healthy()
-    # The test later restores an old copy of broker 4's data directory. If that copy included the metadata log, the
-    # quorum would refuse the broker. So broker 4 keeps its metadata log in a separate directory. The setting is put on
-    # node 1 for a moment, because add_broker copies node 1's settings.
+    # The test later rolls broker 4's data directory back to an old copy. The quorum would refuse a broker whose
+    # metadata log was rolled back too, so broker 4 keeps that log in a separate directory.
+    # add_broker gives the new broker a copy of node 1's settings, so the test changes them temporarily.
     nodes.settings[1]["metadata.log.dir"] = nodes.folder / "metadata-4"
     nodes.add_broker(4)
     del nodes.settings[1]["metadata.log.dir"]
@@ -344,8 +345,8 @@ def prometheus(nodes: Nodes) -> None:
                 subprocess.run(["promtool", "check", "metrics"], input=metrics(nodes, node), text=True, check=True)
             rules = yaml.safe_load((MONITORING / "alerts.yaml").read_text())["groups"][0]["rules"]
             for rule in rules:
-                # Two kinds of alert may fire: the machine's real disk may be nearly full, and the group `billing` has
-                # no consumer.
+                # Disk alerts are tolerated, because the test machine's disk may be nearly full. The lag alert is
+                # tolerated, because the group `billing` has no consumer.
                 require(not query(rule["expr"]) or bool(re.search("Disk|FallsBehind", rule["alert"])),
                         f"{rule['alert']} fires although the cluster is healthy")
                 for name in re.findall(r"quorate_\w+", rule["expr"]):
@@ -355,7 +356,7 @@ def prometheus(nodes: Nodes) -> None:
             wanted = {"QuorateNodeDown", "QuorateUnavailable", "QuorateAtRisk"}
             wait_until(f"the alerts {wanted} are pending",
                        lambda: wanted <= {row["metric"]["alertname"] for row in query("ALERTS")})
-            print(f"{len(panels)} panels have data; {len(rules)} rules evaluate, and {len(wanted)} saw a dead broker")
+            print(f"{len(panels)} panels have data; {len(rules)} rules are valid; {len(wanted)} detected the kill")
         finally:
             server.terminate()
 
@@ -389,7 +390,7 @@ def page(nodes: Nodes) -> None:
     require("broker 3 is fenced" in shown and "2,000 under-replicated" in shown, shown)
     require(">follower<" in shown, f"the page shows no follower of the quorum: {shown}")
     require("&lt;img src=x" in shown and shown.count("<") < 10_000,
-            "the page doesn't show the HTML in a group id as escaped text, or the page is too large")
+            "the page is too large, or it lacks the escaped form of the group id that contains HTML")
     print(f"With 10,000 partitions the page has {shown.count('</')} elements")
 
 

@@ -115,8 +115,8 @@ MASKS = [
     (r"[ \t]+", " "),
 ]
 
-# The differences that docs/manual/kafka-compatibility.md lists. Each entry has a command prefix, a pattern in that
-# command's output, and the pattern's replacement.
+# The known differences from Kafka, as listed in docs/manual/kafka-compatibility.md. Each entry is (command prefix,
+# pattern, replacement). The pattern is replaced in both outputs before they are compared.
 DEPARTURES = [
     ("cluster unregister", r"Broker (ID )?7 (isn't|is not currently) registered", ""),
     ("topics --create --topic wide", r"Unable to replicate .*?: | or some brokers have .* cordoned", ""),

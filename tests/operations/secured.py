@@ -28,7 +28,7 @@ AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 @dataclass
 class Clients:
-    """The clients' login settings. `stranger` has invalid credentials. The other fields log in as a super user."""
+    """The clients' login settings. All use a super user's credentials, except `stranger`, which has invalid ones."""
 
     user: Path  # the properties file for the admin commands
     stranger: Path
@@ -174,8 +174,8 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
     wait_until("the topic is created", lambda: command(
         user, "topics", "--create", "--if-not-exists", "--topic", "t", "--replication-factor", 3,
         "--config", "min.insync.replicas=2").returncode == 0)
-    # This producer has no security settings, so it must fail and print a hint. The command prints the hint only after
-    # waiting a second for librdkafka, so the test runs the command in the background.
+    # This producer has no security settings, so it must fail with a hint about TLS or SASL. It takes a second to fail,
+    # so it runs in the background. Its output is checked below.
     careless = write_properties(nodes.folder / "careless.properties", {"max.block.ms": 3_600_000, PASSWORD: ""})
     nodes.commands.append(subprocess.Popen(
         [nodes.program, "console-producer", "--topic", "t", "--bootstrap-server", nodes.servers, "--command-config",
@@ -205,7 +205,7 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
 
 
 def enter_without_certificate(nodes: Nodes) -> None:
-    """A TLS port refuses plaintext clients, and TLS clients that have no certificate (W13 in ways_in.py)."""
+    """A TLS port refuses plaintext clients, and TLS clients that have no certificate (access check W13)."""
     context = ssl.create_default_context(cafile=nodes.folder / "ca.crt")
     for port in (*nodes.broker_ports.values(), *nodes.controller_ports.values()):
         require(not serves_kafka(connect(port)), "a TLS port wrongly serves a plaintext Kafka client")
@@ -215,9 +215,11 @@ def enter_without_certificate(nodes: Nodes) -> None:
 
 
 def replace_a_node(nodes: Nodes) -> None:
-    """Puts a server with an untrusted certificate on a voter's port. The other nodes must refuse it, and must not fall
-    back to plaintext (W14 in ways_in.py). Then checks that an unsupported or misspelled security setting stops a node
-    from starting (W15)."""
+    """Runs the access checks W14 and W15.
+
+    W14: node 3 is replaced by a server with an untrusted certificate. Nodes 1 and 2 must refuse that server, and must
+    not fall back to plaintext.
+    W15: node 3 must refuse to start with an unsupported or misspelled security setting."""
     nodes.kill(3)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(nodes.folder / "stranger.crt", nodes.folder / "stranger.key")

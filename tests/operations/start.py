@@ -22,12 +22,14 @@ from nodes import TIMEOUT_S, Nodes, free_ports, require, wait_until
 
 PACKAGING = Path(__file__).resolve().parents[2] / "cmake/packaging"
 PROGRAM = sys.argv[1]
-READY = r"\] ready after"  # a slow start logs "not ready after"; the bracket keeps that line from matching
+READY = r"\] ready after"  # without the bracket, this would also match the warning "not ready after"
 
 
 @contextmanager
 def running(log: Path, *arguments: object, **variables: str) -> Iterator[subprocess.Popen[bytes]]:
-    """Runs the program with `variables` instead of the inherited KAFKA_* variables. It must exit with 0 on SIGTERM."""
+    """Runs the program while the context lasts. Then sends it SIGTERM, and requires exit code 0.
+
+    The program gets `variables` in its environment, and inherits no KAFKA_* variables."""
     environment = {name: value for name, value in os.environ.items() if not name.startswith("KAFKA_")} | variables
     with log.open("wb") as output:
         if "JOURNAL_STREAM" in variables:
@@ -103,11 +105,11 @@ def check_dev(folder: Path) -> None:
             write(servers, value)
             require(read_first(servers) == b"first", "dev with --dir loses the first record")
     require("a cluster of 3 nodes" in refusal("dev", "--port", 0, "--dir", folder / "kept"),
-            "the error for a changed --nodes doesn't give the stored cluster's size")
+            "a 3-node cluster was restarted without --nodes 3, and the error doesn't mention its 3 nodes")
     with running(log, "dev", "--secure", "--port", 0, "--dir", folder / "secured") as dev:
         await_line(dev, log, "kcat -F")
     require("Add --secure" in refusal("dev", "--port", 0, "--dir", folder / "secured"),
-            "the error for restarting a secured cluster without --secure doesn't suggest that flag")
+            "a secured cluster was restarted without --secure, and the error lacks the hint 'Add --secure'")
 
 
 def check_compose(folder: Path) -> None:
@@ -180,14 +182,14 @@ def check_containers(folder: Path) -> None:
     require("belong to cluster shop" in refusal("server", "--env", CLUSTER_ID="other", **apache),
             "the error for a changed CLUSTER_ID doesn't name the stored cluster id")
     require("Java classes" in refusal("server", "--env", KAFKA_AUTHORIZER_CLASS_NAME="A", **apache),
-            "the error for a custom authorizer doesn't say that Java classes can't be loaded")
+            "the error for a custom authorizer doesn't mention 'Java classes'")
     require("\n  process.roles=" in refusal("server", "--env", KAFKA_ZOOKEEPER_CONNECT="127.0.0.1:1"),
             "the error for a ZooKeeper configuration doesn't suggest process.roles")
 
     dynamic = apache | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "", "KAFKA_LOG_DIRS": str(folder / "dynamic"),
                         "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": f"127.0.0.1:{controller},127.0.0.1:{peer}"}
     require("first voters" in refusal("server", "--env", **dynamic),
-            "the error for a new controller without voters doesn't ask for the first voters")
+            "a new controller was started without initial voters, and the error doesn't mention 'first voters'")
     voter = f"1@127.0.0.1:{controller}:{Nodes.run(PROGRAM, 'storage', 'random-uuid').strip()}"
     with running(log, "server", "--env", KAFKA_INITIAL_CONTROLLERS=voter, **dynamic) as node:
         await_line(node, log, READY)
@@ -204,7 +206,9 @@ def check_samples(folder: Path) -> None:
 
 
 def check_unit(folder: Path) -> None:
-    """Runs the systemd unit's command on the sample that check_samples formatted. A socket stands in for systemd."""
+    """Runs the systemd unit's ExecStart command. A socket receives the notifications that are meant for systemd.
+
+    Run check_samples first: it writes server.properties and formats the data directory."""
     config, log = folder / "server.properties", folder / "unit.log"
     broker, controller = free_ports(2)
     config.write_text(config.read_text().replace(":9092", f":{broker}").replace(":9093", f":{controller}"))
@@ -229,7 +233,7 @@ def check_unit(folder: Path) -> None:
             node.wait(TIMEOUT_S)
     first, *rest = log.read_text().splitlines()
     require(first == "warning: without --env these variables are ignored: KAFKA_NUM_PARTITIONS.", first)
-    require(all(each.startswith("<6>INFO [") for each in rest), f"these aren't plain journal lines: {rest}")
+    require(all(each.startswith("<6>INFO [") for each in rest), f"a log line lacks the prefix '<6>INFO [': {rest}")
     require("systemd" in refusal("server", "-daemon", config), "the error for -daemon doesn't suggest systemd")
 
 

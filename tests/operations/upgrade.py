@@ -3,8 +3,8 @@ Until the last node is upgraded, transactions must be refused with an error that
 
     upgrade.py PROGRAM [PROGRAM_OF_0_2]
 
-tests/release/rolling_update.sh builds PROGRAM_OF_0_2. Without that argument, the old nodes run PROGRAM too. Their
-feature level, quorate.version, is then capped at the level of release 0.2.
+tests/release/rolling_update.sh builds PROGRAM_OF_0_2. Without that argument, the test simulates the old nodes: they run
+PROGRAM with the setting quorate.version.max, which caps the feature level (quorate.version) at that of release 0.2.
 """
 
 import sys
@@ -35,11 +35,11 @@ def install_this_release(nodes: Nodes, node: int) -> None:
 def restart(nodes: Nodes, load: Load, node: int, gracefully: bool, is_last: bool = False) -> None:
     (nodes.stop if gracefully else nodes.kill)(node)
     load.wait_for(RATE // 2)
-    # Upgraded nodes must refuse a transactional producer until all nodes are upgraded. If the producer reaches a node
-    # of release 0.2, it waits and gets no refusal. So the test checks the refusal while the last old node is down.
+    # Until the upgrade is complete, an upgraded node must refuse a transactional producer. A node of release 0.2 would
+    # leave the producer waiting instead. So the check runs while the last old node is down and can't be reached.
     #
-    # The check is skipped if the old nodes are only simulated with quorate.version.max. That setting takes effect only
-    # on the active controller, so the feature level may rise while the last simulated old node is down.
+    # This check needs real old nodes. A simulated old node caps the feature level only while it is the active
+    # controller. Once the last one is down, the level may rise and enable transactions.
     if is_last and len(sys.argv) > 2:
         require_refusal(nodes)
     nodes.start(node)
@@ -131,7 +131,7 @@ def main() -> None:
             pay(producer, "aborted")
             producer.abort_transaction(TIMEOUT_S)
             pay(producer, "last")
-            # Both releases have now written to the data directories. The nodes must recover that mix after a kill.
+            # The data directories now hold data from both releases. The nodes must recover all of it after a kill.
             nodes.kill(*IDS)
             nodes.start(*IDS)
             nodes.wait_until_healthy()

@@ -2,8 +2,12 @@
 
     ways_in.py PROGRAM
 
-Each way to get access to a node has a number: W1, W2 and so on. This file tests W1, W3, W4, W6 and W10. secured.py
-tests W13 to W15, tests/service/secured_member_test.cc tests W5, and tests/node/access*_test.cc test the rest.
+The project's access checks are numbered W1, W2 and so on. They are spread over these files:
+
+    W1, W3, W4, W6, W10    this file
+    W5                     tests/service/secured_member_test.cc
+    W13 to W15             secured.py
+    the rest               tests/node/access*_test.cc
 """
 
 import socket
@@ -95,7 +99,10 @@ class Fetcher:
 
 
 def pipeline_without_rights(port: int) -> None:
-    """W10: a broker may end its waiting fetch early by sending another. A client that poses as a broker may not."""
+    """W10: a client that poses as a broker can't cut a long poll short.
+
+    A real broker can: when it sends a second fetch, its first fetch returns at once. This client's first fetch must
+    wait for the full 300 ms."""
     def error() -> int:
         fetcher.send(0, -1, 0)
         return fetcher.receive()[1]
@@ -110,7 +117,7 @@ def pipeline_without_rights(port: int) -> None:
         fetcher.send(session, 2, 0)
         fetcher.receive()
         require(time.monotonic() - began >= 0.29,
-                "a client that poses as a broker wrongly ends its waiting fetch early")
+                "the first fetch returned too early: the client was treated as a broker")
 
 
 def is_throttled(port: int) -> bool:
@@ -121,7 +128,9 @@ def is_throttled(port: int) -> bool:
 
 
 def call_grpc_without_rights(nodes: Nodes, ports: dict[int, int]) -> None:
-    """W1, W3, W6: a client port serves only the admin methods of gRPC, and checks ACLs. A SASL port serves no gRPC."""
+    """W1, W3, W6: a plaintext client port serves gRPC admin calls, subject to ACLs, but no internal gRPC calls.
+
+    A SASL port serves no gRPC at all."""
     for node in IDS:
         require(b"authorization failed" in (call_grpc(ports[node], "Admin/DescribeQuorum") or b""),
                 "an anonymous gRPC call to DescribeQuorum doesn't fail authorization")

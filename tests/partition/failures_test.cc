@@ -14,6 +14,10 @@ using ChangeKind = LogChange::Kind;
 
 // Broker 1's replica of a partition on brokers 1, 2 and 3. Its log ends at offset 100. All records are committed and
 // have leader epoch 1.
+//
+// Two conventions recur in the tests:
+//   - `lossy_leader_epoch` is the epoch of the last election that may have lost committed records.
+//   - A follower that is checking or repairing its log sends kNoOffset as the `start` of its fetches.
 struct Troubled {
   Troubled() : replica({.self = NodeId(1)}) {
     replica.SetKnowsLossyElections(true);
@@ -77,7 +81,7 @@ std::vector<OffsetRange> TwentyToThirty() { return {{Offset(20), Offset(30)}}; }
 TEST_CASE("a follower keeps committed records that its leader lacks", "[failures]") {
   Troubled t;
   t.Open();
-  t.info.lossy_leader_epoch = 1;  // no election after epoch 1 can have lost committed records
+  t.info.lossy_leader_epoch = 1;  // all elections after epoch 1 were clean
   t.Assign(2, 5, {2});
   t.Diverge(40);
   CHECK(t.effects.log.empty());
@@ -96,7 +100,7 @@ TEST_CASE("a follower truncates committed records after an election that accepte
   Troubled t;
   t.Open({}, 50);
   SECTION("the metadata records that election") { t.info.lossy_leader_epoch = 4; }
-  SECTION("the metadata can't be relied on to record such elections") { t.replica.SetKnowsLossyElections(false); }
+  SECTION("the controller doesn't track lossy elections") { t.replica.SetKnowsLossyElections(false); }
   t.Assign(2, 5, {2});
   t.Diverge(60);
   CHECK(t.Changed(ChangeKind::kTruncate, 60));
@@ -184,8 +188,11 @@ TEST_CASE("readers skip a damaged range only if no other replica can serve that 
     t.Assign(1, 5, {1});
     CHECK(t.replica.PlanRead(consumer).error == wire::kKafkaStorageError);
     CHECK(t.replica.PlanRead({.from = Offset(30)}).error == 0);
-    // Broker 3 may still have an intact copy of the damaged range, so readers can't skip the range yet. They can skip
-    // it once broker 3 sends a fetch request that shows that it has no copy.
+    // Offsets 20 to 29 are damaged. Broker 2 may skip them only once the leader knows that broker 3 lacks them too.
+    // Broker 3 sends three fetches:
+    //   1. From offset 25. It has part of the range.
+    //   2. From offset 10, while it is still checking its log. That proves nothing.
+    //   3. From offset 20. Its log ends where the damage begins, so it has none of the range.
     CHECK(t.replica.PlanFollowerRead(follower).error == wire::kKafkaStorageError);
     t.replica.OnFollowerFetch(t.now, {.replica = NodeId(3), .from = Offset(25), .start = Offset(0)}, &t.effects);
     CHECK(t.replica.PlanFollowerRead(follower).error == wire::kKafkaStorageError);
@@ -277,6 +284,7 @@ TEST_CASE("a leader skips only the offsets that are damaged on every replica", "
     t.replica.OnFollowerFetch(t.now, fetch, &t.effects);
     return t.replica.PlanFollowerRead(fetch);
   };
+  // The damage begins at offset 20 on every replica. It ends at 30 on the leader, 26 on broker 2, and 40 on broker 3.
   CHECK(repair(2, 26).damage_end == Offset(30));
   CHECK(t.effects.incidents.empty());
   const ReadPlan plan = repair(3, 40);

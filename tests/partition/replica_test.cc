@@ -62,7 +62,8 @@ TEST_CASE("a follower doesn't keep its old log start offset after a reset", "[re
   lone.replica.OnAssignment(Instant(), Led(kOther, 0), {}, &lone.effects);
   const auto asked = lone.replica.NextFetch(Instant());
   REQUIRE(asked.has_value());
-  // The leader's log start offset is 100, inside the batch that begins at 95. The follower must reset its log to 95.
+  // The follower's log ends at 100. The leader's log starts at 100, in the middle of a batch with offsets 95 to 104.
+  // To store that whole batch, the follower must reset its log to offset 95.
   const std::vector<BatchInfo> batches = {Batch(95, 10)};
   const Fetched answer{.high_watermark = Offset(105), .start = Offset(100), .batches = batches};
   CHECK(lone.replica.OnFetched(Instant(), *asked, answer, 0, &lone.effects) == 1);
@@ -112,7 +113,7 @@ TEST_CASE("an inconsistent log is detected", "[replica]") {
              "!open_"));
 }
 
-TEST_CASE("an invariant fails on an append that would lose records", "[replica]") {
+TEST_CASE("an invariant check catches an append that would lose records", "[replica]") {
   Lone lone;
   StoredLog log = LogOf(10, {});
   // The producer state refers to a batch that the log no longer has.

@@ -67,7 +67,7 @@ struct WorldNode {
   BrokerEpoch broker_epoch = kNoBrokerEpoch;
   Instant proposing_until;
   int64_t news = 0;          // the sequence number of the newest metadata update received
-  bool in_the_past = false;  // true while the node replays old metadata and serves no client
+  bool in_the_past = false;  // true while a restarted node replays old metadata; clients can't use it yet
   Offset checked;            // the invariant checker has verified the log below this offset
 };
 

@@ -15,6 +15,8 @@ namespace {
 using Ids = std::vector<int>;
 
 // A partition on brokers 1, 2 and 3, with broker 1 as the leader. The leader's ISR proposals take effect at once.
+// Kafka's lag timeout (replica.lag.time.max.ms) is 30 s. The leader can remove a stalled replica earlier, after a stall
+// timeout of 750 ms to 5 s.
 struct LeaderOfThree {
   explicit LeaderOfThree(int32_t min_isr = 1)
       : replica({NodeId(1), absl::Seconds(30), min_isr, {absl::Milliseconds(750), absl::Seconds(5)}}) {
@@ -128,7 +130,7 @@ TEST_CASE("no follower leaves the ISR early if too few replicas would remain", "
   CHECK(leader.Pass(absl::Seconds(29)) == Ids{1, 2, 3});
 }
 
-TEST_CASE("a leader whose disk hangs waits for Kafka's lag timeout if the ISR would get too small", "[stalls]") {
+TEST_CASE("a leader whose disk hangs resigns after the lag timeout even if the ISR gets too small", "[stalls]") {
   LeaderOfThree leader(3);
   leader.Append();
   leader.Catch({2, 3});
@@ -248,7 +250,7 @@ TEST_CASE("a write doesn't wait for a follower that left the ISR while the parti
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2, 3});
 }
 
-TEST_CASE("a new leader drops a stalled follower even if the only waiting write is a duplicate batch", "[stalls]") {
+TEST_CASE("a new leader drops a stalled follower that delays only the response to a duplicate batch", "[stalls]") {
   LeaderOfThree leader;
   BatchInfo batch;
   batch.last_delta = batch.first_sequence = 0;
@@ -285,22 +287,24 @@ TEST_CASE("a leader keeps changing its ISR after a controller of release 0.2 ref
   CHECK(leader.Pass(absl::Seconds(1)) == Ids{1, 2});
 }
 
-TEST_CASE("a lagging member is removed although the controller refuses another replica's return", "[stalls]") {
+TEST_CASE("a proposal that removes a lagging member doesn't also add a replica", "[stalls]") {
   LeaderOfThree leader;
   leader.info.isr = {NodeId(1), NodeId(2)};
   ++leader.info.partition_epoch;
   leader.Assign();
   leader.Append();
   leader.now = leader.now + absl::Seconds(31);
+  // Broker 2 lags, and broker 3 has caught up. If one proposal made both changes, the controller could refuse it
+  // because of broker 3. Broker 2 would then stay in the ISR.
   leader.Catch({1, 3, 3});
   const IsrProposal proposal = leader.replica.ProposeIsr(leader.now, &leader.effects).value();
   REQUIRE(proposal.isr.size() == 1);
   CHECK(proposal.isr.front().id == NodeId(1));
 }
 
-TEST_CASE("a leader resigns once another ISR member can take over, even if its own log is closed", "[stalls]") {
+TEST_CASE("a resigning leader hands over as soon as the ISR has another member", "[stalls]") {
   LeaderOfThree leader;
-  SECTION("its log is closed") {
+  SECTION("the leader's log is closed") {
     leader.replica.Close(wire::kKafkaStorageError, &leader.effects);
     leader.replica.Resign(leader.now, &leader.effects);
     CHECK(leader.Pass(absl::ZeroDuration()) == Ids{2, 3});

@@ -51,13 +51,13 @@ std::string World::Describe() const {
                     replica.assignment().partition_epoch, " start ", replica.start().value(), " hw ",
                     replica.high_watermark().value(), " durable ", replica.durable().value(), " end ",
                     replica.end().value(), replica.open() ? "" : " closed",
-                    replica.stands_still() ? " stands still" : "", " waiting ", self.waiting.size(), " disk ",
+                    replica.stands_still() ? " fetching suspended" : "", " waiting ", self.waiting.size(), " disk ",
                     self.calls.size(), " fetching ", self.fetching, " epochs");
     for (const EpochStart& entry : replica.epochs().entries()) {
       absl::StrAppend(&text, " ", entry.epoch, "@", entry.start.value());
     }
   }
-  absl::StrAppend(&text, "\nproducers have open ", clients_.Unacknowledged());
+  absl::StrAppend(&text, "\nunacknowledged batches: ", clients_.Unacknowledged());
   return text;
 }
 

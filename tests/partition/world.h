@@ -3,7 +3,7 @@
 // (WorldReferee) runs after each step.
 //
 // The checker requires at every moment:
-//   - a record below any replica's high watermark is committed, and no other record ever takes its offset
+//   - a committed record (one below any replica's high watermark) is never replaced by another record
 //   - a committed record is on the disk of every member of the ISR
 //   - an acknowledged record is at the offset that its acknowledgement reported
 //   - an idempotent producer's records are in the log exactly once, and in order

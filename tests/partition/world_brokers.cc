@@ -25,8 +25,9 @@ void WorldBrokers::Start(int id) {
   self.news = 0;
   self.proposing_until = stage_.now();
   Do(id, [&](Replica& replica, Effects* out) { replica.OnOpened(stage_.now(), self.memory.Opened(), out); });
-  // A restarted broker may act as the leader before it registers, because its metadata still lists it as the leader.
-  // While the broker replays the metadata log, it may also briefly see a much older state.
+  // A restarted broker receives metadata before it registers with the controller. That metadata may still name it as
+  // the leader. In one restart out of three, the broker first sees a random older state, as if replaying the metadata
+  // log.
   if (!controller_.history().empty()) {
     self.in_the_past = stage_.random.Below(3) == 0;
     const PartitionInfo& then = self.in_the_past
@@ -56,7 +57,7 @@ void WorldBrokers::Crash(int id) {
   self.waiting.clear();
   self.replica = nullptr;
   ++self.life;
-  // The crash closes the broker's connections. The controller soon fences the broker, unless the broker has restarted.
+  // The controller notices the crash within 300 ms, and fences the broker if it is still down.
   stage_.After(stage_.Below(absl::Milliseconds(300)), [this, id] {
     if (!stage_.alive(id)) Fence(id);
   });
