@@ -148,7 +148,7 @@ TEST_CASE("Retention and producer snapshots don't interrupt direct writes", "[jo
   CHECK(log.HasAllFrom(20));
 }
 
-TEST_CASE("Recovery marks the lost batches of a synced extent as damaged, and Repair restores them", "[journal]") {
+TEST_CASE("If a segment loses a synced batch, recovery reports damage and Repair restores the batch", "[journal]") {
   BusyLog log;
   log.Start();
   REQUIRE(log.machine.Call([&](auto done) { log.machine.journal->SetBrokerEpoch(7, std::move(done)); }).ok());
@@ -174,7 +174,7 @@ TEST_CASE("Recovery marks the lost batches of a synced extent as damaged, and Re
   CHECK(log.HasAllFrom(0));
 }
 
-TEST_CASE("Without a flush, recovery stops at an extent whose batches are torn", "[journal]") {
+TEST_CASE("With FlushMode::kNone, recovery stops at an extent whose batches are torn", "[journal]") {
   BusyLog log(FlushMode::kNone);
   log.Start();
   log.BecomeBusy();
@@ -191,7 +191,8 @@ TEST_CASE("Without a flush, recovery stops at an extent whose batches are torn",
   CHECK(log.machine.files.Contents(BusyLog::PathOf(0)) == log.From(0));
 }
 
-TEST_CASE("Without a flush, recovery doesn't mistake an extent of a deleted segment for a torn write", "[journal]") {
+TEST_CASE("With FlushMode::kNone, recovery doesn't mistake a removed partition's extent for a torn write",
+          "[journal]") {
   BusyLog log(FlushMode::kNone);
   log.Start();
   log.BecomeBusy();
@@ -203,7 +204,7 @@ TEST_CASE("Without a flush, recovery doesn't mistake an extent of a deleted segm
   CHECK(log.machine.journal->Partitions().empty());
 }
 
-TEST_CASE("Without a flush, other partitions keep their later records when a segment is missing", "[journal]") {
+TEST_CASE("With FlushMode::kNone, one partition's missing segment costs other partitions no records", "[journal]") {
   BusyLog log(FlushMode::kNone);
   log.Start();
   REQUIRE(log.machine.Create(Key(1)) == absl::OkStatus());
@@ -234,7 +235,7 @@ TEST_CASE("Batches go to the journal when a write to their segment fails with EN
   CHECK(log.HasAllFrom(0));
 }
 
-TEST_CASE("A segment that fails takes the directory offline, and nothing acknowledged is lost", "[journal]") {
+TEST_CASE("An I/O error on a segment takes the directory offline, and no acknowledged batch is lost", "[journal]") {
   BusyLog log;
   log.Start();
   log.BecomeBusy();
@@ -262,7 +263,7 @@ TEST_CASE("Direct writes stop using a segment whose file was deleted", "[journal
   CHECK(log.HasAllFrom(lost_end));
 }
 
-TEST_CASE("Direct writes produce the same files as write-back from the journal", "[journal]") {
+TEST_CASE("Direct writes produce the same files as writes that pass through the journal", "[journal]") {
   BusyLog direct;
   BusyLog settled;
   direct.machine.options.direct_io = GENERATE(false, true);
@@ -283,11 +284,12 @@ TEST_CASE("Direct writes produce the same files as write-back from the journal",
   }
 }
 
+// A BusyLog whose direct writes may also bypass the page cache ("direct I/O").
 struct DirectIoLog : BusyLog {
   DirectIoLog() { machine.options.direct_io = true; }
 
-  // Appends a batch, and returns whether it was written with direct I/O. Direct I/O writes whole blocks, so only direct
-  // I/O leaves zero padding at the segment's end.
+  // Appends a batch, and returns whether it was written with direct I/O. Zeros at the segment's end reveal direct I/O,
+  // which pads its writes to whole blocks.
   bool AppendWithDirectIo(size_t bytes = kBusyBytes) {
     REQUIRE(Append(bytes));
     const std::string file = machine.files.Contents(PathOf(0));
@@ -317,7 +319,7 @@ TEST_CASE("Direct I/O makes batches of any size durable, and its zero padding is
   CHECK(log.machine.files.Contents(BusyLog::PathOf(0)) == log.From(0));
 }
 
-TEST_CASE("A partition uses the page cache while its segments are read", "[journal]") {
+TEST_CASE("A partition stops using direct I/O for ten seconds after its segment is read", "[journal]") {
   DirectIoLog log;
   log.Start();
   log.BecomeBusy();
@@ -330,7 +332,7 @@ TEST_CASE("A partition uses the page cache while its segments are read", "[journ
   }
 }
 
-TEST_CASE("Direct I/O sends batches to the journal when it can't allocate space", "[journal]") {
+TEST_CASE("Batches go to the journal when space for direct I/O can't be preallocated", "[journal]") {
   DirectIoLog log;
   log.Start();
   log.BecomeBusy();
@@ -360,8 +362,8 @@ TEST_CASE("A failed write with direct I/O is never acknowledged", "[journal]") {
   log.Start();
   log.BecomeBusy();
   CHECK(log.AppendWithDirectIo());
-  // The 40,000-byte batch fills the write buffer, so the journal writes the batch at once. This size tests a write
-  // that fails before the group commit reaches its sync.
+  // The small batch stays in the write buffer until the sync. The 40,000-byte batch fills the buffer, so it is written
+  // before the sync. A write can fail at either moment.
   const size_t bytes = GENERATE(as<size_t>{}, kBusyBytes, 40'000);
   const FileCall call = GENERATE(FileCall::kWrite, FileCall::kSync);
   log.FailSegments(call, GENERATE(EIO, ENOSPC));
@@ -410,7 +412,7 @@ TEST_CASE("The settler bypasses the page cache for large writes, unless a segmen
   CHECK(log.HasAllFrom(0));
 }
 
-TEST_CASE("Expired segments are deleted without the usual delay if they hold many bytes", "[journal]") {
+TEST_CASE("Expired segments are deleted at once when their total size exceeds journal_bytes / 4", "[journal]") {
   BusyLog log;
   log.Start();
   log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 50'000});
@@ -442,7 +444,7 @@ TEST_CASE("The settler loses nothing when its direct I/O fails", "[journal]") {
 }
 
 // These bytes come from docs/internals/formats/journal.md. A release that changes them can't read older journals.
-TEST_CASE("extent, from quorate.version 6", "[journal]") {
+TEST_CASE("An extent keeps the encoding that quorate.version 6 introduced", "[journal]") {
   const std::string bytes = absl::HexStringToBytes(
       "0300000044332211"
       "0a000000000000000b000000000000004600000000000000"

@@ -1,4 +1,5 @@
-// A full disk doesn't take the data directory offline. The journal waits for free space instead.
+// A full disk doesn't take the data directory offline. The journal waits for free space instead. The "reserve" is the
+// amount of disk space that appends must leave free.
 #include "journal/fixtures.h"
 
 namespace quorate::journal {
@@ -62,7 +63,7 @@ TEST_CASE("If another program fills the disk, the journal holds accepted appends
   std::string all;
   int answers = 0;
   for (int i = 0; i < 40; ++i) {
-    const std::string batch = MakeBatch(i, 1, 1, i == 0 ? 1'500'000 : 100);  // the first batch needs a new file
+    const std::string batch = MakeBatch(i, 1, 1, i == 0 ? 1'500'000 : 100);  // batch 0 needs a new journal file
     all += batch;
     machine.journal->Append({{Key(0), {ToPiece(batch)}, Offset(0)}}, [&](const absl::Status& status) {
       CHECK(status == absl::OkStatus());

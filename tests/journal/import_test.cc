@@ -18,8 +18,8 @@ void WriteFile(FileSystem* files, const std::string& path, const std::string& by
   REQUIRE(file->Sync() == absl::OkStatus());
 }
 
-// Writes a Kafka log of three segments: offsets 100 to 119 in leader epochs 4 and 9, offsets 130 to 139, and an empty
-// segment. Returns the batches as the import must store them, with leader epoch 0.
+// Writes a Kafka log with three segments. The first holds offsets 100 to 119, the second holds offsets 130 to 139, and
+// the third is empty. Returns the batches that the import must store: the same batches, but with leader epoch 0.
 std::string WriteTheirs(FileSystem* files) {
   REQUIRE(files->CreateDirectories(kTheirs) == absl::OkStatus());
   const std::string first = MakeBatch(100, 4, 10, 50) + MakeBatch(110, 9, 10, 700);
@@ -81,11 +81,11 @@ TEST_CASE("Preallocated zeros after a log's last batch aren't imported", "[journ
   add_tail(130, zeros);
   add_tail(140, zeros);
   CHECK(CopyLog(JobFor(&machine.files)).value().batches == 3);
-  SECTION("zeros before a gap in the offsets are damage") { add_tail(100, zeros); }
-  SECTION("zeros below Kafka's high watermark are damage") {
+  SECTION("zeros count as damage if a gap in the offsets follows them") { add_tail(100, zeros); }
+  SECTION("zeros count as damage if the log ends below Kafka's high watermark") {
     WriteFile(&machine.files, "/kafka/replication-offset-checkpoint", "0\n1\norders 7 141\n");
   }
-  SECTION("zeros before other bytes are damage") { add_tail(140, "x"); }
+  SECTION("zeros count as damage if other bytes follow them") { add_tail(140, "x"); }
   CHECK(ReasonOf(CopyLog(JobFor(&machine.files)).status()) == Reason::kCorruption);
 }
 
@@ -223,8 +223,8 @@ std::optional<bool> IsThereAfterCrash(uint64_t call, testing::CrashMoment moment
 TEST_CASE("A crash at any moment of an import leaves either the whole log or an empty partition", "[journal]") {
   int whole = 0;
   int nothing = 0;
-  // The loop schedules a crash at each file call in turn, until the import has no more calls. `passed` counts the
-  // consecutive attempts without a crash. One such attempt isn't enough to stop, because a read never triggers a crash.
+  // The loop schedules a crash at the import's first file call, then at its second, and so on. No crash happens if that
+  // call is a read, or if the import makes fewer calls. The loop ends after 40 attempts in a row without a crash.
   int passed = 0;
   for (uint64_t call = 1; passed < 40; ++call) {
     for (const testing::CrashMoment moment : {testing::CrashMoment::kBefore, testing::CrashMoment::kAfter}) {

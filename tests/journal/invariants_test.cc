@@ -13,7 +13,7 @@ namespace {
 
 BatchesSummary Between(int64_t first, int64_t last) { return {Offset(first), Offset(last), 100, {}}; }
 
-TEST_CASE("A partition's catalog entry detects an out-of-order batch", "[journal]") {
+TEST_CASE("PartitionLog::Append detects offsets and positions that are out of order", "[journal]") {
   const auto notices = [](absl::string_view condition, absl::FunctionRef<void(PartitionLog&)> spoil) {
     PartitionLog log;
     log.Append(Between(0, 9), 4096, Offset(0));
@@ -31,7 +31,7 @@ TEST_CASE("A partition's catalog entry detects an out-of-order batch", "[journal
   CHECK(Breaks("batches.first <= batches.last", [] { PartitionLog().Append(Between(5, 4), 4096, Offset(0)); }));
 }
 
-TEST_CASE("The cache of the newest batches requires offsets and call numbers to be in order", "[journal]") {
+TEST_CASE("The cache of the newest batches detects appends and truncations that are out of order", "[journal]") {
   Tail tail(1000);
   const PartitionKey key;
   Tail::Partition* const partition = tail.Add(key, Offset(0), Offset(0));

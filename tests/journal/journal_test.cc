@@ -4,7 +4,9 @@
 namespace quorate::journal {
 namespace {
 
-TEST_CASE("Removals share one sync even if each follows its partition's producer snapshot", "[journal]") {
+// The test saves each partition's producer snapshot just before it removes the partition. The snapshots must not force
+// a separate sync for each removal.
+TEST_CASE("Removing 100 partitions takes fewer than 10 syncs", "[journal]") {
   constexpr int kPartitions = 100;
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

@@ -1,6 +1,8 @@
-// Recovery can't tell whether the journal's last group commit was corrupted or never fully written. If recovery drops a
-// group that may have been acknowledged, the directory can no longer prove that its data is complete. LastBrokerEpoch()
-// then returns nullopt instead of the stored broker epoch.
+// Tests recovery from damage to the journal's last group commit. After a power loss, recovery can't tell whether that
+// commit was never fully written, or was acknowledged and corrupted later. Dropping the commit may therefore lose
+// acknowledged records. LastBrokerEpoch() reports this risk: it returns nullopt instead of the stored broker epoch.
+//
+// Survival::kAll simulates a killed process: unsynced writes survive. Survival::kNone simulates a power loss.
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,7 +18,7 @@ namespace {
 
 using testing::Survival;
 
-// A registered broker whose last write was one acknowledged batch.
+// A journal that stores broker epoch 7, and whose last write was one acknowledged batch.
 struct LastGroup {
   explicit LastGroup(size_t value_bytes, bool is_recycled = false) {
     REQUIRE(machine.Start() == absl::OkStatus());
@@ -78,7 +80,7 @@ TEST_CASE("After a kill, the journal reports no broker epoch if the last group c
   CHECK(last.Start() == std::nullopt);
 }
 
-TEST_CASE("The journal reports no broker epoch if damage to the last batch makes the log end offset unknown",
+TEST_CASE("The journal reports no broker epoch if the last batch is too damaged to show where the log ends",
           "[journal]") {
   LastGroup last(100);
   last.Crash(Survival::kAll);

@@ -53,7 +53,7 @@ TEST_CASE("The randomized crash test finds each deliberate bug", "[journal]") {
     const testing::OneMutant switched_on(mutant.id);
     const uint64_t seed = FindBreak(300, mutant.found_by);
     UNSCOPED_INFO(mutant.id << ": seed " << seed);
-    INFO(mutant.id << ", " << mutant.what << ", was not detected by any seed");
+    INFO("no seed detected the deliberate bug " << mutant.id << ": " << mutant.what);
     CHECK(seed != 0);
   }
 }

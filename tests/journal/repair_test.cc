@@ -92,7 +92,7 @@ TEST_CASE("Successive repairs restore a removed directory, at most one segment a
   log.Restart();
   REQUIRE(log.machine.Open(Key(0)).value().damaged == DamagedOffsets{{Offset(0), Offset(20)}});
   CHECK(log.Repair(0, 2) == 2);
-  CHECK(log.Repair(2, 6, log.Bytes(4, 6)) == 6);  // the other replica has compacted offsets 2 and 3 away
+  CHECK(log.Repair(2, 6, log.Bytes(4, 6)) == 6);  // compaction removed offsets 2 and 3 on the other replica
   log.machine.RunFor(absl::Seconds(5));
   CHECK(log.Damaged() == DamagedOffsets{{Offset(6), Offset(20)}});
   CHECK(log.Repair(6, 20) == 8);

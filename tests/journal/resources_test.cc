@@ -22,7 +22,7 @@ void AppendWhenRoom(Machine* machine, const std::string& batch) {
   REQUIRE(machine->Append(Key(0), batch) == absl::OkStatus());
 }
 
-TEST_CASE("A journal that is limited to one segment keeps accepting batches of any size", "[journal]") {
+TEST_CASE("A journal that is limited to one file keeps accepting batches of any size", "[journal]") {
   Machine machine;
   machine.options.segment_bytes = machine.options.journal_bytes = 128u << 10;
   REQUIRE(machine.Start() == absl::OkStatus());
@@ -184,7 +184,7 @@ TEST_CASE("Crash recovery works without a free inode or block, and the recovered
   CHECK(machine.ReadAll(Key(0), 0).value() == all + later);
 }
 
-TEST_CASE("Appends fail at once while a full journal can't move batches into segments", "[journal]") {
+TEST_CASE("Appends fail at once if the journal is full and can't move its batches into segments", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -216,7 +216,7 @@ void UseUpInodes(Machine* machine) {
   });
 }
 
-TEST_CASE("A journal that starts without a free inode keeps appending to its last segment", "[journal]") {
+TEST_CASE("A journal that starts without a free inode keeps appending to its last file", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -256,7 +256,7 @@ TEST_CASE("A journal that starts without a free inode keeps appending to its las
   CHECK(machine.ReadAll(Key(0), 0).value() == all);
 }
 
-TEST_CASE("If no inode is free for the next segment, appends are refused until a partition is removed", "[journal]") {
+TEST_CASE("If no inode is free for a new journal file, appends are refused until a partition is removed", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   for (int p = 0; p < 2; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());

@@ -16,8 +16,8 @@ struct TwoDirectories {
     REQUIRE(machine.files.CreateDirectories("/more").ok());
     REQUIRE(machine.files.SyncDirectory("/").ok());
   }
-  // Starts the journal on existing directories. The first directory holds the placement file, which lists the directory
-  // of each partition.
+  // Starts the journal on existing directories, with a placement file. That file records which directory holds each
+  // partition. It is stored in the metadata directory, /data.
   absl::Status Restart() {
     machine.options.create = false;
     return Start({kPath, "/more"}, {.placement_path = kPath, .required = kDirectory});
@@ -62,7 +62,7 @@ struct TwoDirectories {
   Machine machine;
 };
 
-TEST_CASE("All directories learn that the segment limits are set", "[journal]") {
+TEST_CASE("OnSegmentLimitsSet reaches the journal of every directory", "[journal]") {
   TwoDirectories two;
   two.machine.options.waits_for_segment_limits = true;
   REQUIRE(two.Start() == absl::OkStatus());
@@ -132,7 +132,7 @@ TEST_CASE("The partitions of a directory that fails at startup are offline until
   TwoDirectories two;
   Machine& machine = two.machine;
   REQUIRE(two.Start() == absl::OkStatus());
-  two.Fill(0, 2);  // writes no placement file, like an older release
+  two.Fill(0, 2);  // after Start(), the journal keeps no placement file, like an older release
   REQUIRE(two.Restart() == absl::OkStatus());
   two.Register(7);
   two.Fill(2, 6);
@@ -157,7 +157,9 @@ TEST_CASE("The partitions of a directory that fails at startup are offline until
   for (int p = 0; p < 7; ++p) CHECK(machine.ReadAll(Key(p), 0).value() == MakeBatch(0, 1, 1, 100 + p));
 }
 
-TEST_CASE("Startup fails on a failed directory unless the placement file reliably lists its partitions", "[journal]") {
+// The journal can start without a failed data directory only if the placement file says which partitions that directory
+// holds. The metadata directory must always work.
+TEST_CASE("A failed directory prevents startup if the placement file can't be trusted", "[journal]") {
   TwoDirectories two;
   REQUIRE(two.Start() == absl::OkStatus());
   REQUIRE(two.Restart() == absl::OkStatus());
@@ -168,11 +170,11 @@ TEST_CASE("Startup fails on a failed directory unless the placement file reliabl
     REQUIRE(two.Start() == absl::OkStatus());
     two.Register(8);
   }
-  SECTION("a write to the file has failed") {
+  SECTION("a write to the placement file has failed") {
     two.FailCalls("/data/quorate-placement", ENOSPC, testing::FileCall::kWrite);
     two.Fill(2, 4);
   }
-  SECTION("the file is damaged") {
+  SECTION("the placement file is damaged") {
     const std::string path = "/data/quorate-placement";
     const uint64_t size = two.machine.files.Open(path, OpenMode::kRead).value()->Size().value();
     REQUIRE(two.machine.files.Open(path, OpenMode::kReadWrite).value()->WriteAt(size - 2, {"x"}).ok());
@@ -243,7 +245,7 @@ TEST_CASE("A directory with a hanging write reports the hang, and gets no new pa
   CHECK(machine.journal->Directories().front().status == absl::OkStatus());
 }
 
-TEST_CASE("The journal reports its directories' oldest broker epoch, and a duplicate partition fails startup",
+TEST_CASE("The oldest broker epoch of all directories is reported, and a duplicate partition prevents startup",
           "[journal]") {
   TwoDirectories two;
   REQUIRE(two.Start({kPath}) == absl::OkStatus());

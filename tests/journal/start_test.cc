@@ -35,8 +35,8 @@ TEST_CASE("Startup opens no partition's files, even after a crash", "[journal]")
   CHECK(machine.ReadAll(Key(77), 0).value() == MakeBatch(0, 1, 1, 100));
 }
 
-// A journal that crashed before it had copied its batches into segments. After the restart, the journal waits for the
-// partition's segment limits before it copies the batches.
+// A journal that crashed before it had copied its batches into segments. After the restart, it doesn't copy them until
+// the test reports that the segment limits (such as segment.bytes) are set. 26 batches fill the journal.
 struct RecoveredBatches {
   static constexpr size_t kValueBytes = 24'000;
 
@@ -71,7 +71,7 @@ struct RecoveredBatches {
   int end = 0;
 };
 
-TEST_CASE("Recovered batches stay in the journal until the segment limits are set, even if it is full", "[journal]") {
+TEST_CASE("Recovered batches wait for the segment limits, even in a full journal", "[journal]") {
   const int count = GENERATE(2, 12, 26);
   RecoveredBatches log(count);
   Machine& machine = log.machine;
@@ -98,7 +98,7 @@ TEST_CASE("Recovered batches keep waiting for the segment limits when older segm
   CHECK(log.Segments() == 4);
 }
 
-TEST_CASE("Recovered batches stop waiting for the segment limits when the journal must be emptied", "[journal]") {
+TEST_CASE("Recovered batches stop waiting for the segment limits when space is needed or at shutdown", "[journal]") {
   RecoveredBatches log(26);
   Machine& machine = log.machine;
   bool has_space = false;
@@ -138,7 +138,7 @@ std::optional<int64_t> EpochAfter(FlushMode flush, bool in_order, FlushMode next
   return machine.journal->LastBrokerEpoch();
 }
 
-TEST_CASE("A directory reports its broker's last epoch only if no record can have been lost", "[journal]") {
+TEST_CASE("A directory reports its broker's last epoch only if it is sure that no record was lost", "[journal]") {
   CHECK(EpochAfter(FlushMode::kJournal, /*in_order=*/false, FlushMode::kJournal) == 41);
   CHECK(EpochAfter(FlushMode::kJournal, /*in_order=*/true, FlushMode::kNone) == 41);
   CHECK(EpochAfter(FlushMode::kNone, /*in_order=*/true, FlushMode::kJournal) == 41);
@@ -207,7 +207,7 @@ TEST_CASE("The number of open files is bounded, however many partitions are writ
   machine.Stop();
 }
 
-TEST_CASE("The files that readers need stay open", "[journal]") {
+TEST_CASE("The cache of open segments keeps the most recently used files open", "[journal]") {
   testing::SimFileSystem files;
   OpenFiles open(6);  // holds three segments: each counts as two files, its log and its index
   std::vector<std::weak_ptr<File>> handles;
@@ -220,8 +220,8 @@ TEST_CASE("The files that readers need stay open", "[journal]") {
   }
   CHECK(std::count_if(handles.begin(), handles.end(), [](const auto& handle) { return !handle.expired(); }) == 3);
   CHECK_FALSE(handles[0].expired());
-  // The last argument is the log's generation. A different generation means that the open files are outdated, so Find
-  // closes them.
+  // The last argument is the log's generation. The cached files belong to generation 0, so a lookup for generation 1
+  // treats them as outdated and closes them.
   CHECK(open.Find({Key(0), Offset(0), kNearLane}, 1) == nullptr);
   CHECK(handles[0].expired());
 }

@@ -13,7 +13,7 @@ Offset Seek(Machine* machine, int64_t from, int64_t timestamp) {
       .value();
 }
 
-TEST_CASE("A search by timestamp picks a LogPart by its newest timestamp, and then uses the time index", "[journal]") {
+TEST_CASE("A search by timestamp finds the right part of the log, and then uses that part's time index", "[journal]") {
   Machine machine;
   machine.options.journal_bytes = 16u << 20;  // large enough that no batch moves into a segment early
   REQUIRE(machine.Start() == absl::OkStatus());

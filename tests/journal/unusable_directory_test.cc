@@ -60,7 +60,7 @@ struct TwoPartitions {
   int denied = 0;
 };
 
-TEST_CASE("An unusable directory fails its partition's appends, but loses no record", "[journal]") {
+TEST_CASE("A partition with an unusable directory refuses appends, but loses no record", "[journal]") {
   TwoPartitions two;
   Machine& machine = two.machine;
   two.Deny(GENERATE(EACCES, ENOTDIR));

@@ -21,7 +21,7 @@ using wire::ElectLeadersResponse;
 using wire::FindCoordinatorRequest;
 using wire::FindCoordinatorResponse;
 
-TEST_CASE("Topics get more partitions", "[kafka]") {
+TEST_CASE("CreatePartitions adds partitions to existing topics", "[kafka]") {
   SmallCluster cluster({1, 2});
   cluster.CreateOn("t", {1});
   cluster.CreateOn("u", {1});

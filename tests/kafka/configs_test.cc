@@ -122,7 +122,8 @@ TEST_CASE("DescribeConfigs returns a broker's static and dynamic settings", "[ka
   CHECK(Describe(cluster, kBroker, "abc").error_message == "Broker id must be an integer, but it is: abc");
 }
 
-TEST_CASE("Config results keep the request's order, even if both broker and controller refuse resources", "[kafka]") {
+// The broker refuses some of these resources itself, and forwards the rest to the controller.
+TEST_CASE("IncrementalAlterConfigs returns its results in the order of the request", "[kafka]") {
   SmallCluster cluster({1});
   cluster.CreateOn("t", {1});
   IncrementalAlterConfigsRequest request;

@@ -19,8 +19,8 @@
 namespace quorate::kafka {
 namespace {
 
-// Fake coordinators for some partitions of the offsets topic. Each response names the partition that the request was
-// routed to. If `at_once` is false, responses are held until the test calls AnswerAll.
+// A fake for a broker's group coordinators, one per partition in `led`. A response names the partition that the request
+// reached. If `at_once` is false, responses are held until the test calls AnswerAll.
 class PartitionsOfGroups final : public broker::GroupCoordinators {
  public:
   void Handle(int32_t partition, groups::Caller caller, groups::Request request,

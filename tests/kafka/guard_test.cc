@@ -63,7 +63,7 @@ class GuardedPort {
   testing::TestClient client_;
 };
 
-TEST_CASE("An allowed Produce gives its connection no right to other topics or to transactions", "[kafka]") {
+TEST_CASE("A cached permission for one topic doesn't extend to other topics or to transactions", "[kafka]") {
   using Errors = std::map<std::string, int>;
   GuardedPort server;
   server.AllowPrefix("open");

@@ -292,11 +292,11 @@ TEST_CASE("Consumers that stop reading are evicted, and others are served", "[ka
   options.response_budget = budget;
   options.log_sink = log;
   int64_t consumers_left = 0;
-  SECTION("eviction is immediate if the response budget is exceeded") {
+  SECTION("consumers are evicted at once when the response budget is exceeded") {
     options.stall_timeout = absl::Hours(1);
     consumers_left = 3;
   }
-  SECTION("eviction waits for the stall timeout if more than half of the budget is used") {
+  SECTION("consumers are evicted after the stall timeout when over half of the budget is in use") {
     options.stall_timeout = absl::Milliseconds(50);
     consumers_left = 1;
   }

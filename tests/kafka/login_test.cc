@@ -97,8 +97,8 @@ TEST_CASE("Nothing is served before the login, or after a failed login", "[kafka
   options.log_sink = log;
   TestPort port(PrincipalTable(), options);
   TestClient client(port.port());
-  SECTION("no handshake") { client.Send(wire::MetadataRequest(), kLoginMetadataVersion, 1); }
-  SECTION("after the handshake") {
+  SECTION("a Metadata request before the handshake") { client.Send(wire::MetadataRequest(), kLoginMetadataVersion, 1); }
+  SECTION("a Metadata request right after the handshake") {
     Handshake(client, "PLAIN");
     client.Send(wire::MetadataRequest(), kLoginMetadataVersion, 1);
   }
@@ -164,7 +164,7 @@ TEST_CASE("A session expires unless the same user logs in again", "[kafka]") {
   TestClient client(port.port());
   CHECK(LogInAs(client, "alice", "a-secret").session_lifetime_ms == 60'000);
   clock.seconds += 61;
-  SECTION("no user logs in again") { client.Send(wire::MetadataRequest(), kLoginMetadataVersion, 1); }
+  SECTION("the client doesn't renew the session") { client.Send(wire::MetadataRequest(), kLoginMetadataVersion, 1); }
   SECTION("another user logs in") {
     CHECK(LogInAs(client, "bob", "b-secret").error_code == wire::kSaslAuthenticationFailed);
   }
@@ -218,7 +218,7 @@ absl::Status CallMetadata(client::ClientConnection& connection) {
 }
 
 TEST_CASE("An outgoing connection renews its session without reconnecting", "[kafka]") {
-  // The client uses the real clock. The server's clock moves only after each call, so that no session expires early.
+  // The client uses the real clock. The server's clock stands still during a call, so no session expires mid-call.
   SteppedClock clock;
   ServerOptions options = WithPlainAccounts(absl::Milliseconds(1));
   options.clock = &clock;

@@ -26,7 +26,7 @@ MetadataRequest AskFor(std::initializer_list<const char*> names, bool create = f
 
 TEST_CASE("A broker whose disk hangs closes the connection instead of naming itself as leader", "[kafka]") {
   SmallCluster cluster({1, 2, 3});
-  cluster.CreateOn("led", {1, 2});
+  cluster.CreateOn("led", {1, 2});  // broker 1 answers the requests, and the first replica leads
   cluster.CreateOn("followed", {2, 1});
   cluster.CreateOn("sole", {1});
   bool hangs = false;
@@ -53,7 +53,7 @@ TEST_CASE("A broker whose disk hangs closes the connection instead of naming its
   for (const int16_t version : {int16_t{3}, int16_t{4}}) CHECK(closes(find, version) == (coordinator == 1));
 }
 
-TEST_CASE("A response cuts a string to Kafka's limit of 32,767 bytes", "[kafka]") {
+TEST_CASE("A string in a response is truncated to Kafka's limit of 32,767 bytes", "[kafka]") {
   SmallCluster cluster({1});
   const std::string name(40'000, 'x');
   CHECK(cluster.Ask<MetadataResponse>(AskFor({name.c_str()}), 12).topics.at(0).name.value_or("").size() == 32'767);
