@@ -67,10 +67,10 @@ TEST_CASE("many more random runs of consumer groups", "[.][long]") { (void)LiveA
 
 TEST_CASE("the random runs of consumer groups find seeded bugs") {
   const std::vector<std::pair<const char*, const char*>> mutants = {
-      {"G-20", "a partition is given to a member while another one has it"},
-      {"G-21", "nobody waits until a member has given up its partitions"},
-      {"G-22", "a member that is gone keeps its partitions"},
-      {"G-23", "members hear of an assignment before the log has it"},
+      {"G-20", "a partition is assigned to a member while another member still owns it"},
+      {"G-21", "the coordinator doesn't wait for a member to confirm a partition revocation"},
+      {"G-22", "a member that times out is never removed and keeps its partitions"},
+      {"G-23", "ConsumerGroupHeartbeat returns an assignment before it is persisted"},
   };
   for (const auto& [id, what] : mutants) {
     const testing::OneMutant mutant(id);

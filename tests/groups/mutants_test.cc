@@ -24,14 +24,14 @@ uint64_t FindBreak(uint64_t seeds) {
 
 TEST_CASE("the random runs of groups find seeded bugs", "[groups]") {
   const std::vector<std::pair<const char*, const char*>> mutants = {
-      {"G-01", "members hear of an assignment before the log has it"},
-      {"G-02", "a commit is acknowledged before the log has it"},
-      {"G-03", "a member of an old generation may commit"},
-      {"G-04", "who is sent away while it waits hears nothing"},
-      {"G-05", "who asks again gets no answer to its first question"},
-      {"G-06", "an offset that was deleted is back after a restart"},
-      {"G-07", "a member that comes back while the assignment is made gets none"},
-      {"G-08", "a rebalance ends in the same generation"},
+      {"G-01", "SyncGroup returns an assignment before it is persisted"},
+      {"G-02", "an offset commit is acknowledged before it is persisted"},
+      {"G-03", "an offset commit with a stale generation is accepted"},
+      {"G-04", "a removed member's pending JoinGroup gets no response"},
+      {"G-05", "a pending JoinGroup gets no response when the member sends another"},
+      {"G-06", "a deleted offset reappears after a coordinator restart"},
+      {"G-07", "a static member that rejoins during CompletingRebalance gets no assignment"},
+      {"G-08", "a rebalance doesn't increment the generation"},
   };
   for (const auto& [id, what] : mutants) {
     const testing::OneMutant mutant(id);

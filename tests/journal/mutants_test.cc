@@ -33,21 +33,21 @@ TEST_CASE("The randomized crash test finds each deliberate bug", "[journal]") {
     CrashRun::Options found_by;
   };
   const std::vector<Mutant> mutants = {
-      {"J-early", "an append is answered before its flush", crashes},
-      {"J-early-effect", "what isn't durable takes effect on files", lazy},
-      {"J-no-sync", "what has settled counts without a sync", crashes},
-      {"J-sync-error", "a sync that failed is taken for one that didn't", crashes},
-      {"J-roll", "a file goes on where it was truncated", crashes},
-      {"J-cancels-from", "a segment doesn't cancel what a crash left before it", crashes},
-      {"J-copy", "what can be read after a crash is taken for durable", crashes},
-      {"J-own-mark", "a frame says of its own group that it is durable", crashes},
+      {"J-early", "an append is acknowledged before it is flushed", crashes},
+      {"J-early-effect", "a journal write is applied to the catalog before it is flushed", lazy},
+      {"J-no-sync", "batches copied from the journal to segments count as durable without an fsync", crashes},
+      {"J-sync-error", "a failed fsync of the journal is treated as a success", crashes},
+      {"J-roll", "a truncated segment is appended to instead of being rolled", crashes},
+      {"J-cancels-from", "recovery replays journal frames that a later journal file has cancelled", crashes},
+      {"J-copy", "recovery treats readable but unsynced journal frames as durable", crashes},
+      {"J-own-mark", "a journal frame marks earlier frames of the same unsynced write as durable", crashes},
       {"J-watermark", "the high watermark stays above the end of a truncated log", crashes},
-      {"J-one-catalog", "the journal's room is used again while the older catalog needs it", crashes},
-      {"J-extent-sync", "an extent counts without a sync of its segment", direct},
-      {"J-extent-name", "an extent counts without a sync of its segment's name", direct},
-      {"J-extent-removal", "a replayed removal deletes the directory of the recreated partition", direct},
-      {"J-extent-torn", "recovery trusts an unsynced extent", lazy_direct},
-      {"J-direct-io-flush", "an extent counts while its batches wait in the buffer", direct_io},
+      {"J-one-catalog", "a journal file is recycled while the older catalog copy still needs it", crashes},
+      {"J-extent-sync", "a direct write to a segment counts as durable without an fsync", direct},
+      {"J-extent-name", "a direct write to a new segment counts as durable without a directory fsync", direct},
+      {"J-extent-removal", "recovery replays a partition deletion on the recreated partition's directory", direct},
+      {"J-extent-torn", "recovery accepts a torn direct write to a segment", lazy_direct},
+      {"J-direct-io-flush", "a direct I/O write counts as durable while its batches are still buffered", direct_io},
   };
   for (const Mutant& mutant : mutants) {
     const testing::OneMutant switched_on(mutant.id);

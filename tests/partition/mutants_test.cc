@@ -26,11 +26,11 @@ uint64_t FindBreak(const char* bug, uint64_t seeds) {
 
 TEST_CASE("the random runs of a partition find seeded bugs") {
   const std::vector<std::pair<const char*, const char*>> mutants = {
-      {"P-01", "a leader that comes back leads on in its old epoch"},
-      {"P-02", "a member that is just being taken into the ISR doesn't count for the high watermark"},
-      {"P-04", "a follower joins the ISR before it has all that the leader began with"},
-      {"P-07", "a follower cuts its log at the high watermark, not where the epochs part"},
-      {"P-10", "followers see an epoch that the leader may forget"},
+      {"P-01", "a restarted leader resumes leading in its old leader epoch"},
+      {"P-02", "the high watermark ignores a follower whose addition to the ISR is pending"},
+      {"P-04", "a follower joins the ISR before reaching the leader epoch's start offset"},
+      {"P-07", "a follower truncates to the high watermark, not to the point of divergence"},
+      {"P-10", "followers can fetch from a new leader epoch before the leader has persisted it"},
   };
   for (const auto& [id, what] : mutants) {
     const uint64_t seed = FindBreak(id, 20'000);
