@@ -26,6 +26,7 @@
 #include "raft/outbox.h"
 #include "raft/peers.h"
 #include "raft/progress.h"
+#include "raft/receive_window.h"
 #include "raft/replica_log.h"
 #include "raft/role_state.h"
 #include "raft/timing.h"
@@ -108,6 +109,7 @@ struct CoreState {
 
   Role role;
   LeaderWatch leader;  // the leader of `epoch`; a Prospective replica keeps its last leader here
+  ReceiveWindow window;
   Peers peers;
 };
 

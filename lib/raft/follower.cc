@@ -50,6 +50,7 @@ void Following::On(const Message& message, const BeginEpochRequest& request) {
 void Following::RunTimersOf(Follower& role) {
   if (state_.now >= role.fetch_deadline) {
     state_.leader.IsSilent();
+    state_.window.OnTimeout();
     if (candidacy_.MayLead()) return roles_.BecomeProspective();
     return roles_.BecomeUnattached(state_.epoch);
   }
@@ -76,6 +77,9 @@ Instant Following::DeadlineOf(const Follower& role) const {
 }
 
 void Following::On(const Message& message, const FetchResponse& response) {
+  size_t bytes = 0;
+  for (const Batch& batch : response.batches) bytes += batch.size();
+  link_.MeasureLink(response.epoch, response.error, bytes);
   Unattached* const searching = state_.As<Unattached>();
   const bool discovers = searching != nullptr && message.request_id >= searching->first_request_id;
   // M-17: a session ends with every truncation and role change, and its answers with it.
@@ -98,6 +102,7 @@ void Following::On(const Message& message, const FetchResponse& response) {
   switch (response.error) {
     case PeerError::kNone:
       link_.HeardLeader(*role);
+      state_.window.OnSessionResponse();
       return OnSessionPush(*role, response);
     case PeerError::kFencedReplica:
       return roles_.HaltWith(
@@ -129,10 +134,15 @@ void Following::OnSessionPush(Follower& role, const FetchResponse& response) {
   }
   RaiseHighWatermark(response.high_watermark);
   if (!response.batches.empty()) snapshot_fetch_.ForgetDownload();
+  const bool new_round = state_.leader.NoteReadRound(response.read_round);
+  if (role.session->is_probe) return link_.OpenSession(role);
+  // A leader that hasn't validated this follower's position yet sends no high watermark.
+  const bool has_all_committed =
+      response.high_watermark > Offset(0) && response.high_watermark <= state_.log.end_offset();
+  if (response.batches.empty() && has_all_committed) state_.window.OnCaughtUp();
   // Everything else is acknowledged when it is durable. At once only what somebody waits for: a read round, or
   // the leader, when the credit is half used up before the disk has answered.
-  const bool new_round = state_.leader.NoteReadRound(response.read_round);
-  if (new_round || role.session->unacknowledged > state_.config.fetch_credit_bytes / 2) link_.SendFetch(role);
+  if (new_round || role.session->unacknowledged > link_.Credit() / 2) link_.SendFetch(role);
 }
 
 bool Following::AppendFetched(Follower& role, const FetchResponse& response) {

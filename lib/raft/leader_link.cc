@@ -1,5 +1,7 @@
 #include "raft/leader_link.h"
 
+#include <algorithm>
+
 #include "base/simulation.h"
 
 namespace quorate::raft {
@@ -9,6 +11,7 @@ void LeaderLink::OpenSession(Follower& role) {
   // in the meantime.
   state_.outbox.WithdrawFetches();
   role.session = FetchSession{.id = state_.outbox.NewRequestId(), .last_sent = state_.now, .reopen_at = std::nullopt};
+  role.session->is_probe = state_.window.needs_probe();
   SendFetch(role);
 }
 
@@ -29,7 +32,7 @@ void LeaderLink::SendFetch(Follower& role) {
   role.session->last_sent = state_.now;
   role.session->unacknowledged = 0;
   FetchRequest request = FetchFrom(role.session->id);
-  request.credit_bytes = state_.config.fetch_credit_bytes;
+  request.credit_bytes = role.session->is_probe ? 0 : Credit();
   request.read_round = state_.leader.read_round();
   state_.AskLeader(role.session->id, request);
 }
@@ -37,9 +40,19 @@ void LeaderLink::SendFetch(Follower& role) {
 void LeaderLink::HeardLeader(Follower& role) {
   candidacy_.CancelLastResort();
   state_.leader.Heard(state_.now, /*connected=*/!state_.peers.unreachable().contains(state_.leader.id()));
-  role.fetch_deadline = state_.now + (state_.leader.gone() ? state_.timing.Resend() : state_.leader.patience());
+  const absl::Duration patience = std::max(state_.leader.patience(), state_.window.wait_min());
+  role.fetch_deadline = state_.now + (state_.leader.gone() ? state_.timing.Resend() : patience);
   if (QUORATE_BUGGIFY("early-fetch-timeout")) role.fetch_deadline = state_.now + state_.timing.RetryBackoff();
   if (!state_.leader.gone()) candidacy_.past_rounds().failed = 0;
+}
+
+void LeaderLink::MeasureLink(Epoch epoch, PeerError error, size_t bytes) {
+  // Only the epoch's leader responds without an error.
+  if (epoch != state_.epoch || error != PeerError::kNone) return;
+  state_.window.OnResponse(state_.now, bytes, state_.leader.patience());
+  Follower* const role = state_.As<Follower>();
+  if (role == nullptr || state_.leader.gone()) return;
+  role->fetch_deadline = std::max(role->fetch_deadline, state_.now + state_.window.wait_min());
 }
 
 void LeaderLink::LeaderIsGone() {

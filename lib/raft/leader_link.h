@@ -4,6 +4,7 @@
 #ifndef QUORATE_RAFT_LEADER_LINK_H_
 #define QUORATE_RAFT_LEADER_LINK_H_
 
+#include <cstddef>
 #include <cstdint>
 
 #include "raft/candidacy.h"
@@ -21,6 +22,11 @@ class LeaderLink {
   FetchRequest FetchFrom(uint64_t session) const;
   void SendFetch(Follower& role);
   void HeardLeader(Follower& role);
+  // Call it for every fetch or snapshot response, even for one that will be dropped. `bytes` is the size of its records
+  // or of its chunk.
+  void MeasureLink(Epoch epoch, PeerError error, size_t bytes);
+  // The bytes that the leader may send ahead of this follower's acknowledgement.
+  uint32_t Credit() const { return state_.window.Limit(state_.config.fetch_credit_bytes); }
   // Call it when the leader has evidently died or stepped down. If this follower is allowed to lead, it then campaigns.
   // Otherwise it searches for a new leader.
   void LeaderIsGone();

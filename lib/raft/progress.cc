@@ -71,6 +71,9 @@ bool Progress::Acknowledge(const FetchRequest& request) {
   if (request.fetch_offset > send_position_) return false;
   const bool news =
       request.fetch_offset > fetch_offset_ || request.durable_end > durable_end_ || request.read_round > read_round_;
+  if (request.fetch_offset > fetch_offset_) {
+    credit_bytes_ = std::max(credit_bytes_, std::min(request.credit_bytes, limits::kFetchCreditBytesMax));
+  }
   fetch_offset_ = std::max(fetch_offset_, request.fetch_offset);
   durable_end_ = std::max(durable_end_, request.durable_end);
   read_round_ = std::max(read_round_, request.read_round);

@@ -121,6 +121,7 @@ struct FetchSession {
   Instant last_sent;            // a FetchRequest of it
   uint64_t unacknowledged = 0;  // bytes received since the last FetchRequest
   std::optional<Instant> reopen_at;
+  bool is_probe = false;  // the session asks for no records (receive_window.h)
 };
 
 struct Follower {

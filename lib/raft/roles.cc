@@ -1,5 +1,6 @@
 #include "raft/roles.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -28,6 +29,7 @@ void Roles::EnterEpoch(Epoch epoch, ReplicaKey vote, const LeaderInfo& leader) {
   state_.epoch = epoch;
   state_.voted_for = vote;
   state_.leader.EnterEpoch(state_.now, leader);
+  state_.window.OnNewEpoch();
   state_.peers.Recheck();
   state_.StoreElection();
 }
@@ -76,8 +78,8 @@ void Roles::BecomeFollower(Epoch epoch, const LeaderInfo& leader) {
   }
   Follower& role = state_.role.emplace<Follower>();
   // An observer has nothing to lose by asking elsewhere soon, if what it was told turns out to be old.
-  role.fetch_deadline =
-      state_.now + (protocol_.candidacy.MayLead() ? state_.timing.Fetch() : 2 * state_.timing.Resend());
+  const absl::Duration wait = protocol_.candidacy.MayLead() ? state_.timing.Fetch() : 2 * state_.timing.Resend();
+  role.fetch_deadline = state_.now + std::max(wait, state_.window.wait_min());
   protocol_.link.OpenSession(role);
 }
 

@@ -57,13 +57,21 @@ void SnapshotFetch::AskForPiece() {
     // All of it was received in an earlier life: open it again, with nothing to add.
     return WritePiece(Bytes());
   }
-  if (download.question.request_id == 0) download.question.request_id = state_.outbox.NewRequestId();
-  download.question.ask_at = state_.now + state_.timing.Resend();
-  const uint32_t bytes_max = QUORATE_BUGGIFY("snapshot-small-piece") ? 512 : limits::kSnapshotChunkBytesMax;
+  if (download.question.request_id == 0) {
+    download.question = {.request_id = state_.outbox.NewRequestId(), .first_sent = state_.now};
+    // The link's speed is unknown until a chunk has arrived.
+    if (download.round_trip == absl::ZeroDuration()) state_.window.Shrink();
+  }
+  // The leader sends the chunk again for each repeated request. On a slow link, these copies delay the next chunk.
+  const absl::Duration expected = std::min(3 * download.round_trip, 2 * state_.timing.Fetch());
+  download.question.ask_at = state_.now + std::max(state_.timing.Resend(), expected);
+  const uint32_t bytes_max =
+      QUORATE_BUGGIFY("snapshot-small-piece") ? 512 : state_.window.Limit(limits::kSnapshotChunkBytesMax);
   state_.AskLeader(download.question.request_id, download.file.Request(state_.epoch, bytes_max));
 }
 
 void SnapshotFetch::On(const Message& message, const SnapshotResponse& response) {
+  link_.MeasureLink(response.epoch, response.error, response.data.size());
   const auto asked = [&]() -> Follower* {
     Follower* const role = state_.As<Follower>();
     const bool ours = role != nullptr && role->session.has_value() && message.request_id != 0 &&
@@ -107,6 +115,7 @@ void SnapshotFetch::On(const Message& message, const SnapshotResponse& response)
 void SnapshotFetch::OnPiece(const SnapshotResponse& response) {
   switch (download_->file.Check(response)) {
     case SnapshotDownload::Verdict::kFits:
+      download_->round_trip = state_.now - download_->question.first_sent;
       return WritePiece(response.data);
     case SnapshotDownload::Verdict::kNotNow:
       return;

@@ -29,6 +29,7 @@ namespace quorate::raft {
 struct PieceQuestion {
   uint64_t request_id = 0;               // 0 if none is in flight
   Instant ask_at = Instant::Infinite();  // when to send or resend the request
+  Instant first_sent = {};
 };
 
 struct RunningDownload {
@@ -37,6 +38,7 @@ struct RunningDownload {
   uint64_t work_id = 0;  // the id of the write or verification in flight; 0 if there is none
   size_t writing = 0;    // the size of the write in flight, in bytes
   bool verifying = false;
+  absl::Duration round_trip = absl::ZeroDuration();  // how long the latest chunk took to arrive
 };
 
 struct VerifiedSnapshot {

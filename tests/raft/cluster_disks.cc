@@ -150,7 +150,7 @@ void ClusterDisks::TakeSnapshot(int id) {
 
   SnapshotFile file;
   file.voters = voters;
-  file.bytes = VotersLine(voters) + history;
+  file.bytes = std::string(nodes_.options().snapshot_padding, ' ') + VotersLine(voters) + history;
   file.info = {{n.core->EpochAt(end - 1), end}, file.bytes.size(), DigestOf(file.bytes)};
   driver_.Know(file);
   n.snapshot_done_at = std::max(n.snapshot_done_at, nodes_.now() + DiskTime());

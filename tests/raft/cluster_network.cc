@@ -80,12 +80,27 @@ void ClusterNetwork::OnSend(DrivenCore& n, const Message& message) {
   if (to < 1 || to > static_cast<int>(nodes_.all().size()) || cut_.count({n.id, to}) > 0) return;
   if (nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().drop_permille)) return;
   const int copies = nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().duplicate_permille) ? 2 : 1;
+  const Instant sent = Transmit(n.id, to, message);
   for (int i = 0; i < copies; ++i) {
     const auto spread =
         static_cast<uint64_t>(absl::ToInt64Nanoseconds(nodes_.options().delay_max - nodes_.options().delay_min));
     const absl::Duration delay = nodes_.options().delay_min + absl::Nanoseconds(nodes_.random().Below(spread + 1));
-    nodes_.At(nodes_.now() + (i == 0 ? delay : delay * 20), [this, to, message] { Deliver(to, message); });
+    nodes_.At(sent + (i == 0 ? delay : delay * 20), [this, to, message] { Deliver(to, message); });
   }
+}
+
+Instant ClusterNetwork::Transmit(int from, int to, const Message& message) {
+  const auto found = slow_.find({from, to});
+  if (found == slow_.end()) return nodes_.now();
+  size_t bytes = 100;  // the header
+  if (const auto* push = std::get_if<FetchResponse>(&message.body)) {
+    for (const Batch& batch : push->batches) bytes += batch.size();
+  } else if (const auto* chunk = std::get_if<SnapshotResponse>(&message.body)) {
+    bytes += chunk->data.size();
+  }
+  SlowLink& link = found->second;
+  link.free_at = std::max(link.free_at, nodes_.now()) + absl::Seconds(bytes) / link.bytes_per_second;
+  return link.free_at;
 }
 
 void ClusterNetwork::Deliver(int to, const Message& message) {

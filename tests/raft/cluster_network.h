@@ -4,6 +4,7 @@
 #define QUORATE_TESTS_RAFT_CLUSTER_NETWORK_H_
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -27,12 +28,21 @@ class ClusterNetwork {
   void OnStart(int id);
   void CutLink(int from, int to) { cut_.insert({from, to}); }
   void HealLinks() { cut_.clear(); }
+  // From now on, the link carries one message at a time, at this rate.
+  void LimitBandwidth(int from, int to, uint64_t bytes_per_second) { slow_[{from, to}] = {bytes_per_second, {}}; }
   // From now on, messages to a node's former addresses reach the node too. This simulates an operator who resolves a
   // deadlock: voters that have moved need an election to learn each other's new addresses, but they can't hold an
   // election until they reach each other.
   void KeepFormerAddresses() { keep_former_addresses_ = true; }
 
  private:
+  struct SlowLink {
+    uint64_t bytes_per_second = 0;
+    Instant free_at;
+  };
+
+  // Returns the time at which the message's last byte has left the sender.
+  Instant Transmit(int from, int to, const Message& message);
   int NodeAt(const Endpoint& endpoint) const;  // returns the node's id, or 0 if no node has that address
   void ConnectLater(ClusterNode& n, NodeId peer, const Endpoint& endpoint);
   void Deliver(int to, const Message& message);
@@ -40,6 +50,7 @@ class ClusterNetwork {
   ClusterNodes& nodes_;
 
   std::set<std::pair<int, int>> cut_;
+  std::map<std::pair<int, int>, SlowLink> slow_;
   uint16_t moves_ = 0;
   bool keep_former_addresses_ = false;
 };

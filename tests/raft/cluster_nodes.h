@@ -35,6 +35,7 @@ struct ClusterOptions {
   // A node takes a snapshot each time that this many more records are committed. With 0, it never does.
   int snapshot_every = 0;
   size_t snapshot_piece = 1u << 20;  // the number of snapshot bytes that a disk reads at once
+  size_t snapshot_padding = 0;       // makes each snapshot this many bytes larger
   uint64_t snapshot_bytes_per_second = 0;
   int snapshot_fault_permille = 0;  // the chance that a snapshot's write or verification fails
   QuorumTimeouts timeouts = {};

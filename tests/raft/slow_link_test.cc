@@ -1,0 +1,59 @@
+// A replica catches up over a link on which one large message takes longer than the fetch timeout.
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "raft/running_cluster.h"
+
+namespace quorate::raft {
+namespace {
+
+constexpr size_t kBacklogBytes = 6'000'000;
+
+TEST_CASE("a replica catches up over a slow link, and the link carries few bytes twice") {
+  const uint64_t bytes_per_second = GENERATE(100'000, 600'000, 12'000'000);
+  const size_t record_bytes = GENERATE(5'000, 1'000'000);
+  const bool is_observer = GENERATE(false, true);
+  const bool needs_snapshot = GENERATE(false, true);
+  CAPTURE(bytes_per_second, record_bytes, is_observer, needs_snapshot);
+  ClusterOptions options;
+  options.observers = 1;
+  options.snapshot_every = needs_snapshot ? static_cast<int>(kBacklogBytes / record_bytes / 3) : 0;
+  options.snapshot_padding = kBacklogBytes / 2;
+  RunningCluster cluster(options);
+  const int leader = cluster.Leader();
+  const Epoch epoch = cluster.core(leader).epoch();
+  const int behind = is_observer ? 4 : cluster.Follower();
+  cluster.Crash(behind);
+  for (size_t written = 0; written < kBacklogBytes; written += record_bytes) {
+    REQUIRE(cluster.Propose(leader, std::string(record_bytes, 'x')).ok());
+    cluster.RunFor(absl::Milliseconds(10));
+  }
+
+  cluster.network().LimitBandwidth(leader, behind, bytes_per_second);
+  const int installed = cluster.installed();
+  cluster.Start(behind);
+  const absl::Duration one_copy = absl::Seconds(kBacklogBytes) / bytes_per_second;
+  CHECK(cluster.RunUntil([&] { return cluster.Settled(); }, 3 * one_copy));
+  CHECK(cluster.installed() - installed == (needs_snapshot ? 1 : 0));
+  CHECK(cluster.core(leader).epoch() == epoch);
+  CHECK(cluster.violations() == std::vector<std::string>());
+}
+
+TEST_CASE("a voter that has caught up over a slow link notices a silent leader as soon as any other voter") {
+  RunningCluster cluster({.announce_crashes = false});
+  const int leader = cluster.Leader();
+  const int behind = cluster.Follower();
+  cluster.network().LimitBandwidth(leader, behind, 300'000);
+  REQUIRE(cluster.Propose(leader, std::string(1'000'000, 'x')).ok());
+  cluster.RunFor(absl::Seconds(1));
+  REQUIRE(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(60)));
+  cluster.RunFor(absl::Seconds(1));
+
+  cluster.network().Isolate(behind);
+  const auto has_noticed = [&] { return cluster.core(behind).role() != ReplicaRole::kFollower; };
+  CHECK(cluster.RunUntil(has_noticed, QuorumTimeouts().fetch + absl::Milliseconds(1)));
+}
+
+}  // namespace
+}  // namespace quorate::raft
