@@ -189,7 +189,8 @@ class Series:
             for bug in re.findall(r'OneMutant \w+\("([^"]+)"\)', text):
                 bugs.setdefault(bug, "")
             for table in re.findall(r"mutants = \{\n(.*?)\n  \};", text, re.DOTALL):
-                bugs.update(re.findall(r'^ *\{"([^"]+)",\s*"([^"]+)"', table, re.MULTILINE))
+                joined = re.sub(r'"\n *"', "", table)  # clang-format splits a long string into adjacent literals
+                bugs.update(re.findall(r'^ *\{"([^"]+)",\s*"([^"]+)"', joined, re.MULTILINE))
         return bugs
 
     def problems(self) -> Iterator[str]:
