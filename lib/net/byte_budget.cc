@@ -4,17 +4,17 @@
 
 namespace quorate::net {
 
-bool ByteBudget::EnterOrWait(const void* reader, bool in_frame, Task again) {
+bool ByteBudget::EnterOrWait(const void* reader, bool in_frame, Task again, Sender sender) {
   const MutexLock lock(mutex_);
   // Set contended_ before reading used_. Release changes used_ first and then reads contended_. So either this call
   // sees the freed space, or Release sees the flag and wakes the reader.
   contended_ = true;
-  if (HasRoom() || above_ == reader) return true;
+  if (HasRoomFor(sender) || above_ == reader) return true;
   if (in_frame && above_ == nullptr) {
     above_ = reader;
     return true;
   }
-  waiting_.push_back(std::move(again));
+  (sender == Sender::kSlow ? slow_waiting_ : waiting_).push_back(std::move(again));
   return false;
 }
 
@@ -37,7 +37,8 @@ void ByteBudget::Leave(const void* reader) {
   Wake();
 }
 
-void ByteBudget::Release(size_t bytes, bool was_above) {
+void ByteBudget::Release(size_t bytes, Sender sender, bool was_above) {
+  if (sender == Sender::kSlow) used_by_slow_.fetch_sub(bytes);
   // If more bytes were released than are in use, used_ would wrap around, and the budget would stay wrong for ever.
   const size_t used = used_.fetch_sub(bytes);
   QUORATE_INVARIANT(used >= bytes, "released=", bytes, " of=", used);
@@ -55,6 +56,9 @@ void ByteBudget::Wake() {
   {
     const MutexLock lock(mutex_);
     woken.swap(waiting_);
+    if (above_ == nullptr || HasSlowRoom()) {
+      for (Task& task : std::exchange(slow_waiting_, {})) woken.push_back(std::move(task));
+    }
     contended_ = above_ != nullptr;
   }
   for (Task& task : woken) std::move(task)();

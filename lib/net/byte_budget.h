@@ -9,12 +9,16 @@
 // use is thus at most one frame above the limit, plus the small frames that FrameStream reads even when the budget is
 // full.
 //
+// A frame from a slow sender holds its memory for a long time. So that such frames can't keep everyone else waiting,
+// they share only three quarters of the limit. Beyond that, the rule above applies to them: one at a time may go on.
+//
 // Thread-safe.
 #ifndef QUORATE_NET_BYTE_BUDGET_H_
 #define QUORATE_NET_BYTE_BUDGET_H_
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <utility>
 #include <vector>
 
@@ -25,15 +29,18 @@ namespace quorate::net {
 
 class BudgetShare;
 
+enum class Sender : uint8_t { kFast, kSlow };
+
 class ByteBudget {
  public:
   explicit ByteBudget(size_t limit) : limit_(limit) {}
 
   [[nodiscard]] bool HasRoom() const { return used_.load() < limit_; }
+  [[nodiscard]] bool HasRoomFor(Sender sender) const { return HasRoom() && (sender == Sender::kFast || HasSlowRoom()); }
   // Call when the budget is full. Returns true if `reader` may continue reading. It may do so if space has been freed
   // meanwhile. It may also do so if it is in the middle of a frame and no other reader exceeds the limit. If the result
   // is false, `again` runs later, on the thread that frees space.
-  bool EnterOrWait(const void* reader, bool in_frame, Task again);
+  bool EnterOrWait(const void* reader, bool in_frame, Task again, Sender sender = Sender::kFast);
   // Call when `reader` completes a frame. `share` holds the completed frame's bytes. If the reader was allowed to
   // exceed the limit, no other reader may do so until `share` is destroyed.
   void EndFrame(const void* reader, BudgetShare* share);
@@ -45,12 +52,17 @@ class ByteBudget {
  private:
   friend class BudgetShare;
 
-  void Take(size_t bytes) { used_.fetch_add(bytes); }
-  void Release(size_t bytes, bool was_above);
+  [[nodiscard]] bool HasSlowRoom() const { return used_by_slow_.load() < limit_ / 4 * 3; }
+  void Take(size_t bytes, Sender sender) {
+    used_.fetch_add(bytes);
+    if (sender == Sender::kSlow) used_by_slow_.fetch_add(bytes);
+  }
+  void Release(size_t bytes, Sender sender, bool was_above);
   void Wake();
 
   const size_t limit_;
   std::atomic<size_t> used_{0};
+  std::atomic<size_t> used_by_slow_{0};  // a part of used_
   // True while a reader waits or exceeds the limit. While this is false, the methods don't need to take the lock.
   std::atomic<bool> contended_{false};
   Mutex mutex_;
@@ -58,28 +70,33 @@ class ByteBudget {
   // completed frame's BudgetShare. While a share holds the right, this field points to the ByteBudget itself.
   const void* above_ QUORATE_GUARDED_BY(mutex_) = nullptr;
   std::vector<Task> waiting_ QUORATE_GUARDED_BY(mutex_);
+  std::vector<Task> slow_waiting_ QUORATE_GUARDED_BY(mutex_);  // readers of slow senders
 };
 
 // Holds some bytes of the budget, and releases them when it is destroyed.
 class BudgetShare {
  public:
   BudgetShare() = default;
-  BudgetShare(ByteBudget* budget, size_t bytes) : budget_(budget), bytes_(bytes) {
-    if (budget_ != nullptr) budget_->Take(bytes_);
+  BudgetShare(ByteBudget* budget, size_t bytes, Sender sender = Sender::kFast)
+      : budget_(budget), bytes_(bytes), sender_(sender) {
+    if (budget_ != nullptr) budget_->Take(bytes_, sender_);
   }
   BudgetShare(BudgetShare&& other) noexcept
       : budget_(std::exchange(other.budget_, nullptr)),
         bytes_(std::exchange(other.bytes_, 0)),
+        sender_(other.sender_),
         above_(std::exchange(other.above_, false)) {}
   BudgetShare& operator=(BudgetShare&& other) noexcept {
     std::swap(budget_, other.budget_);
     std::swap(bytes_, other.bytes_);
+    std::swap(sender_, other.sender_);
     std::swap(above_, other.above_);
     return *this;
   }
   ~BudgetShare() {
-    if (budget_ != nullptr) budget_->Release(bytes_, above_);
+    if (budget_ != nullptr) budget_->Release(bytes_, sender_, above_);
   }
+  [[nodiscard]] Sender sender() const { return sender_; }
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
@@ -87,6 +104,7 @@ class BudgetShare {
 
   ByteBudget* budget_ = nullptr;
   size_t bytes_ = 0;
+  Sender sender_ = Sender::kFast;
   bool above_ = false;  // this share holds the right to exceed the limit
 };
 

@@ -120,6 +120,10 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   // Delivers the complete frames. Returns false if reading must stop for now.
   bool Deliver();
   bool OutputBlocksInput();
+  [[nodiscard]] Sender sender() const { return waited_ > options_.slow_after ? Sender::kSlow : Sender::kFast; }
+  [[nodiscard]] bool IsMemoryShort() const {
+    return options_.budget != nullptr && !options_.budget->HasRoomFor(Sender::kSlow);
+  }
   bool HasBudget();
   void StopReading(Stop why);
   void WaitReadable();
@@ -153,6 +157,8 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::string backlog_;
   Stop stopped_ = Stop::kNone;
   uint64_t frames_ = 0;
+  absl::Duration waited_;               // how long the stream has waited for the bytes of the partly received frame
+  Sender last_sender_ = Sender::kFast;  // how fast the previous frame arrived
   Executor::TimerId idle_timer_ = Executor::kNoTimer;
   Executor::TimerId frame_timer_ = Executor::kNoTimer;
   Executor::TimerId output_timer_ = Executor::kNoTimer;  // runs while the socket's send buffer is full
@@ -367,14 +373,18 @@ void StreamImpl::Continue(Stop stopped_by) {
 }
 
 void StreamImpl::WaitReadable() {
+  std::optional<Instant> since;
   if (reader_.in_frame()) {
+    since = MonotonicNow();
     WatchFrame();
     // A client that uses Nagle's algorithm holds back the rest of a small frame until the first part is acknowledged.
     // The kernel would delay that acknowledgement by 40 ms.
     if (!reader_.has_large_frames()) platform::AcknowledgeNow(socket_->native_handle());
   }
-  socket_->async_wait(asio::posix::stream_descriptor::wait_read, [self = Self()](std::error_code error) {
-    if (!error) self->ReadTurn();
+  socket_->async_wait(asio::posix::stream_descriptor::wait_read, [self = Self(), since](std::error_code error) {
+    if (error) return;
+    if (since.has_value()) self->waited_ += MonotonicNow() - *since;
+    self->ReadTurn();
   });
 }
 
@@ -435,7 +445,7 @@ bool StreamImpl::Deliver() {
   while (true) {
     if (stopped_ != Stop::kNone || OutputBlocksInput()) return false;
     reader_.set_frame_bytes_max(frame_bytes_max_.load(std::memory_order_relaxed));
-    reader_.set_memory_is_short(options_.budget != nullptr && !options_.budget->HasRoom());
+    reader_.set_memory_is_short(last_sender_ == Sender::kSlow || IsMemoryShort());
     absl::StatusOr<std::optional<Frame>> frame = reader_.Next(&rest_);
     if (!frame.ok()) {
       Finish(frame.status());
@@ -443,6 +453,8 @@ bool StreamImpl::Deliver() {
     }
     if (!frame->has_value()) break;
     ++frames_;
+    last_sender_ = sender();
+    waited_ = absl::ZeroDuration();
     BudgetShare share =
         partial_.bytes() > 0 ? std::move(partial_) : BudgetShare(options_.budget, (*frame)->bytes.size());
     if (options_.budget != nullptr) options_.budget->EndFrame(this, &share);
@@ -451,7 +463,9 @@ bool StreamImpl::Deliver() {
     if (closing_) return false;
   }
   if (!backlog_.empty()) std::string().swap(backlog_);
-  if (reader_.memory() != partial_.bytes()) partial_ = BudgetShare(options_.budget, reader_.memory());
+  if (reader_.memory() != partial_.bytes() || sender() != partial_.sender()) {
+    partial_ = BudgetShare(options_.budget, reader_.memory(), sender());
+  }
   return true;
 }
 
@@ -478,7 +492,9 @@ size_t StreamImpl::UnreadBytes() {
 }
 
 bool StreamImpl::HasBudget() {
-  if (options_.budget == nullptr || options_.budget->HasRoom()) return true;
+  if (options_.budget == nullptr || options_.budget->HasRoomFor(sender())) return true;
+  // This frame needs no more memory, and pausing it would only delay the release of the memory that it has.
+  if (sender() == Sender::kSlow && reader_.has_whole_buffer()) return true;
   // Read small input despite the full budget, so that probes, heartbeats and followers' fetches don't wait behind large
   // requests.
   if (!reader_.in_frame() && UnreadBytes() <= kSmallReadBytes) return true;
@@ -488,7 +504,7 @@ bool StreamImpl::HasBudget() {
     auto* const stream = static_cast<StreamImpl*>(self.get());
     stream->PostUnlessClosed([stream = stream->Self()] { stream->Continue(Stop::kBudget); });
   };
-  if (options_.budget->EnterOrWait(this, reader_.in_frame(), std::move(again))) return true;
+  if (options_.budget->EnterOrWait(this, reader_.in_frame(), std::move(again), sender())) return true;
   stopped_ = Stop::kBudget;
   if (reader_.in_frame()) WatchFrame();
   return false;
@@ -522,7 +538,7 @@ void StreamImpl::CheckFrame(FrameProgress progress) {
   if (!reader_.in_frame() || stopped_ == Stop::kForGood) return;
   if (progress.frame != frames_) return WatchFrame();
   const bool is_silent = std::exchange(progress.bytes_at_check, received_bytes()) == received_bytes();
-  if (is_silent && options_.budget != nullptr && !options_.budget->HasRoom() && UnreadBytes() == 0) {
+  if (is_silent && IsMemoryShort() && UnreadBytes() == 0) {
     return Finish(absl::AbortedError(
         "the client stopped sending in the middle of a request, and other requests need the memory"));
   }

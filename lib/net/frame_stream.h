@@ -43,6 +43,8 @@ struct FrameStreamOptions {
   bool waits_for_output = false;
   // The input budget limits the memory for received frames. It may be null. Otherwise it must outlive the stream.
   ByteBudget* budget = nullptr;
+  // The sender counts as slow (see byte_budget.h) once the stream has waited this long for the bytes of one frame.
+  absl::Duration slow_after = absl::Milliseconds(500);
   // While memory is short, the stream closes if it makes no progress for this long:
   // * The input budget is full, and a partly received frame gets no new bytes.
   // * The output budget is more than half full, and the socket accepts none of the unsent bytes.

@@ -7,6 +7,7 @@
 #include <csignal>
 #include <functional>
 #include <future>
+#include <list>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -260,6 +261,37 @@ TEST_CASE("A stalled frame doesn't block other streams' small frames, and eventu
     other.Write(Framed("probe"));
     CHECK(other.Gets(1));
   }
+}
+
+TEST_CASE("Slow senders leave a part of the byte budget to a fast sender, and all their frames arrive", "[net]") {
+  const auto threads = *IoThreads::Start(1);
+  ByteBudget budget(1'000'000);
+  FrameStreamOptions options;
+  options.budget = &budget;
+  options.frame_period = options.stall_timeout = options.slow_after = absl::Hours(1);
+  End fast(threads->Next(), options);
+  options.slow_after = absl::ZeroDuration();
+  const std::string frame = Framed(std::string(150'000, 'x'));
+  std::list<End> slow;
+  for (int i = 0; i < 10; ++i) {
+    End& end = slow.emplace_back(threads->Next(), options);
+    // The waits between these writes mark the sender as slow.
+    for (size_t sent = 100; sent <= 1000; sent += 100) {
+      end.Write(frame.substr(sent - 100, 100));
+      REQUIRE(WaitUntil([&] { return end.stream->received_bytes() == sent; }, absl::Seconds(10)));
+    }
+  }
+  // Each of these writes outgrows the frame's first buffer.
+  for (End& end : slow) end.Write(frame.substr(1000, 70'000));
+  REQUIRE(WaitUntil([&] { return budget.used() >= 750'000; }, absl::Seconds(10)));
+
+  for (size_t sent = 1; sent <= 10; ++sent) {
+    fast.Write(Framed(std::string(16'000, 'y')));
+    REQUIRE(fast.Gets(sent));
+  }
+  for (End& end : slow) end.Write(frame.substr(71'000));
+  for (End& end : slow) CHECK(end.Gets(1));
+  CHECK(WaitUntil([&] { return budget.used() == 0; }, absl::Seconds(10)));
 }
 
 TEST_CASE("A stalled peer is disconnected if its output keeps a deleted file open", "[net]") {
