@@ -284,6 +284,43 @@ TEST_CASE("records that were evicted from memory are read from the disk", "[repl
   CHECK(read == sent);
 }
 
+TEST_CASE("a fetch stops reading from the disk when batches don't fit, and later fetches get the rest", "[replicas]") {
+  constexpr int kPartitions = 50;
+  OneBroker broker;
+  broker.Stop();
+  broker.machine.options.create = false;
+  broker.machine.options.tail_bytes = 0;
+  broker.Start();
+  broker.CreateTopic("orders", kPartitions);
+  wire::FetchRequest request = OneBroker::From("orders", 0);
+  auto& partitions = request.topics.at(0).partitions;
+  partitions.clear();
+  for (int partition = 0; partition < kPartitions; ++partition) {
+    broker.SendNow("orders", Sent{.values = {std::string(10'000, 'x')}}.Build(), -1, partition);
+    partitions.push_back(OneBroker::From("orders", 0, partition).topics.at(0).partitions.at(0));
+  }
+  SECTION("the response is nearly full") { request.max_bytes = 15'000; }
+  SECTION("the batches exceed the partitions' limit") {
+    for (auto& partition : partitions) partition.partition_max_bytes = 1000;
+  }
+  const auto all = partitions;
+  request.session_epoch = 0;
+  for (int expected = 0; expected < kPartitions; ++expected) {
+    const uint64_t reads = broker.machine.files.CountOf(testing::FileCall::kRead);
+    const wire::FetchResponse response = broker.FetchNow(request);
+    CHECK(broker.machine.files.CountOf(testing::FileCall::kRead) - reads <= 4);
+    std::vector<int> served;
+    for (const auto& partition : response.responses.at(0).partitions) {
+      if (!partition.records.empty()) served.push_back(partition.partition_index);
+    }
+    REQUIRE(served == std::vector<int>{expected});
+    request.session_id = response.session_id;
+    ++request.session_epoch;
+    partitions = {all.at(static_cast<size_t>(expected))};
+    partitions.at(0).fetch_offset = 1;
+  }
+}
+
 // ---- Sessions ----
 
 struct Session {

@@ -128,6 +128,7 @@ void FetchPartition::ClearResult() {
   result_ = {};
   bytes_ = 0;
   available_ = 0;
+  discarded_ = 0;
   is_full_ = false;
 }
 
@@ -257,11 +258,15 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   if (params.accumulates) WaitHere(owner, plan);
   budget.bytes = std::min(budget.bytes, max_bytes());
   if (budget.bytes == 0 && !budget.first) {
-    has_more_ = is_full_ = true;
+    Postpone(budget);
     return owner->OnEntryRead();
   }
   std::optional<std::vector<BufferSlice>> slices =
       owner->context().journal->ReadTail(place_->partition->key(), from, budget.bytes);
+  if (!slices.has_value() && budget.memory_only) {
+    Postpone(budget);
+    return owner->OnEntryRead();
+  }
   if (!slices.has_value()) return ReadFromDisk(owner, budget, plan.limit, has_aborted);
   if (params.follower == kNoNode) {
     TruncateForConsumer(plan.limit, &*slices);
@@ -317,15 +322,16 @@ void FetchPartition::ChargeThrottle(const BrokerContext& context) const {
     context.leader_throttle->Charge(context.clock->Now(), throttle_rate_, static_cast<int64_t>(bytes_));
 }
 
+void FetchPartition::Postpone(Budget budget) {
+  has_more_ = is_full_ = true;
+  available_ = budget.bytes;
+}
+
 void FetchPartition::TakeSlices(const FetchParams& params, Budget budget, Offset limit,
                                 std::vector<BufferSlice> slices) {
   const uint64_t size = SizeOf(slices);
   QUORATE_INVARIANT(bytes_ == 0, "partition=", requested_.partition, " bytes=", bytes_);
-  if (size > budget.bytes && !budget.first) {
-    has_more_ = is_full_ = true;  // the first batch alone is too large
-    available_ = budget.bytes;
-    return;
-  }
+  if (size > budget.bytes && !budget.first) return Postpone(budget);  // the first batch alone is too large
   bytes_ = size;
   // If some records didn't fit into the byte budget, count the whole budget toward min_bytes. Otherwise the request
   // could wait in vain, because the whole batches that fit may add up to less than min_bytes. Kafka avoids that wait by
@@ -351,6 +357,7 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
         }
         is_follower ? TruncateAt(limit, &*slices) : TruncateForConsumer(limit, &*slices);
         if (!slices->empty()) {
+          if (const uint64_t size = SizeOf(*slices); size > budget.bytes && !budget.first) self->discarded_ = size;
           if (has_aborted) return self->TakeSlicesWithAborted(owner, budget, limit, *std::move(slices));
           self->TakeSlices(owner->params(), budget, limit, *std::move(slices));
           self->ChargeThrottle(owner->context());

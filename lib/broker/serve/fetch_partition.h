@@ -51,6 +51,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   struct Budget {
     uint64_t bytes = 0;
     bool first = false;  // the response has no records yet, so even a batch larger than `bytes` is returned (K-F2)
+    bool memory_only = false;  // records that are only on disk must wait for a later response
   };
 
   // Set `by_id` if the client names the topic by id.
@@ -90,6 +91,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   [[nodiscard]] bool is_full() const { return is_full_; }
   // Whether the partition has records, but the response had no space for even the first batch.
   [[nodiscard]] bool has_more() const { return has_more_; }
+  // The size of a batch that was read from the disk, but didn't fit into the read's budget.
+  [[nodiscard]] uint64_t discarded() const { return discarded_; }
   // Whether the high watermark or the log start offset is higher than the value that the client knows.
   [[nodiscard]] bool HasHigherOffsets() const;
   // Whether an incremental response must include this partition.
@@ -114,6 +117,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   bool PassThrottle(const OwnerPtr& owner, const partition::Replica& replica, Budget& budget);
   void ChargeThrottle(const BrokerContext& context) const;
   void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
+  // Leaves the partition's records for a later response.
+  void Postpone(Budget budget);
   void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   // `has_aborted` is set for a read_committed consumer if aborted records may lie at or after the fetch offset.
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted);
@@ -137,6 +142,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   wire::FetchResponse::PartitionData result_;
   uint64_t bytes_ = 0;
   uint64_t available_ = 0;
+  uint64_t discarded_ = 0;
   bool is_full_ = false;
   bool has_more_ = false;
 

@@ -12,6 +12,8 @@ namespace {
 constexpr int16_t kFetchVersionFromFollowers = 11;
 constexpr size_t kSpentMax = 100;
 constexpr size_t kRequestsWaitingMax = 32;  // the most requests that one connection can have in flight
+// A request stops reading from the disk once it has discarded more than an eighth of its response's size.
+constexpr uint64_t kDiscardedPartsOfResponse = 8;
 
 // Responds without partitions. The client's next request gets the data.
 void RespondWithNothing(FetchSession::Call request) {
@@ -212,6 +214,7 @@ FetchSession::Call FetchSession::EndRequest() {
   read_.clear();
   charge_.Set(0);
   if (reading_ == nullptr) params_.image = nullptr;
+  discarded_ = 0;
   unknown_ = 0;
   urgent_ = false;
   keep_alive_.reset();
@@ -296,6 +299,9 @@ bool FetchSession::Redirect(FetchPartition* entry) {
 
 void FetchSession::Read(const EntryPtr& entry) {
   Budget budget = Left();
+  // A batch's size is known only once the batch has been read. Without this limit, a nearly full response would read
+  // and discard one batch of every remaining partition.
+  budget.memory_only = !budget.first && discarded_ > response_bytes_ / kDiscardedPartsOfResponse;
   throttled_ = false;
   if (const ResponseBudget* shared = response_budget()) {
     const uint64_t wanted = std::min(budget.bytes, entry->max_bytes());
@@ -319,6 +325,7 @@ void FetchSession::DropResult(FetchPartition* entry) {
 void FetchSession::OnRead(const EntryPtr& entry) {
   response_bytes_ += entry->bytes();
   available_ += entry->available();
+  discarded_ += entry->discarded();
   if (entry->is_full()) ++full_;
   if (response_budget() != nullptr) charge_.Set(response_bytes_);
   if ((entry->is_full() && throttled_) || entry->result().preferred_read_replica >= 0) urgent_ = true;

@@ -134,6 +134,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   std::vector<EntryPtr> read_;     // the partitions read for the current request, in order
   uint64_t response_bytes_ = 0;    // the record bytes gathered for the current request
   uint64_t available_ = 0;         // the sum of FetchPartition::available over `read_`
+  uint64_t discarded_ = 0;         // the bytes that were read from the disk for the current request, but didn't fit
   size_t full_ = 0;                // how many partitions in `read_` have reached their byte limit
   bool throttled_ = false;         // response_budget() has lowered the current read's byte limit
   ResponseBudget::Charge charge_;  // memory reserved for `response_bytes_` plus the current read's byte limit
