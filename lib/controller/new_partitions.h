@@ -29,8 +29,8 @@ absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size
 absl::StatusOr<PartitionInfo> NewPartition(ReplicaList replicas, const MetadataImage& image);
 
 // Adds partitions to existing topics. Each topic succeeds or fails by itself. The whole request fails with
-// POLICY_VIOLATION if it needs too many metadata records. The records are added to `draft` even if `validate_only` is
-// set.
+// POLICY_VIOLATION if it needs too many metadata records. This function ignores `validate_only`, and always adds the
+// records to `draft`.
 absl::StatusOr<CreatePartitionsResponse> CreatePartitions(const CreatePartitionsRequest& request, Random& random,
                                                           Draft& draft);
 

@@ -115,7 +115,7 @@ absl::Status TopicsState::AddTopic(const TopicId& id, absl::string_view name) {
 
 absl::Status TopicsState::RemoveTopic(const TopicId& id) {
   std::optional<Slot> slot = FindTopicSlot(id);
-  if (!slot) return Contradiction(absl::StrCat("topic ", id.ToString(), " is deleted and doesn't exist"));
+  if (!slot) return Contradiction(absl::StrCat("topic ", id.ToString(), " can't be deleted: it doesn't exist"));
   const TopicState topic = topics[*slot];
   for (int32_t first = 0; first < topic.partition_count;) {
     const auto next = std::find_if(topic.more.begin(), topic.more.end(),
@@ -170,7 +170,7 @@ absl::StatusOr<Slot> TopicsState::TakePartitionSlot(TopicState& topic) {
 absl::Status TopicsState::AddPartition(Slot topic, const PartitionId& id, const PartitionInfo& info) {
   if (id.partition != topics[topic].partition_count) {
     return Contradiction(absl::StrCat("partition ", id.partition, " of topic ", id.topic.ToString(),
-                                      " is created where partition ", topics[topic].partition_count, " would be next"));
+                                      " can't be created: the next partition must be ", topics[topic].partition_count));
   }
   absl::StatusOr<PartitionState> packed = PartitionState::Pack(topic, id.partition, info);
   if (!packed.ok()) return packed.status();

@@ -36,8 +36,8 @@ void AppendToEnds(SharedCatalog* catalog, std::vector<Written>* frames) {
   }
 }
 
-// Writes a catalog file, and appends batches before each write call to that file. Then recovers from that catalog, and
-// returns whether the recovered state equals the live state.
+// Simulates producers that append to the journal while the catalog is being saved. Returns whether recovery, from the
+// saved catalog and the journal, restores the live state.
 bool ComesBack() {
   SharedCatalog catalog;
   catalog.With([](Catalog& now) {

@@ -1,8 +1,8 @@
 // File: broker/replication/fetchers.h
 //
 // The followers' side of replication: one fetch session per leader, shared by all local replicas that follow that
-// leader. Each replica decides which offset to fetch from and which batches to accept (partition/replica.h). This class
-// sends the replicas' fetch positions to the leader, and passes the responses to the replicas.
+// leader. Each replica decides which offset to fetch from and which batches to accept (partition/following.h). This
+// class sends the replicas' fetch positions to the leader, and passes the responses to the replicas.
 //
 //   auto fetchers = Fetchers::Make(context, channel);
 //   context->hooks.on_fetch = …                    // OnChange
