@@ -342,7 +342,7 @@ absl::StatusOr<std::vector<BufferSlice>> DiskJournal::ReadAnywhere(size_t lane, 
   }
 }
 
-void DiskJournal::Open(PartitionKey key, StateDone done) { queue_.Push(OpenCall{key, std::move(done)}); }
+void DiskJournal::Open(PartitionKey key, StateDone done) { queue_.Open(key, std::move(done)); }
 
 bool DiskJournal::HasQueueSpace() const { return loop_.HasQueueSpace(); }
 

@@ -356,7 +356,8 @@ class Journal {
   // Fails with kCorruption if `from` lies inside a damaged range. Fails with kInvalidArgument if `from` is below the
   // log start or above the log end.
   virtual void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) = 0;
-  // Returns the partition's state after all earlier calls. Fails with kInvalidArgument for an unknown partition.
+  // Returns the partition's state after all earlier calls. On a full disk, it may overtake a call to Retain. Fails with
+  // kInvalidArgument for an unknown partition.
   virtual void Open(PartitionKey key, StateDone done) = 0;
 
   // ---- Timestamp search. These methods narrow a search down without reading any records. ----

@@ -1,5 +1,6 @@
 // The journal stays within its size limit. When descriptors or inodes run out, it waits instead of failing.
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <memory>
 #include <optional>
@@ -279,6 +280,36 @@ TEST_CASE("If no inode is free for a new journal file, appends are refused until
   CHECK(answers == 2);
   CHECK(machine.journal->CheckAppendTo(Key(1)) == absl::OkStatus());
   CHECK(machine.ReadAll(Key(1), 0).value() == batch);
+  machine.Stop();
+}
+
+TEST_CASE("While the journal waits for a free inode, a partition without pending changes opens", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  for (int p = 0; p < 2; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
+  const std::string stored = MakeBatch(0, 1, 1, 100);
+  REQUIRE(machine.Append(Key(0), stored) == absl::OkStatus());
+  machine.Settle();
+  UseUpInodes(&machine);
+  machine.journal->Append({{Key(1), {ToPiece(MakeBatch(0, 1, 1, 60'000))}, Offset(0)}}, [](const absl::Status&) {});
+  if (GENERATE(false, true)) {
+    machine.RunFor(absl::Seconds(1));
+    machine.journal->Retain(Key(0), {}, [](const absl::StatusOr<Offset>&) {});
+  }
+  std::array<Offset, 2> ends = {kNoOffset, kNoOffset};
+  for (size_t p = 0; p < ends.size(); ++p) {
+    const PartitionKey key = Key(static_cast<int>(p));
+    machine.journal->Create(key, "orders", [](const absl::Status&) {});
+    machine.journal->Open(key, [&ends, p](absl::StatusOr<PartitionState> state) { ends.at(p) = state.value().end; });
+  }
+  machine.RunFor(absl::Seconds(1));
+  CHECK(ends[0] == Offset(1));
+  CHECK(machine.ReadAll(Key(0), 0).value() == stored);
+  CHECK(ends[1] == kNoOffset);  // its append is still pending
+
+  machine.files.SetHook(nullptr);
+  machine.RunFor(absl::Seconds(1));
+  CHECK(ends[1] == Offset(1));
   machine.Stop();
 }
 

@@ -40,6 +40,7 @@ class Tail {
     bool removed = false;           // the partition counts as gone, though its removal isn't on disk yet
     int changing = 0;               // number of truncations and imports in flight, which may change `end`
     uint64_t call = 0;              // number of the last call that removed the partition or appended to it
+    uint64_t changed_by = 0;        // number of the last call that changes the partition in any way
     Offset known_from;              // `entries` has all batches at or above this offset
     std::vector<Entry> entries;     // entries before index `begin` are evicted
     size_t begin = 0;

@@ -93,6 +93,7 @@ WriteLoop::WriteLoop(const JournalOptions& options, const Parts& parts, const Re
     });
   };
   hooks.waiter_added = [this] { runner_->Post([this] { WakeWaiters(); }); };
+  hooks.read_state = [this](OpenCall open) { PostReadState(std::move(open)); };
   queue_.Attach(std::move(hooks));
 }
 
@@ -418,9 +419,12 @@ void WriteLoop::CompleteOpen(OpenCall* open) {
     std::move(open->done)(failure_);
     return;
   }
-  // The producer snapshot may be in a file, so the state is read on `read_executor_`.
-  read_executor_->Post(
-      [this, key = open->key, done = std::move(open->done)]() mutable { std::move(done)(reader_.ReadState(key)); });
+  PostReadState(std::move(*open));
+}
+
+// The producer snapshot may be in a file, so the state is read on `read_executor_`. Any thread may call this method.
+void WriteLoop::PostReadState(OpenCall open) {
+  read_executor_->Post([this, open = std::move(open)]() mutable { std::move(open.done)(reader_.ReadState(open.key)); });
 }
 
 void WriteLoop::GoOffline(absl::Status status) {

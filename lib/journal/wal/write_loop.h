@@ -103,6 +103,7 @@ class WriteLoop {
   void CloseObsoleteFiles();
   void Complete(Call* call);
   void CompleteOpen(OpenCall* call);
+  void PostReadState(OpenCall open);
   void GoOffline(absl::Status status);
   void ArmTimer();
   void OnTimer();

@@ -131,6 +131,7 @@ void WriteQueue::AppendToTail(const std::vector<PartitionAppend>& appends,
     QUORATE_INVARIANT(partition->end == summaries[i].last + 1, "end=", partition->end.value(),
                       " last=", summaries[i].last.value());
     partition->high_watermark = std::max(partition->high_watermark, std::min(append.high_watermark, partition->end));
+    partition->changed_by = last_call_ + 1;
   }
 }
 
@@ -214,7 +215,19 @@ void WriteQueue::SaveProducerSnapshot(PartitionKey key, Offset offset, std::stri
 void WriteQueue::Retain(PartitionKey key, RetentionLimits limits, Journal::OffsetDone done) {
   const MutexLock lock(mutex_);
   const Tail::Partition* partition = FindPartition(key);
+  // Retention is checked for every partition. On a full disk, these checks would keep all partitions from opening.
+  if (!waits_for_disk_) MarkChanged(key);
   PushLocked(RetainCall{key, limits, std::move(done), partition == nullptr ? kNoOffset : partition->high_watermark});
+}
+
+// A partition without pending changes doesn't wait for the writer, so its records stay readable on a full disk.
+void WriteQueue::Open(PartitionKey key, Journal::StateDone done) {
+  const MutexLock lock(mutex_);
+  const Tail::Partition* partition = FindPartition(key);
+  const bool is_unchanged = partition != nullptr && partition->changing == 0 && partition->changed_by <= durable_call_;
+  OpenCall call{key, std::move(done)};
+  if (is_unchanged && failure_.ok() && !stopping_) return hooks_.read_state(std::move(call));
+  PushLocked(std::move(call));
 }
 
 void WriteQueue::RaiseWatermark(PartitionKey key, Offset high_watermark) {
@@ -269,7 +282,18 @@ void WriteQueue::PushChange(const PartitionKey& key, std::optional<Change> chang
   Push(ChangeCall{key, std::move(change), std::move(done), absl::OkStatus()});
 }
 
+void WriteQueue::MarkChanged(const PartitionKey& key) {
+  if (Tail::Partition* partition = FindPartition(key)) partition->changed_by = last_call_ + 1;
+}
+
 void WriteQueue::PushLocked(CallBody body, uint64_t bytes) {
+  if (const auto* change = std::get_if<ChangeCall>(&body); change != nullptr && change->change.has_value()) {
+    MarkChanged(change->key);
+  } else if (const auto* truncation = std::get_if<TruncateCall>(&body)) {
+    MarkChanged(truncation->key);
+  } else if (const auto* snapshot = std::get_if<SnapshotCall>(&body)) {
+    MarkChanged(snapshot->key);
+  }
   Call call{std::move(body), ++last_call_, bytes + kCallBytes};
   bytes_ += call.bytes;
   calls_.push_back(std::move(call));
@@ -355,7 +379,9 @@ void WriteQueue::FinishGroup(const std::vector<Call>& calls, bool is_durable) {
       if (is_over) tail_.Erase(change->key);
     }
   }
-  if (is_durable) tail_.SetDurable(written_call_);
+  if (!is_durable) return;
+  durable_call_ = written_call_;
+  tail_.SetDurable(written_call_);
 }
 
 bool WriteQueue::IdleIfEmpty() {

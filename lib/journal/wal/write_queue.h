@@ -86,6 +86,7 @@ class WriteQueue {
     std::function<void()> drain;           // a call has arrived while the writer is idle
     std::function<void()> watermark_rose;  // a high watermark rose for the first time since PushWatermarks
     std::function<void()> waiter_added;
+    std::function<void(OpenCall)> read_state;  // an OpenCall needn't wait for the queued calls
   };
   struct Health {
     absl::Status failure;         // the disk's first error
@@ -109,6 +110,7 @@ class WriteQueue {
   void Reset(PartitionKey key, Offset offset, Journal::Done done);
   void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Journal::Done done);
   void Retain(PartitionKey key, RetentionLimits limits, Journal::OffsetDone done);
+  void Open(PartitionKey key, Journal::StateDone done);
   void RaiseWatermark(PartitionKey key, Offset high_watermark);
   std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes);
 
@@ -164,6 +166,8 @@ class WriteQueue {
       QUORATE_REQUIRES(mutex_);
   void AppendToTail(const std::vector<PartitionAppend>& appends, const std::vector<BatchesSummary>& summaries)
       QUORATE_REQUIRES(mutex_);
+  // Notes that the next queued call changes the partition.
+  void MarkChanged(const PartitionKey& key) QUORATE_REQUIRES(mutex_);
   void PushLocked(CallBody body, uint64_t bytes = 0) QUORATE_REQUIRES(mutex_);
 
   const uint64_t bytes_max_;
@@ -180,8 +184,9 @@ class WriteQueue {
   std::deque<Call> calls_ QUORATE_GUARDED_BY(mutex_);
   uint64_t last_call_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t written_call_ QUORATE_GUARDED_BY(mutex_) = 0;
-  bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;  // the writer isn't idle
-  Instant progress_at_ QUORATE_GUARDED_BY(mutex_);     // when the writer was last woken or finished a group
+  uint64_t durable_call_ QUORATE_GUARDED_BY(mutex_) = 0;  // the catalog shows all calls up to this one
+  bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;     // the writer isn't idle
+  Instant progress_at_ QUORATE_GUARDED_BY(mutex_);        // when the writer was last woken or finished a group
   bool stopping_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<PartitionKey> risen_ QUORATE_GUARDED_BY(mutex_);  // partitions with an unwritten high watermark
   std::vector<Task> waiters_ QUORATE_GUARDED_BY(mutex_);
