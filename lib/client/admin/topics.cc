@@ -4,10 +4,12 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "client/admin/calls.h"
 #include "client/errors.h"
+#include "quorate/limits.h"
 #include "requests/admin_codec.h"
 #include "requests/admin_types.h"
 #include "requests/methods.h"
@@ -139,6 +141,25 @@ Results<TopicDescription> DescribeKafkaTopics(ClusterClient& cluster, const Dead
     for (auto& [name, topic] : *found) topics.push_back(std::move(topic));
   }
   return topics;
+}
+
+Results<TopicDescription> DescribeQuorateTopics(ClusterClient& cluster, Deadline deadline,
+                                                const std::optional<std::vector<std::string>>& names) {
+  requests::DescribeTopicsCall call;
+  call.names = names;
+  call.with_elr = true;
+  for (std::vector<TopicDescription> all;; deadline = cluster.NewDeadline()) {
+    absl::StatusOr<requests::TopicsPage> page =
+        Decoded(FetchPage(cluster, requests::kDescribeTopics, requests::EncodeDescribeTopics(call), deadline),
+                &requests::DecodeTopics);
+    // An older server refuses `with_elr`, which requests the eligible leader replicas. Retry without that flag.
+    if (ReasonOf(page.status()) == Reason::kInvalidArgument && std::exchange(call.with_elr, false)) continue;
+    if (!page.ok()) return page.status();
+    std::move(page->topics.begin(), page->topics.end(), std::back_inserter(all));
+    if (page->continue_after.empty()) return all;
+    if (page->topics.empty() || page->continue_after == call.after) return EndlessList();
+    call.after = page->continue_after;
+  }
 }
 
 }  // namespace
@@ -313,25 +334,28 @@ absl::StatusOr<TopicList> ListTopics(ClusterClient& cluster) {
 }
 
 Results<TopicDescription> DescribeTopics(ClusterClient& cluster, const std::optional<std::vector<std::string>>& names) {
-  Deadline deadline = cluster.NewDeadline();
+  const Deadline deadline = cluster.NewDeadline();
   const absl::StatusOr<bool> is_quorate = IsQuorate(cluster, deadline);
   if (!is_quorate.ok()) return is_quorate.status();
   if (!*is_quorate) return DescribeKafkaTopics(cluster, deadline, names);
-  requests::DescribeTopicsCall call;
-  call.names = names;
-  call.with_elr = true;
-  for (std::vector<TopicDescription> all;; deadline = cluster.NewDeadline()) {
-    absl::StatusOr<requests::TopicsPage> page =
-        Decoded(FetchPage(cluster, requests::kDescribeTopics, requests::EncodeDescribeTopics(call), deadline),
-                &requests::DecodeTopics);
-    // An older server refuses `with_elr`, which requests the eligible leader replicas. Retry without that flag.
-    if (ReasonOf(page.status()) == Reason::kInvalidArgument && std::exchange(call.with_elr, false)) continue;
-    if (!page.ok()) return page.status();
-    std::move(page->topics.begin(), page->topics.end(), std::back_inserter(all));
-    if (page->continue_after.empty()) return all;
-    if (page->topics.empty() || page->continue_after == call.after) return EndlessList();
-    call.after = page->continue_after;
+  if (!names.has_value() || names->size() <= limits::kRecordsPerOperationMax) {
+    return DescribeQuorateTopics(cluster, deadline, names);
   }
+  // The server limits the number of names in one request. It also drops repeated names, but only within a request.
+  std::vector<std::vector<std::string>> batches(1);
+  std::set<absl::string_view> seen;
+  for (const std::string& name : *names) {
+    if (!seen.insert(name).second) continue;
+    if (batches.back().size() == limits::kRecordsPerOperationMax) batches.emplace_back();
+    batches.back().push_back(name);
+  }
+  std::vector<TopicDescription> all;
+  for (const std::vector<std::string>& batch : batches) {
+    Results<TopicDescription> some = DescribeQuorateTopics(cluster, cluster.NewDeadline(), batch);
+    if (!some.ok()) return some.status();
+    std::move(some->begin(), some->end(), std::back_inserter(all));
+  }
+  return all;
 }
 
 }  // namespace quorate::client
