@@ -149,6 +149,32 @@ TEST_CASE("a lower replication factor drops the replicas that are out of sync") 
   CHECK(layout.partitions[0].replicas == std::vector{NodeId(2)});
 }
 
+TEST_CASE("a rebalance spreads the preferred leaders as evenly as any order of the replicas can") {
+  constexpr int kBrokers = 4, kPartitions = 8;
+  // The sum of the squared leader counts is lowest for the most even spread. Bit p of `swapped` reverses partition p.
+  const auto unevenness = [](const Layout& layout, unsigned swapped) {
+    std::map<NodeId, int> leads;
+    for (size_t p = 0; p < layout.partitions.size(); ++p) ++leads[layout.partitions[p].replicas[swapped >> p & 1U]];
+    int sum = 0;
+    for (const auto& [broker, count] : leads) sum += count * count;
+    return sum;
+  };
+  for (unsigned seed = 0; seed < 300; ++seed) {
+    std::mt19937 random(seed);
+    Layout layout = WithRacks(std::string(kBrokers, 'a'));
+    for (int p = 0; p < kPartitions; ++p) {
+      const auto first = static_cast<int>(random() % kBrokers), step = static_cast<int>(random() % (kBrokers - 1)) + 1;
+      layout.partitions.push_back({{"t", p}, {NodeId(first + 1), NodeId((first + step) % kBrokers + 1)}});
+    }
+    PlanRebalance(&layout);
+    int best = kPartitions * kPartitions;
+    for (unsigned swapped = 0; swapped < 1U << kPartitions; ++swapped)
+      best = std::min(best, unevenness(layout, swapped));
+    CAPTURE(seed);
+    CHECK(unevenness(layout, 0) == best);
+  }
+}
+
 TEST_CASE("a rebalance copes with many partitions") {
   Layout layout = WithRacks("abcabc");
   for (int topic = 0; topic < 100; ++topic) Stripe(layout, std::to_string(topic), 60, 3, 3);

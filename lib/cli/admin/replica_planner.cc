@@ -182,11 +182,53 @@ class BalancingPass {
   std::map<std::pair<NodeId, NodeId>, std::array<size_t, kTopicSurpluses.size()>> cursors_;
 };
 
-// Balances the preferred leaders by reordering replica lists, which copies no data. A partition gets a new preferred
-// leader only if the old one leads at least two more partitions than the new one. Each change makes the distribution
+using LeaderCounts = absl::flat_hash_map<NodeId, int>;
+// For each broker, maps the other brokers to a partition whose preferred leadership the broker could pass to them.
+using Handovers = std::map<NodeId, std::map<NodeId, size_t>>;
+
+// Searches, breadth first, for a chain of handovers from `source` to a broker that leads at least two partitions fewer.
+// Applies the chain, and returns whether there was one. Only the counts at its two ends change.
+bool HandOverAlongChain(NodeId source, Handovers& handovers, LeaderCounts& leads,
+                        std::vector<Layout::Partition>& partitions) {
+  std::map<NodeId, NodeId> previous = {{source, source}};
+  std::vector<NodeId> queue = {source};
+  for (size_t next = 0; next < queue.size(); ++next) {
+    const NodeId broker = queue[next];
+    if (leads.at(source) - leads.at(broker) < 2) {
+      for (const auto& [to, p] : handovers[broker]) {
+        if (previous.emplace(to, broker).second) queue.push_back(to);
+      }
+      continue;
+    }
+    for (NodeId to = broker; to != source; to = previous[to]) {
+      std::vector<NodeId>& replicas = partitions[handovers[previous[to]][to]].replicas;
+      std::iter_swap(replicas.begin(), std::ranges::find(replicas, to));
+    }
+    --leads[source];
+    ++leads[broker];
+    return true;
+  }
+  return false;
+}
+
+// Evens out two brokers that can exchange a leadership only through other brokers. Returns whether it found such a
+// pair.
+bool HandOverIndirectly(const CountedLayout& counted, LeaderCounts& leads, std::vector<Layout::Partition>& partitions) {
+  Handovers handovers;
+  for (size_t p = 0; p < partitions.size(); ++p) {
+    for (const NodeId replica : partitions[p].replicas) {
+      if (counted.Accepts(replica)) handovers[partitions[p].replicas.front()].try_emplace(replica, p);
+    }
+  }
+  return std::ranges::any_of(counted.accepting(),
+                             [&](NodeId source) { return HandOverAlongChain(source, handovers, leads, partitions); });
+}
+
+// Balances the preferred leaders by reordering replica lists, which copies no data. A broker gives up a leadership
+// only if it leads at least two more partitions than the broker that gains one. Each change makes the distribution
 // strictly more even, so the loop terminates.
 void BalancePreferredLeaders(const CountedLayout& counted, std::vector<Layout::Partition>& partitions) {
-  absl::flat_hash_map<NodeId, int> leads;
+  LeaderCounts leads;
   for (const NodeId broker : counted.accepting()) leads[broker] = 0;
   for (const Layout::Partition& partition : partitions) ++leads[partition.replicas.front()];
   for (bool changed = true; std::exchange(changed, false);) {
@@ -201,6 +243,7 @@ void BalancePreferredLeaders(const CountedLayout& counted, std::vector<Layout::P
       std::swap(first, idlest);
       changed = true;
     }
+    if (!changed) changed = HandOverIndirectly(counted, leads, partitions);
   }
 }
 

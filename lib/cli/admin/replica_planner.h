@@ -2,7 +2,7 @@
 // already meets the goal, the function changes nothing. When placing a partition's replicas, the planner spreads them
 // over as many racks as possible.
 //
-// Planning does no I/O, and is deterministic. Apart from sorting, it takes O(partitions * brokers) time.
+// Planning does no I/O, and is deterministic. Apart from sorting, placing replicas takes O(partitions * brokers) time.
 #ifndef QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_
 #define QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_
 
