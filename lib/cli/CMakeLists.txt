@@ -35,8 +35,8 @@ add_library(quorate_cli STATIC
   admin/quorum_text.cc admin/topics_command.cc admin/topics_text.cc
   admin/transactions_command.cc admin/acls_command.cc admin/client_configs.cc
   admin/reassign_partitions_command.cc admin/reassignments.cc admin/replica_moves.cc admin/replica_planner.cc
-  common/client_properties.cc common/connection.cc common/context.cc common/output.cc
-  common/partition_selection.cc common/signals.cc common/text_input.cc
+  common/arguments.cc common/client_properties.cc common/connection.cc common/context.cc common/hidden_topics.cc
+  common/output.cc common/partition_selection.cc common/signals.cc common/text_input.cc
   groups/consumer_groups_command.cc groups/groups_text.cc groups/offset_reset.cc
   records/delete_records_command.cc records/get_offsets_command.cc
   server/dev_command.cc server/health_command.cc server/server_command.cc server/spdlog_sink.cc

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -12,6 +13,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "cli/commands.h"
+#include "cli/common/arguments.h"
 
 namespace quorate::cli {
 namespace {
@@ -25,6 +27,7 @@ struct MissingOptions {
 // error.
 constexpr MissingOptions kMissingOptions[] = {
     {"quorate topics", "--delete-config --topic-id"},
+    {"quorate cluster", "api-versions unregister-controller"},
     {"quorate configs", "--broker-logger --client-metrics --group"},
     {"quorate consumer-groups", "--type --validate-regex"},
     {"quorate transactions describe-producers", "--broker-id"},
@@ -49,30 +52,6 @@ bool IsMissingKafkaOption(absl::string_view command, absl::string_view option) {
 }
 
 bool IsMissingKafkaTool(absl::string_view name) { return Has(kMissingTools, name); }
-
-bool Knows(const CLI::App* command, const std::string& option) {
-  for (; command != nullptr; command = command->get_parent()) {
-    if (command->get_option_no_throw(option) != nullptr) return true;
-  }
-  return false;
-}
-
-// Kafka's tools accept a long option with one dash, as in `-topic mail`. This gives such options their second dash.
-void CompleteDashes(const CLI::App& app, std::vector<std::string>* args) {
-  const CLI::App* command = &app;
-  for (std::string& arg : *args) {
-    if (arg == "--") return;
-    for (const CLI::App* below : command->get_subcommands([](const CLI::App*) { return true; })) {
-      if (below->get_name() == arg) {
-        command = below;
-        break;
-      }
-    }
-    // Short options, -t and -tvalue, stay as they are.
-    if (arg.size() < 3 || arg[0] != '-' || arg[1] == '-') continue;
-    if (Knows(command, absl::StrCat("-", arg.substr(0, arg.find('='))))) arg.insert(0, 1, '-');
-  }
-}
 
 // An empty value is mostly a script's variable that wasn't set. If it counted as an absent option, `--topic ''` would
 // select all topics, and `--broker ''` all brokers. Other options may be empty.
@@ -118,6 +97,8 @@ int FailUsage(const Context& context, const CLI::App& app, const CLI::ParseError
     if (command->get_option_no_throw(option) != nullptr) message = absl::StrCat("'", option, "' belongs after ", path);
   } else if (command == &app && !unknown.empty() && IsMissingKafkaTool(unknown.front())) {
     message = absl::StrCat("Kafka's kafka-", unknown.front(), " isn't here yet");
+  } else if (!unknown.empty() && IsMissingKafkaOption(path, unknown.front())) {
+    message = absl::StrCat("'", unknown.front(), "' of Kafka's tool isn't here yet");
   } else if (!below.empty() && (error.get_name() == "RequiredError" || error.get_name() == "ExtrasError")) {
     message = unknown.empty() ? absl::StrCat("say which command of ", path, " you mean: ", Named(below))
                               : absl::StrCat("'", unknown.front(), "' isn't a command of ", path, "; the commands are ",
@@ -171,9 +152,9 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
       app.alias(kKafkaTool);
     }
   }
-  CompleteDashes(app, &rest);
-  // Of all commands, as of Kafka's tools, whatever else is there.
-  if (std::find(rest.begin(), rest.end(), "--version") != rest.end()) rest = {"--version"};
+  absl::StatusOr<std::vector<std::string>> normalized = NormalizeArguments(app, rest);
+  if (!normalized.ok()) return Fail(*context, normalized.status());
+  rest = *std::move(normalized);
   std::reverse(rest.begin(), rest.end());  // CLI11 takes them as a stack
   try {
     app.parse(rest);

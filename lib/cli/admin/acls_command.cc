@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cli/commands.h"
+#include "cli/common/batches.h"
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
@@ -277,10 +278,12 @@ absl::Status AddAcls(AclsByPattern wanted, AdminClient& admin, std::ostream& out
     }
     if (acls.empty()) continue;
     out << "Adding ACLs for resource `" << pattern.ToString() << "`: \n " << AclLines(acls) << "\n\n";
-    const absl::StatusOr<std::vector<absl::Status>> results = admin.CreateAcls({acls.begin(), acls.end()});
-    if (!results.ok()) return results.status();
-    for (const absl::Status& status : *results) {
-      if (!status.ok()) return status;
+    for (const std::vector<AclBinding>& batch : InBatches(std::vector<AclBinding>(acls.begin(), acls.end()))) {
+      const absl::StatusOr<std::vector<absl::Status>> results = admin.CreateAcls(batch);
+      if (!results.ok()) return results.status();
+      for (const absl::Status& status : *results) {
+        if (!status.ok()) return status;
+      }
     }
     added->insert(acls.begin(), acls.end());
   }
@@ -312,11 +315,13 @@ absl::Status RemoveAcls(const AclsByPattern& wanted, LineReader* input, AdminCli
     std::vector<AclFilter> filters;
     for (const AclBinding& acl : acls) filters.push_back(AclFilter::Of(acl));
     if (filters.empty()) filters.push_back(pattern.filter());
-    const absl::StatusOr<std::vector<DeletedAcls>> results = admin.DeleteAcls(filters);
-    if (!results.ok()) return results.status();
-    for (const DeletedAcls& result : *results) {
-      if (!result.status.ok()) return result.status;
-      removed->insert(result.acls.begin(), result.acls.end());
+    for (const std::vector<AclFilter>& batch : InBatches(filters)) {
+      const absl::StatusOr<std::vector<DeletedAcls>> results = admin.DeleteAcls(batch);
+      if (!results.ok()) return results.status();
+      for (const DeletedAcls& result : *results) {
+        if (!result.status.ok()) return result.status;
+        removed->insert(result.acls.begin(), result.acls.end());
+      }
     }
   }
   return absl::OkStatus();
@@ -357,12 +362,14 @@ void AddAclsCommand(CLI::App* app, Context* context) {
   auto args = std::make_shared<AclsArgs>();
   AddConnectionOptions(command, &args->connection);
   AddOutputOption(command, &args->format);
-  // Adds an option that may be repeated.
+  // Adds an option that may be repeated. An empty value is refused here, because the cluster would refuse it only after
+  // the ACLs of other resources have changed.
   const auto add_texts = [command](const char* name, AclTexts* texts, const char* type, const char* description) {
     command->add_option(name, *texts, description)
         ->type_name(type)
         ->allow_extra_args(false)
-        ->transform([](const std::string& text) { return std::string(absl::StripAsciiWhitespace(text)); });
+        ->transform([](const std::string& text) { return std::string(absl::StripAsciiWhitespace(text)); })
+        ->check([](const std::string& text) { return std::string(text.empty() ? "the value is empty" : ""); });
   };
   using Type = AclResourceType;
   command->add_flag("--list", args->list, "Show the ACLs of the given resources, or all ACLs");

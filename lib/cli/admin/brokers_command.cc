@@ -16,6 +16,7 @@
 #include "cli/admin/replica_moves.h"
 #include "cli/commands.h"
 #include "cli/common/connection.h"
+#include "cli/common/hidden_topics.h"
 #include "cli/common/output.h"
 
 namespace quorate::cli {
@@ -81,6 +82,7 @@ int RunBrokers(const BrokersArgs& args, const Context& context) {
   const auto topics = (*admin)->DescribeTopics(std::nullopt);
   if (!topics.ok()) return Fail(context, OfRead(topics.status()));
   WarnIfStale(context, cluster->stale);
+  if (!cluster->stale) WarnOfHiddenTopics(context, **admin, "the replica counts may be too low");
   std::sort(cluster->brokers.begin(), cluster->brokers.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
   std::map<NodeId, Work> work = WorkOf(*topics);
   const std::set<NodeId> cordoned = FindCordoned(context, std::move(for_cordons), *cluster);
@@ -126,7 +128,7 @@ void AddBrokersCommand(CLI::App* app, Context* context) {
   auto args = std::make_shared<BrokersArgs>();
   AddConnectionOptions(command, &args->connection);
   AddOutputOption(command, &args->format);
-  AddDecommissionCommand(command, &args->connection, context);
+  AddDecommissionCommand(command, &args->connection, &args->format, context);
   command->callback([args, context, command] {
     if (command->get_subcommands().empty()) context->exit_code = RunBrokers(*args, *context);
   });

@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "cli/admin/configs_text.h"
 #include "cli/common/connection.h"
@@ -33,6 +34,16 @@ std::vector<absl::string_view> QuotaKeysOf(const ClientQuotaEntity& entity) {
   return {kProducerByteRate, kConsumerByteRate, kRequestPercentage, kControllerMutationRate};
 }
 
+// Returns the position of the first comma that follows a ']', with only whitespace between them, or npos.
+size_t FindCommaAfterBracket(absl::string_view text) {
+  size_t comma = text.find(',');
+  while (comma != absl::string_view::npos &&
+         !absl::EndsWith(absl::StripTrailingAsciiWhitespace(text.substr(0, comma)), "]")) {
+    comma = text.find(',', comma + 1);
+  }
+  return comma;
+}
+
 // Parses the value of --add-config. Unlike ParseAddedConfigs, it keeps square brackets in a value, because they may be
 // part of a password.
 absl::StatusOr<std::vector<ConfigChange>> ParseClientConfigs(absl::string_view text) {
@@ -41,8 +52,7 @@ absl::StatusOr<std::vector<ConfigChange>> ParseClientConfigs(absl::string_view t
     size_t end = text.find(',');
     const size_t equals = text.find('=');
     if (equals < end && absl::StartsWith(absl::StripLeadingAsciiWhitespace(text.substr(equals + 1)), "[")) {
-      end = text.find("],");
-      if (end != absl::string_view::npos) ++end;
+      end = FindCommaAfterBracket(text);
     }
     absl::StatusOr<ConfigChange> change = ParseConfig(text.substr(0, end), "--add-config");
     if (!change.ok()) return change.status();
@@ -58,7 +68,10 @@ absl::StatusOr<ScramUserChange> ParseCredential(const std::string& user, ScramMe
   if (config.operation == ConfigChange::Operation::kDelete) return change;
   const absl::Status malformed = Bad(absl::StrCat("a credential must have the form ", kCredentialForm));
   absl::string_view text = config.value;
-  if (absl::ConsumePrefix(&text, "[") && !absl::ConsumeSuffix(&text, "]")) return malformed;
+  if (absl::ConsumePrefix(&text, "[")) {
+    if (!absl::ConsumeSuffix(&text, "]")) return malformed;
+    text = absl::StripAsciiWhitespace(text);  // as in Kafka's tool
+  }
   if (absl::ConsumePrefix(&text, "iterations=")) {
     const size_t comma = text.find(',');
     if (comma == absl::string_view::npos || !absl::SimpleAtoi(text.substr(0, comma), &change.iterations))
@@ -67,6 +80,12 @@ absl::StatusOr<ScramUserChange> ParseCredential(const std::string& user, ScramMe
     text.remove_prefix(comma + 1);
   }
   if (!absl::ConsumePrefix(&text, "password=")) return malformed;
+  // The password extends to the end of the value. After a missing comma or a wrong order, it would silently include the
+  // next setting.
+  const std::string compact = absl::StrReplaceAll(absl::AsciiStrToLower(text), {{" ", ""}});
+  for (const absl::string_view setting : {"scram-sha-256=", "scram-sha-512=", "iterations="}) {
+    if (absl::StrContains(compact, setting)) return malformed;
+  }
   change.password = std::string(text);
   return change;
 }
@@ -145,7 +164,8 @@ absl::StatusOr<ClientConfigChanges> ParseClientConfigChanges(const Context& cont
   absl::StatusOr<std::string> text = add_file.empty() ? add : ReadFile(context.files, add_file);
   if (!text.ok()) return text.status();
   text = DecodeText(*text);
-  const auto configs = add_file.empty() ? ParseClientConfigs(*text) : ParseConfigFile(*text, add_file);
+  const auto configs =
+      add_file.empty() ? ParseClientConfigs(WithoutTrailingCommas(*text)) : ParseConfigFile(*text, add_file);
   ClientConfigChanges changes;
   absl::Status status = configs.status();
   for (const ConfigChange& config : configs.value_or(std::vector<ConfigChange>())) {

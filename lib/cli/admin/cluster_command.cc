@@ -14,6 +14,7 @@
 #include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
+#include "cli/common/hidden_topics.h"
 #include "cli/common/output.h"
 #include "quorate/status.h"
 
@@ -110,14 +111,21 @@ int ListEndpoints(const ClusterArgs& args, const Context& context) {
   return kExitOk;
 }
 
+void WarnOfStranded(const Context& context, AdminClient& admin, NodeId broker) {
+  const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
+  const std::string stranded = topics.ok() ? DescribeStranded(broker, *topics) : "";
+  if (!stranded.empty()) Warn(context, stranded);
+  const absl::Status complete = topics.ok() ? RequireAllTopicsVisible(admin) : topics.status();
+  if (complete.ok()) return;
+  Warn(context, absl::StrCat("keep the disks of broker ", broker.value(),
+                             ", which may hold the only copy of a partition. The check failed: ", complete.message()));
+}
+
 int Unregister(const ClusterArgs& args, const Context& context) {
   const auto client = Connect(context, args.connection);
   if (!client.ok()) return Fail(context, client.status());
   if (absl::Status done = (*client)->UnregisterBroker(NodeId(args.id)); !done.ok()) return Fail(context, done);
-  if (const auto topics = (*client)->DescribeTopics(std::nullopt); topics.ok()) {
-    const std::string stranded = DescribeStranded(NodeId(args.id), *topics);
-    if (!stranded.empty()) Warn(context, stranded);
-  }
+  WarnOfStranded(context, **client, NodeId(args.id));
   if (args.format == OutputFormat::kJson) {
     *context.out << Json{{"unregistered", args.id}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
   } else {
@@ -135,8 +143,10 @@ void AddClusterCommand(CLI::App* app, Context* context) {
   auto args = std::make_shared<ClusterArgs>();
   const auto add = [&](const char* name, const char* description, int (*run)(const ClusterArgs&, const Context&)) {
     CLI::App* command = cluster->add_subcommand(name, description);
-    AddConnectionOptions(command, &args->connection);
-    command->add_option("--config", args->connection.command_config, "The same as --command-config")->type_name("FILE");
+    AddConnectionOptionsWithShortNames(command, &args->connection);
+    command->add_option("--config", args->connection.command_config, "The same as --command-config")
+        ->type_name("FILE")
+        ->excludes("--command-config");
     AddOutputOption(command, &args->format);
     command->callback([args, context, run] { context->exit_code = run(*args, *context); });
     return command;

@@ -100,6 +100,8 @@ std::string Misuse(const ConfigsArgs& args) {
   if (args.entity_default && args.type == ConfigResource::Type::kTopic) {
     return "topics have no default entity; use --broker-defaults, whose settings apply unless a topic overrides them";
   }
+  // The cluster would take an empty broker id for the default of all brokers.
+  if (args.name && args.name->empty()) return "--entity-name: the value is empty";
   const bool changes = !args.add.empty() || !args.add_file.empty() || !args.remove.empty();
   if (args.describe && changes) return "--add-config, --add-config-file and --delete-config go with --alter only";
   if (args.alter && !changes) return "--alter requires --add-config, --add-config-file or --delete-config";
@@ -173,6 +175,8 @@ int Describe(const ConfigsArgs& args, AdminClient& admin, const Context& context
       shown.push_back(std::move(resource));
     } else if (KafkaErrorOf(resource.status) != kafka_errors::kUnknownTopicOrPartition) {
       failures.push_back(OfRead(resource.status));
+    } else if (ResourceOf(args).has_value() && args.all) {
+      failures.push_back(resource.status);
     } else if (ResourceOf(args).has_value()) {
       // Kafka's tool prints this message to stdout and succeeds. With JSON output it goes to stderr, so that stdout
       // stays valid JSON.

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/commands.h"
+#include "cli/common/batches.h"
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
@@ -47,7 +48,7 @@ absl::StatusOr<std::optional<std::vector<PartitionName>>> Partitions(const Elect
   if (!args.topic.empty()) {
     partitions.push_back({args.topic, *args.partition});
   } else {
-    const absl::StatusOr<std::string> text = ReadFile(context.files, args.file);
+    const absl::StatusOr<std::string> text = ReadFile(context.files, args.file, kPartitionFileBytesMax);
     if (!text.ok()) return text.status();
     const absl::StatusOr<std::vector<PartitionEntry>> entries = ParsePartitionFile(*text, args.file, false);
     if (!entries.ok()) return entries.status();
@@ -94,8 +95,20 @@ int RunElection(const ElectionArgs& args, const Context& context) {
   if (!partitions.ok()) return Fail(context, partitions.status());
   const auto client = Connect(context, args.connection);
   if (!client.ok()) return Fail(context, client.status());
-  const auto results = (*client)->ElectLeaders(args.election, *std::move(partitions));
-  return results.ok() ? Report(args, context, *results) : Fail(context, results.status());
+  if (!partitions->has_value()) {
+    const auto results = (*client)->ElectLeaders(args.election, std::nullopt);
+    return results.ok() ? Report(args, context, *results) : Fail(context, results.status());
+  }
+  std::vector<ElectionResult> results;
+  for (const std::vector<PartitionName>& batch : InBatches(**partitions)) {
+    const auto some = (*client)->ElectLeaders(args.election, batch);
+    if (!some.ok()) {
+      if (!results.empty()) Report(args, context, results);
+      return Fail(context, some.status());
+    }
+    results.insert(results.end(), some->begin(), some->end());
+  }
+  return Report(args, context, results);
 }
 
 }  // namespace
@@ -106,7 +119,8 @@ void AddLeaderElectionCommand(CLI::App* app, Context* context) {
   auto args = std::make_shared<ElectionArgs>();
   AddConnectionOptions(command, &args->connection);
   command->add_option("--admin.config", args->connection.command_config, "The same as --command-config")
-      ->type_name("FILE");
+      ->type_name("FILE")
+      ->excludes("--command-config");
   AddOutputOption(command, &args->format);
   AddChoice<Election>(command, "--election-type", &args->election,
                       {{"preferred", Election::kPreferred}, {"unclean", Election::kUnclean}},

@@ -19,6 +19,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
+#include "cli/common/hidden_topics.h"
 #include "cli/common/output.h"
 #include "cli/common/partition_selection.h"
 
@@ -26,8 +27,6 @@ namespace quorate::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-constexpr size_t kReassignmentFileBytesMax = size_t{256} << 20;
 
 struct ReassignArgs {
   ConnectionArgs connection;
@@ -52,7 +51,7 @@ bool NamesTopic(const Json& entry) {
 // Reads a JSON file and returns the list under `key`. The file's "version", if present, must be 1. An empty list is an
 // error, unless `may_be_empty`.
 absl::StatusOr<Json> ReadEntries(const Context& context, const std::string& path, const char* key, bool may_be_empty) {
-  const absl::StatusOr<std::string> text = ReadFile(context.files, path, kReassignmentFileBytesMax);
+  const absl::StatusOr<std::string> text = ReadFile(context.files, path, kPartitionFileBytesMax);
   if (!text.ok()) return text.status();
   absl::StatusOr<Json> parsed = ParseJson(*text);
   if (!parsed.ok()) return Bad(absl::StrCat(path, " isn't JSON: ", parsed.status().message()));
@@ -176,7 +175,9 @@ absl::Status GenerateReassignments(const ReassignArgs& args, AdminClient& admin,
                               R"(, which isn't like {"topic": "mail"})"));
     }
     const std::string& topic = *topics.insert(entry["topic"].get<std::string>()).first;
-    if (!placement->present.contains({topic, 0})) return Bad(absl::StrCat("Topic ", topic, " not found"));
+    if (placement->present.contains({topic, 0})) continue;
+    if (absl::Status hidden = RequireTopicsVisible(admin, {topic}); !hidden.ok()) return hidden;
+    return Bad(absl::StrCat("Topic ", topic, " not found"));
   }
   Layout layout = placement->layout;
   if (absl::Status bad = ApplyBrokerList(args, &layout); !bad.ok()) return bad;
@@ -294,6 +295,15 @@ absl::Status CancelListed(const ReassignArgs& args, const ReplicaAssignments& ta
   return args.preserve_throttles ? absl::OkStatus() : ClearThrottlesOf(targets, placement, admin, context);
 }
 
+// Returns the topics of `targets` that the cluster didn't list. They don't exist, or are hidden from the user.
+std::vector<std::string> FindUnlistedTopics(const ReplicaAssignments& targets, const ClusterPlacement& placement) {
+  std::set<std::string> topics;
+  for (const auto& [name, replicas] : targets) {
+    if (!placement.present.contains({name.topic, 0})) topics.insert(name.topic);
+  }
+  return {topics.begin(), topics.end()};
+}
+
 absl::Status CheckReassignArgs(const ReassignArgs& args) {
   if (args.generate + args.execute + args.verify + args.cancel + args.list != 1)
     return Bad("Command must include exactly one action: --generate, --execute, --verify, --cancel, --list");
@@ -322,9 +332,15 @@ absl::Status RunReassign(const ReassignArgs& args, const Context& context) {
   if (!targets.ok()) return targets.status();
   const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(**admin, Cordons::kSkip);
   if (!placement.ok()) return placement.status();
+  // Cancelling needs no permission on the topics. It still reports hidden topics, because their throttles remain.
+  const absl::Status hidden = RequireTopicsVisible(**admin, FindUnlistedTopics(*targets, *placement));
+  if (args.cancel) {
+    const absl::Status cancelled = CancelListed(args, *targets, *placement, **admin, context);
+    return cancelled.ok() && !args.preserve_throttles ? hidden : cancelled;
+  }
+  if (!hidden.ok()) return hidden;
   if (args.execute) return ExecuteReassignments(args, *targets, *placement, **admin, context);
-  if (args.verify) return VerifyReassignments(args, *targets, *placement, **admin, context);
-  return CancelListed(args, *targets, *placement, **admin, context);
+  return VerifyReassignments(args, *targets, *placement, **admin, context);
 }
 
 }  // namespace

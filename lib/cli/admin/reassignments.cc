@@ -7,7 +7,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/common/batches.h"
 #include "cli/common/context.h"
+#include "cli/common/hidden_topics.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -15,17 +17,8 @@
 namespace quorate::cli {
 namespace {
 
-constexpr size_t kItemsPerRequest = 1000;
 constexpr char kLeaderRateKey[] = "leader.replication.throttled.rate";
 constexpr char kFollowerRateKey[] = "follower.replication.throttled.rate";
-constexpr char kLeaderReplicasKey[] = "leader.replication.throttled.replicas";
-constexpr char kFollowerReplicasKey[] = "follower.replication.throttled.replicas";
-
-template <typename Item>
-std::vector<Item> RequestFrom(const std::vector<Item>& items, size_t begin) {
-  const auto at = [&](size_t index) { return items.begin() + static_cast<ptrdiff_t>(std::min(index, items.size())); };
-  return std::vector<Item>(at(begin), at(begin + kItemsPerRequest));
-}
 
 std::vector<NodeId> WithoutReplicas(std::vector<NodeId> replicas, const std::vector<NodeId>& others) {
   std::erase_if(replicas, [&](NodeId replica) { return std::ranges::count(others, replica) > 0; });
@@ -55,6 +48,11 @@ absl::Status ReadBrokers(AdminClient& admin, Cordons cordons, ClusterPlacement* 
   if (resources.empty() || cordons == Cordons::kSkip) return absl::OkStatus();
   const absl::StatusOr<std::vector<ResourceDescription>> configs = admin.DescribeConfigs(std::move(resources));
   if (!configs.ok()) return configs.status();
+  // Without this check, all brokers would seem cordoned, and a rebalance would find nothing to move.
+  if (std::ranges::any_of(*configs, &IsAccessDenied, &ResourceDescription::status)) {
+    return MakeKafkaError(kafka_errors::kClusterAuthorizationFailed,
+                          "this user needs DESCRIBE_CONFIGS on the cluster, to see which brokers are cordoned");
+  }
   for (Layout::Broker& broker : placement->layout.brokers) {
     const auto found = std::ranges::find(*configs, ResourceOfBroker(broker.id), &ResourceDescription::resource);
     broker.accepts = found != configs->end() && AcceptsReplicas(*found);
@@ -67,8 +65,8 @@ absl::Status ReadBrokers(AdminClient& admin, Cordons cordons, ClusterPlacement* 
 absl::StatusOr<std::vector<ConfigResource>> ChangeThrottles(AdminClient& admin, const Context& context,
                                                             const std::vector<ResourceChange>& changes) {
   std::vector<ConfigResource> skipped;
-  for (size_t begin = 0; begin < changes.size(); begin += kItemsPerRequest) {
-    const absl::StatusOr<std::vector<ResourceResult>> results = admin.AlterConfigs(RequestFrom(changes, begin), false);
+  for (const std::vector<ResourceChange>& batch : InBatches(changes)) {
+    const absl::StatusOr<std::vector<ResourceResult>> results = admin.AlterConfigs(batch, false);
     if (!results.ok()) return results.status();
     for (const auto& [resource, status] : *results) {
       if (KafkaErrorOf(status) == kafka_errors::kBrokerNotAvailable) {
@@ -93,8 +91,8 @@ ConfigChange ThrottledReplicas(const char* key, const std::set<std::string>& rep
 absl::Status SendReassignments(AdminClient& admin, const std::vector<NewReassignment>& all, bool allow_factor_change) {
   std::vector<std::string> refused;
   std::string cause;
-  for (size_t begin = 0; begin < all.size(); begin += kItemsPerRequest) {
-    const auto results = admin.AlterReassignments(RequestFrom(all, begin), allow_factor_change);
+  for (const std::vector<NewReassignment>& batch : InBatches(all)) {
+    const auto results = admin.AlterReassignments(batch, allow_factor_change);
     if (!results.ok()) return results.status();
     for (const ReassignmentResult& result : *results) {
       if (result.status.ok()) continue;

@@ -17,6 +17,8 @@
 namespace quorate::cli {
 
 inline constexpr char kCordonKey[] = "cordoned.log.dirs";
+inline constexpr char kLeaderReplicasKey[] = "leader.replication.throttled.replicas";
+inline constexpr char kFollowerReplicasKey[] = "follower.replication.throttled.replicas";
 
 using ReplicaAssignments = std::map<PartitionName, std::vector<NodeId>>;
 

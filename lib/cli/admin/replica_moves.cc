@@ -14,6 +14,7 @@
 #include "cli/admin/replica_planner.h"
 #include "cli/admin/topics_text.h"
 #include "cli/common/checks.h"
+#include "cli/common/hidden_topics.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
@@ -70,8 +71,28 @@ struct MoveGoal {
   std::function<bool(const ReassignmentDescription&)> includes;
 };
 
+struct ThrottledTopics {
+  std::set<std::string> by_list;      // topics that list their throttled replicas one by one, as a move does
+  std::set<std::string> by_wildcard;  // topics with "*", which is usually an operator's own setting
+};
+
+absl::StatusOr<ThrottledTopics> FindThrottledTopics(AdminClient& admin) {
+  const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
+  if (!topics.ok()) return topics.status();
+  ThrottledTopics throttled;
+  for (const TopicDescription& topic : *topics) {
+    for (const char* key : {kLeaderReplicasKey, kFollowerReplicasKey}) {
+      const auto found = topic.configs.find(key);
+      if (found == topic.configs.end() || found->second.empty()) continue;
+      (found->second == "*" ? throttled.by_wildcard : throttled.by_list).insert(topic.name);
+    }
+  }
+  std::erase_if(throttled.by_list, [&](const std::string& topic) { return throttled.by_wildcard.contains(topic); });
+  return throttled;
+}
+
 // Clears the throttles of all topics, not just those in `targets`. An interrupted command may have left throttles on
-// topics that have since finished moving.
+// topics that have since finished moving. A "*" stays unless its topic is in `targets`.
 absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacement& placement, AdminClient& admin,
                           const Context& context) {
   const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
@@ -80,14 +101,9 @@ absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacem
     Warn(context, "the throttles weren't cleared, because other reassignments are in progress");
     return absl::OkStatus();
   }
-  const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
-  if (!topics.ok()) return topics.status();
-  std::set<std::string> throttled;
-  for (const TopicDescription& topic : *topics) {
-    // A move lists the throttled replicas one by one. So the value "*" is an operator's own setting, which stays.
-    const auto found = topic.configs.find("leader.replication.throttled.replicas");
-    if (found != topic.configs.end() && found->second != "*") throttled.insert(topic.name);
-  }
+  const absl::StatusOr<ThrottledTopics> found = FindThrottledTopics(admin);
+  if (!found.ok()) return found.status();
+  std::set<std::string> throttled = found->by_list;
   std::set<std::string> others = throttled;
   for (const auto& [name, target] : targets) {
     throttled.insert(name.topic);
@@ -98,6 +114,24 @@ absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacem
                                ListSome({others.begin(), others.end()})));
   }
   return ClearThrottles(admin, context, placement, throttled).status();
+}
+
+// Ends a command without --throttle. It clears the throttles only if a topic's list shows that an earlier move left
+// them, because the brokers' rates may be an operator's own.
+absl::Status EndLeftoverThrottles(ReplicaAssignments targets, const ClusterPlacement& placement, AdminClient& admin,
+                                  const Context& context) {
+  const absl::StatusOr<ThrottledTopics> found = FindThrottledTopics(admin);
+  if (!found.ok()) return found.status();
+  if (!found->by_list.empty()) {
+    std::erase_if(targets, [&](const auto& target) { return !found->by_list.contains(target.first.topic); });
+    return EndThrottles(targets, placement, admin, context);
+  }
+  // A move also writes "*" if its list is too long for a config value.
+  if (!found->by_wildcard.empty()) {
+    Warn(context, absl::StrCat("all replicas of ", ListSome({found->by_wildcard.begin(), found->by_wildcard.end()}),
+                               " remain throttled; to clear the brokers' rates, repeat this command with --throttle"));
+  }
+  return absl::OkStatus();
 }
 
 // Plans the replica moves of one command, starts them, and waits for them to finish.
@@ -143,7 +177,12 @@ class ReplicaMover {
     if (status.ok() && !targets_.empty()) {
       if (status = Wait(); absl::IsAborted(status)) return Fail(context_, status.message());
     }
-    if (status.ok() && options_.throttle.has_value()) status = EndThrottles(targets_, placement_, admin_, context_);
+    if (status.ok() && options_.throttle.has_value()) {
+      status = EndThrottles(targets_, placement_, admin_, context_);
+    } else if (status.ok()) {
+      const absl::Status ended = EndLeftoverThrottles(targets_, placement_, admin_, context_);
+      if (!ended.ok()) Warn(context_, absl::StrCat("earlier throttles may remain: ", ended.message()));
+    }
     return status.ok() ? kExitOk : Fail(context_, status.message(), kResumeHint);
   }
 
@@ -263,8 +302,6 @@ class ReplicaMover {
 };
 
 struct MoveArgs {
-  ConnectionArgs connection;
-  const ConnectionArgs* outer = nullptr;  // the parent command's options; used if `connection` names no server
   OutputFormat format = OutputFormat::kHuman;
   MoveOptions options;
   int32_t broker = -1;
@@ -317,7 +354,6 @@ int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& 
   } else {
     *context.out << "Cancelled " << moves.size() << " move(s). Broker " << args.broker << " accepts replicas again.\n";
   }
-  if (moves.empty()) return kExitOk;
   status = EndThrottles(targets, *placement, admin, context);
   if (status.ok()) return kExitOk;
   return Fail(context, absl::StrCat("the throttles weren't cleared: ", status.message()),
@@ -347,8 +383,15 @@ std::string RemoveControllerCommand(NodeId node, AdminClient& admin) {
   return "";
 }
 
+// A plan for a whole broker or cluster is wrong if it misses a topic.
+int FailOfHiddenTopics(const Context& context, const absl::Status& status) {
+  if (!IsAccessDenied(status)) return Fail(context, status);
+  return Fail(context, absl::StrCat("the plan could miss replicas, because ", status.message()), kDescribeAllRemedy);
+}
+
 int Decommission(const MoveArgs& args, AdminClient& admin, const Context& context) {
   if (args.cancel) return CancelDecommission(args, admin, context);
+  if (absl::Status hidden = RequireAllTopicsVisible(admin); !hidden.ok()) return FailOfHiddenTopics(context, hidden);
   const NodeId broker(args.broker);
   ReplicaMover mover({[broker](Layout* layout) { return PlanEvacuation({broker}, layout); },
                       [broker](const ReassignmentDescription& one) { return RemovesBroker(one, broker); }},
@@ -373,6 +416,7 @@ int Decommission(const MoveArgs& args, AdminClient& admin, const Context& contex
 }
 
 int Rebalance(const MoveArgs& args, AdminClient& admin, const Context& context) {
+  if (absl::Status hidden = RequireAllTopicsVisible(admin); !hidden.ok()) return FailOfHiddenTopics(context, hidden);
   const auto plan = [](Layout* layout) {
     PlanRebalance(layout);
     return absl::OkStatus();
@@ -392,19 +436,19 @@ int Rebalance(const MoveArgs& args, AdminClient& admin, const Context& context) 
   return kExitOk;
 }
 
-std::shared_ptr<MoveArgs> SetUpMoveCommand(CLI::App* command, Context* context,
-                                           int (*run)(const MoveArgs&, AdminClient&, const Context&)) {
-  auto args = std::make_shared<MoveArgs>();
-  AddConnectionOptions(command, &args->connection);
-  AddOutputOption(command, &args->format);
-  AddMoveOptions(command, &args->options);
-  command->callback([args, context, run] {
-    const ConnectionArgs& own = args->connection;
-    const bool inherits = args->outer != nullptr && own.bootstrap_server.empty() && own.bootstrap_controller.empty();
-    const absl::StatusOr<std::unique_ptr<AdminClient>> admin = Connect(*context, inherits ? *args->outer : own);
-    context->exit_code = admin.ok() ? run(*args, **admin, *context) : Fail(*context, admin.status());
-  });
-  return args;
+int ConnectAndMove(const ConnectionArgs& connection, const MoveArgs& args, const Context& context,
+                   int (*run)(const MoveArgs&, AdminClient&, const Context&)) {
+  const absl::StatusOr<std::unique_ptr<AdminClient>> admin = Connect(context, connection);
+  return admin.ok() ? run(args, **admin, context) : Fail(context, admin.status());
+}
+
+// Returns the name of an option that was given to both `command` and its parent, or an empty string.
+std::string FindRepeatedOption(const CLI::App& command) {
+  for (const CLI::Option* option : command.parse_order()) {
+    const CLI::Option* const outer = command.get_parent()->get_option_no_throw(option->get_name());
+    if (outer != nullptr && outer->count() > 0) return option->get_name();
+  }
+  return "";
 }
 
 }  // namespace
@@ -416,21 +460,35 @@ void AddMoveOptions(CLI::App* command, MoveOptions* options) {
       ->transform(WholeNumber(1, INT64_MAX));
 }
 
-void AddDecommissionCommand(CLI::App* brokers, const ConnectionArgs* outer, Context* context) {
+void AddDecommissionCommand(CLI::App* brokers, ConnectionArgs* connection, OutputFormat* format, Context* context) {
   CLI::App* command = brokers->add_subcommand("decommission", "Move all replicas off a broker");
-  const std::shared_ptr<MoveArgs> args = SetUpMoveCommand(command, context, &Decommission);
-  args->outer = outer;
+  auto args = std::make_shared<MoveArgs>();
+  AddConnectionOptions(command, connection);
+  AddOutputOption(command, format);
+  AddMoveOptions(command, &args->options);
   command->add_option("ID", args->broker, "The broker's id")
       ->type_name("N")
       ->required()
       ->transform(WholeNumber(0, INT32_MAX));
   command->add_flag("--cancel", args->cancel, "Stop the moves in progress, and let the broker take replicas again")
       ->excludes("--dry-run", "--throttle");
+  command->callback([args, command, connection, format, context] {
+    args->format = *format;
+    const std::string repeated = FindRepeatedOption(*command);
+    context->exit_code = repeated.empty() ? ConnectAndMove(*connection, *args, *context, &Decommission)
+                                          : Fail(*context, absl::StrCat(repeated, " may be given only once"));
+  });
 }
 
 void AddRebalanceCommand(CLI::App* cluster, Context* context) {
-  SetUpMoveCommand(cluster->add_subcommand("rebalance", "Spread replicas and leaders evenly over the brokers"), context,
-                   &Rebalance);
+  CLI::App* command = cluster->add_subcommand("rebalance", "Spread replicas and leaders evenly over the brokers");
+  auto args = std::make_shared<MoveArgs>();
+  auto connection = std::make_shared<ConnectionArgs>();
+  AddConnectionOptionsWithShortNames(command, connection.get());
+  AddOutputOption(command, &args->format);
+  AddMoveOptions(command, &args->options);
+  command->callback(
+      [args, connection, context] { context->exit_code = ConnectAndMove(*connection, *args, *context, &Rebalance); });
 }
 
 int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t factor, const MoveOptions& options,

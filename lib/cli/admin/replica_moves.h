@@ -26,9 +26,9 @@ struct MoveOptions {
 // Adds --dry-run and --throttle.
 void AddMoveOptions(CLI::App* command, MoveOptions* options);
 
-// `outer` holds the connection options of the parent command, as in `brokers --bootstrap-server X decommission`. It
-// must outlive `brokers`.
-void AddDecommissionCommand(CLI::App* brokers, const ConnectionArgs* outer, Context* context);
+// `connection` and `format` hold the options of `brokers`. The subcommand shares them, so each of these options may
+// stand before or after the word `decommission`. Both must outlive `brokers`.
+void AddDecommissionCommand(CLI::App* brokers, ConnectionArgs* connection, OutputFormat* format, Context* context);
 void AddRebalanceCommand(CLI::App* cluster, Context* context);
 
 // Returns the exit code.

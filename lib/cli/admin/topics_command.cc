@@ -13,9 +13,11 @@
 #include "cli/admin/replica_moves.h"
 #include "cli/admin/topics_text.h"
 #include "cli/commands.h"
+#include "cli/common/batches.h"
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
+#include "cli/common/hidden_topics.h"
 #include "cli/common/output.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
@@ -227,6 +229,8 @@ absl::StatusOr<TopicSelection> Select(const TopicsArgs& args, AdminClient& admin
       absl::StatusOr<TopicSelection> matched = MatchTopics(patterns, existing->names);
       if (!matched.ok()) return matched.status();
       selection = *std::move(matched);
+      const absl::Status hidden = args.list ? absl::OkStatus() : RequireTopicsVisible(admin, selection.missing);
+      if (!hidden.ok()) return hidden;
     }
   }
   if (args.exclude_internal) {
@@ -294,6 +298,8 @@ int Describe(const TopicsArgs& args, AdminClient& admin, const Context& context)
       }  // otherwise, the topic was deleted after ListTopics returned it
     }
   }
+  // An empty result of a filter would otherwise suggest that all partitions are healthy.
+  if (args.topic.empty() && args.filter.partitions()) WarnOfHiddenTopics(context, admin, "partitions may be missing");
   std::sort(shown.begin(), shown.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
   if (!shown.empty() || missing.empty() || args.if_exists) {
     PrintTopics(*context.out, args.format, shown, args.filter, FindReassignments(shown, admin));
@@ -347,6 +353,9 @@ int AlterReplicationFactor(const TopicsArgs& args, AdminClient& admin, const Con
   if (!existing.ok()) return FailTopic(args, context, OfRead(existing.status()));
   absl::StatusOr<TopicSelection> selection = MatchTopics(SplitTopicList(args.topic), existing->names);
   if (!selection.ok()) return FailTopic(args, context, selection.status());
+  if (absl::Status hidden = RequireTopicsVisible(admin, selection->missing); !hidden.ok()) {
+    return FailTopic(args, context, hidden);
+  }
   if (args.exclude_internal)
     std::erase_if(selection->names, [](const std::string& name) { return IsInternalTopic(name); });
   const int exit_code = CheckMissing(args, context, selection->missing);
@@ -361,9 +370,12 @@ int Delete(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   std::vector<std::string> missing = selection->missing;
   Json deleted = Json::array();
   int exit_code = kExitOk;
-  if (!selection->names.empty()) {
-    auto results = admin.DeleteTopics(selection->names);
-    if (!results.ok()) return FailTopic(args, context, results.status());
+  for (const std::vector<std::string>& batch : InBatches(selection->names)) {
+    auto results = admin.DeleteTopics(batch);
+    if (!results.ok()) {
+      if (!deleted.empty()) Warn(context, absl::StrCat(deleted.size(), " topic(s) were deleted before the error"));
+      return FailTopic(args, context, results.status());
+    }
     for (const TopicResult& result : *results) {
       if (result.status.ok()) {
         deleted.push_back(Json{{"name", result.name}, {"topicId", result.topic_id.ToString()}});

@@ -129,6 +129,25 @@ std::optional<bool> MatchWithBacktracking(const std::string& name, const std::re
   return steps_left < 0 ? std::nullopt : std::optional(matches);
 }
 
+// Whether a character class has Java's union or intersection, as in [a-c[e]] or [a-z&&b]. ECMAScript would read their
+// symbols as plain characters, and so select other topics.
+bool HasNestedClass(absl::string_view regex) {
+  bool in_class = false;
+  for (size_t i = 0; i < regex.size(); ++i) {
+    const absl::string_view rest = regex.substr(i);
+    if (rest[0] == '\\') {
+      ++i;
+    } else if (!in_class || rest[0] == ']') {
+      in_class = rest[0] == '[';
+    } else if (absl::StartsWith(rest, "[:") && absl::StrContains(rest, ":]")) {
+      i += rest.find(":]") + 1;  // a named class, such as [:digit:]
+    } else if (rest[0] == '[' || absl::StartsWith(rest, "&&")) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 bool PartitionFilter::Shows(const TopicDescription& topic, const PartitionDescription& partition, size_t adding) const {
@@ -220,6 +239,7 @@ absl::StatusOr<TopicSelection> MatchTopics(const std::vector<std::string>& piece
     }
     // std::regex would read Java's quoting, \Q, as the letter Q.
     if (absl::StrContains(piece, "\\Q")) return Bad("--topic: \\Q isn't supported; a plain name matches only itself");
+    if (HasNestedClass(piece)) return Bad("--topic: '[' and '&&' aren't supported within a character class");
     std::optional<std::regex> expression;
     // std::regex reports a syntax error only by an exception.
     try {

@@ -16,6 +16,7 @@
 #include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
+#include "cli/common/hidden_topics.h"
 #include "cli/common/output.h"
 #include "quorate/status.h"
 
@@ -203,6 +204,9 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
       args->now = context->clock->WallNow();
       const auto admin = Connect(*context, args->connection);
       if (admin.ok() && args->broker.has_value()) WarnOfUnknownBroker(*context, **admin, NodeId(*args->broker));
+      if (admin.ok() && run == FindHangingTransactions && args->topic.empty()) {
+        WarnOfHiddenTopics(*context, **admin, "the search may miss partitions");
+      }
       const TableOrError table = admin.ok() ? run(**admin, *args) : admin.status();
       context->exit_code = table.ok() ? kExitOk : Fail(*context, table.status());
       if (table.ok() && !table->columns.empty()) PrintTransactionsTable(*table, args->format, *context->out);

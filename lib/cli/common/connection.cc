@@ -52,15 +52,18 @@ absl::string_view WithoutListenerName(absl::string_view address) {
   return is_name ? address.substr(end + 3) : address;
 }
 
-}  // namespace
-
-void AddConnectionOptions(CLI::App* command, ConnectionArgs* args) {
-  command->add_option("--bootstrap-server", args->bootstrap_server, "Brokers to ask, tried in turn")
-      ->type_name("HOST:PORT,...");
-  command->add_option("--bootstrap-controller", args->bootstrap_controller, "Controllers to ask, tried in turn")
+void AddConnectionOptionsTo(CLI::App* command, ConnectionArgs* args, bool has_short_names) {
+  const auto names = [has_short_names](const char* short_name, const char* name) {
+    return has_short_names ? absl::StrCat(short_name, ",", name) : std::string(name);
+  };
+  command->add_option(names("-b", "--bootstrap-server"), args->bootstrap_server, "Brokers to ask, tried in turn")
       ->type_name("HOST:PORT,...");
   command
-      ->add_option("--command-config", args->command_config,
+      ->add_option(names("-C", "--bootstrap-controller"), args->bootstrap_controller,
+                   "Controllers to ask, tried in turn")
+      ->type_name("HOST:PORT,...");
+  command
+      ->add_option(names("-c", "--command-config"), args->command_config,
                    "Properties of a Kafka client: its security, and default.api.timeout.ms")
       ->type_name("FILE");
   command
@@ -73,6 +76,16 @@ void AddConnectionOptions(CLI::App* command, ConnectionArgs* args) {
           "How long to try [15000]")
       ->type_name("MS")
       ->transform(WholeNumber(1, kTimeoutMsMax));
+}
+
+}  // namespace
+
+void AddConnectionOptions(CLI::App* command, ConnectionArgs* args) {
+  AddConnectionOptionsTo(command, args, /*has_short_names=*/false);
+}
+
+void AddConnectionOptionsWithShortNames(CLI::App* command, ConnectionArgs* args) {
+  AddConnectionOptionsTo(command, args, /*has_short_names=*/true);
 }
 
 void AddBrokerOptions(CLI::App* command, ConnectionArgs* args) {

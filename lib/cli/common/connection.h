@@ -30,6 +30,9 @@ struct ConnectionArgs {
 // Kafka has them, because a Kafka client can't be pointed at a controller's port.
 void AddConnectionOptions(CLI::App* command, ConnectionArgs* args);
 
+// The same with the short options of kafka-cluster.sh: -b, -C and -c.
+void AddConnectionOptionsWithShortNames(CLI::App* command, ConnectionArgs* args);
+
 // The same for a command that needs brokers. It has no --bootstrap-controller.
 void AddBrokerOptions(CLI::App* command, ConnectionArgs* args);
 

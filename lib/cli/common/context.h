@@ -66,6 +66,7 @@ std::string Sentence(absl::string_view text);
 
 // The whole content of a file, at most `bytes_max`. The error names the path.
 inline constexpr size_t kFileBytesMax = 1u << 20;
+inline constexpr size_t kPartitionFileBytesMax = 256u << 20;  // for a file that has an entry for each partition
 absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path, size_t bytes_max = kFileBytesMax);
 
 // A fresh random id: version 4, never a reserved one, and never with a leading '-', which a command line

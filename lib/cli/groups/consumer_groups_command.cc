@@ -18,6 +18,7 @@
 #include "absl/strings/str_split.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
+#include "cli/common/hidden_topics.h"
 #include "cli/groups/consumer_groups.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -252,6 +253,8 @@ std::string GroupsMisuse(const GroupsArgs& args) {
     return "Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets";
   }
   if (!args.list && args.groups.empty() == !args.all_groups) return "Specify --group GROUP, or --all-groups";
+  if (args.list && !args.groups.empty()) return "--group doesn't go with --list; use --describe";
+  if (!args.list && !args.states.empty()) return "--state takes a value with --list only";
   if (!args.describe && (args.members || args.offsets || args.verbose)) {
     return "--members, --offsets and --verbose go with --describe only";
   }
@@ -309,6 +312,7 @@ absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<s
     const std::string name = text.substr(0, colon);
     const absl::StatusOr<std::vector<TopicDescription>> found = admin.DescribeTopics({{name}});
     if (!found.ok()) return OfRead(found.status());
+    if (!found->empty() && IsAccessDenied(found->front().status)) return HiddenTopicError(name);
     const auto count = static_cast<int32_t>(found->empty() ? 0 : found->front().partitions.size());
     if (count == 0) return bad(absl::StrCat("Topic '", name, "' does not exist"));
     if (colon == std::string::npos) {

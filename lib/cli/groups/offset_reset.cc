@@ -15,6 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "cli/common/context.h"
+#include "cli/common/hidden_topics.h"
 #include "cli/common/output.h"
 #include "cli/common/text_input.h"
 #include "cli/groups/consumer_groups.h"
@@ -76,10 +77,12 @@ std::string Cell(const std::string& text) {
 
 absl::StatusOr<absl::Time> ParseDateTime(const std::string& text, const std::string& option) {
   const std::string trimmed = absl::AsciiStrToUpper(absl::StripAsciiWhitespace(text));
+  // ParseTime accepts a year of any length, so it would read "23-11-14" as a day in the year 23.
+  const bool has_full_year = trimmed.find_first_not_of("0123456789") == 4;
   std::string why;
   absl::Time time;
   for (const char* format : {"%Y-%m-%dT%H:%M:%E*S%Ez", "%Y-%m-%dT%H:%M:%E*S", "%Y-%m-%dT%H:%M%Ez", "%Y-%m-%dT%H:%M"}) {
-    if (absl::ParseTime(format, trimmed, absl::UTCTimeZone(), &time, &why)) return time;
+    if (has_full_year && absl::ParseTime(format, trimmed, absl::UTCTimeZone(), &time, &why)) return time;
   }
   return Bad(absl::StrCat(option, ": '", text,
                           "' isn't a time; write YYYY-MM-DDThh:mm:ss.sss, in UTC or with a zone, such as "
@@ -338,7 +341,7 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
   if (!timestamp.ok()) return Fail(context, timestamp.status());
   GroupOffsets file;
   if (!args.from_file.empty()) {
-    const absl::StatusOr<std::string> text = ReadFile(context.files, args.from_file);
+    const absl::StatusOr<std::string> text = ReadFile(context.files, args.from_file, kPartitionFileBytesMax);
     if (!text.ok()) return Fail(context, text.status());
     absl::StatusOr<GroupOffsets> parsed =
         ParseOffsetFile(*text, args.from_file,
@@ -420,8 +423,10 @@ int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& a
       partitions.insert(selected->begin(), selected->end());
       continue;
     }
-    if (ReasonOf(selected.status()) != Reason::kInvalidArgument) return Fail(context, selected.status());
-    // Like Kafka's tool, report an unknown topic or partition in the table, and still delete the other topics' offsets.
+    if (ReasonOf(selected.status()) != Reason::kInvalidArgument && !IsAccessDenied(selected.status())) {
+      return Fail(context, selected.status());
+    }
+    // Like Kafka's tool, report an unknown or forbidden topic in the table, and still delete the other topics' offsets.
     const std::pair<std::string, std::string> parts = absl::StrSplit(text, absl::MaxSplits(':', 1));
     const std::string error(selected.status().message());
     rows.push_back({parts.first, parts.second.empty() ? "-" : parts.second, "Error: " + error});

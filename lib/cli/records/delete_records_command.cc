@@ -35,7 +35,7 @@ std::string ErrorText(const absl::Status& status) {
 }
 
 int RunDeleteRecords(const DeleteArgs& args, const Context& context) {
-  const absl::StatusOr<std::string> text = ReadFile(context.files, args.file);
+  const absl::StatusOr<std::string> text = ReadFile(context.files, args.file, kPartitionFileBytesMax);
   if (!text.ok()) return Fail(context, text.status());
   const auto entries = ParsePartitionFile(*text, args.file, true);
   if (!entries.ok()) return Fail(context, entries.status());

@@ -17,6 +17,7 @@
 #include "cli/commands.h"
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
+#include "cli/common/hidden_topics.h"
 #include "cli/common/output.h"
 #include "cli/common/partition_selection.h"
 #include "quorate/status.h"
@@ -70,6 +71,7 @@ absl::StatusOr<std::vector<TopicPartition>> Select(const std::vector<PartitionRa
     absl::StatusOr<TopicSelection> matched = TopicSelection{names, {}};
     if (!range.topics.empty()) matched = MatchTopics(SplitTopicList(range.topics), names);
     if (!matched.ok()) return matched.status();
+    if (absl::Status hidden = RequireTopicsVisible(admin, matched->missing); !hidden.ok()) return hidden;
     if (matched->names.empty()) continue;
     const auto topics = admin.DescribeTopics(range.topics.empty() ? std::nullopt : std::optional(matched->names));
     if (!topics.ok()) return OfRead(topics.status());

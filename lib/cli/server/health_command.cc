@@ -11,6 +11,7 @@
 #include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
+#include "cli/common/hidden_topics.h"
 #include "cli/common/output.h"
 #include "quorate/health.h"
 
@@ -45,24 +46,52 @@ void PrintHealth(const std::vector<HealthProblem>& problems, OutputFormat format
   }
 }
 
+// CheckHealth sees only the topics that the user may describe. So the cluster counts as healthy only if no topic is
+// hidden from the user.
+std::vector<HealthProblem> FindHealthProblems(AdminClient& admin) {
+  std::vector<HealthProblem> problems = CheckHealth(admin);
+  if (!problems.empty() && (problems.front().kind == "unreachable" || problems.front().kind == "no_quorum")) {
+    return problems;
+  }
+  const absl::Status visible = RequireAllTopicsVisible(admin);
+  if (IsAccessDenied(visible)) {
+    problems.insert(problems.begin(), {"unreachable", std::string(visible.message()), std::string(kDescribeAllRemedy)});
+  } else if (!visible.ok() && problems.empty()) {
+    problems.push_back({"unreachable",
+                        absl::StrCat("the user's access to topics can't be checked: ", visible.message()),
+                        "Repeat the check"});
+  }
+  return problems;
+}
+
+// The brokers report some facts as configuration values, and CheckHealth skips those that the user may not read.
+void WarnOfSkippedChecks(const Context& context, AdminClient& admin) {
+  const auto defaults = admin.DescribeConfigs({{ConfigResource::Type::kBroker, ""}});
+  if (!defaults.ok() || defaults->empty() || !IsAccessDenied(defaults->front().status)) return;
+  Warn(context,
+       "certificates, disk reserves and hanging transactions weren't checked, because this user lacks DESCRIBE_CONFIGS "
+       "on the cluster");
+}
+
 int RunHealth(const HealthArgs& args, const Context& context) {
   const auto admin = Connect(context, args.connection);
   if (!admin.ok()) return Fail(context, admin.status());
   const Instant deadline = context.clock->Now() + absl::Seconds(args.wait_seconds);
-  std::vector<HealthProblem> problems = CheckHealth(**admin);
+  std::vector<HealthProblem> problems = FindHealthProblems(**admin);
   std::string awaited;
   while (!problems.empty() && context.clock->Now() < deadline) {
     if (std::exchange(awaited, problems.front().kind) != problems.front().kind) {
       *context.err << "waiting: " << Sentence(problems.front().message) << '\n';
     }
     absl::SleepFor(kHealthInterval);
-    problems = CheckHealth(**admin);
+    problems = FindHealthProblems(**admin);
     if (!problems.empty() || awaited != "voter_lost") continue;
     // A voter that lost its disk is removed from the quorum and then added again. The cluster already looks healthy
     // between those two steps. Wait for the second step, and check once more.
     absl::SleepFor(kVoterReplacementTime);
-    problems = CheckHealth(**admin);
+    problems = FindHealthProblems(**admin);
   }
+  if (problems.empty()) WarnOfSkippedChecks(context, **admin);
   PrintHealth(problems, args.format, *context.out);
   return problems.empty() ? kExitOk : kExitFailure;
 }
