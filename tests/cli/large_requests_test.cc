@@ -52,6 +52,15 @@ TEST_CASE("Commands cover more topics than one request may name", "[cli]") {
   CHECK(cluster.Output("topics --list").empty());
 }
 
+TEST_CASE("A reset covers more offsets than one commit may hold", "[cli]") {
+  const RealCluster cluster({.nodes = 1});
+  // Each offset's record repeats the group id, so a long id exceeds the size of a commit with few partitions.
+  const std::string group = " --group " + std::string(600, 'g');
+  cluster.Output("topics --create --topic t --partitions 2000");
+  cluster.Output("consumer-groups --reset-offsets --execute --to-earliest --topic t" + group);
+  CHECK(Lines(cluster.Output("consumer-groups --reset-offsets --export --to-current --all-topics" + group)) == 2000);
+}
+
 TEST_CASE("acls changes more ACLs than one request may hold", "[cli]") {
   const RealCluster cluster({.nodes = 1, .security_protocol = SecurityProtocol::kSaslPlaintext});
   std::string flags = " --topic t";

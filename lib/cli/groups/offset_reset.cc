@@ -14,6 +14,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "cli/common/batches.h"
 #include "cli/common/context.h"
 #include "cli/common/hidden_topics.h"
 #include "cli/common/output.h"
@@ -306,6 +307,27 @@ absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, con
   return wanted;
 }
 
+// Commits the offsets in one request, so that they change together. If the coordinator refuses that commit as too
+// large, this function commits them in batches.
+absl::StatusOr<std::vector<PartitionOffset>> CommitOffsets(AdminClient& admin, const std::string& group,
+                                                           const std::vector<PartitionOffset>& offsets) {
+  absl::StatusOr<std::vector<PartitionOffset>> whole = admin.AlterGroupOffsets(group, offsets);
+  const auto is_too_large = [](const PartitionOffset& result) {
+    return KafkaErrorOf(result.status) == kafka_errors::kInvalidCommitOffsetSize;
+  };
+  if (!whole.ok() || std::ranges::none_of(*whole, is_too_large)) return whole;
+  std::vector<PartitionOffset> results;
+  for (const std::vector<PartitionOffset>& batch : InBatches(offsets)) {
+    const absl::StatusOr<std::vector<PartitionOffset>> some = admin.AlterGroupOffsets(group, batch);
+    if (!some.ok()) {
+      return Bad(absl::StrCat("the reset of group '", group, "' stopped after ", results.size(), " of ", offsets.size(),
+                              " partitions: ", some.status().message()));
+    }
+    results.insert(results.end(), some->begin(), some->end());
+  }
+  return results;
+}
+
 void Print(const GroupsArgs& args, const Context& context, const GroupOffsets& plans) {
   if (args.export_csv) {
     // Escape the group names only if the output is a terminal. Output that is redirected to a file must keep the exact
@@ -394,7 +416,7 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
     if (args.execute && !plan->empty()) {
       std::vector<PartitionOffset> offsets;
       for (const auto& [partition, offset] : *plan) offsets.push_back({partition, offset});
-      const absl::StatusOr<std::vector<PartitionOffset>> results = admin.AlterGroupOffsets(group, offsets);
+      const absl::StatusOr<std::vector<PartitionOffset>> results = CommitOffsets(admin, group, offsets);
       if (!results.ok()) {
         exit_code = Fail(context, results.status());
         continue;
