@@ -24,7 +24,7 @@ struct HealthProblem {
 };
 
 // Returns the problems, most severe first, or an empty list if all is well. An unreachable cluster is reported as a
-// problem.
+// problem. With an authorizer, the check covers only the topics that the user may describe.
 // Blocks while it makes a few calls through `admin`.
 std::vector<HealthProblem> CheckHealth(AdminClient& admin);
 

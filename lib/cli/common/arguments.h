@@ -2,9 +2,8 @@
 //
 // Rewrites a command line, so that CLI11 reads it as Kafka's tools do:
 // * A long option may have one dash, as in `-topic mail`.
-// * An option takes exactly the value that was typed for it. CLI11 would skip an empty value, as in `--group=`, and
-// take
-//   the next option instead.
+// * An option takes exactly the value that was typed for it. CLI11 would skip an empty value, as in `--group=`,
+//   and take the next option instead.
 // * Every command accepts --version.
 #ifndef QUORATE_CLI_COMMON_ARGUMENTS_H_
 #define QUORATE_CLI_COMMON_ARGUMENTS_H_
