@@ -299,7 +299,8 @@ TEST_CASE("a fetch stops reading from the disk when batches don't fit, and later
     broker.SendNow("orders", Sent{.values = {std::string(10'000, 'x')}}.Build(), -1, partition);
     partitions.push_back(OneBroker::From("orders", 0, partition).topics.at(0).partitions.at(0));
   }
-  SECTION("the response is nearly full") { request.max_bytes = 15'000; }
+  request.max_bytes = 15'000;
+  SECTION("the response is nearly full") {}
   SECTION("the batches exceed the partitions' limit") {
     for (auto& partition : partitions) partition.partition_max_bytes = 1000;
   }
@@ -319,6 +320,47 @@ TEST_CASE("a fetch stops reading from the disk when batches don't fit, and later
     partitions = {all.at(static_cast<size_t>(expected))};
     partitions.at(0).fetch_offset = 1;
   }
+}
+
+TEST_CASE("a batch above its partition's limit doesn't keep other partitions out of the response", "[replicas]") {
+  OneBroker broker;
+  broker.Stop();
+  broker.machine.options.create = false;
+  broker.machine.options.tail_bytes = 0;
+  broker.Start();
+  broker.CreateTopic("orders", 4);
+  wire::FetchRequest request = OneBroker::From("orders", 0);
+  auto& partitions = request.topics.at(0).partitions;
+  partitions.clear();
+  for (int partition = 0; partition < 4; ++partition) {
+    broker.SendNow("orders", Sent{.values = {std::string(partition == 1 ? 10'000 : 100, 'x')}}.Build(), -1, partition);
+    partitions.push_back(OneBroker::From("orders", 0, partition).topics.at(0).partitions.at(0));
+    partitions.back().partition_max_bytes = 1000;
+  }
+  const wire::FetchResponse response = broker.FetchNow(request);
+  std::vector<int> served;
+  for (const auto& partition : response.responses.at(0).partitions) {
+    if (!partition.records.empty()) served.push_back(partition.partition_index);
+  }
+  CHECK(served == std::vector<int>{0, 2, 3});
+}
+
+TEST_CASE("a parked fetch keeps its oversized first batch when the partition grows", "[replicas]") {
+  OneBroker broker;
+  broker.CreateTopic("orders", 2);
+  const std::string large(2000, 'x');
+  broker.SendNow("orders", Sent{.values = {large}}.Build());
+  wire::FetchRequest request = OneBroker::From("orders", 0);
+  request.topics.at(0).partitions.at(0).partition_max_bytes = 1000;
+  request.topics.at(0).partitions.push_back(OneBroker::From("orders", 0, 1).topics.at(0).partitions.at(0));
+  request.min_bytes = 100'000;
+  const auto waiting = broker.Fetch(request);
+  broker.SendNow("orders", Sent{.values = {"other"}}.Build(), -1, 1);
+  broker.SendNow("orders", Sent{.values = {"next"}}.Build());
+  broker.machine.RunFor(absl::Seconds(1));
+  const auto& partitions = waiting->value().responses.at(0).partitions;
+  CHECK(Values(partitions.at(0).records) == Strings{large});
+  CHECK(Values(partitions.at(1).records) == Strings{"other"});
 }
 
 // ---- Sessions ----

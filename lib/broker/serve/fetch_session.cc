@@ -12,8 +12,6 @@ namespace {
 constexpr int16_t kFetchVersionFromFollowers = 11;
 constexpr size_t kSpentMax = 100;
 constexpr size_t kRequestsWaitingMax = 32;  // the most requests that one connection can have in flight
-// A request stops reading from the disk once it has discarded more than an eighth of its response's size.
-constexpr uint64_t kDiscardedPartsOfResponse = 8;
 
 // Responds without partitions. The client's next request gets the data.
 void RespondWithNothing(FetchSession::Call request) {
@@ -214,6 +212,7 @@ FetchSession::Call FetchSession::EndRequest() {
   read_.clear();
   charge_.Set(0);
   if (reading_ == nullptr) params_.image = nullptr;
+  first_ = nullptr;
   discarded_ = 0;
   unknown_ = 0;
   urgent_ = false;
@@ -299,9 +298,12 @@ bool FetchSession::Redirect(FetchPartition* entry) {
 
 void FetchSession::Read(const EntryPtr& entry) {
   Budget budget = Left();
+  // A parked request rereads a partition that has grown. The first partition must keep its oversized batch then, or a
+  // consumer would never get that batch while other partitions keep receiving records.
+  budget.first = budget.first || entry.get() == first_;
   // A batch's size is known only once the batch has been read. Without this limit, a nearly full response would read
   // and discard one batch of every remaining partition.
-  budget.memory_only = !budget.first && discarded_ > response_bytes_ / kDiscardedPartsOfResponse;
+  budget.memory_only = !budget.first && discarded_ >= budget.bytes;
   throttled_ = false;
   if (const ResponseBudget* shared = response_budget()) {
     const uint64_t wanted = std::min(budget.bytes, entry->max_bytes());
@@ -323,6 +325,7 @@ void FetchSession::DropResult(FetchPartition* entry) {
 }
 
 void FetchSession::OnRead(const EntryPtr& entry) {
+  if (response_bytes_ == 0 && entry->bytes() > 0) first_ = entry.get();
   response_bytes_ += entry->bytes();
   available_ += entry->available();
   discarded_ += entry->discarded();

@@ -132,6 +132,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   std::optional<Call> request_;    // the current request
   std::vector<Call> next_;         // requests that arrived during the current partition read
   std::vector<EntryPtr> read_;     // the partitions read for the current request, in order
+  const Entry* first_ = nullptr;   // the partition that added the first records to the response
   uint64_t response_bytes_ = 0;    // the record bytes gathered for the current request
   uint64_t available_ = 0;         // the sum of FetchPartition::available over `read_`
   uint64_t discarded_ = 0;         // the bytes that were read from the disk for the current request, but didn't fit
