@@ -37,6 +37,11 @@ class ByteBudget {
 
   [[nodiscard]] bool HasRoom() const { return used_.load() < limit_; }
   [[nodiscard]] bool HasRoomFor(Sender sender) const { return HasRoom() && (sender == Sender::kFast || HasSlowRoom()); }
+  [[nodiscard]] bool IsHalfFull() const { return used_.load() >= limit_ / 2; }
+  // Whether `bytes` more fit into both the limit and the slow senders' share.
+  [[nodiscard]] bool FitsSlowShare(size_t bytes) const {
+    return used_.load() + bytes <= limit_ && used_by_slow_.load() + bytes <= slow_limit();
+  }
   // Call when the budget is full. Returns true if `reader` may continue reading. It may do so if space has been freed
   // meanwhile. It may also do so if it is in the middle of a frame and no other reader exceeds the limit. If the result
   // is false, `again` runs later, on the thread that frees space.
@@ -52,7 +57,8 @@ class ByteBudget {
  private:
   friend class BudgetShare;
 
-  [[nodiscard]] bool HasSlowRoom() const { return used_by_slow_.load() < limit_ / 4 * 3; }
+  [[nodiscard]] size_t slow_limit() const { return limit_ / 4 * 3; }
+  [[nodiscard]] bool HasSlowRoom() const { return used_by_slow_.load() < slow_limit(); }
   void Take(size_t bytes, Sender sender) {
     used_.fetch_add(bytes);
     if (sender == Sender::kSlow) used_by_slow_.fetch_add(bytes);

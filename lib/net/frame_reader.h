@@ -59,8 +59,8 @@ class FrameReader {
   // Whether a frame is partly read, and how much memory it holds.
   [[nodiscard]] bool in_frame() const { return buffer_ != nullptr || length_bytes_ > 0; }
   [[nodiscard]] size_t memory() const { return capacity_; }
-  // Whether the current frame's buffer has reached its final size.
-  [[nodiscard]] bool has_whole_buffer() const { return buffer_ != nullptr && capacity_ == length_; }
+  // The current frame's announced length, or 0 until its length prefix is complete.
+  [[nodiscard]] size_t frame_bytes() const { return buffer_ != nullptr ? length_ : 0; }
   // Whether the current frame is large enough to be read directly into its own buffer. Between two frames, the result
   // describes the previous frame.
   [[nodiscard]] bool has_large_frames() const;

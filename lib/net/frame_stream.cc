@@ -35,6 +35,9 @@ constexpr size_t kSmallReadBytes = 4096;
 // copied to their own buffer. To keep that copy short while the peer sends large frames, a read takes at most this many
 // bytes of the next frame.
 constexpr size_t kNextFrameBytes = 2048;
+// A slow sender's frame may reserve at most this many times the size of its buffer. The limit keeps a peer from
+// reserving much memory by merely announcing a long frame.
+constexpr size_t kReservedPerBuffered = 32;
 // How long a closing connection waits for its last responses to reach the peer, and how often it checks.
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
 constexpr absl::Duration kHangUpPoll = absl::Milliseconds(5);
@@ -124,6 +127,10 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   [[nodiscard]] bool IsMemoryShort() const {
     return options_.budget != nullptr && !options_.budget->HasRoomFor(Sender::kSlow);
   }
+  [[nodiscard]] bool HasReservedFrame() const {
+    return sender() == Sender::kSlow && partial_.bytes() > 0 && partial_.bytes() == reader_.frame_bytes();
+  }
+  void ChargePartialFrame();
   bool HasBudget();
   void StopReading(Stop why);
   void WaitReadable();
@@ -445,7 +452,9 @@ bool StreamImpl::Deliver() {
   while (true) {
     if (stopped_ != Stop::kNone || OutputBlocksInput()) return false;
     reader_.set_frame_bytes_max(frame_bytes_max_.load(std::memory_order_relaxed));
-    reader_.set_memory_is_short(last_sender_ == Sender::kSlow || IsMemoryShort());
+    // Any new frame may turn out to be slow. If all of them got whole buffers, they could fill the budget before that.
+    const bool is_half_full = options_.budget != nullptr && options_.budget->IsHalfFull();
+    reader_.set_memory_is_short(is_half_full || last_sender_ == Sender::kSlow);
     absl::StatusOr<std::optional<Frame>> frame = reader_.Next(&rest_);
     if (!frame.ok()) {
       Finish(frame.status());
@@ -463,10 +472,22 @@ bool StreamImpl::Deliver() {
     if (closing_) return false;
   }
   if (!backlog_.empty()) std::string().swap(backlog_);
-  if (reader_.memory() != partial_.bytes() || sender() != partial_.sender()) {
-    partial_ = BudgetShare(options_.budget, reader_.memory(), sender());
-  }
+  ChargePartialFrame();
   return true;
+}
+
+// A slow sender's frame reserves its whole length if it can, and then never waits for memory again. Otherwise many
+// half-received frames would fill the slow senders' share, and only one at a time could go on.
+void StreamImpl::ChargePartialFrame() {
+  const size_t whole = reader_.frame_bytes();
+  const bool may_reserve =
+      sender() == Sender::kSlow && options_.budget != nullptr && whole <= kReservedPerBuffered * reader_.memory();
+  const size_t in_slow_share = partial_.sender() == Sender::kSlow ? partial_.bytes() : 0;
+  const bool reserves = HasReservedFrame() || (may_reserve && options_.budget->FitsSlowShare(whole - in_slow_share));
+  const size_t bytes = reserves ? whole : reader_.memory();
+  if (bytes != partial_.bytes() || sender() != partial_.sender()) {
+    partial_ = BudgetShare(options_.budget, bytes, sender());
+  }
 }
 
 void StreamImpl::StopReading(Stop why) {
@@ -494,7 +515,7 @@ size_t StreamImpl::UnreadBytes() {
 bool StreamImpl::HasBudget() {
   if (options_.budget == nullptr || options_.budget->HasRoomFor(sender())) return true;
   // This frame needs no more memory, and pausing it would only delay the release of the memory that it has.
-  if (sender() == Sender::kSlow && reader_.has_whole_buffer()) return true;
+  if (HasReservedFrame()) return true;
   // Read small input despite the full budget, so that probes, heartbeats and followers' fetches don't wait behind large
   // requests.
   if (!reader_.in_frame() && UnreadBytes() <= kSmallReadBytes) return true;

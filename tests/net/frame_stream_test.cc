@@ -263,35 +263,71 @@ TEST_CASE("A stalled frame doesn't block other streams' small frames, and eventu
   }
 }
 
-TEST_CASE("Slow senders leave a part of the byte budget to a fast sender, and all their frames arrive", "[net]") {
+TEST_CASE("Slow senders reserve whole frames, but leave a part of the byte budget to a fast sender", "[net]") {
   const auto threads = *IoThreads::Start(1);
-  ByteBudget budget(1'000'000);
+  ByteBudget budget(2'000'000);
   FrameStreamOptions options;
   options.budget = &budget;
   options.frame_period = options.stall_timeout = options.slow_after = absl::Hours(1);
   End fast(threads->Next(), options);
   options.slow_after = absl::ZeroDuration();
   const std::string frame = Framed(std::string(150'000, 'x'));
-  std::list<End> slow;
-  for (int i = 0; i < 10; ++i) {
-    End& end = slow.emplace_back(threads->Next(), options);
-    // The waits between these writes mark the sender as slow.
-    for (size_t sent = 100; sent <= 1000; sent += 100) {
-      end.Write(frame.substr(sent - 100, 100));
-      REQUIRE(WaitUntil([&] { return end.stream->received_bytes() == sent; }, absl::Seconds(10)));
-    }
+  std::list<End> reserved;
+  std::list<End> waiting;
+  for (size_t i = 1; i <= 14; ++i) {
+    End& end = (i <= 10 ? reserved : waiting).emplace_back(threads->Next(), options);
+    end.Write(frame.substr(0, 100));
+    REQUIRE(WaitUntil([&] { return end.stream->received_bytes() == 100; }, absl::Seconds(10)));
+    // The stream waits for more bytes before it runs this task, and that wait marks the sender as slow.
+    std::promise<void> has_waited;
+    threads->Next()->Post([&] { has_waited.set_value(); });
+    has_waited.get_future().wait();
+    end.Write(frame.substr(100, 70'000));
+    if (i <= 10) REQUIRE(WaitUntil([&] { return budget.used() == i * 150'000; }, absl::Seconds(10)));
   }
-  // Each of these writes outgrows the frame's first buffer.
-  for (End& end : slow) end.Write(frame.substr(1000, 70'000));
-  REQUIRE(WaitUntil([&] { return budget.used() >= 750'000; }, absl::Seconds(10)));
 
   for (size_t sent = 1; sent <= 10; ++sent) {
     fast.Write(Framed(std::string(16'000, 'y')));
     REQUIRE(fast.Gets(sent));
   }
-  for (End& end : slow) end.Write(frame.substr(71'000));
-  for (End& end : slow) CHECK(end.Gets(1));
+  for (std::list<End>* ends : {&reserved, &waiting}) {
+    for (End& end : *ends) end.Write(frame.substr(70'100));
+    for (End& end : *ends) CHECK(end.Gets(1));
+  }
   CHECK(WaitUntil([&] { return budget.used() == 0; }, absl::Seconds(10)));
+}
+
+TEST_CASE("A slow sender's frame reserves its length before the buffer has grown, up to a limit", "[net]") {
+  const auto [length, charged] = GENERATE(table<size_t, size_t>({{1'000'000, 1'000'000}, {5'000'000, 64u << 10}}));
+  const auto threads = *IoThreads::Start(1);
+  ByteBudget budget(100'000'000);
+  FrameStreamOptions options;
+  options.budget = &budget;
+  options.slow_after = absl::ZeroDuration();
+  End end(threads->Next(), options);
+  const std::string frame = Framed(std::string(length, 'x'));
+  for (size_t sent = 100; sent <= 1000; sent += 100) {
+    end.Write(frame.substr(sent - 100, 100));
+    REQUIRE(WaitUntil([&] { return end.stream->received_bytes() == sent; }, absl::Seconds(10)));
+  }
+  CHECK(WaitUntil([&budget, expected = charged] { return budget.used() == expected; }, absl::Seconds(10)));
+}
+
+TEST_CASE("A frame gets its whole buffer at once only while the byte budget is less than half full", "[net]") {
+  const auto [taken, charged] = GENERATE(table<size_t, size_t>({{0, 150'000}, {500'000, 64u << 10}}));
+  const auto threads = *IoThreads::Start(1);
+  ByteBudget budget(1'000'000);
+  const BudgetShare others(&budget, taken);
+  FrameStreamOptions options;
+  options.budget = &budget;
+  options.slow_after = absl::Hours(1);
+  End end(threads->Next(), options);
+  const std::string frame = Framed(std::string(150'000, 'x'));
+  end.Write(frame);
+  REQUIRE(end.Gets(1));
+  REQUIRE(WaitUntil([&] { return budget.used() == others.bytes(); }, absl::Seconds(10)));
+  end.Write(frame.substr(0, 100));
+  CHECK(WaitUntil([&budget, expected = taken + charged] { return budget.used() == expected; }, absl::Seconds(10)));
 }
 
 TEST_CASE("A stalled peer is disconnected if its output keeps a deleted file open", "[net]") {
