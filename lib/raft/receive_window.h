@@ -35,11 +35,14 @@ class ReceiveWindow {
   void Shrink() { bytes_ = kBytesMin; }
   void OnTimeout() {
     Shrink();
+    has_late_response_ = false;
     needs_probe_ = std::exchange(has_timed_out_, true) && !is_caught_up_;
   }
   // Call it for each response of the current session.
-  void OnSessionResponse() { has_timed_out_ = needs_probe_ = false; }
+  void OnSessionResponse() { has_timed_out_ = needs_probe_ = has_late_response_ = false; }
   [[nodiscard]] bool needs_probe() const { return needs_probe_; }
+  // Whether the leader has responded since the follower's last timeout. If so, the leader is alive but may be far away.
+  [[nodiscard]] bool has_late_response() const { return has_late_response_; }
   // Returns how many of the `wanted` bytes the follower may ask for.
   [[nodiscard]] uint32_t Limit(uint32_t wanted) const { return std::min(wanted, bytes_); }
   // The follower waits at least this long for the leader's next message. It is zero unless the link is slow.
@@ -49,6 +52,7 @@ class ReceiveWindow {
   // too, because they also show the link's speed. `timeout` is the follower's normal failure-detection timeout.
   void OnResponse(Instant now, size_t bytes, absl::Duration timeout) {
     const std::optional<Instant> previous = std::exchange(last_response_, now);
+    has_late_response_ = has_timed_out_;
     if (bytes > kBytesMin) is_caught_up_ = false;
     if (bytes_ == kBytesMax || !previous.has_value()) return;
     const absl::Duration gap = now - *previous;
@@ -65,7 +69,7 @@ class ReceiveWindow {
     wait_min_ = absl::ZeroDuration();
   }
   void OnNewEpoch() {
-    has_timed_out_ = needs_probe_ = false;
+    has_timed_out_ = needs_probe_ = has_late_response_ = false;
     last_response_.reset();
     wait_min_ = absl::ZeroDuration();
   }
@@ -81,6 +85,7 @@ class ReceiveWindow {
   bool is_caught_up_ = false;
   bool has_timed_out_ = false;
   bool needs_probe_ = false;
+  bool has_late_response_ = false;
 };
 
 }  // namespace quorate::raft

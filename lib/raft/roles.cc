@@ -78,7 +78,8 @@ void Roles::BecomeFollower(Epoch epoch, const LeaderInfo& leader) {
   }
   Follower& role = state_.role.emplace<Follower>();
   // An observer has nothing to lose by asking elsewhere soon, if what it was told turns out to be old.
-  const absl::Duration wait = protocol_.candidacy.MayLead() ? state_.timing.Fetch() : 2 * state_.timing.Resend();
+  const bool asks_soon = !protocol_.candidacy.MayLead() && !state_.window.has_late_response();
+  const absl::Duration wait = asks_soon ? 2 * state_.timing.Resend() : state_.timing.Fetch();
   role.fetch_deadline = state_.now + std::max(wait, state_.window.wait_min());
   protocol_.link.OpenSession(role);
 }

@@ -80,7 +80,7 @@ void ClusterNetwork::OnSend(DrivenCore& n, const Message& message) {
   if (to < 1 || to > static_cast<int>(nodes_.all().size()) || cut_.count({n.id, to}) > 0) return;
   if (nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().drop_permille)) return;
   const int copies = nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().duplicate_permille) ? 2 : 1;
-  const Instant sent = Transmit(n.id, to, message);
+  const Instant sent = Transmit(n.id, to, message) + latencies_[{n.id, to}];
   for (int i = 0; i < copies; ++i) {
     const auto spread =
         static_cast<uint64_t>(absl::ToInt64Nanoseconds(nodes_.options().delay_max - nodes_.options().delay_min));

@@ -30,6 +30,8 @@ class ClusterNetwork {
   void HealLinks() { cut_.clear(); }
   // From now on, the link carries one message at a time, at this rate.
   void LimitBandwidth(int from, int to, uint64_t bytes_per_second) { slow_[{from, to}] = {bytes_per_second, {}}; }
+  // From now on, each message on the link arrives this much later.
+  void AddLatency(int from, int to, absl::Duration latency) { latencies_[{from, to}] = latency; }
   // From now on, messages to a node's former addresses reach the node too. This simulates an operator who resolves a
   // deadlock: voters that have moved need an election to learn each other's new addresses, but they can't hold an
   // election until they reach each other.
@@ -51,6 +53,7 @@ class ClusterNetwork {
 
   std::set<std::pair<int, int>> cut_;
   std::map<std::pair<int, int>, SlowLink> slow_;
+  std::map<std::pair<int, int>, absl::Duration> latencies_;
   uint16_t moves_ = 0;
   bool keep_former_addresses_ = false;
 };

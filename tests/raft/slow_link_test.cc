@@ -40,6 +40,34 @@ TEST_CASE("a replica catches up over a slow link, and the link carries few bytes
   CHECK(cluster.violations() == std::vector<std::string>());
 }
 
+TEST_CASE("a distant observer follows each leader, if the round trip is shorter than the fetch timeout") {
+  constexpr int kObserver = 4;
+  const absl::Duration round_trip = absl::Milliseconds(GENERATE(150, 250, 550));
+  const bool are_all_voters_far = GENERATE(false, true);
+  CAPTURE(round_trip, are_all_voters_far);
+  ClusterOptions options;
+  options.observers = 1;
+  RunningCluster cluster(options);
+  for (int round = 0; round < 3; ++round) {
+    const int leader = cluster.Leader();
+    cluster.Crash(kObserver);
+    for (int voter = 1; voter <= 3; ++voter) {
+      const absl::Duration latency = are_all_voters_far || voter == leader ? round_trip / 2 : absl::ZeroDuration();
+      cluster.network().AddLatency(voter, kObserver, latency);
+      cluster.network().AddLatency(kObserver, voter, latency);
+    }
+    cluster.Start(kObserver);
+    REQUIRE(cluster.Propose(leader, std::string(1000, 'x')).ok());
+    cluster.RunFor(absl::Milliseconds(10));
+    REQUIRE(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
+    cluster.Crash(leader);
+    cluster.RunFor(absl::Seconds(1));
+    cluster.Start(leader);
+    REQUIRE(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
+  }
+  CHECK(cluster.violations() == std::vector<std::string>());
+}
+
 TEST_CASE("a voter that has caught up over a slow link notices a silent leader as soon as any other voter") {
   RunningCluster cluster({.announce_crashes = false});
   const int leader = cluster.Leader();
