@@ -1,4 +1,4 @@
-// Tests that repeating a command clears the throttles that an interrupted run has left.
+// Tests which commands clear the throttles that an interrupted move has left.
 #include <string>
 
 #include "cli/real_cluster.h"
@@ -13,22 +13,30 @@ std::string DynamicConfigs(const RealCluster& cluster) {
   return cluster.Output("configs --describe --entity-type brokers") + cluster.Output("configs --describe --topic t");
 }
 
-TEST_CASE("A command without --throttle clears the throttles of a finished move, but not an operator's", "[cli]") {
-  const std::string line = GENERATE("brokers decommission 2", "brokers decommission 2 --cancel", "cluster rebalance",
-                                    "topics --alter --topic t --replication-factor 1");
-  CAPTURE(line);
-  const RealCluster cluster({.nodes = 2});
+void LeaveThrottles(const RealCluster& cluster) {
   cluster.Output("topics --create --topic t --replica-assignment 1");
   cluster.Output("configs --alter --broker 1 --add-config leader.replication.throttled.rate=5000000");
-  if (line.find("--cancel") == std::string::npos) {
-    cluster.Output("configs --alter --topic t --add-config leader.replication.throttled.replicas=*");
-    CHECK_THAT(cluster.RunAs({}, line).err, Contains("all replicas of t remain throttled"));
-    CHECK_THAT(DynamicConfigs(cluster), Contains("throttled.rate=5000000") && Contains("throttled.replicas=*"));
-  }
   cluster.Output(
       "configs --alter --topic t --add-config "
       "leader.replication.throttled.replicas=0:2,follower.replication.throttled.replicas=0:1");
-  cluster.Output(line);
+}
+
+TEST_CASE("A move warns of earlier throttles, and clears them only with --throttle", "[cli]") {
+  const std::string line =
+      GENERATE("brokers decommission 2", "cluster rebalance", "topics --alter --topic t --replication-factor 1");
+  CAPTURE(line);
+  const RealCluster cluster({.nodes = 2});
+  LeaveThrottles(cluster);
+  CHECK_THAT(cluster.RunAs({}, line).err, Contains("replicas of t remain throttled"));
+  CHECK_THAT(DynamicConfigs(cluster), Contains("throttled.rate=5000000") && Contains("throttled.replicas=0:2"));
+  cluster.Output(line + " --throttle 1000000");
+  CHECK_THAT(DynamicConfigs(cluster), !Contains("throttled"));
+}
+
+TEST_CASE("Cancelling a decommission clears the throttles even if the moves have finished", "[cli]") {
+  const RealCluster cluster({.nodes = 2});
+  LeaveThrottles(cluster);
+  cluster.Output("brokers decommission 2 --cancel");
   CHECK_THAT(DynamicConfigs(cluster), !Contains("throttled"));
 }
 

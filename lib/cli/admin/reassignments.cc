@@ -72,6 +72,9 @@ absl::StatusOr<std::vector<ConfigResource>> ChangeThrottles(AdminClient& admin, 
       if (KafkaErrorOf(status) == kafka_errors::kBrokerNotAvailable) {
         Warn(context, absl::StrCat("broker ", resource.name, " isn't running, so its throttles are unchanged"));
         skipped.push_back(resource);
+      } else if (IsAccessDenied(status)) {
+        return MakeKafkaError(KafkaErrorOf(status),
+                              "this user needs ALTER_CONFIGS on the cluster and on the topics, to change throttles");
       } else if (!status.ok() && KafkaErrorOf(status) != kafka_errors::kUnknownTopicOrPartition) {
         return status;
       }

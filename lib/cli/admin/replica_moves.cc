@@ -116,22 +116,14 @@ absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacem
   return ClearThrottles(admin, context, placement, throttled).status();
 }
 
-// Ends a command without --throttle. It clears the throttles only if a topic's list shows that an earlier move left
-// them, because the brokers' rates may be an operator's own.
-absl::Status EndLeftoverThrottles(ReplicaAssignments targets, const ClusterPlacement& placement, AdminClient& admin,
-                                  const Context& context) {
-  const absl::StatusOr<ThrottledTopics> found = FindThrottledTopics(admin);
-  if (!found.ok()) return found.status();
-  if (!found->by_list.empty()) {
-    std::erase_if(targets, [&](const auto& target) { return !found->by_list.contains(target.first.topic); });
-    return EndThrottles(targets, placement, admin, context);
-  }
-  // A move also writes "*" if its list is too long for a config value.
-  if (!found->by_wildcard.empty()) {
-    Warn(context, absl::StrCat("all replicas of ", ListSome({found->by_wildcard.begin(), found->by_wildcard.end()}),
-                               " remain throttled; to clear the brokers' rates, repeat this command with --throttle"));
-  }
-  return absl::OkStatus();
+// A command without --throttle clears no throttles, because they may be an operator's own, or belong to a move that
+// another command is about to start.
+void WarnOfThrottles(AdminClient& admin, const Context& context) {
+  ThrottledTopics found = FindThrottledTopics(admin).value_or(ThrottledTopics());
+  found.by_list.merge(found.by_wildcard);
+  if (found.by_list.empty()) return;
+  Warn(context, absl::StrCat("replicas of ", ListSome({found.by_list.begin(), found.by_list.end()}),
+                             " remain throttled; to clear the throttles, repeat this command with --throttle"));
 }
 
 // Plans the replica moves of one command, starts them, and waits for them to finish.
@@ -180,8 +172,7 @@ class ReplicaMover {
     if (status.ok() && options_.throttle.has_value()) {
       status = EndThrottles(targets_, placement_, admin_, context_);
     } else if (status.ok()) {
-      const absl::Status ended = EndLeftoverThrottles(targets_, placement_, admin_, context_);
-      if (!ended.ok()) Warn(context_, absl::StrCat("earlier throttles may remain: ", ended.message()));
+      WarnOfThrottles(admin_, context_);
     }
     return status.ok() ? kExitOk : Fail(context_, status.message(), kResumeHint);
   }
