@@ -95,7 +95,7 @@ TEST_CASE("transactional offsets take effect at the commit marker, and aborted o
   log.Append({{"overtaken", "2"}, {"between", "1"}});
   log.EndTransaction(6, false);
   log.EndTransaction(5, true);
-  log.InTransaction(6, "aborted", "2");  // despite the key, producer 6 commits this second transaction
+  log.InTransaction(6, "aborted", "2");  // producer 6 writes the same key again, and this time it commits
   log.EndTransaction(6, true);
   CHECK(log.Load().status().ok());
   CHECK(log.notes ==

@@ -1,9 +1,9 @@
 // Updates a cluster of real processes node by node, under load. The variable QUORATE_LAST_RELEASE names the last
 // release's program. rolling_update.sh builds that program and runs this test.
 //
-// In CI the variable isn't set, and the current program stands in for the last release. The stand-in's feature level,
-// quorate.version, is capped at 0, the last release's level. protocol_test.cc checks that the stand-in sends and
-// writes only what the last release understands.
+// In CI the variable isn't set, so the current program stands in for the last release. The stand-in supports the
+// feature quorate.version only up to level 0, as the last release does. protocol_test.cc checks that the stand-in's
+// messages and files are readable by the last release.
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
@@ -153,8 +153,8 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, no node halts, an
   REQUIRE(cluster.WaitUntilInService(kAll));
   const bool has_clients = HaveKafkaClients();
   CreateFirstTopics(cluster);
-  // CheckRefusal checks that node 1 refuses a producer's records while quorate.version is still at the old level.
-  // The real last release doesn't speak Kafka's protocol. With that release, the check runs later, in the loop below.
+  // Node 1 must refuse a producer's records while quorate.version is at the old level. The stand-in can be checked now.
+  // The real last release has no Kafka listener, so the loop below runs the check after two updates.
   if (has_clients && !last_release.is_real()) CheckRefusal(cluster);
   Load load(cluster);
   for (int id : kAll) {

@@ -341,7 +341,8 @@ Results<TopicDescription> DescribeTopics(ClusterClient& cluster, const std::opti
   if (!names.has_value() || names->size() <= limits::kRecordsPerOperationMax) {
     return DescribeQuorateTopics(cluster, deadline, names);
   }
-  // The server limits the number of names in one request. It also drops repeated names, but only within a request.
+  // Split the names over several requests, because the server limits their number. Skip repeated names, so that each
+  // topic is described only once.
   std::vector<std::vector<std::string>> batches(1);
   std::set<absl::string_view> seen;
   for (const std::string& name : *names) {

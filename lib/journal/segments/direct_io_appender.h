@@ -64,9 +64,10 @@ class DirectIoQueue {
 
 class DirectIoAppender {
  public:
-  // `end` is the current size of `file`. The queue's Flush syncs the bytes that are appended from now on, but not the
-  // existing bytes. With `allocates_ahead`, space is also preallocated for later appends. `queue` and `file` must
-  // outlive the appender.
+  // Makes an appender for `file`, whose current size is `end`. If `allocates_ahead` is true, the appender preallocates
+  // disk space for later appends. `queue` and `file` must outlive the appender.
+  //
+  // DirectIoQueue::Flush syncs only the appended bytes. It doesn't sync the bytes that the file already has.
   static absl::StatusOr<std::unique_ptr<DirectIoAppender>> Attach(DirectIoQueue* queue, File* file, uint64_t end,
                                                                   bool allocates_ahead);
   ~DirectIoAppender() { queue_->Cancel(file_); }

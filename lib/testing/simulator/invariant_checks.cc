@@ -214,7 +214,7 @@ void ElectionChecks::Sends(int node, const Message& message) {
   const Epoch epoch = EpochOf(message);
   if (epoch > (replica.persisted.has_value() ? replica.persisted->epoch : Epoch(0))) {
     evidence_.Fail("I-03", absl::StrCat("node ", node, " sends a message in epoch ", epoch.value(), " (",
-                                        message.TypeName(), "), which it hasn't stored"));
+                                        message.TypeName(), ") before it has stored that epoch"));
   }
   CheckNamedLeader(replica, message);
   replica.incarnation = message.from_incarnation;
