@@ -56,7 +56,8 @@ class OutgoingBatch {
   // Returns the encoded batch for one attempt. No record can be added afterwards.
   std::shared_ptr<std::string> Encode(const ProducerStamp& stamp);
   // Divides the records into new batches of about `size` bytes. If there are at least two records, the result has at
-  // least two batches, even if all records would fit in `size`. This batch can't be used afterwards.
+  // least two batches, even if all records would fit in `size`. This batch can't be used afterwards. If its
+  // records can't be decompressed, the result is empty and this batch stays whole.
   std::vector<std::shared_ptr<OutgoingBatch>> Split(size_t size);
   // The records' callbacks, in their order.
   std::vector<Producer::Done>& callbacks() { return done_; }
@@ -101,10 +102,11 @@ std::shared_ptr<std::string> OutgoingBatch::Encode(const ProducerStamp& stamp) {
 
 std::vector<std::shared_ptr<OutgoingBatch>> OutgoingBatch::Split(size_t size) {
   std::vector<std::shared_ptr<OutgoingBatch>> parts;
-  std::string records = encoded_->substr(wire::kBatchHeaderBytes);
-  // Decompression can't fail, because this object compressed the records itself and knows their original size.
-  if (compression_ != wire::Compression::kNone) records = *wire::Decompress(compression_, records, size_);
-  wire::RecordReader reader(records);
+  const absl::StatusOr<std::string> records =
+      wire::Decompress(static_cast<wire::Compression>(header_.codec()),
+                       absl::string_view(*encoded_).substr(wire::kBatchHeaderBytes), size_);
+  if (!records.ok()) return parts;
+  wire::RecordReader reader(*records);
   for (size_t i = 0; i < done_.size(); ++i) {
     const std::optional<wire::RecordView> view = reader.Next();
     wire::NewRecord record{header_.base_timestamp + view->timestamp_delta, view->key, view->value, {}};
@@ -392,6 +394,7 @@ void BatchSender::Split(const Turn& turn, bool is_too_large) {
           std::max<size_t>(std::min(partition.batch_bytes_max, batch->size()) / 2, kBatchBytesMin);
     }
     std::vector<BatchPtr> parts = batch->Split(partition.batch_bytes_max);
+    if (parts.empty()) parts = {batch};  // the codec has no memory now, so try again after the next refusal
     partition.waiting.insert(partition.waiting.begin(), parts.begin(), parts.end());
     next = StartNextLocked(turn.partition);
   }

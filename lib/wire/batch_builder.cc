@@ -95,7 +95,7 @@ std::string BatchBuilder::Build() {
   std::string batch = compression == Compression::kNone
                           ? batch_.TakeOwn()
                           : absl::StrCat(batch_.own().substr(0, kBatchHeaderBytes),
-                                         Compress(compression, batch_.own().substr(kBatchHeaderBytes)));
+                                         CompressRecords(&header_, batch_.own().substr(kBatchHeaderBytes)));
   const absl::string_view records = absl::string_view(batch).substr(kBatchHeaderBytes);
   QUORATE_INVARIANT(header_.records_count > 0 && header_.last_offset_delta == header_.records_count - 1,
                     "records=", header_.records_count, " last_delta=", header_.last_offset_delta);

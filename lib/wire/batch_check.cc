@@ -163,9 +163,8 @@ BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_m
   const bool recompress = wanted != codec || !IsPortable(codec, batch.records());
   if (recompress) {
     header.attributes = static_cast<int16_t>((header.attributes & ~kCompressionBits) | static_cast<int16_t>(wanted));
-    accepted->repacked = std::make_shared<const std::string>(Compress(wanted, plain, rules.levels));
+    accepted->repacked = std::make_shared<const std::string>(CompressRecords(&header, plain, rules.levels));
     accepted->records = *accepted->repacked;
-    header.batch_length = static_cast<int32_t>(kBatchHeaderBytes - kBatchLengthEnd + accepted->records.size());
     if (header.size() > static_cast<size_t>(rules.max_message_bytes)) {
       return Error(kMessageTooLarge,
                    absl::StrCat("the batch has ", header.size(), " bytes after recompression to ", ToString(wanted),

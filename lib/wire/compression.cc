@@ -78,15 +78,15 @@ absl::StatusOr<std::string> GzipDecompress(absl::string_view compressed, size_t 
 
 std::string GzipCompress(absl::string_view bytes, int level) {
   z_stream stream{};
-  deflateInit2(&stream, level, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY);
+  if (deflateInit2(&stream, level, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY) != Z_OK) return "";
+  const std::unique_ptr<z_stream, decltype(&deflateEnd)> ended(&stream, &deflateEnd);
   std::string compressed(deflateBound(&stream, bytes.size()), '\0');
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data()));
   stream.avail_in = static_cast<uInt>(bytes.size());
   stream.next_out = reinterpret_cast<Bytef*>(compressed.data());
   stream.avail_out = static_cast<uInt>(compressed.size());
-  deflate(&stream, Z_FINISH);
+  if (deflate(&stream, Z_FINISH) != Z_STREAM_END) return "";
   compressed.resize(stream.total_out);
-  deflateEnd(&stream);
   return compressed;
 }
 
@@ -163,7 +163,9 @@ std::string Lz4Compress(absl::string_view bytes, int level) {
   // As in Kafka, the default level selects the fast compressor, and any other level selects LZ4 HC.
   preferences.compressionLevel = level == CompressionLevels().lz4 ? 0 : std::max(level, LZ4HC_CLEVEL_MIN);
   std::string compressed(LZ4F_compressFrameBound(bytes.size(), &preferences), '\0');
-  compressed.resize(LZ4F_compressFrame(compressed.data(), compressed.size(), bytes.data(), bytes.size(), &preferences));
+  const size_t size =
+      LZ4F_compressFrame(compressed.data(), compressed.size(), bytes.data(), bytes.size(), &preferences);
+  compressed.resize(LZ4F_isError(size) ? 0 : size);
   return compressed;
 }
 
@@ -214,7 +216,8 @@ absl::StatusOr<std::string> ZstdDecompress(absl::string_view compressed, size_t 
 
 std::string ZstdCompress(absl::string_view bytes, int level) {
   std::string compressed(ZSTD_compressBound(bytes.size()), '\0');
-  compressed.resize(ZSTD_compress(compressed.data(), compressed.size(), bytes.data(), bytes.size(), level));
+  const size_t size = ZSTD_compress(compressed.data(), compressed.size(), bytes.data(), bytes.size(), level);
+  compressed.resize(ZSTD_isError(size) ? 0 : size);
   return compressed;
 }
 
@@ -267,6 +270,16 @@ std::string Compress(Compression compression, absl::string_view bytes, const Com
       return ZstdCompress(bytes, levels.zstd);
   }
   return std::string(bytes);
+}
+
+std::string CompressRecords(BatchHeader* header, absl::string_view records, const CompressionLevels& levels) {
+  std::string stored = Compress(static_cast<Compression>(header->codec()), records, levels);
+  if (stored.empty()) {
+    header->attributes = static_cast<int16_t>(header->attributes & ~kCompressionBits);
+    stored = std::string(records);
+  }
+  header->batch_length = static_cast<int32_t>(kBatchHeaderBytes - kBatchLengthEnd + stored.size());
+  return stored;
 }
 
 }  // namespace quorate::wire

@@ -38,8 +38,12 @@ struct CompressionLevels {
   int32_t zstd = 3;
 };
 
-// Compresses `bytes` into a form that every Kafka client can read.
+// Compresses `bytes` into a form that every Kafka client can read. Returns an empty string if the codec fails, for
+// example because it has no memory.
 std::string Compress(Compression compression, absl::string_view bytes, const CompressionLevels& levels = {});
+// Compresses a batch's records with the codec that `header` names, and sets the header's length. If the codec fails,
+// returns the records uncompressed, and removes the codec from the header. The caller must then compute the CRC.
+std::string CompressRecords(BatchHeader* header, absl::string_view records, const CompressionLevels& levels = {});
 
 // Returns whether Kafka's Java client can read `compressed`. The argument must be valid input for Decompress. For LZ4,
 // Java reads only a single frame of independent blocks.

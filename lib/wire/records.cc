@@ -122,9 +122,8 @@ std::optional<std::string> MakePortable(const Batch& batch) {
   std::string memory;
   const absl::StatusOr<absl::string_view> plain = DecompressRecords(batch, &memory);
   if (!plain.ok()) return std::nullopt;
-  const std::string records = Compress(codec, *plain);
   BatchHeader header = batch.header;
-  header.batch_length = static_cast<int32_t>(kBatchHeaderBytes - kBatchLengthEnd + records.size());
+  const std::string records = CompressRecords(&header, *plain);
   header.crc = CrcOf(header, records);
   std::string bytes(kBatchHeaderBytes, '\0');
   WriteBatchHeader(header, bytes.data());

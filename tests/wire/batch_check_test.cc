@@ -220,5 +220,15 @@ TEST_CASE("a batch is recompressed if the topic specifies a different codec (K-L
   CHECK(CodeOf(packed, {.max_message_bytes = 200, .compression = Compression::kNone}) == kMessageTooLarge);
 }
 
+TEST_CASE("a batch is stored uncompressed if the topic's codec fails", "[wire][batch_check]") {
+  const std::string sent = MakeBatch({{.timestamp = kNow, .key = "k", .value = "v"}});
+  // An invalid level makes zlib fail in the same call as a lack of memory does.
+  const Outcome outcome = Check(sent, {.compression = Compression::kGzip, .levels = {.gzip = 42}});
+  REQUIRE(outcome.error.ok());
+  CHECK(outcome.accepted.header.codec() == static_cast<int8_t>(Compression::kNone));
+  CHECK(outcome.accepted.records == sent.substr(kBatchHeaderBytes));
+  CHECK(outcome.accepted.header.crc == CrcOf(outcome.accepted.header, outcome.accepted.records));
+}
+
 }  // namespace
 }  // namespace quorate::wire

@@ -351,7 +351,7 @@ std::string Assemble(wire::BatchHeader header, absl::string_view records) {
   const auto compression = static_cast<wire::Compression>(header.codec());
   std::string compressed;
   if (compression != wire::Compression::kNone) {
-    compressed = wire::Compress(compression, records);
+    compressed = wire::CompressRecords(&header, records);
     records = compressed;
   }
   header.batch_length = static_cast<int32_t>(wire::kBatchHeaderBytes - wire::kBatchLengthEnd + records.size());
