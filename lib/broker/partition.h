@@ -31,6 +31,7 @@
 #include "base/invariant.h"
 #include "base/strand.h"
 #include "broker/broker_context.h"
+#include "broker/oversized_batches.h"
 #include "broker/producer_snapshots.h"
 #include "broker/replicas.h"
 #include "journal/journal.h"
@@ -134,6 +135,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Like ForgetWait, but any thread may call it.
   void StopWaiting(uint64_t token);
 
+  // Call it inside an action.
+  OversizedBatches& oversized_batches() { return oversized_batches_; }
+
   // The log start offset, for responses. Any thread may call it.
   [[nodiscard]] Offset log_start() const { return Offset(log_start_.load(std::memory_order_relaxed)); }
 
@@ -196,6 +200,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   uint64_t last_token_ = 0;  // the newest token issued for finishes_ or wakes_
   absl::flat_hash_map<uint64_t, Finish> finishes_;
   absl::flat_hash_map<uint64_t, Task> wakes_;
+  OversizedBatches oversized_batches_;
   Instant timer_at_ = Instant::Infinite();
   Offset last_sent_watermark_;  // the high watermark that was last passed to the journal
   // The start time of the oldest open transaction, as last reported to the metrics.

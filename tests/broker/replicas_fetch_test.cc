@@ -345,6 +345,39 @@ TEST_CASE("a batch above its partition's limit doesn't keep other partitions out
   CHECK(served == std::vector<int>{0, 2, 3});
 }
 
+TEST_CASE("a batch above its partition's limit is discarded only once, with or without a session", "[replicas]") {
+  constexpr int kPartitions = 20;
+  const bool has_session = GENERATE(false, true);
+  OneBroker broker;
+  broker.Stop();
+  broker.machine.options.create = false;
+  broker.machine.options.tail_bytes = 0;
+  broker.Start();
+  broker.CreateTopic("orders", kPartitions);
+  wire::FetchRequest request = OneBroker::From("orders", 0);
+  auto& partitions = request.topics.at(0).partitions;
+  partitions.clear();
+  for (int partition = 0; partition < kPartitions; ++partition) {
+    broker.SendNow("orders", Sent{.values = {std::string(10'000, 'x')}}.Build(), -1, partition);
+    partitions.push_back(OneBroker::From("orders", 0, partition).topics.at(0).partitions.at(0));
+    partitions.back().partition_max_bytes = 1000;
+  }
+  if (has_session) request.session_epoch = 0;
+  for (int expected = 0; expected < kPartitions; ++expected) {
+    const uint64_t reads = broker.machine.files.CountOf(testing::FileCall::kRead);
+    const wire::FetchResponse response = broker.FetchNow(request);
+    if (expected > 0) CHECK(broker.machine.files.CountOf(testing::FileCall::kRead) - reads <= 2);
+    std::vector<int> served;
+    for (const auto& partition : response.responses.at(0).partitions) {
+      if (!partition.records.empty()) served.push_back(partition.partition_index);
+    }
+    REQUIRE(served == std::vector<int>{expected});
+    partitions.at(static_cast<size_t>(expected)).fetch_offset = 1;
+    request.session_id = response.session_id;
+    if (has_session) ++request.session_epoch;
+  }
+}
+
 TEST_CASE("a parked fetch keeps its oversized first batch when the partition grows", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("orders", 2);

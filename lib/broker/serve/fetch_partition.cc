@@ -263,10 +263,6 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   }
   std::optional<std::vector<BufferSlice>> slices =
       owner->context().journal->ReadTail(place_->partition->key(), from, budget.bytes);
-  if (!slices.has_value() && budget.memory_only) {
-    Postpone(budget);
-    return owner->OnEntryRead();
-  }
   if (!slices.has_value()) return ReadFromDisk(owner, budget, plan.limit, has_aborted);
   if (params.follower == kNoNode) {
     TruncateForConsumer(plan.limit, &*slices);
@@ -342,6 +338,12 @@ void FetchPartition::TakeSlices(const FetchParams& params, Budget budget, Offset
 }
 
 void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted) {
+  OversizedBatches& oversized = place_->partition->oversized_batches();
+  if (budget.memory_only || (!budget.first && oversized.Exceeds(read_from_, budget.bytes))) {
+    Postpone(budget);
+    return owner->OnEntryRead();
+  }
+  oversized.Remove(read_from_);
   owner->context().journal->Read(
       place_->partition->key(), read_from_, budget.bytes,
       [self = shared_from_this(), owner, budget, limit, has_aborted,
@@ -357,7 +359,7 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
         }
         is_follower ? TruncateAt(limit, &*slices) : TruncateForConsumer(limit, &*slices);
         if (!slices->empty()) {
-          if (const uint64_t size = SizeOf(*slices); size > budget.bytes && !budget.first) self->discarded_ = size;
+          if (const uint64_t size = SizeOf(*slices); size > budget.bytes && !budget.first) self->NoteDiscarded(size);
           if (has_aborted) return self->TakeSlicesWithAborted(owner, budget, limit, *std::move(slices));
           self->TakeSlices(owner->params(), budget, limit, *std::move(slices));
           self->ChargeThrottle(owner->context());
@@ -367,6 +369,14 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
         self->nothing_below_ = limit;
         self->Read(owner, budget);
       });
+}
+
+void FetchPartition::NoteDiscarded(uint64_t bytes) {
+  discarded_ = bytes;
+  Partition& partition = *place_->partition;
+  partition.Notify([&partition, from = read_from_, bytes](partition::Replica&, partition::Effects*) {
+    partition.oversized_batches().Add(from, bytes);
+  });
 }
 
 void FetchPartition::TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit,

@@ -122,6 +122,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   // `has_aborted` is set for a read_committed consumer if aborted records may lie at or after the fetch offset.
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted);
+  // Records that the batch just read from the disk doesn't fit into the response. Any thread may call it.
+  void NoteDiscarded(uint64_t bytes);
   // Puts the slices (buffers of record batches) into the result, and lists their aborted transactions. If the replica
   // has dropped some of those transactions from memory, this method finds them in the log. Any thread may call it, so
   // it also serves the callback of a disk read.
