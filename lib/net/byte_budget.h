@@ -11,11 +11,13 @@
 //
 // A frame from a slow sender holds its memory for a long time. So that such frames can't keep everyone else waiting,
 // they share only three quarters of the limit. Beyond that, the rule above applies to them: one at a time may go on.
+// Bytes beyond their share don't count against the limit, so the last quarter stays free for fast senders.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_BYTE_BUDGET_H_
 #define QUORATE_NET_BYTE_BUDGET_H_
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -35,7 +37,10 @@ class ByteBudget {
  public:
   explicit ByteBudget(size_t limit) : limit_(limit) {}
 
-  [[nodiscard]] bool HasRoom() const { return used_.load() < limit_; }
+  [[nodiscard]] bool HasRoom() const {
+    const size_t beyond_slow_share = std::max(used_by_slow_.load(), slow_limit()) - slow_limit();
+    return used_.load() < limit_ + beyond_slow_share;
+  }
   [[nodiscard]] bool HasRoomFor(Sender sender) const { return HasRoom() && (sender == Sender::kFast || HasSlowRoom()); }
   [[nodiscard]] bool IsHalfFull() const { return used_.load() >= limit_ / 2; }
   // Whether `bytes` more fit into both the limit and the slow senders' share.
@@ -60,8 +65,9 @@ class ByteBudget {
   [[nodiscard]] size_t slow_limit() const { return limit_ / 4 * 3; }
   [[nodiscard]] bool HasSlowRoom() const { return used_by_slow_.load() < slow_limit(); }
   void Take(size_t bytes, Sender sender) {
-    used_.fetch_add(bytes);
+    // In the opposite order, the budget could seem full for a moment, and nothing would wake a reader that saw it so.
     if (sender == Sender::kSlow) used_by_slow_.fetch_add(bytes);
+    used_.fetch_add(bytes);
   }
   void Release(size_t bytes, Sender sender, bool was_above);
   void Wake();

@@ -297,6 +297,16 @@ TEST_CASE("Slow senders reserve whole frames, but leave a part of the byte budge
   CHECK(WaitUntil([&] { return budget.used() == 0; }, absl::Seconds(10)));
 }
 
+TEST_CASE("Fast senders keep their quarter of the byte budget when slow senders exceed their share", "[net]") {
+  ByteBudget budget(1000);
+  const BudgetShare slow(&budget, GENERATE(750, 1200), Sender::kSlow);
+  const BudgetShare fast(&budget, 249);
+  CHECK(budget.HasRoomFor(Sender::kFast));
+  CHECK_FALSE(budget.HasRoomFor(Sender::kSlow));
+  const BudgetShare last(&budget, 1);
+  CHECK_FALSE(budget.HasRoomFor(Sender::kFast));
+}
+
 TEST_CASE("A slow sender's frame reserves its length before the buffer has grown, up to a limit", "[net]") {
   const auto [length, charged] = GENERATE(table<size_t, size_t>({{1'000'000, 1'000'000}, {5'000'000, 64u << 10}}));
   const auto threads = *IoThreads::Start(1);
