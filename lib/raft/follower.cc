@@ -79,13 +79,13 @@ Instant Following::DeadlineOf(const Follower& role) const {
 void Following::On(const Message& message, const FetchResponse& response) {
   size_t bytes = 0;
   for (const Batch& batch : response.batches) bytes += batch.size();
-  link_.MeasureLink(response.epoch, response.error, bytes);
   Unattached* const searching = state_.As<Unattached>();
   const bool discovers = searching != nullptr && message.request_id >= searching->first_request_id;
   // M-17: a session ends with every truncation and role change, and its answers with it.
   Follower* role = state_.As<Follower>();
   const bool in_session = role != nullptr && role->session.has_value() && message.from.id == state_.leader.id() &&
                           response.session == role->session->id;
+  link_.MeasureLink(response.epoch, response.error, bytes, in_session);
   if (!discovers && !in_session) {
     QUORATE_MARK("C-09");
     return;

@@ -46,10 +46,10 @@ void LeaderLink::HeardLeader(Follower& role) {
   if (!state_.leader.gone()) candidacy_.past_rounds().failed = 0;
 }
 
-void LeaderLink::MeasureLink(Epoch epoch, PeerError error, size_t bytes) {
+void LeaderLink::MeasureLink(Epoch epoch, PeerError error, size_t bytes, bool in_session) {
   // Only the epoch's leader responds without an error.
   if (epoch != state_.epoch || error != PeerError::kNone) return;
-  state_.window.OnResponse(state_.now, bytes, state_.leader.patience());
+  state_.window.OnResponse(state_.now, bytes, in_session, state_.leader.patience());
   Follower* const role = state_.As<Follower>();
   if (role == nullptr || state_.leader.gone()) return;
   role->fetch_deadline = std::max(role->fetch_deadline, state_.now + state_.window.wait_min());

@@ -24,7 +24,7 @@ class LeaderLink {
   void HeardLeader(Follower& role);
   // Call it for every fetch or snapshot response, even for one that will be dropped. `bytes` is the size of its records
   // or of its chunk.
-  void MeasureLink(Epoch epoch, PeerError error, size_t bytes);
+  void MeasureLink(Epoch epoch, PeerError error, size_t bytes, bool in_session);
   // The bytes that the leader may send ahead of this follower's acknowledgement.
   uint32_t Credit() const { return state_.window.Limit(state_.config.fetch_credit_bytes); }
   // Call it when the leader has evidently died or stepped down. If this follower is allowed to lead, it then campaigns.

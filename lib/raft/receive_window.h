@@ -50,9 +50,12 @@ class ReceiveWindow {
 
   // Records a response of the current leader that carries `bytes` of records. Responses that the follower drops count
   // too, because they also show the link's speed. `timeout` is the follower's normal failure-detection timeout.
-  void OnResponse(Instant now, size_t bytes, absl::Duration timeout) {
-    const std::optional<Instant> previous = std::exchange(last_response_, now);
+  void OnResponse(Instant now, size_t bytes, bool in_session, absl::Duration timeout) {
     has_late_response_ = has_timed_out_;
+    // An empty response outside the session may come from a search for the leader. The search can use a second
+    // connection, and so overtake a large message. That message would then seem to have arrived quickly.
+    if (bytes == 0 && !in_session && last_response_.has_value()) return;
+    const std::optional<Instant> previous = std::exchange(last_response_, now);
     if (bytes > kBytesMin) is_caught_up_ = false;
     if (bytes_ == kBytesMax || !previous.has_value()) return;
     const absl::Duration gap = now - *previous;

@@ -71,7 +71,7 @@ void SnapshotFetch::AskForPiece() {
 }
 
 void SnapshotFetch::On(const Message& message, const SnapshotResponse& response) {
-  link_.MeasureLink(response.epoch, response.error, response.data.size());
+  link_.MeasureLink(response.epoch, response.error, response.data.size(), /*in_session=*/true);
   const auto asked = [&]() -> Follower* {
     Follower* const role = state_.As<Follower>();
     const bool ours = role != nullptr && role->session.has_value() && message.request_id != 0 &&

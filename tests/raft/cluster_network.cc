@@ -80,6 +80,7 @@ void ClusterNetwork::OnSend(DrivenCore& n, const Message& message) {
   if (to < 1 || to > static_cast<int>(nodes_.all().size()) || cut_.count({n.id, to}) > 0) return;
   if (nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().drop_permille)) return;
   const int copies = nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().duplicate_permille) ? 2 : 1;
+  if (searches_overtake_ && n.core->role() == ReplicaRole::kUnattached) searches_.insert({n.id, message.request_id});
   const Instant sent = Transmit(n.id, to, message) + latencies_[{n.id, to}];
   for (int i = 0; i < copies; ++i) {
     const auto spread =
@@ -91,7 +92,7 @@ void ClusterNetwork::OnSend(DrivenCore& n, const Message& message) {
 
 Instant ClusterNetwork::Transmit(int from, int to, const Message& message) {
   const auto found = slow_.find({from, to});
-  if (found == slow_.end()) return nodes_.now();
+  if (found == slow_.end() || searches_.contains({to, message.request_id})) return nodes_.now();
   size_t bytes = 100;  // the header
   if (const auto* push = std::get_if<FetchResponse>(&message.body)) {
     for (const Batch& batch : push->batches) bytes += batch.size();

@@ -30,6 +30,9 @@ class ClusterNetwork {
   void HealLinks() { cut_.clear(); }
   // From now on, the link carries one message at a time, at this rate.
   void LimitBandwidth(int from, int to, uint64_t bytes_per_second) { slow_[{from, to}] = {bytes_per_second, {}}; }
+  // From now on, responses to a search for the leader overtake the messages that wait on a slow link. That happens when
+  // the search uses a second connection, to a bootstrap server.
+  void LetSearchesOvertake() { searches_overtake_ = true; }
   // From now on, each message on the link arrives this much later.
   void AddLatency(int from, int to, absl::Duration latency) { latencies_[{from, to}] = latency; }
   // From now on, messages to a node's former addresses reach the node too. This simulates an operator who resolves a
@@ -54,6 +57,8 @@ class ClusterNetwork {
   std::set<std::pair<int, int>> cut_;
   std::map<std::pair<int, int>, SlowLink> slow_;
   std::map<std::pair<int, int>, absl::Duration> latencies_;
+  std::set<std::pair<int, uint64_t>> searches_;  // the sender and id of each request that searched for the leader
+  bool searches_overtake_ = false;
   uint16_t moves_ = 0;
   bool keep_former_addresses_ = false;
 };

@@ -40,6 +40,31 @@ TEST_CASE("a replica catches up over a slow link, and the link carries few bytes
   CHECK(cluster.violations() == std::vector<std::string>());
 }
 
+TEST_CASE("an observer catches up over a slow link although small responses overtake the large ones") {
+  constexpr int kObserver = 4;
+  const uint64_t bytes_per_second = GENERATE(10'000, 100'000);
+  const absl::Duration round_trip = absl::Milliseconds(GENERATE(0, 150, 300, 550));
+  CAPTURE(bytes_per_second, round_trip);
+  ClusterOptions options;
+  options.observers = 1;
+  RunningCluster cluster(options);
+  const int leader = cluster.Leader();
+  cluster.Crash(kObserver);
+  for (int i = 0; i < 8; ++i) {
+    REQUIRE(cluster.Propose(leader, std::string(250'000, 'x')).ok());
+    cluster.RunFor(absl::Milliseconds(10));
+  }
+  for (int voter = 1; voter <= 3; ++voter) {
+    cluster.network().AddLatency(voter, kObserver, round_trip / 2);
+    cluster.network().AddLatency(kObserver, voter, round_trip / 2);
+  }
+  cluster.network().LimitBandwidth(leader, kObserver, bytes_per_second);
+  cluster.network().LetSearchesOvertake();
+  cluster.Start(kObserver);
+  const absl::Duration one_copy = absl::Seconds(8 * 250'000) / bytes_per_second;
+  CHECK(cluster.RunUntil([&] { return cluster.Settled(); }, 4 * one_copy));
+}
+
 TEST_CASE("a distant observer follows each leader, if the round trip is shorter than the fetch timeout") {
   constexpr int kObserver = 4;
   const absl::Duration round_trip = absl::Milliseconds(GENERATE(150, 250, 550));
