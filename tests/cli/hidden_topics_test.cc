@@ -91,6 +91,19 @@ TEST_CASE("DESCRIBE on all topics is enough to check the health and to empty a b
   CHECK_THAT(rebalance.err, Contains("needs DESCRIBE_CONFIGS"));
 }
 
+TEST_CASE("A move that may not throttle a topic sets no throttle, and names the missing permission", "[cli]") {
+  const SecuredCluster cluster;
+  cluster.Output("acls --add --allow-principal User:ops --operation Describe --topic *");
+  const CommandResult move = cluster.RunAsOps("brokers decommission 2 --throttle 1000000");
+  CHECK(move.exit_code == 1);
+  CHECK_THAT(move.err, Contains("ALTER_CONFIGS on the topic orders") && Contains("broker 2 stays cordoned") &&
+                           !Contains("Moves that have started"));
+  CHECK_THAT(cluster.Output("configs --describe --entity-type brokers"), !Contains("throttled"));
+
+  cluster.Output("acls --add --deny-principal User:ops --operation AlterConfigs --cluster");
+  CHECK_THAT(cluster.RunAsOps("brokers decommission 2 --cancel").err, Contains("ALTER_CONFIGS on the cluster"));
+}
+
 TEST_CASE("A hidden topic is reported as forbidden, not as missing", "[cli]") {
   const SecuredCluster cluster;
   const TempDir dir;

@@ -33,6 +33,14 @@ TEST_CASE("A move warns of earlier throttles, and clears them only with --thrott
   CHECK_THAT(DynamicConfigs(cluster), !Contains("throttled"));
 }
 
+TEST_CASE("A move keeps the wildcard of another topic, and says when it has cleared the rates", "[cli]") {
+  const RealCluster cluster({.nodes = 2});
+  cluster.Output("topics --create --topic t --replica-assignment 1 --config leader.replication.throttled.replicas=*");
+  CHECK_THAT(cluster.RunAs({}, "cluster rebalance").err, Contains("all replicas of t") && !Contains("--throttle"));
+  CHECK_THAT(cluster.RunAs({}, "cluster rebalance --throttle 1000000").err, Contains("of t need a new rate"));
+  CHECK_THAT(DynamicConfigs(cluster), Contains("throttled.replicas=*"));
+}
+
 TEST_CASE("Cancelling a decommission clears the throttles even if the moves have finished", "[cli]") {
   const RealCluster cluster({.nodes = 2});
   LeaveThrottles(cluster);

@@ -60,10 +60,26 @@ absl::Status ReadBrokers(AdminClient& admin, Cordons cordons, ClusterPlacement* 
   return absl::OkStatus();
 }
 
+// Validates the changes without applying them, so that a missing permission can't leave them half done.
+absl::Status CheckThrottleRights(AdminClient& admin, const std::vector<ResourceChange>& changes) {
+  for (const std::vector<ResourceChange>& batch : InBatches(changes)) {
+    const absl::StatusOr<std::vector<ResourceResult>> results = admin.AlterConfigs(batch, /*validate_only=*/true);
+    if (!results.ok()) return results.status();
+    const auto denied = std::ranges::find_if(*results, &IsAccessDenied, &ResourceResult::status);
+    if (denied == results->end()) continue;
+    const bool is_topic = denied->resource.type == ConfigResource::Type::kTopic;
+    return MakeKafkaError(KafkaErrorOf(denied->status),
+                          absl::StrCat("to change throttles, this user needs ALTER_CONFIGS on ",
+                                       is_topic ? "the topic " + denied->resource.name : "the cluster"));
+  }
+  return absl::OkStatus();
+}
+
 // Applies the config changes, and returns the brokers that were skipped because they are down. Ignores errors for
 // topics that have been deleted in the meantime.
 absl::StatusOr<std::vector<ConfigResource>> ChangeThrottles(AdminClient& admin, const Context& context,
                                                             const std::vector<ResourceChange>& changes) {
+  if (absl::Status allowed = CheckThrottleRights(admin, changes); !allowed.ok()) return allowed;
   std::vector<ConfigResource> skipped;
   for (const std::vector<ResourceChange>& batch : InBatches(changes)) {
     const absl::StatusOr<std::vector<ResourceResult>> results = admin.AlterConfigs(batch, false);
@@ -72,9 +88,6 @@ absl::StatusOr<std::vector<ConfigResource>> ChangeThrottles(AdminClient& admin, 
       if (KafkaErrorOf(status) == kafka_errors::kBrokerNotAvailable) {
         Warn(context, absl::StrCat("broker ", resource.name, " isn't running, so its throttles are unchanged"));
         skipped.push_back(resource);
-      } else if (IsAccessDenied(status)) {
-        return MakeKafkaError(KafkaErrorOf(status),
-                              "this user needs ALTER_CONFIGS on the cluster and on the topics, to change throttles");
       } else if (!status.ok() && KafkaErrorOf(status) != kafka_errors::kUnknownTopicOrPartition) {
         return status;
       }

@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -113,17 +114,29 @@ absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacem
     Warn(context, absl::StrCat("also clearing the throttled replicas of topics that this command didn't move: ",
                                ListSome({others.begin(), others.end()})));
   }
-  return ClearThrottles(admin, context, placement, throttled).status();
+  if (absl::Status cleared = ClearThrottles(admin, context, placement, throttled).status(); !cleared.ok())
+    return cleared;
+  std::vector<std::string> without_rate;
+  std::ranges::set_difference(found->by_wildcard, throttled, std::back_inserter(without_rate));
+  if (!without_rate.empty()) {
+    Warn(context, absl::StrCat("the brokers' throttled rates were cleared, so the \"*\" throttles of ",
+                               ListSome(without_rate), " need a new rate to take effect"));
+  }
+  return absl::OkStatus();
 }
 
 // A command without --throttle clears no throttles, because they may be an operator's own, or belong to a move that
 // another command is about to start.
 void WarnOfThrottles(AdminClient& admin, const Context& context) {
-  ThrottledTopics found = FindThrottledTopics(admin).value_or(ThrottledTopics());
-  found.by_list.merge(found.by_wildcard);
+  const ThrottledTopics found = FindThrottledTopics(admin).value_or(ThrottledTopics());
+  if (!found.by_wildcard.empty()) {
+    Warn(context, absl::StrCat("all replicas of ", ListSome({found.by_wildcard.begin(), found.by_wildcard.end()}),
+                               " are subject to throttling; to change that, use quorate configs --alter"));
+  }
   if (found.by_list.empty()) return;
   Warn(context, absl::StrCat("replicas of ", ListSome({found.by_list.begin(), found.by_list.end()}),
-                             " remain throttled; to clear the throttles, repeat this command with --throttle"));
+                             " remain throttled; to clear these lists and all brokers' rates, repeat this command with "
+                             "--throttle"));
 }
 
 // Plans the replica moves of one command, starts them, and waits for them to finish.
@@ -161,6 +174,7 @@ class ReplicaMover {
     absl::Status status;
     if (options_.throttle.has_value())
       status = SetThrottles(admin_, context_, placement_, targets_, *options_.throttle);
+    if (IsAccessDenied(status)) return Fail(context_, status);
     if (status.ok()) status = StartReassignments(admin_, new_targets_, true);
     // If the cluster is too old to support reassignments, no move has started. Fail without the hint on how to resume.
     if (ReasonOf(status) == Reason::kUnsupportedVersion || KafkaErrorOf(status) == kafka_errors::kUnsupportedVersion) {
@@ -169,12 +183,15 @@ class ReplicaMover {
     if (status.ok() && !targets_.empty()) {
       if (status = Wait(); absl::IsAborted(status)) return Fail(context_, status.message());
     }
-    if (status.ok() && options_.throttle.has_value()) {
-      status = EndThrottles(targets_, placement_, admin_, context_);
-    } else if (status.ok()) {
+    if (!status.ok()) return Fail(context_, status.message(), kResumeHint);
+    if (!options_.throttle.has_value()) {
       WarnOfThrottles(admin_, context_);
+      return kExitOk;
     }
-    return status.ok() ? kExitOk : Fail(context_, status.message(), kResumeHint);
+    status = EndThrottles(targets_, placement_, admin_, context_);
+    if (status.ok()) return kExitOk;
+    return Fail(context_, absl::StrCat("the moves are complete, but the throttles weren't cleared: ", status.message()),
+                "Run the same command again to clear them");
   }
 
   // Prints a line of human-readable output. With JSON output it prints nothing, so that stdout holds only the plan.
@@ -306,6 +323,9 @@ absl::Status SetCordon(AdminClient& admin, NodeId broker, bool is_cordoned) {
       admin.AlterConfigs({{{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}, {change}}}, false);
   if (!results.ok()) return results.status();
   const absl::Status status = results->empty() ? absl::OkStatus() : results->front().status;
+  if (IsAccessDenied(status)) {
+    return MakeKafkaError(KafkaErrorOf(status), "to change a cordon, this user needs ALTER_CONFIGS on the cluster");
+  }
   // Ignore the error if the broker is unregistered or down, because it gets no new replicas anyway.
   const bool is_down = is_cordoned && KafkaErrorOf(status) == kafka_errors::kBrokerNotAvailable;
   return is_down || KafkaErrorOf(status) == kafka_errors::kBrokerIdNotRegistered ? absl::OkStatus() : status;
@@ -397,7 +417,11 @@ int Decommission(const MoveArgs& args, AdminClient& admin, const Context& contex
   }
   if (!status.ok()) return Fail(context, status);
   const int exit_code = mover.Run();
-  if (exit_code != kExitOk || args.options.dry_run) return exit_code;
+  if (args.options.dry_run) return exit_code;
+  if (exit_code != kExitOk) {
+    Warn(context, absl::StrCat("broker ", args.broker, " stays cordoned; --cancel lifts the cordon"));
+    return exit_code;
+  }
   mover.Say(absl::StrCat("Broker ", args.broker, " holds no replicas, and gets no new ones."));
   if (const std::string command = RemoveControllerCommand(broker, admin); !command.empty())
     mover.Say(absl::StrCat("It also votes in the metadata quorum. To retire the node, first run: ", command));
