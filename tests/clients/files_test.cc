@@ -174,9 +174,10 @@ TEST_CASE("A partition's directory is imported, whole or not at all", "[clients]
     file.seekp(at);
     file.put(byte);
   };
-  flip(100);
+  constexpr int kInFirstRecord = 62;  // the first batch may hold only one short record
+  flip(kInFirstRecord);
   refused(elsewhere + "/theirs-0", "ours", log + " is damaged at byte 0: a batch's checksum is wrong");
-  flip(100);
+  flip(kInFirstRecord);
 
   const CommandOutput imported = node.Import(elsewhere + "/theirs-0", "ours");
   INFO(imported.text);
