@@ -199,6 +199,23 @@ TEST_CASE("Fetching from a leader continues when one of its partitions moves to 
                     [](const ScriptedLeaders::Asked& asked) { return asked.leader == NodeId(2); }));
 }
 
+TEST_CASE("After a large response, a follower waits for the requests that will repeat its records") {
+  const bool is_large = GENERATE(false, true);
+  const std::string records = journal::MakeBatch(0, 4, 1, is_large ? 100'000 : 10);
+  FetchersFixture f;
+  f.Assign(0, 2, 4);
+  f.Answer(f.Next(), {});
+  auto first = f.Next();
+  f.Assign(1, 2, 4);
+  auto second = f.Next(absl::Seconds(1));
+  f.Answer(std::move(first), {FetchersFixture::Data(0, 0, records)});
+  CHECK(f.NothingWithin(absl::Milliseconds(400)) == is_large);
+  f.Answer(std::move(second), {FetchersFixture::Data(0, 0, records)});
+  auto third = f.Next();
+  CHECK(Named(third) == "0@1");
+  f.Answer(std::move(third), {});
+}
+
 TEST_CASE("A newly followed partition doesn't wait for a fetch that is parked at the leader") {
   FetchersFixture f;
   f.Assign(0, 2, 4);

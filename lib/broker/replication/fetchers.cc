@@ -49,6 +49,10 @@ constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 // one, the leader discards the records that it has read for the earlier request. Without the delay, the leader could
 // read the same records over and over.
 constexpr absl::Duration kGatherPerPartitionInFlight = absl::Microseconds(20);
+// If a response arrives while later requests are in flight, the leader answers those requests at once with the same
+// records, because they carry the old fetch offsets. If the records exceed this size, the follower sends nothing until
+// those requests have returned. Otherwise each of them would prompt a new request, and the repeats would never end.
+constexpr uint64_t kRepeatedBytesMax = 16u << 10;
 // The backoff after a failed request is at least this duration times the number of partitions in the session. A retry
 // lists every partition, so it is costly to build. The longer backoff limits the CPU time that a follower spends on a
 // dead leader.
@@ -429,7 +433,7 @@ Instant Fetchers::NextRequestAt(const Leader& leader) const {
                          leader.writing > 0 || leader.session.is_opening();
   if (must_wait || leader.session.empty() || leader.in_flight == kInFlightMax) return Instant::Infinite();
   if (leader.in_flight == 0 || !leader.session.is_open()) return leader.not_before;
-  if (!leader.session.has_changes()) return Instant::Infinite();
+  if (!leader.session.has_changes() || leader.expects_repeats) return Instant::Infinite();
   const size_t partitions = leader.session.has_urgent_changes() ? 0 : leader.session.partitions_in_flight();
   const absl::Duration gather = std::max(GatherFor(leader.in_flight), kGatherPerPartitionInFlight * partitions);
   return std::max(leader.not_before, leader.last_sent + gather);
@@ -458,6 +462,7 @@ void Fetchers::SendDue(NodeId id) {
       request = leader.session.Next(limits);
       request.request->replica_id = context_->options.self.value();
       request.request->replica_state = {context_->options.self.value(), epoch_.value()};
+      leader.expects_repeats = false;
       leader.sending = true;
       leader.last_sent = now;
       ++leader.in_flight;
@@ -553,6 +558,9 @@ void Fetchers::OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wi
     } else {
       leader.session.OnLost(number);
     }
+    uint64_t bytes = 0;
+    for (const Delivery& delivery : deliveries) bytes += SizeOf(delivery.data->records);
+    leader.expects_repeats = leader.in_flight > 0 && (leader.expects_repeats || bytes > kRepeatedBytesMax);
     if (verdict == Verdict::kGood) leader.failures = 0;
     if (verdict == Verdict::kRefused || verdict == Verdict::kForgotten) {
       const absl::Duration backoff = context_->BackoffAfter(leader.failures);

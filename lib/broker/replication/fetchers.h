@@ -84,6 +84,8 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     int in_flight = 0;
     int writing = 0;       // how many local replicas are writing this leader's records to disk
     bool sending = false;  // a thread is calling the channel
+    // The requests in flight will return records that this broker has already received (see kRepeatedBytesMax).
+    bool expects_repeats = false;
     Instant last_sent;
     Instant not_before;  // the end of the backoff after a failed request
     int failures = 0;    // consecutive failed requests
