@@ -259,6 +259,13 @@ void StreamImpl::CheckOutput() {
   if (output_timer_ == Executor::kNoTimer) return;
   const Instant now = MonotonicNow();
   output_timer_ = thread_->PostAt(now + options_.stall_timeout / 2, [self = Self()] { self->CheckOutput(); });
+  {
+    // The kernel reports a socket as writable only once much of its buffer is free. A slow reader may take longer than
+    // stall_timeout to free that much, so try to write anyway.
+    const MutexLock lock(mutex_);
+    if (!closed_ && !closing_ && output_.bytes() > 0) WriteLocked();
+    if (output_.bytes() == 0) return;
+  }
   ResponseBudget* const budget = charge_.budget().get();
   const bool is_stalled = now - last_progress() >= options_.stall_timeout;
   if (is_stalled && budget != nullptr && budget->IsUnderPressure()) return Evict();

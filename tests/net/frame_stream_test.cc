@@ -340,6 +340,19 @@ TEST_CASE("A frame gets its whole buffer at once only while the byte budget is l
   CHECK(WaitUntil([&budget, expected = taken + charged] { return budget.used() == expected; }, absl::Seconds(10)));
 }
 
+TEST_CASE("A stream notices a slow reader's progress before the kernel reports the socket as writable", "[net]") {
+  const auto threads = *IoThreads::Start(1);
+  FrameStreamOptions options;
+  options.stall_timeout = absl::Milliseconds(10);
+  End end(threads->Next(), options);
+  end.stream->Send({InMemory(std::string(3'000'000, 'x'))});
+  for (int round = 0; round < 2; ++round) {
+    const uint64_t unsent = end.stream->unsent_bytes();
+    end.Read(65'536);
+    CHECK(WaitUntil([&] { return end.stream->unsent_bytes() < unsent; }, absl::Seconds(10)));
+  }
+}
+
 TEST_CASE("A stalled peer is disconnected if its output keeps a deleted file open", "[net]") {
   const auto threads = *IoThreads::Start(1);
   FrameStreamOptions options;
