@@ -298,8 +298,8 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
 
   if (!Have("Kafka's tools", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-tools-[0-9]*.jar"}))
     return;
-  // The first segment's name depends on timing. It begins at offset 0 if the broker had already written the deleted
-  // record 0 to a segment when it was killed. Otherwise it begins at offset 1.
+  // The first segment's base offset depends on timing. If record 0 reached a segment before the broker was killed, the
+  // base offset is 0, even though that record is deleted. Otherwise the base offset is 1.
   const bool has_deleted = std::filesystem::exists(directory + "/00000000000000000000.log");
   const std::string first = absl::StrCat(directory, "/0000000000000000000", has_deleted ? 0 : 1);
   CHECK_THAT(Dump({first + ".log", first + ".txnindex", directory + "/00000000000000000010.snapshot"}, {}),

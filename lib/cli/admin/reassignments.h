@@ -39,8 +39,10 @@ absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordo
 bool HasCordon(const ResourceDescription& broker);
 
 // Limits replication to `rate` bytes per second on each broker. The limit covers the reassignments in `targets` and
-// those already in progress. Apache Kafka refuses to configure a broker that is down. If the cluster refuses for that
-// reason, SetThrottles and ClearThrottles skip the broker with a warning.
+// those already in progress.
+//
+// The commands also work against an Apache Kafka cluster, which refuses to configure a broker that is down.
+// SetThrottles and ClearThrottles then skip that broker with a warning.
 absl::Status SetThrottles(AdminClient& admin, const Context& context, const ClusterPlacement& placement,
                           const ReplicaAssignments& targets, int64_t rate);
 // Deletes the throttle rates from the configuration of all brokers. Also deletes the lists of throttled replicas from

@@ -267,7 +267,10 @@ void AddConsoleProducerCommand(CLI::App* app, Context* context) {
   command->add_option("--reader-config", args->reader_files, "A file of reader properties")
       ->type_name("FILE")
       ->allow_extra_args(false);
-  command->add_option("--line-reader", args->line_reader, "Only Kafka's LineMessageReader")->type_name("CLASS");
+  command
+      ->add_option("--line-reader", args->line_reader,
+                   "The class that parses the input; must be Kafka's LineMessageReader")
+      ->type_name("CLASS");
   command->add_flag("--sync", args->sync, "Wait for each record's acknowledgement before sending the next");
   AddFlagsOfKafka(command, args.get());
   command->callback([args, context] { context->exit_code = RunProducer(*args, *context); });

@@ -79,7 +79,7 @@ class Catalog {
   std::set<PartitionKey> direct_requests;
   std::optional<int64_t> broker_epoch;
   uint64_t applied = 0;          // all frames below this journal position have been applied
-  uint64_t appends = 0;          // the number of frames applied since startup that add batches to a partition
+  uint64_t appends = 0;          // how many frames have added batches to a partition since startup
   uint64_t unsettled_bytes = 0;  // size of the batches that are in the journal but in no segment yet
   // The total size of the segments that were dropped because their log's start offset moved past them. The settler
   // resets this count when it begins to delete their files.
