@@ -492,9 +492,10 @@ void StreamImpl::ChargePartialFrame() {
   const size_t in_slow_share = partial_.sender() == Sender::kSlow ? partial_.bytes() : 0;
   const bool reserves = HasReservedFrame() || (may_reserve && options_.budget->FitsSlowShare(whole - in_slow_share));
   const size_t bytes = reserves ? whole : reader_.memory();
-  if (bytes != partial_.bytes() || sender() != partial_.sender()) {
-    partial_ = BudgetShare(options_.budget, bytes, sender());
-  }
+  // A frame that has turned slow stays in the fast senders' share while the slow share is full. Moving it would make
+  // room for new frames, which could turn slow as well, and the memory would grow without limit.
+  const bool changes_share = sender() != partial_.sender() && !IsMemoryShort();
+  if (bytes != partial_.bytes() || changes_share) partial_ = BudgetShare(options_.budget, bytes, sender());
 }
 
 void StreamImpl::StopReading(Stop why) {

@@ -307,6 +307,26 @@ TEST_CASE("Fast senders keep their quarter of the byte budget when slow senders 
   CHECK_FALSE(budget.HasRoomFor(Sender::kFast));
 }
 
+TEST_CASE("A frame that turns slow while the slow share is full makes no room for new frames", "[net]") {
+  const auto threads = *IoThreads::Start(1);
+  ByteBudget budget(1'000'000);
+  const BudgetShare slow(&budget, 750'000, Sender::kSlow);
+  FrameStreamOptions options;
+  options.budget = &budget;
+  options.slow_after = absl::ZeroDuration();
+  options.stall_timeout = absl::Hours(1);
+  End end(threads->Next(), options);
+  const std::string frame = Framed(std::string(60'000, 'x'));
+  for (size_t sent = 100; sent <= 1000; sent += 100) {
+    end.Write(frame.substr(sent - 100, 100));
+    REQUIRE(WaitUntil([&] { return end.stream->received_bytes() == sent; }, absl::Seconds(10)));
+  }
+  const BudgetShare fast(&budget, 190'000);
+  CHECK_FALSE(budget.HasRoomFor(Sender::kFast));
+  end.Write(frame.substr(1000));
+  CHECK(end.Gets(1));
+}
+
 TEST_CASE("A slow sender's frame reserves its length before the buffer has grown, up to a limit", "[net]") {
   const auto [length, charged] = GENERATE(table<size_t, size_t>({{1'000'000, 1'000'000}, {5'000'000, 64u << 10}}));
   const auto threads = *IoThreads::Start(1);
