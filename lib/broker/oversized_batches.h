@@ -41,7 +41,7 @@ class OversizedBatches {
     Offset from;
     uint64_t bytes = 0;
   };
-  static constexpr size_t kBatchesMax = 16;  // each consumer at a different offset needs one entry
+  static constexpr size_t kBatchesMax = 64;  // each consumer at a different offset needs one entry
 
   std::vector<Batch> batches_;
 };

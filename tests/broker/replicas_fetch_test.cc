@@ -366,7 +366,9 @@ TEST_CASE("a batch above its partition's limit is discarded only once, with or w
   for (int expected = 0; expected < kPartitions; ++expected) {
     const uint64_t reads = broker.machine.files.CountOf(testing::FileCall::kRead);
     const wire::FetchResponse response = broker.FetchNow(request);
-    if (expected > 0) CHECK(broker.machine.files.CountOf(testing::FileCall::kRead) - reads <= 2);
+    // The first fetches each learn the sizes of a limited number of batches.
+    const uint64_t reads_max = expected < 3 ? kPartitions : 2;
+    CHECK(broker.machine.files.CountOf(testing::FileCall::kRead) - reads <= reads_max);
     std::vector<int> served;
     for (const auto& partition : response.responses.at(0).partitions) {
       if (!partition.records.empty()) served.push_back(partition.partition_index);

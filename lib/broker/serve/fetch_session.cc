@@ -12,6 +12,9 @@ namespace {
 constexpr int16_t kFetchVersionFromFollowers = 11;
 constexpr size_t kSpentMax = 100;
 constexpr size_t kRequestsWaitingMax = 32;  // the most requests that one connection can have in flight
+// A request may discard kDiscardedBytesMin of its disk reads, plus kDiscardedPerKept bytes for each byte that it keeps.
+constexpr uint64_t kDiscardedBytesMin = 64u << 10;
+constexpr uint64_t kDiscardedPerKept = 2;
 
 // Responds without partitions. The client's next request gets the data.
 void RespondWithNothing(FetchSession::Call request) {
@@ -301,9 +304,10 @@ void FetchSession::Read(const EntryPtr& entry) {
   // A parked request rereads a partition that has grown. The first partition must keep its oversized batch then, or a
   // consumer would never get that batch while other partitions keep receiving records.
   budget.first = budget.first || entry.get() == first_;
-  // A batch's size is known only once the batch has been read. Without this limit, a nearly full response would read
-  // and discard one batch of every remaining partition.
-  budget.memory_only = !budget.first && discarded_ >= budget.bytes;
+  // A batch's size is known only once the batch has been read. Without this limit, a request could read and discard one
+  // batch of every remaining partition.
+  const uint64_t discarded_max = std::min(budget.bytes, kDiscardedBytesMin + kDiscardedPerKept * response_bytes_);
+  budget.memory_only = !budget.first && discarded_ >= discarded_max;
   throttled_ = false;
   if (const ResponseBudget* shared = response_budget()) {
     const uint64_t wanted = std::min(budget.bytes, entry->max_bytes());
