@@ -284,21 +284,38 @@ TEST_CASE("records that were evicted from memory are read from the disk", "[repl
   CHECK(read == sent);
 }
 
-TEST_CASE("a fetch stops reading from the disk when batches don't fit, and later fetches get the rest", "[replicas]") {
-  constexpr int kPartitions = 50;
-  OneBroker broker;
+// Restarts the broker without a cache, and stores one record of each size in a partition of its own. Returns a request
+// for all of these partitions.
+wire::FetchRequest FetchOfColdRecords(OneBroker& broker, const std::vector<size_t>& sizes) {
   broker.Stop();
   broker.machine.options.create = false;
   broker.machine.options.tail_bytes = 0;
   broker.Start();
-  broker.CreateTopic("orders", kPartitions);
+  broker.CreateTopic("orders", static_cast<int>(sizes.size()));
   wire::FetchRequest request = OneBroker::From("orders", 0);
   auto& partitions = request.topics.at(0).partitions;
   partitions.clear();
-  for (int partition = 0; partition < kPartitions; ++partition) {
-    broker.SendNow("orders", Sent{.values = {std::string(10'000, 'x')}}.Build(), -1, partition);
+  for (const size_t size : sizes) {
+    const auto partition = static_cast<int>(partitions.size());
+    broker.SendNow("orders", Sent{.values = {std::string(size, 'x')}}.Build(), -1, partition);
     partitions.push_back(OneBroker::From("orders", 0, partition).topics.at(0).partitions.at(0));
   }
+  return request;
+}
+
+std::vector<int> PartitionsWithRecords(const wire::FetchResponse& response) {
+  std::vector<int> served;
+  for (const auto& partition : response.responses.at(0).partitions) {
+    if (!partition.records.empty()) served.push_back(partition.partition_index);
+  }
+  return served;
+}
+
+TEST_CASE("a fetch stops reading from the disk when batches don't fit, and later fetches get the rest", "[replicas]") {
+  constexpr int kPartitions = 50;
+  OneBroker broker;
+  wire::FetchRequest request = FetchOfColdRecords(broker, std::vector<size_t>(kPartitions, 10'000));
+  auto& partitions = request.topics.at(0).partitions;
   request.max_bytes = 15'000;
   SECTION("the response is nearly full") {}
   SECTION("the batches exceed the partitions' limit") {
@@ -310,10 +327,7 @@ TEST_CASE("a fetch stops reading from the disk when batches don't fit, and later
     const uint64_t reads = broker.machine.files.CountOf(testing::FileCall::kRead);
     const wire::FetchResponse response = broker.FetchNow(request);
     CHECK(broker.machine.files.CountOf(testing::FileCall::kRead) - reads <= 4);
-    std::vector<int> served;
-    for (const auto& partition : response.responses.at(0).partitions) {
-      if (!partition.records.empty()) served.push_back(partition.partition_index);
-    }
+    const std::vector<int> served = PartitionsWithRecords(response);
     REQUIRE(served == std::vector<int>{expected});
     request.session_id = response.session_id;
     ++request.session_epoch;
@@ -324,24 +338,11 @@ TEST_CASE("a fetch stops reading from the disk when batches don't fit, and later
 
 TEST_CASE("a batch above its partition's limit doesn't keep other partitions out of the response", "[replicas]") {
   OneBroker broker;
-  broker.Stop();
-  broker.machine.options.create = false;
-  broker.machine.options.tail_bytes = 0;
-  broker.Start();
-  broker.CreateTopic("orders", 4);
-  wire::FetchRequest request = OneBroker::From("orders", 0);
+  wire::FetchRequest request = FetchOfColdRecords(broker, {100, 10'000, 100, 100});
   auto& partitions = request.topics.at(0).partitions;
-  partitions.clear();
-  for (int partition = 0; partition < 4; ++partition) {
-    broker.SendNow("orders", Sent{.values = {std::string(partition == 1 ? 10'000 : 100, 'x')}}.Build(), -1, partition);
-    partitions.push_back(OneBroker::From("orders", 0, partition).topics.at(0).partitions.at(0));
-    partitions.back().partition_max_bytes = 1000;
-  }
+  for (auto& partition : partitions) partition.partition_max_bytes = 1000;
   const wire::FetchResponse response = broker.FetchNow(request);
-  std::vector<int> served;
-  for (const auto& partition : response.responses.at(0).partitions) {
-    if (!partition.records.empty()) served.push_back(partition.partition_index);
-  }
+  const std::vector<int> served = PartitionsWithRecords(response);
   CHECK(served == std::vector<int>{0, 2, 3});
 }
 
@@ -349,19 +350,9 @@ TEST_CASE("a batch above its partition's limit is discarded only once, with or w
   constexpr int kPartitions = 20;
   const bool has_session = GENERATE(false, true);
   OneBroker broker;
-  broker.Stop();
-  broker.machine.options.create = false;
-  broker.machine.options.tail_bytes = 0;
-  broker.Start();
-  broker.CreateTopic("orders", kPartitions);
-  wire::FetchRequest request = OneBroker::From("orders", 0);
+  wire::FetchRequest request = FetchOfColdRecords(broker, std::vector<size_t>(kPartitions, 10'000));
   auto& partitions = request.topics.at(0).partitions;
-  partitions.clear();
-  for (int partition = 0; partition < kPartitions; ++partition) {
-    broker.SendNow("orders", Sent{.values = {std::string(10'000, 'x')}}.Build(), -1, partition);
-    partitions.push_back(OneBroker::From("orders", 0, partition).topics.at(0).partitions.at(0));
-    partitions.back().partition_max_bytes = 1000;
-  }
+  for (auto& partition : partitions) partition.partition_max_bytes = 1000;
   if (has_session) request.session_epoch = 0;
   for (int expected = 0; expected < kPartitions; ++expected) {
     const uint64_t reads = broker.machine.files.CountOf(testing::FileCall::kRead);
@@ -369,10 +360,7 @@ TEST_CASE("a batch above its partition's limit is discarded only once, with or w
     // The first fetches each learn the sizes of a limited number of batches.
     const uint64_t reads_max = expected < 3 ? kPartitions : 2;
     CHECK(broker.machine.files.CountOf(testing::FileCall::kRead) - reads <= reads_max);
-    std::vector<int> served;
-    for (const auto& partition : response.responses.at(0).partitions) {
-      if (!partition.records.empty()) served.push_back(partition.partition_index);
-    }
+    const std::vector<int> served = PartitionsWithRecords(response);
     REQUIRE(served == std::vector<int>{expected});
     partitions.at(static_cast<size_t>(expected)).fetch_offset = 1;
     request.session_id = response.session_id;
