@@ -292,7 +292,7 @@ absl::StatusOr<bool> DirectWriter::CopyRuns(Stream* stream) {
     if (!run.has_value()) return true;
     if (cost >= budget) return false;
     std::string remains;
-    absl::StatusOr<std::string> batches = reader_->ReadToSettle(*run, &remains);
+    absl::StatusOr<BufferSlice> batches = reader_->ReadToSettle(*run, &remains);
     if (!batches.ok()) return Declined(batches.status().message());
     ++stream->copied_runs;
     cost += std::max(run->bytes, kRunCostMin);

@@ -242,11 +242,11 @@ size_t LogReader::CountedBytes(const Run& run, absl::string_view bytes) {
   return length;
 }
 
-absl::StatusOr<std::string> LogReader::ReadToSettle(const Run& run, std::string* raw) const {
+absl::StatusOr<BufferSlice> LogReader::ReadToSettle(const Run& run, std::string* raw) const {
   std::string path;
   uint64_t position = 0;
-  std::string frame;
-  const absl::StatusOr<std::optional<absl::string_view>> bytes = ReadRun(run, &frame, &path, &position);
+  const auto frame = std::make_shared<std::string>();
+  const absl::StatusOr<std::optional<absl::string_view>> bytes = ReadRun(run, frame.get(), &path, &position);
   if (ReasonOf(bytes.status()) == Reason::kCorruption) {
     const std::optional<JournalSegment> segment = segments_->Find(run.position);
     if (segment.has_value()) segment->file->ReadAt(position, run.bytes, raw).IgnoreError();
@@ -254,9 +254,7 @@ absl::StatusOr<std::string> LogReader::ReadToSettle(const Run& run, std::string*
   if (!bytes.ok()) return bytes.status();
   if (!bytes->has_value())
     return CorruptionError(directory_, absl::StrCat("the journal file with position ", run.position, " is gone"));
-  frame.resize(FrameHeader::kBytes + CountedBytes(run, **bytes));
-  frame.erase(0, FrameHeader::kBytes);
-  return frame;
+  return BufferSlice{frame, (*bytes)->substr(0, CountedBytes(run, **bytes))};
 }
 
 LogReader::MaybeSlices LogReader::ReadRuns(const PartitionKey& key, const Source& source, Offset from,

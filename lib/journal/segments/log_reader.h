@@ -116,7 +116,7 @@ class LogReader {
   // Reads a run (consecutive batches in the journal) that is about to be copied to the partition's segments. Only the
   // batch headers are checked, since later reads check the rest. On kCorruption the batches are lost, and `*raw` holds
   // the damaged bytes.
-  absl::StatusOr<std::string> ReadToSettle(const Run& run, std::string* raw) const;
+  absl::StatusOr<BufferSlice> ReadToSettle(const Run& run, std::string* raw) const;
   absl::StatusOr<std::string> ReadSnapshot(const PartitionKey& key, const std::string& topic,
                                            const ProducerSnapshot& snapshot) const;
 

@@ -37,8 +37,13 @@ std::string LogWriter::PathOf(absl::string_view suffix) const {
 }
 
 absl::Status LogWriter::Append(std::string batches) {
-  buffers_.push_back(std::move(batches));
-  absl::string_view rest = buffers_.back();
+  const auto owner = std::make_shared<const std::string>(std::move(batches));
+  return Append(BufferSlice{owner, *owner});
+}
+
+absl::Status LogWriter::Append(BufferSlice batches) {
+  buffers_.push_back(std::move(batches.owner));
+  absl::string_view rest = batches.memory;
   while (const std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
     if (absl::Status status = Add(*batch); !status.ok()) return status;
   }

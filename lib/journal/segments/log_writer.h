@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/buffer_slice.h"
 #include "journal/catalog/partition_log.h"
 #include "journal/journal.h"
 #include "journal/segments/direct_io_appender.h"
@@ -43,7 +44,8 @@ class LogWriter {
 
   // Rolls a new segment at `base`. Append and Add do this themselves when a limit is reached.
   absl::Status BeginSegment(Offset base);
-  // Appends whole batches.
+  // Appends whole batches. A slice must be in memory.
+  absl::Status Append(BufferSlice batches);
   absl::Status Append(std::string batches);
   // Appends one batch without copying it, so its bytes must stay valid until FlushLog.
   absl::Status Add(const wire::Batch& batch);
@@ -103,7 +105,7 @@ class LogWriter {
   File* file_ = nullptr;  // the last segment, once it is open
   std::unique_ptr<DirectIoAppender> direct_io_;
 
-  std::deque<std::string> buffers_;  // the memory that parts_ points into
+  std::deque<std::shared_ptr<const void>> buffers_;  // the memory that parts_ points into
   std::vector<absl::string_view> parts_;
   uint64_t buffered_ = 0;     // bytes in parts_, not yet written to the last segment
   uint64_t written_out_ = 0;  // the file position up to which writeback to the disk has been started

@@ -213,7 +213,7 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
 
 absl::Status SettlerRound::SettleRun(Visit* visit, const Run& run) {
   std::string raw;
-  absl::StatusOr<std::string> batches = reader_->ReadToSettle(run, &raw);
+  absl::StatusOr<BufferSlice> batches = reader_->ReadToSettle(run, &raw);
   if (!batches.ok() && ReasonOf(batches.status()) != Reason::kCorruption) return batches.status();
   ++visit->runs;
   visit->run_bytes += run.bytes;
