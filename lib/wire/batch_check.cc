@@ -139,15 +139,14 @@ BatchError TakeProducedBatch(std::optional<absl::string_view> records, int16_t v
 BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_ms, AcceptedBatch* accepted) {
   if (BatchError error = CheckHeader(batch, rules); !error.ok()) return error;
   const auto codec = static_cast<Compression>(batch.header.codec());
-  std::string decompressed;
+  Decompressor decompressor;
   absl::string_view plain = batch.records();
   if (codec != Compression::kNone) {
     const size_t max =
         DecompressedBytesMax(plain.size(), rules.max_decompressed_message_bytes, rules.decompression_ratio_max);
-    absl::StatusOr<std::string> result = Decompress(codec, plain, max);
+    const absl::StatusOr<absl::string_view> result = decompressor.Run(codec, plain, max);
     if (!result.ok()) return DecompressionError(result.status());
-    decompressed = *std::move(result);
-    plain = decompressed;
+    plain = *result;
   }
   Findings findings;
   if (BatchError error = CheckRecords(batch.header, plain, rules, now_ms, &findings); !error.ok()) return error;

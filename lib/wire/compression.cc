@@ -25,42 +25,48 @@ absl::Status TooLarge(size_t max) {
   return absl::ResourceExhaustedError(absl::StrCat("the records decompress to more than ", max, " bytes"));
 }
 
-// The decompression buffer. Its size doubles whenever it is full, up to `max + 1` bytes. The one extra byte detects
-// output that exceeds the limit `max`.
+// A first guess at the decompressed size.
+size_t GuessedBytes(absl::string_view compressed) { return compressed.size() * 4 + 64; }
+
+// The part of `*buffer` that a codec may write. Its size doubles whenever it is full, up to `max + 1` bytes. The one
+// extra byte detects output that exceeds the limit `max`. `*buffer` never shrinks, so reusing it zeroes nothing.
 class Output {
  public:
-  Output(size_t compressed, size_t max) : max_(max) { bytes_.resize(std::min(max + 1, compressed * 4 + 64)); }
+  Output(std::string* buffer, size_t size, size_t max) : buffer_(buffer), max_(max) { Resize(size); }
 
-  char* at() { return bytes_.data() + used_; }
-  [[nodiscard]] size_t room() const { return bytes_.size() - used_; }
+  char* at() { return buffer_->data() + used_; }
+  [[nodiscard]] size_t room() const { return size_ - used_; }
   // Returns false if the output exceeds the limit.
   bool Advance(size_t count) {
     used_ += count;
     if (used_ > max_) return false;
-    if (room() == 0) bytes_.resize(std::min(max_ + 1, bytes_.size() * 2));
+    if (room() == 0) Resize(size_ * 2);
     return true;
   }
-  std::string Take() {
-    bytes_.resize(used_);
-    return std::move(bytes_);
-  }
+  [[nodiscard]] absl::string_view written() const { return {buffer_->data(), used_}; }
 
  private:
+  void Resize(size_t size) {
+    size_ = std::min(size, max_ + 1);
+    if (buffer_->size() < size_) buffer_->resize(size_);
+  }
+
+  std::string* const buffer_;
   const size_t max_;
+  size_t size_ = 0;
   size_t used_ = 0;
-  std::string bytes_;
 };
 
 constexpr int kGzipWindow = 15 + 16;  // 15 selects zlib's largest window; adding 16 selects the gzip format
 
-absl::StatusOr<std::string> GzipDecompress(absl::string_view compressed, size_t max) {
+absl::StatusOr<absl::string_view> GzipDecompress(absl::string_view compressed, size_t max, std::string* buffer) {
   z_stream stream{};
   if (inflateInit2(&stream, kGzipWindow) != Z_OK)
     return absl::ResourceExhaustedError("there is no memory for gzip decompression");
   const std::unique_ptr<z_stream, decltype(&inflateEnd)> ended(&stream, &inflateEnd);
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(compressed.data()));
   stream.avail_in = static_cast<uInt>(compressed.size());
-  Output out(compressed.size(), max);
+  Output out(buffer, GuessedBytes(compressed), max);
   while (true) {
     const auto room = static_cast<uInt>(std::min<size_t>(out.room(), std::numeric_limits<uInt>::max()));
     stream.next_out = reinterpret_cast<Bytef*>(out.at());
@@ -68,7 +74,7 @@ absl::StatusOr<std::string> GzipDecompress(absl::string_view compressed, size_t 
     const int result = inflate(&stream, Z_NO_FLUSH);
     if (!out.Advance(room - stream.avail_out)) return TooLarge(max);
     if (result == Z_STREAM_END) {
-      if (stream.avail_in == 0) return out.Take();
+      if (stream.avail_in == 0) return out.written();
       if (inflateReset(&stream) != Z_OK) return Broken(Compression::kGzip);  // another gzip member follows (RFC 1952)
     } else if (result != Z_OK) {
       return Broken(Compression::kGzip);  // Z_BUF_ERROR means a truncated stream, since the output always has space
@@ -97,23 +103,24 @@ constexpr size_t kSnappyFrameHeader = 16;
 // block is rejected before memory is allocated.
 constexpr size_t kSnappyRatioMax = 64;
 
-absl::Status AppendSnappyBlock(absl::string_view block, size_t max, std::string* out) {
+// Decompresses `block` into `*buffer` at position `*used`, and advances that position.
+absl::Status AppendSnappyBlock(absl::string_view block, size_t max, std::string* buffer, size_t* used) {
   size_t length = 0;
   if (!snappy::GetUncompressedLength(block.data(), block.size(), &length) || length > block.size() * kSnappyRatioMax) {
     return Broken(Compression::kSnappy);
   }
-  if (length > max - out->size()) return TooLarge(max);
-  const size_t before = out->size();
-  out->resize(before + length);
-  if (!snappy::RawUncompress(block.data(), block.size(), out->data() + before)) return Broken(Compression::kSnappy);
+  if (length > max - *used) return TooLarge(max);
+  if (buffer->size() < *used + length) buffer->resize(*used + length);
+  if (!snappy::RawUncompress(block.data(), block.size(), buffer->data() + *used)) return Broken(Compression::kSnappy);
+  *used += length;
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> SnappyDecompress(absl::string_view compressed, size_t max) {
-  std::string out;
+absl::StatusOr<absl::string_view> SnappyDecompress(absl::string_view compressed, size_t max, std::string* buffer) {
+  size_t used = 0;
   if (compressed.substr(0, kSnappyMagic.size()) != kSnappyMagic) {
-    if (absl::Status status = AppendSnappyBlock(compressed, max, &out); !status.ok()) return status;
-    return out;
+    if (absl::Status status = AppendSnappyBlock(compressed, max, buffer, &used); !status.ok()) return status;
+    return absl::string_view(buffer->data(), used);
   }
   if (compressed.size() < kSnappyFrameHeader) return Broken(Compression::kSnappy);
   compressed.remove_prefix(kSnappyFrameHeader);
@@ -122,10 +129,11 @@ absl::StatusOr<std::string> SnappyDecompress(absl::string_view compressed, size_
     const auto length = ReadBigEndian<uint32_t>(compressed.data());
     compressed.remove_prefix(sizeof(uint32_t));
     if (length > compressed.size()) return Broken(Compression::kSnappy);
-    if (absl::Status status = AppendSnappyBlock(compressed.substr(0, length), max, &out); !status.ok()) return status;
+    const absl::string_view block = compressed.substr(0, length);
+    if (absl::Status status = AppendSnappyBlock(block, max, buffer, &used); !status.ok()) return status;
     compressed.remove_prefix(length);
   }
-  return out;
+  return absl::string_view(buffer->data(), used);
 }
 
 std::string SnappyCompress(absl::string_view bytes) {
@@ -136,14 +144,15 @@ std::string SnappyCompress(absl::string_view bytes) {
   return compressed;
 }
 
-absl::StatusOr<std::string> Lz4Decompress(absl::string_view compressed, size_t max) {
+absl::StatusOr<absl::string_view> Lz4Decompress(absl::string_view compressed, size_t max, std::string* buffer) {
   LZ4F_dctx* context = nullptr;
   if (LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION))) {
     return absl::ResourceExhaustedError("there is no memory for lz4 decompression");
   }
   const std::unique_ptr<LZ4F_dctx, decltype(&LZ4F_freeDecompressionContext)> freed(context,
                                                                                    &LZ4F_freeDecompressionContext);
-  Output out(compressed.size(), max);
+  // LZ4 gets the whole buffer. If the room is smaller than a full block, LZ4 decodes elsewhere and copies the result.
+  Output out(buffer, std::max(GuessedBytes(compressed), buffer->size()), max);
   size_t wanted = 1;
   while (true) {
     size_t written = out.room();
@@ -152,7 +161,7 @@ absl::StatusOr<std::string> Lz4Decompress(absl::string_view compressed, size_t m
     if (LZ4F_isError(wanted)) return Broken(Compression::kLz4);
     compressed.remove_prefix(read);
     if (!out.Advance(written)) return TooLarge(max);
-    if (compressed.empty() && wanted == 0) return out.Take();
+    if (compressed.empty() && wanted == 0) return out.written();
     if (read == 0 && written == 0) return Broken(Compression::kLz4);  // truncated
   }
 }
@@ -198,27 +207,50 @@ bool IsPortableSnappy(absl::string_view compressed) {
   return ReadBigEndian<int32_t>(compressed.data() + kSnappyMagic.size()) >= 1;
 }
 
-absl::StatusOr<std::string> ZstdDecompress(absl::string_view compressed, size_t max) {
-  const std::unique_ptr<ZSTD_DStream, decltype(&ZSTD_freeDStream)> stream(ZSTD_createDStream(), &ZSTD_freeDStream);
+absl::StatusOr<absl::string_view> ZstdDecompress(absl::string_view compressed, size_t max, CodecWorkspace* workspace) {
+  ZSTD_DCtx* const stream = workspace->ZstdDecompressor();
   if (stream == nullptr) return absl::ResourceExhaustedError("there is no memory for zstd decompression");
   ZSTD_inBuffer in{compressed.data(), compressed.size(), 0};
-  Output out(compressed.size(), max);
+  // zstd doesn't check a frame's window size if the whole frame fits into the room. The room therefore ignores the
+  // buffer's size, or earlier batches would decide whether this batch is valid.
+  Output out(&workspace->buffer(), GuessedBytes(compressed), max);
   while (true) {
     ZSTD_outBuffer slice{out.at(), out.room(), 0};
     const size_t read_before = in.pos;
-    const size_t wanted = ZSTD_decompressStream(stream.get(), &slice, &in);
+    const size_t wanted = ZSTD_decompressStream(stream, &slice, &in);
     if (ZSTD_isError(wanted)) return Broken(Compression::kZstd);
     if (!out.Advance(slice.pos)) return TooLarge(max);
-    if (in.pos == in.size && wanted == 0) return out.Take();
+    if (in.pos == in.size && wanted == 0) return out.written();
     if (in.pos == read_before && slice.pos == 0) return Broken(Compression::kZstd);  // truncated
   }
 }
 
 std::string ZstdCompress(absl::string_view bytes, int level) {
+  const CodecWorkspace::Loan workspace = CodecWorkspace::Borrow();
+  ZSTD_CCtx* const context = workspace->ZstdCompressor();
+  if (context == nullptr) return "";
   std::string compressed(ZSTD_compressBound(bytes.size()), '\0');
-  const size_t size = ZSTD_compress(compressed.data(), compressed.size(), bytes.data(), bytes.size(), level);
+  const size_t size =
+      ZSTD_compressCCtx(context, compressed.data(), compressed.size(), bytes.data(), bytes.size(), level);
   compressed.resize(ZSTD_isError(size) ? 0 : size);
   return compressed;
+}
+
+absl::StatusOr<absl::string_view> DecompressIn(CodecWorkspace* workspace, Compression compression,
+                                               absl::string_view compressed, size_t max) {
+  switch (compression) {
+    case Compression::kNone:
+      return compressed;
+    case Compression::kGzip:
+      return GzipDecompress(compressed, max, &workspace->buffer());
+    case Compression::kSnappy:
+      return SnappyDecompress(compressed, max, &workspace->buffer());
+    case Compression::kLz4:
+      return Lz4Decompress(compressed, max, &workspace->buffer());
+    case Compression::kZstd:
+      return ZstdDecompress(compressed, max, workspace);
+  }
+  return absl::InvalidArgumentError("the batch has an unknown codec");
 }
 
 }  // namespace
@@ -230,19 +262,19 @@ size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t r
 }
 
 absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view compressed, size_t max) {
-  switch (compression) {
-    case Compression::kNone:
-      return std::string(compressed);
-    case Compression::kGzip:
-      return GzipDecompress(compressed, max);
-    case Compression::kSnappy:
-      return SnappyDecompress(compressed, max);
-    case Compression::kLz4:
-      return Lz4Decompress(compressed, max);
-    case Compression::kZstd:
-      return ZstdDecompress(compressed, max);
-  }
-  return absl::InvalidArgumentError("the batch has an unknown codec");
+  if (compression == Compression::kNone) return std::string(compressed);
+  const CodecWorkspace::Loan workspace = CodecWorkspace::Borrow();
+  const absl::StatusOr<absl::string_view> bytes = DecompressIn(workspace.get(), compression, compressed, max);
+  if (!bytes.ok()) return bytes.status();
+  if (bytes->size() <= CodecWorkspace::kBytesMax) return std::string(*bytes);
+  // The pool wouldn't keep a buffer of this size, and a copy would double the memory.
+  workspace->buffer().resize(bytes->size());
+  return std::move(workspace->buffer());
+}
+
+absl::StatusOr<absl::string_view> Decompressor::Run(Compression compression, absl::string_view compressed, size_t max) {
+  if (workspace_ == nullptr) workspace_ = CodecWorkspace::Borrow();
+  return DecompressIn(workspace_.get(), compression, compressed, max);
 }
 
 bool HasPortableLz4Prefix(absl::string_view compressed) {

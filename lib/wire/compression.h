@@ -7,7 +7,7 @@
 // A few compressed bytes can claim to expand to gigabytes. Decompression therefore stops at a limit, and allocates
 // memory only as output is produced.
 //
-// The functions keep no state, so any thread may call them.
+// The codecs reuse their memory between calls, which never changes a result. Any thread may call the functions.
 #ifndef QUORATE_WIRE_COMPRESSION_H_
 #define QUORATE_WIRE_COMPRESSION_H_
 
@@ -16,6 +16,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "wire/codec_workspace.h"
 #include "wire/record_batch.h"
 
 namespace quorate::wire {
@@ -30,6 +31,17 @@ size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t r
 // Fails with kResourceExhausted if the output exceeds `max` bytes, and with kInvalidArgument if the block is malformed
 // or has trailing bytes. For Compression::kNone, returns the bytes unchanged.
 absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view compressed, size_t max);
+
+// Decompresses into a reused buffer. A caller that only inspects the records saves an allocation and a copy this way.
+// Only one thread at a time may use a Decompressor.
+class Decompressor {
+ public:
+  // Works like Decompress. The result is valid until the next call, or until this object is destroyed.
+  absl::StatusOr<absl::string_view> Run(Compression compression, absl::string_view compressed, size_t max);
+
+ private:
+  CodecWorkspace::Loan workspace_;  // null until the first call
+};
 
 // The compression.*.level settings, with Kafka's defaults.
 struct CompressionLevels {

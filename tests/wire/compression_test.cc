@@ -1,7 +1,10 @@
 #include "wire/compression.h"
 
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "base/xoshiro.h"
 #include "support/catch.h"
 
@@ -45,6 +48,66 @@ TEST_CASE("decompression stops at the size limit if a small block expands enormo
 TEST_CASE("a snappy block that declares a wrong length is rejected", "[wire][compression]") {
   const std::string lying("\xff\xff\xff\x7f\x00", 5);
   CHECK(Decompress(Compression::kSnappy, lying, size_t{1} << 30).status().code() == absl::StatusCode::kInvalidArgument);
+}
+
+TEST_CASE("a reused decompressor isn't affected by earlier batches, valid or not", "[wire][compression]") {
+  Decompressor decompressor;
+  for (const Compression codec : kCodecs) {
+    INFO(ToString(codec));
+    const std::string large(500'000, 'x');
+    const std::string packed = Compress(codec, large);
+    const std::string small = Compress(codec, "small");
+    CHECK(decompressor.Run(codec, packed, large.size()).value() == large);
+    CHECK(decompressor.Run(codec, small, 5).value() == "small");
+    CHECK(absl::IsResourceExhausted(decompressor.Run(codec, packed, 1000).status()));
+    CHECK(decompressor.Run(codec, small, 5).value() == "small");
+    CHECK(absl::IsInvalidArgument(decompressor.Run(codec, packed.substr(0, packed.size() - 3), large.size()).status()));
+    CHECK(decompressor.Run(codec, small, 5).value() == "small");
+  }
+}
+
+TEST_CASE("a zstd frame with an oversized window is refused after a large batch too", "[wire][compression]") {
+  // The frame has a content size of 1,000 bytes, and one block that repeats the letter x.
+  const auto frame_with_window = [](int bits) {
+    return absl::StrCat("\x28\xb5\x2f\xfd\x40", std::string(1, static_cast<char>((bits - 10) << 3)), "\xe8\x02",
+                        absl::string_view("\x43\x1f\x00x", 4));
+  };
+  Decompressor decompressor;
+  REQUIRE(decompressor.Run(Compression::kZstd, Compress(Compression::kZstd, std::string(5000, 'y')), 5000).ok());
+  CHECK(decompressor.Run(Compression::kZstd, frame_with_window(20), 5000).value() == std::string(1000, 'x'));
+  CHECK_FALSE(decompressor.Run(Compression::kZstd, frame_with_window(30), 5000).ok());
+}
+
+TEST_CASE("a malformed block can't read an earlier batch from the reused buffer", "[wire][compression]") {
+  // Each block has a literal, and then a match at distance 0, which refers to bytes that the block hasn't written.
+  const std::string lz4_header = Compress(Compression::kLz4, "a").substr(0, 7);
+  const std::string lz4_block = std::string(
+                                    "\x1f"
+                                    "a\x00\x00\x40\xc0",
+                                    6) +
+                                "twelve bytes";
+  const std::string lz4 = lz4_header + std::string("\x12\x00\x00\x00", 4) + lz4_block + std::string(4, '\0');
+  const std::string snappy(
+      "\x41\x00"
+      "a\xfe\x00\x00",
+      6);
+  for (const auto& [codec, block] : {std::pair(Compression::kLz4, lz4), std::pair(Compression::kSnappy, snappy)}) {
+    Decompressor decompressor;
+    REQUIRE(decompressor.Run(codec, Compress(codec, std::string(200'000, 'S')), 200'000).ok());
+    CHECK(decompressor.Run(codec, block, 200'000).value_or("").find('S') == absl::string_view::npos);
+  }
+}
+
+TEST_CASE("the codecs keep a bounded amount of memory between calls", "[wire][compression]") {
+  const size_t size = GENERATE(size_t{1} << 20, CodecWorkspace::kBytesMax + 1);
+  const std::string bytes(size, 'x');
+  const std::string packed = Compress(Compression::kZstd, bytes);
+  CHECK((Decompress(Compression::kZstd, packed, size).value() == bytes));
+  std::vector<Decompressor> concurrent(20);
+  for (Decompressor& decompressor : concurrent) REQUIRE(decompressor.Run(Compression::kZstd, packed, size).ok());
+  concurrent.clear();
+  CHECK(CodecWorkspace::IdleBytes() <= CodecWorkspace::kIdleBytesMax);
+  CHECK((CodecWorkspace::IdleBytes() >= size) == (size < CodecWorkspace::kBytesMax));
 }
 
 }  // namespace

@@ -1,0 +1,72 @@
+#include "wire/codec_workspace.h"
+
+#include <zstd.h>
+
+#include <utility>
+
+#include "base/mutex.h"
+
+namespace quorate::wire {
+namespace {
+
+struct WorkspacePool {
+  Mutex mutex;
+  // The newest workspace is lent first, because it is the most likely to be in the processor's cache.
+  CodecWorkspace* newest QUORATE_GUARDED_BY(mutex) = nullptr;
+  size_t bytes QUORATE_GUARDED_BY(mutex) = 0;
+};
+
+WorkspacePool& SharedWorkspacePool() {
+  static auto* const pool = new WorkspacePool;  // never destroyed, since I/O threads may run during the exit
+  return *pool;
+}
+
+}  // namespace
+
+CodecWorkspace::Loan CodecWorkspace::Borrow() {
+  WorkspacePool& pool = SharedWorkspacePool();
+  const MutexLock lock(pool.mutex);
+  if (pool.newest == nullptr) return Loan(new CodecWorkspace);
+  pool.bytes -= pool.newest->Bytes();
+  return Loan(std::exchange(pool.newest, pool.newest->next_idle_));
+}
+
+void CodecWorkspace::ReturnToPool::operator()(CodecWorkspace* used) const {
+  std::unique_ptr<CodecWorkspace> workspace(used);  // declared before `lock`, so that it is freed after the unlock
+  const size_t bytes = workspace->Bytes();
+  WorkspacePool& pool = SharedWorkspacePool();
+  const MutexLock lock(pool.mutex);
+  if (bytes > kBytesMax || pool.bytes + bytes > kIdleBytesMax) return;
+  pool.bytes += bytes;
+  workspace->next_idle_ = pool.newest;
+  pool.newest = workspace.release();
+}
+
+size_t CodecWorkspace::IdleBytes() {
+  WorkspacePool& pool = SharedWorkspacePool();
+  const MutexLock lock(pool.mutex);
+  return pool.bytes;
+}
+
+CodecWorkspace::~CodecWorkspace() {
+  ZSTD_freeCCtx(zstd_compressor_);
+  ZSTD_freeDCtx(zstd_decompressor_);
+}
+
+ZSTD_CCtx* CodecWorkspace::ZstdCompressor() {
+  if (zstd_compressor_ == nullptr) zstd_compressor_ = ZSTD_createCCtx();
+  return zstd_compressor_;  // ZSTD_compressCCtx resets the context itself
+}
+
+ZSTD_DCtx* CodecWorkspace::ZstdDecompressor() {
+  if (zstd_decompressor_ == nullptr) zstd_decompressor_ = ZSTD_createDCtx();
+  // The last call may have stopped in the middle of a malformed or oversized frame.
+  if (zstd_decompressor_ != nullptr) ZSTD_DCtx_reset(zstd_decompressor_, ZSTD_reset_session_only);
+  return zstd_decompressor_;
+}
+
+size_t CodecWorkspace::Bytes() const {
+  return sizeof(*this) + buffer_.capacity() + ZSTD_sizeof_CCtx(zstd_compressor_) + ZSTD_sizeof_DCtx(zstd_decompressor_);
+}
+
+}  // namespace quorate::wire

@@ -1,0 +1,57 @@
+// File: wire/codec_workspace.h
+//
+// Holds the memory that the compression codecs reuse from one batch to the next: an output buffer and zstd's contexts.
+// A new buffer must be zeroed, and is copied whenever it grows. A new context queries the processor's features, which
+// is slow in a virtual machine.
+//
+// The process has one pool of workspaces, and any thread may borrow from it. One thread at a time may use a workspace.
+#ifndef QUORATE_WIRE_CODEC_WORKSPACE_H_
+#define QUORATE_WIRE_CODEC_WORKSPACE_H_
+
+#include <cstddef>
+#include <memory>
+#include <string>
+
+struct ZSTD_CCtx_s;
+struct ZSTD_DCtx_s;
+
+namespace quorate::wire {
+
+class CodecWorkspace {
+ public:
+  // The pool frees a workspace that is larger than kBytesMax, or that would take the pool above kIdleBytesMax.
+  static constexpr size_t kBytesMax = 8u << 20;
+  static constexpr size_t kIdleBytesMax = 16u << 20;
+
+  struct ReturnToPool {
+    void operator()(CodecWorkspace* used) const;
+  };
+  using Loan = std::unique_ptr<CodecWorkspace, ReturnToPool>;
+
+  static Loan Borrow();
+  // The size of all workspaces that are waiting in the pool.
+  static size_t IdleBytes();
+
+  CodecWorkspace() = default;
+  ~CodecWorkspace();
+  CodecWorkspace(const CodecWorkspace&) = delete;
+  CodecWorkspace& operator=(const CodecWorkspace&) = delete;
+
+  // The buffer still holds the bytes of earlier calls.
+  std::string& buffer() { return buffer_; }
+  // Each of these methods returns a context that is ready for a new frame, or null if there is no memory for one.
+  ZSTD_CCtx_s* ZstdCompressor();
+  ZSTD_DCtx_s* ZstdDecompressor();
+
+ private:
+  [[nodiscard]] size_t Bytes() const;
+
+  std::string buffer_;
+  ZSTD_CCtx_s* zstd_compressor_ = nullptr;
+  ZSTD_DCtx_s* zstd_decompressor_ = nullptr;
+  CodecWorkspace* next_idle_ = nullptr;  // links the pool's list, so that returning a workspace allocates nothing
+};
+
+}  // namespace quorate::wire
+
+#endif  // QUORATE_WIRE_CODEC_WORKSPACE_H_
