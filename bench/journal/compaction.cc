@@ -110,11 +110,7 @@ absl::Status Load::Check() {
     if (!pieces.ok()) return pieces.status();
     const int64_t before = next;
     for (const BufferSlice& piece : *pieces) {
-      std::string copy(piece.memory);
-      if (piece.file != nullptr) {
-        if (absl::Status read = piece.file->ReadAt(piece.position, piece.length, &copy); !read.ok()) return read;
-      }
-      absl::string_view rest = copy;
+      absl::string_view rest = piece.memory;
       while (const std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
         next = batch->header.next_offset();
         wire::RecordReader reader(batch->records());

@@ -2,7 +2,8 @@
 //
 // A buffer slice is a range of shared, immutable bytes. The broker passes record batches around as slices, to avoid
 // copying them between sockets and its write-ahead log. The bytes are either in memory, or in a file from which the
-// kernel can send them directly.
+// kernel can send them directly. A slice in a file may also hold a copy in memory, so that the broker can inspect the
+// bytes without reading the file again.
 //
 // A slice does no locking. Threads may share a slice if they may share its `owner`.
 #ifndef QUORATE_BASE_BUFFER_SLICE_H_
@@ -19,11 +20,13 @@ namespace quorate {
 
 struct BufferSlice {
   std::shared_ptr<const void> owner;  // keeps `memory` or `file` alive
-  absl::string_view memory;           // used if `file` is null
+  absl::string_view memory;           // valid if is_in_memory()
   File* file = nullptr;
   uint64_t position = 0;
   uint64_t length = 0;
+  std::shared_ptr<const void> copy = nullptr;  // keeps `memory` alive if the slice is in a file too
 
+  [[nodiscard]] bool is_in_memory() const { return file == nullptr || copy != nullptr; }
   [[nodiscard]] uint64_t size() const { return file == nullptr ? memory.size() : length; }
 };
 

@@ -17,7 +17,7 @@ namespace {
 constexpr size_t kStepBytes = 1 << 20;
 
 absl::Status ReadSlice(const BufferSlice& slice, uint64_t at, size_t length, std::string* out) {
-  if (slice.file == nullptr) {
+  if (slice.is_in_memory()) {
     *out = std::string(slice.memory.substr(at, length));
     return absl::OkStatus();
   }
@@ -36,19 +36,6 @@ void RecompressSlices(std::vector<BufferSlice>* slices) {
     all->append(wire::MakePortable({header, bytes}).value_or(bytes));
   }
   if (!walk.failed() && !all->empty()) *slices = {BufferSlice{all, *all}};
-}
-
-// Replaces each slice that refers to a file with a copy in memory. WalkLog does this before it calls the visitor,
-// because the visitor can't report a failed read and would treat an unreadable batch as empty.
-absl::Status ReadIntoMemory(std::vector<BufferSlice>* slices) {
-  for (BufferSlice& slice : *slices) {
-    if (slice.file == nullptr) continue;
-    const auto copy = std::make_shared<std::string>();
-    if (absl::Status read = ReadSlice(slice, 0, slice.length, copy.get()); !read.ok()) return read;
-    if (copy->size() != slice.length) return absl::DataLossError("a segment ends before the range that was to be read");
-    slice = BufferSlice{copy, *copy};
-  }
-  return absl::OkStatus();
 }
 
 // The state of one WalkLog call, kept between its asynchronous reads.
@@ -79,7 +66,6 @@ void Step(std::shared_ptr<Walk> walk) {
       }
       return Step(std::move(walk));
     }
-    if (absl::Status read = ReadIntoMemory(&*slices); !read.ok()) return std::move(walk->done)(std::move(read));
     BatchWalk batches(*slices);
     wire::BatchHeader header;
     bool moved = false;
@@ -107,13 +93,13 @@ bool BatchWalk::Next(wire::BatchHeader* header) {
   if (slice.size() - next_ < wire::kBatchHeaderBytes) return false;
   const size_t wanted = std::min<uint64_t>(wire::kBatchHeaderBytes + wire::kLz4PrefixBytes, slice.size() - next_);
   std::string bytes;
-  if (slice.file != nullptr && (!ReadSlice(slice, next_, wanted, &bytes).ok() || bytes.size() < wanted)) {
+  if (!slice.is_in_memory() && (!ReadSlice(slice, next_, wanted, &bytes).ok() || bytes.size() < wanted)) {
     in_slice_ = slice_;
     position_ = next_;
     failed_ = true;
     return false;
   }
-  const absl::string_view head = slice.file == nullptr ? slice.memory.substr(next_, wanted) : absl::string_view(bytes);
+  const absl::string_view head = slice.is_in_memory() ? slice.memory.substr(next_, wanted) : absl::string_view(bytes);
   *header = wire::ReadBatchHeader(head.data());
   is_linked_lz4_ = header->codec() == static_cast<int8_t>(wire::Compression::kLz4) &&
                    !wire::HasPortableLz4Prefix(head.substr(wire::kBatchHeaderBytes));
@@ -138,11 +124,8 @@ void BatchWalk::TruncateBefore(const BatchWalk& at, std::vector<BufferSlice>* sl
   if (!QUORATE_INVARIANT(at.in_slice_ < slices->size(), "slice=", at.in_slice_, " of=", slices->size())) return;
   slices->resize(at.in_slice_ + 1);
   BufferSlice& last = slices->back();
-  if (last.file == nullptr) {
-    last.memory = last.memory.substr(0, at.position_);
-  } else {
-    last.length = at.position_;
-  }
+  if (last.is_in_memory()) last.memory = last.memory.substr(0, at.position_);
+  if (last.file != nullptr) last.length = at.position_;
   if (last.size() == 0) slices->pop_back();
 }
 

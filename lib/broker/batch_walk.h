@@ -49,8 +49,8 @@ class BatchWalk {
 
 partition::BatchInfo ToInfo(const wire::BatchHeader& header);
 // Like the overload above, but also reads whether a control batch commits or aborts. If the batch can't be read from
-// its file, the marker is reported as Marker::kEmptied. The read can't fail within WalkLog, which loads its batches
-// into memory first.
+// its file, the marker is reported as Marker::kEmptied. The read can't fail within WalkLog, whose batches are in
+// memory.
 partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk);
 
 // Truncates the slices before the first batch that begins at or above `limit`, or whose header can't be read.

@@ -349,9 +349,9 @@ class Journal {
 
   // Reads from the tail, in memory. Returns nullopt if the batches have left the tail. The caller must then use Read.
   virtual std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) = 0;
-  // Reads from the disk, so it also finds batches that have left the tail. Each returned slice is either a buffer in
-  // memory or a range of a file whose descriptor() is valid. The method verifies the batches, and stops before a
-  // damaged range.
+  // Reads from the disk, so it also finds batches that have left the tail. The method verifies the batches, and stops
+  // before a damaged range. Each returned slice is in memory. A slice that is worth sending with sendfile is also a
+  // range of a file whose descriptor() is valid.
   //
   // Fails with kCorruption if `from` lies inside a damaged range. Fails with kInvalidArgument if `from` is below the
   // log start or above the log end.

@@ -1,9 +1,11 @@
 // Tests the fetches of consumers and followers: which records they return, when they complete, and how sessions work.
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/response_budget.h"
 #include "broker/replicas_fixture.h"
+#include "journal/sendable_files.h"
 
 namespace quorate::broker {
 namespace {
@@ -282,6 +284,37 @@ TEST_CASE("records that were evicted from memory are read from the disk", "[repl
     read.insert(read.end(), values.begin(), values.end());
   }
   CHECK(read == sent);
+}
+
+TEST_CASE("a fetch of a file range reads the file once, however many batches the range has", "[replicas]") {
+  const int files_max = GENERATE(0, 1);
+  const bool is_committed = GENERATE(false, true);
+  ReplicasOptions options;
+  options.response_budget = std::make_shared<ResponseBudget>(64U << 20, files_max);
+  std::optional<journal::SendableFiles> sendable;  // outlives the broker's files
+  OneBroker broker(options);
+  broker.Stop();
+  broker.machine.options.create = false;
+  broker.machine.options.tail_bytes = 0;
+  broker.machine.options.files = &sendable.emplace(&broker.machine.files);
+  broker.Start();
+  broker.CreateTopic("orders");
+  Strings sent;
+  while (sent.size() < 100) broker.SendNow("orders", Sent{.values = {sent.emplace_back("value")}}.Build());
+  broker.machine.RunFor(absl::Seconds(30));  // the journal writes the batches into a segment
+  wire::FetchRequest request = OneBroker::From("orders", 0);
+  request.isolation_level = is_committed ? 1 : 0;
+  request.min_bytes = 100;
+  broker.FetchNow(request);  // small batches are sent from the file only if they were read before
+
+  const uint64_t reads = broker.machine.files.CountOf(testing::FileCall::kRead);
+  const wire::FetchResponse response = broker.FetchNow(request);
+  CHECK(broker.machine.files.CountOf(testing::FileCall::kRead) - reads <= 3);
+  const wire::Records& records = response.responses.at(0).partitions.at(0).records;
+  REQUIRE(records.size() == 1);
+  CHECK((records[0].file != nullptr) == (files_max > 0));
+  CHECK(records[0].memory.empty() == (files_max > 0));
+  CHECK(Values(records) == sent);
 }
 
 // Restarts the broker without a cache, and stores one record of each size in a partition of its own. Returns a request

@@ -53,22 +53,14 @@ BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
   return {batch, *batch};
 }
 
-// A slice is a range of record batches, either in memory or in a file. A slice in a file keeps that file open until the
-// response is sent. `budget` limits the number of these open files. At the limit, this function reads the slice into
-// memory instead.
-absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<BufferSlice>* slices) {
-  for (BufferSlice& slice : *slices) {
-    if (budget == nullptr || slice.file == nullptr) continue;
-    if (std::shared_ptr<const void> pinned = budget->PinFile(slice.owner)) {
-      slice.owner = std::move(pinned);
-      continue;
-    }
-    const auto copy = std::make_shared<std::string>();
-    if (absl::Status read = slice.file->ReadAt(slice.position, slice.length, copy.get()); !read.ok()) return read;
-    if (copy->size() != slice.length) return absl::DataLossError("a segment ends before the range that was to be sent");
-    slice = BufferSlice{copy, *copy};
-  }
-  return absl::OkStatus();
+// A disk read may return a slice (a range of record batches) that is both in a file and in memory. The response needs
+// only one of the two. This function prefers the file, which then stays open until the response is sent. `budget`
+// limits the number of these open files. At the limit, the function keeps the memory instead.
+void KeepFileOrMemory(ResponseBudget* budget, BufferSlice* slice) {
+  if (slice->file == nullptr) return;
+  std::shared_ptr<const void> file = budget == nullptr ? slice->owner : budget->PinFile(slice->owner);
+  *slice = file == nullptr ? BufferSlice{slice->copy, slice->memory}
+                           : BufferSlice{std::move(file), {}, slice->file, slice->position, slice->length};
 }
 
 // Chooses the replica from which a consumer reads, as Kafka's RackAwareReplicaSelector does (KIP-392).
@@ -238,12 +230,12 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   if (params.follower != kNoNode && plan.skip_to != kNoOffset) {
     std::vector<BufferSlice> markers = AbortMarkersIn(replica, {from, std::min(plan.skip_to, plan.limit)});
     if (!markers.empty()) {
-      TakeSlices(params, budget, plan.limit, std::move(markers));
+      TakeSlices(*owner, budget, plan.limit, std::move(markers));
       return owner->OnEntryRead();
     }
   }
   if (params.follower != kNoNode && plan.skip_to >= plan.limit && plan.limit > from) {
-    TakeSlices(params, budget, plan.limit, {EmptyBatchBelow(plan.limit, replica)});
+    TakeSlices(*owner, budget, plan.limit, {EmptyBatchBelow(plan.limit, replica)});
     return owner->OnEntryRead();
   }
   read_from_ = from = std::max(from, plan.skip_to);
@@ -276,7 +268,7 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     aborted.AddKnown(replica, from);
     data.aborted_transactions = aborted.Finish(&*slices);
   }
-  TakeSlices(params, budget, plan.limit, *std::move(slices));
+  TakeSlices(*owner, budget, plan.limit, *std::move(slices));
   ChargeThrottle(owner->context());
   if (bytes_ == 0 && !has_more_) WaitHere(owner, plan);
   owner->OnEntryRead();
@@ -323,8 +315,7 @@ void FetchPartition::Postpone(Budget budget) {
   available_ = budget.bytes;
 }
 
-void FetchPartition::TakeSlices(const FetchParams& params, Budget budget, Offset limit,
-                                std::vector<BufferSlice> slices) {
+void FetchPartition::TakeSlices(const Owner& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices) {
   const uint64_t size = SizeOf(slices);
   QUORATE_INVARIANT(bytes_ == 0, "partition=", requested_.partition, " bytes=", bytes_);
   if (size > budget.bytes && !budget.first) return Postpone(budget);  // the first batch alone is too large
@@ -332,8 +323,9 @@ void FetchPartition::TakeSlices(const FetchParams& params, Budget budget, Offset
   // If some records didn't fit into the byte budget, count the whole budget toward min_bytes. Otherwise the request
   // could wait in vain, because the whole batches that fit may add up to less than min_bytes. Kafka avoids that wait by
   // filling the budget with a partial batch.
-  is_full_ = params.accumulates && size > 0 && EndOfSlices(slices) < limit;
+  is_full_ = owner.params().accumulates && size > 0 && EndOfSlices(slices) < limit;
   available_ = is_full_ ? std::max(size, budget.bytes) : size;
+  for (BufferSlice& slice : slices) KeepFileOrMemory(owner.context().options.response_budget.get(), &slice);
   result_.records = std::move(slices);
 }
 
@@ -348,10 +340,6 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
       place_->partition->key(), read_from_, budget.bytes,
       [self = shared_from_this(), owner, budget, limit, has_aborted,
        is_follower = owner->params().follower != kNoNode](absl::StatusOr<std::vector<BufferSlice>> slices) {
-        if (slices.ok()) {
-          const absl::Status pinned = PinOrReadFiles(owner->context().options.response_budget.get(), &*slices);
-          if (!pinned.ok()) slices = pinned;
-        }
         if (!slices.ok()) {
           if (self->ReportReadError(slices.status())) return self->Read(owner, budget);
           self->result_ = Failure(self->requested_.partition, ErrorOf(slices.status()));
@@ -361,7 +349,7 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
         if (!slices->empty()) {
           if (const uint64_t size = SizeOf(*slices); size > budget.bytes && !budget.first) self->NoteDiscarded(size);
           if (has_aborted) return self->TakeSlicesWithAborted(owner, budget, limit, *std::move(slices));
-          self->TakeSlices(owner->params(), budget, limit, *std::move(slices));
+          self->TakeSlices(*owner, budget, limit, *std::move(slices));
           self->ChargeThrottle(owner->context());
           return owner->OnEntryRead();
         }
@@ -397,7 +385,7 @@ void FetchPartition::TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget,
         [self, owner, budget, limit, slices = std::move(slices), aborted](const absl::Status& status) mutable {
           if (status.ok()) {
             self->result_.aborted_transactions = aborted->Finish(&slices);
-            self->TakeSlices(owner->params(), budget, limit, std::move(slices));
+            self->TakeSlices(*owner, budget, limit, std::move(slices));
           } else {
             self->result_ = Failure(self->requested_.partition, wire::kKafkaStorageError);
           }

@@ -119,7 +119,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
   // Leaves the partition's records for a later response.
   void Postpone(Budget budget);
-  void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
+  void TakeSlices(const Owner& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   // `has_aborted` is set for a read_committed consumer if aborted records may lie at or after the fetch offset.
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted);
   // Records that the batch just read from the disk doesn't fit into the response. Any thread may call it.

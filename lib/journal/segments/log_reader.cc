@@ -81,9 +81,9 @@ constexpr int kAttempts = 16;              // limits the retries of a read whose
 constexpr size_t kResumePointsMax = 1024;  // limit on the size of one segment's `resume_at` map
 constexpr uint64_t kLocateBytes = 8u << 10;
 constexpr size_t kPartBytesMax = 4u << 20;  // the most that is read into memory at once, unless one batch is larger
-// A read can return a file range for sendfile instead of copied bytes. That isn't always cheaper: the broker needs one
-// system call to send the range, and another for each batch header that it inspects. Copying is cheaper if the range is
-// smaller than kSendFileBytesMin, or if its average batch is smaller than kSendFileBatchBytesMin.
+// A read can return a file range for sendfile. The range saves a copy, but needs a system call of its own, and keeps
+// its file open. The saving is too small if the range is below kSendFileBytesMin. It is also small beside the work for
+// each batch if the average batch is below kSendFileBatchBytesMin.
 constexpr size_t kSendFileBytesMin = 64u << 10;
 constexpr size_t kSendFileBatchBytesMin = 8u << 10;
 constexpr size_t kIdleBufferBytesMax = 8u << 20;
@@ -400,7 +400,10 @@ LogReader::MaybeSlices LogReader::ReadPart(const PartitionKey& key, const Source
   // A file range is sent with sendfile, which saves a copy. It also lets the readers of one range share the page cache.
   const bool saves_cpu = slice.memory.size() >= std::max(kSendFileBytesMin, batches * kSendFileBatchBytesMin);
   if ((saves_cpu || is_repeated) && log->file->descriptor() >= 0) {
-    slice = BufferSlice{slice_files_->Hold(log->file), {}, log->file.get(), position, slice.memory.size()};
+    slice.copy = std::exchange(slice.owner, slice_files_->Hold(log->file));
+    slice.file = log->file.get();
+    slice.position = position;
+    slice.length = slice.memory.size();
   }
   return std::vector<BufferSlice>{std::move(slice)};
 }
