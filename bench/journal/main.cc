@@ -52,11 +52,10 @@ class Folder {
 };
 
 absl::Status Appends(const Flags& flags, Results* results) {
-  Table table{
-      "appends",
-      absl::StrFormat("Appends to %d partitions, %d at a time", flags.partitions, flags.in_flight),
-      {"batch", "MB/s", "MB per CPU s", "same, journal's threads only", "appends per flush", "p50 ms", "p99 ms"},
-      {}};
+  Table table{"appends",
+              absl::StrFormat("Appends to %d partitions, %d at a time", flags.partitions, flags.in_flight),
+              {"batch", "MB/s", "MB per CPU s", "MB per journal CPU s", "appends per flush", "p50 ms", "p99 ms"},
+              {}};
   for (const journal::FlushMode flush : {journal::FlushMode::kJournal, journal::FlushMode::kNone}) {
     for (const size_t batch : flags.batches) {
       const Folder folder(flags.directory);

@@ -10,7 +10,7 @@ namespace quorate::bench {
 namespace {
 
 constexpr Epoch kEpoch{1};
-constexpr size_t kChunkBytes = 1u << 20;  // the log bytes that a node's state machine applies in one call
+constexpr size_t kChunkBytes = 1u << 20;  // a node's state machine applies this many bytes of the log per call
 constexpr size_t kRecordBytesMax = 1024;  // the largest record in this benchmark
 
 absl::Duration CpuTime() {

@@ -59,8 +59,8 @@ struct ImportedPartition {
 // if a file is damaged; the message names the file and the byte position.
 absl::StatusOr<ImportedPartition> ImportPartition(const NodeOptions& options, const PartitionImport& import);
 
-// For an export, `directory` is the destination: a partition directory of an empty Kafka topic. `topic` and `partition`
-// name the source in this cluster.
+// An export copies a partition from this cluster to Kafka. It takes the same fields as an import, with source and
+// destination swapped. `directory` must be a partition directory of an empty Kafka topic.
 using PartitionExport = PartitionImport;
 
 struct ExportedPartition {
