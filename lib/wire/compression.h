@@ -7,7 +7,7 @@
 // A few compressed bytes can claim to expand to gigabytes. Decompression therefore stops at a limit, and allocates
 // memory only as output is produced.
 //
-// The codecs reuse their memory between calls, which never changes a result. Any thread may call the functions.
+// The codecs reuse their memory between calls (codec_workspace.h). Any thread may call the functions.
 #ifndef QUORATE_WIRE_COMPRESSION_H_
 #define QUORATE_WIRE_COMPRESSION_H_
 
