@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/little_endian.h"
 #include "base/mutex.h"
 
 namespace quorate::wire {
@@ -19,6 +20,19 @@ struct WorkspacePool {
 WorkspacePool& SharedWorkspacePool() {
   static auto* const pool = new WorkspacePool;  // never destroyed, since I/O threads may run during the exit
   return *pool;
+}
+
+// Returns the window descriptor of a zstd frame (RFC 8878, 3.1.1.1), or -1 if the frame's window is its whole content.
+// Returns nullopt unless `compressed` is exactly one standard frame.
+std::optional<int> ZstdWindowOf(absl::string_view compressed) {
+  constexpr size_t kFlagsAt = 4;
+  constexpr size_t kWindowAt = 5;
+  constexpr int kSingleSegmentFlag = 0x20;
+  if (compressed.size() <= kWindowAt || ReadLittleEndian<uint32_t>(compressed.data()) != ZSTD_MAGICNUMBER ||
+      ZSTD_findFrameCompressedSize(compressed.data(), compressed.size()) != compressed.size()) {
+    return std::nullopt;
+  }
+  return (compressed[kFlagsAt] & kSingleSegmentFlag) != 0 ? -1 : static_cast<uint8_t>(compressed[kWindowAt]);
 }
 
 }  // namespace
@@ -58,7 +72,12 @@ ZSTD_CCtx* CodecWorkspace::ZstdCompressor() {
   return zstd_compressor_;  // ZSTD_compressCCtx resets the context itself
 }
 
-ZSTD_DCtx* CodecWorkspace::ZstdDecompressor() {
+ZSTD_DCtx* CodecWorkspace::ZstdDecompressor(absl::string_view compressed) {
+  // A context keeps the largest window that it has needed. It would then accept a frame that refers to bytes beyond the
+  // frame's own window, although consumers can't read that frame. So only frames with equal windows share a context.
+  const std::optional<int> window = ZstdWindowOf(compressed);
+  if (!window.has_value() || window != zstd_window_) ZSTD_freeDCtx(std::exchange(zstd_decompressor_, nullptr));
+  zstd_window_ = window;
   if (zstd_decompressor_ == nullptr) zstd_decompressor_ = ZSTD_createDCtx();
   // The last call may have stopped in the middle of a malformed or oversized frame.
   if (zstd_decompressor_ != nullptr) ZSTD_DCtx_reset(zstd_decompressor_, ZSTD_reset_session_only);

@@ -10,7 +10,10 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
+
+#include "absl/strings/string_view.h"
 
 struct ZSTD_CCtx_s;
 struct ZSTD_DCtx_s;
@@ -41,7 +44,7 @@ class CodecWorkspace {
   std::string& buffer() { return buffer_; }
   // Each of these methods returns a context that is ready for a new frame, or null if there is no memory for one.
   ZSTD_CCtx_s* ZstdCompressor();
-  ZSTD_DCtx_s* ZstdDecompressor();
+  ZSTD_DCtx_s* ZstdDecompressor(absl::string_view compressed);
 
  private:
   [[nodiscard]] size_t Bytes() const;
@@ -49,6 +52,7 @@ class CodecWorkspace {
   std::string buffer_;
   ZSTD_CCtx_s* zstd_compressor_ = nullptr;
   ZSTD_DCtx_s* zstd_decompressor_ = nullptr;
+  std::optional<int> zstd_window_;       // the window of every frame that zstd_decompressor_ has read, if they agree
   CodecWorkspace* next_idle_ = nullptr;  // links the pool's list, so that returning a workspace allocates nothing
 };
 

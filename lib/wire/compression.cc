@@ -208,7 +208,7 @@ bool IsPortableSnappy(absl::string_view compressed) {
 }
 
 absl::StatusOr<absl::string_view> ZstdDecompress(absl::string_view compressed, size_t max, CodecWorkspace* workspace) {
-  ZSTD_DCtx* const stream = workspace->ZstdDecompressor();
+  ZSTD_DCtx* const stream = workspace->ZstdDecompressor(compressed);
   if (stream == nullptr) return absl::ResourceExhaustedError("there is no memory for zstd decompression");
   ZSTD_inBuffer in{compressed.data(), compressed.size(), 0};
   // zstd doesn't check a frame's window size if the whole frame fits into the room. The room therefore ignores the

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/xoshiro.h"
 #include "support/catch.h"
@@ -76,6 +77,27 @@ TEST_CASE("a zstd frame with an oversized window is refused after a large batch 
   REQUIRE(decompressor.Run(Compression::kZstd, Compress(Compression::kZstd, std::string(5000, 'y')), 5000).ok());
   CHECK(decompressor.Run(Compression::kZstd, frame_with_window(20), 5000).value() == std::string(1000, 'x'));
   CHECK_FALSE(decompressor.Run(Compression::kZstd, frame_with_window(30), 5000).ok());
+}
+
+TEST_CASE("a zstd match beyond the declared window is refused after a frame with a larger window too",
+          "[wire][compression]") {
+  Xoshiro random(5);
+  std::string repeated;
+  while (repeated.size() < 50'000) repeated.push_back(static_cast<char>(random.Below(256)));
+  const std::string bytes = repeated + std::string(850'000, 'x') + repeated;
+  const std::string sized = Compress(Compression::kZstd, bytes);
+  // The new header declares a window instead of the content size.
+  const auto frame_with_window = [&](int bits) {
+    return sized.substr(0, 4) + '\0' + static_cast<char>((bits - 10) << 3) + sized.substr(9);
+  };
+  const std::string earlier = GENERATE(false, true) ? sized : frame_with_window(21);
+  const std::string prefix = GENERATE(false, true) ? Compress(Compression::kZstd, "a first frame") : "";
+  Decompressor decompressor;
+  const auto decodes = [&](const std::string& frame) {
+    return absl::EndsWith(decompressor.Run(Compression::kZstd, prefix + frame, 2'000'000).value_or(""), bytes);
+  };
+  REQUIRE(decodes(earlier));
+  CHECK_FALSE(decodes(frame_with_window(17)));
 }
 
 TEST_CASE("a malformed block can't read an earlier batch from the reused buffer", "[wire][compression]") {
