@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "absl/strings/string_view.h"
@@ -34,6 +35,20 @@ inline uint64_t SizeOf(const std::vector<BufferSlice>& slices) {
   uint64_t size = 0;
   for (const BufferSlice& slice : slices) size += slice.size();
   return size;
+}
+
+inline BufferSlice CopyToSlice(absl::string_view bytes) {
+  const auto copy = std::make_shared<const std::string>(bytes);
+  return {copy, *copy};
+}
+
+// A slice keeps its whole buffer alive, but memory limits count only the slice's size. So if `slices` use less than
+// half of their buffers' `buffer_bytes`, this function replaces them with copies. Slices in a file stay unchanged.
+inline void ReleaseSparseBuffers(uint64_t buffer_bytes, std::vector<BufferSlice>* slices) {
+  if (SizeOf(*slices) >= buffer_bytes / 2) return;
+  for (BufferSlice& slice : *slices) {
+    if (slice.file == nullptr) slice = CopyToSlice(slice.memory);
+  }
 }
 
 }  // namespace quorate

@@ -232,6 +232,19 @@ TEST_CASE("Aborted transactions take bounded memory, and readers still skip them
   CHECK(broker.ReadCommitted(0, 33'333) == expected);
 }
 
+TEST_CASE("A response keeps no memory for the records that it read beyond the last stable offset", "[transactions]") {
+  TransactionLog log;
+  log.Write(-1, "plain");
+  log.Write(5, std::string(15'000, 'x'));
+  BrokerWithLog broker(log);
+  broker.Restart();
+  wire::FetchRequest request = OneBroker::From("orders", 0);
+  request.isolation_level = 1;
+  const wire::Records records = broker.one.FetchNow(request).responses.at(0).partitions.at(0).records;
+  REQUIRE(Values(records) == Strings{"plain"});
+  CHECK(static_cast<const std::string*>(records[0].owner.get())->capacity() < 1000);
+}
+
 TEST_CASE("A response ends before a batch whose header can't be read", "[transactions]") {
   const TransactionLog log = AbortThenCommit();
   journal::Machine machine;

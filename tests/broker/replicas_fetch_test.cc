@@ -286,6 +286,14 @@ TEST_CASE("records that were evicted from memory are read from the disk", "[repl
   CHECK(read == sent);
 }
 
+void RestartWithoutCache(OneBroker& broker, FileSystem* files) {
+  broker.Stop();
+  broker.machine.options.create = false;
+  broker.machine.options.tail_bytes = 0;
+  broker.machine.options.files = files;
+  broker.Start();
+}
+
 TEST_CASE("a fetch of a file range reads the file once, however many batches the range has", "[replicas]") {
   const int files_max = GENERATE(0, 1);
   const bool is_committed = GENERATE(false, true);
@@ -293,11 +301,7 @@ TEST_CASE("a fetch of a file range reads the file once, however many batches the
   options.response_budget = std::make_shared<ResponseBudget>(64U << 20, files_max);
   std::optional<journal::SendableFiles> sendable;  // outlives the broker's files
   OneBroker broker(options);
-  broker.Stop();
-  broker.machine.options.create = false;
-  broker.machine.options.tail_bytes = 0;
-  broker.machine.options.files = &sendable.emplace(&broker.machine.files);
-  broker.Start();
+  RestartWithoutCache(broker, &sendable.emplace(&broker.machine.files));
   broker.CreateTopic("orders");
   Strings sent;
   while (sent.size() < 100) broker.SendNow("orders", Sent{.values = {sent.emplace_back("value")}}.Build());
@@ -317,13 +321,30 @@ TEST_CASE("a fetch of a file range reads the file once, however many batches the
   CHECK(Values(records) == sent);
 }
 
+TEST_CASE("a response keeps no read buffer that is much larger than its records", "[replicas]") {
+  const size_t first_bytes = GENERATE(as<size_t>{}, 1000, 70'000);
+  ReplicasOptions options;
+  options.response_budget = std::make_shared<ResponseBudget>(64U << 20, 0);
+  std::optional<journal::SendableFiles> sendable;  // outlives the broker's files
+  OneBroker broker(options);
+  RestartWithoutCache(broker, &sendable.emplace(&broker.machine.files));
+  broker.CreateTopic("orders");
+  for (const size_t bytes : {first_bytes, size_t{600'000}}) {
+    REQUIRE(broker.SendNow("orders", Sent{.values = {std::string(bytes, 'x')}}.Build()).error_code == 0);
+  }
+  broker.machine.RunFor(absl::Seconds(30));  // the journal writes the batches into a segment
+  wire::FetchRequest request = OneBroker::From("orders", 0);
+  request.topics.at(0).partitions.at(0).partition_max_bytes = 500'000;
+  const wire::FetchResponse response = broker.FetchNow(request);
+  const wire::Records& records = response.responses.at(0).partitions.at(0).records;
+  REQUIRE(Values(records).size() == 1);
+  CHECK(static_cast<const std::string*>(records.at(0).owner.get())->capacity() < 2 * first_bytes);
+}
+
 // Restarts the broker without a cache, and stores one record of each size in a partition of its own. Returns a request
 // for all of these partitions.
 wire::FetchRequest FetchOfColdRecords(OneBroker& broker, const std::vector<size_t>& sizes) {
-  broker.Stop();
-  broker.machine.options.create = false;
-  broker.machine.options.tail_bytes = 0;
-  broker.Start();
+  RestartWithoutCache(broker, &broker.machine.files);
   broker.CreateTopic("orders", static_cast<int>(sizes.size()));
   wire::FetchRequest request = OneBroker::From("orders", 0);
   auto& partitions = request.topics.at(0).partitions;

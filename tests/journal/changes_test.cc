@@ -118,6 +118,19 @@ TEST_CASE("A segment's first read returns a file range only if it covers many by
   machine.Stop();
 }
 
+TEST_CASE("A small read from a large append doesn't keep the whole append in memory", "[journal]") {
+  Machine machine;
+  machine.options.tail_bytes = 0;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  const std::string first = MakeBatch(0, 1, 1, 1000);
+  REQUIRE(machine.Append(Key(0), first + MakeBatch(1, 1, 1, 20'000)) == absl::OkStatus());
+  if (GENERATE(false, true)) machine.Settle();
+  const std::vector<BufferSlice> slices = machine.Read(Key(0), 0, 10'000).value();
+  REQUIRE(Join(slices) == first);
+  CHECK(static_cast<const std::string*>(slices[0].owner.get())->capacity() < 2 * first.size());
+}
+
 TEST_CASE("If the log starts mid-batch, truncating to the start drops the batch from the tail cache", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

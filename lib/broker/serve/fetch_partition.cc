@@ -55,11 +55,12 @@ BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
 
 // A disk read may return a slice (a range of record batches) that is both in a file and in memory. The response needs
 // only one of the two. This function prefers the file, which then stays open until the response is sent. `budget`
-// limits the number of these open files. At the limit, the function keeps the memory instead.
+// limits the number of these open files. At the limit, the function copies the batches instead, because the read's
+// buffer may be much larger than they are.
 void KeepFileOrMemory(ResponseBudget* budget, BufferSlice* slice) {
   if (slice->file == nullptr) return;
   std::shared_ptr<const void> file = budget == nullptr ? slice->owner : budget->PinFile(slice->owner);
-  *slice = file == nullptr ? BufferSlice{slice->copy, slice->memory}
+  *slice = file == nullptr ? CopyToSlice(slice->memory)
                            : BufferSlice{std::move(file), {}, slice->file, slice->position, slice->length};
 }
 
@@ -345,7 +346,9 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
           self->result_ = Failure(self->requested_.partition, ErrorOf(slices.status()));
           return owner->OnEntryRead();
         }
+        const uint64_t read_bytes = SizeOf(*slices);
         is_follower ? TruncateAt(limit, &*slices) : TruncateForConsumer(limit, &*slices);
+        ReleaseSparseBuffers(read_bytes, &*slices);
         if (!slices->empty()) {
           if (const uint64_t size = SizeOf(*slices); size > budget.bytes && !budget.first) self->NoteDiscarded(size);
           if (has_aborted) return self->TakeSlicesWithAborted(owner, budget, limit, *std::move(slices));

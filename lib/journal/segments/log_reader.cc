@@ -190,6 +190,9 @@ absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(size_t lane, const Part
                                                                 : ReadSegment(lane, key, *source, from, max_bytes);
     if (!slices.ok()) return slices.status();
     if (!slices->has_value()) continue;
+    uint64_t run_bytes = 0;
+    for (const Run& run : source->runs) run_bytes += run.bytes;
+    ReleaseSparseBuffers(run_bytes, &**slices);
     if (!(*slices)->empty()) return **std::move(slices);
     // Every batch in `source` ends before `from`, so continue with the first batch after `source`.
     const Offset behind = source->kind == Source::Kind::kSegment ? AfterSegment(key, source->bounds.segment, from)
@@ -371,6 +374,7 @@ LogReader::MaybeSlices LogReader::ReadPart(const PartitionKey& key, const Source
   if (!item.ok()) return item.status();
   if (!item->has_value()) return std::vector<BufferSlice>();
   const uint64_t position = (*item)->position;
+  const size_t window_bytes = scanner.window()->size();
   BufferSlice slice{scanner.window(), {}};
   Offset next = from;
   size_t batches = 0;
@@ -405,7 +409,9 @@ LogReader::MaybeSlices LogReader::ReadPart(const PartitionKey& key, const Source
     slice.position = position;
     slice.length = slice.memory.size();
   }
-  return std::vector<BufferSlice>{std::move(slice)};
+  std::vector<BufferSlice> slices = {std::move(slice)};
+  ReleaseSparseBuffers(window_bytes, &slices);
+  return slices;
 }
 
 std::set<PartitionKey> LogReader::TakeDirectPartitionsRead() {
