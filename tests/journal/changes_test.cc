@@ -143,6 +143,51 @@ TEST_CASE("If the log starts mid-batch, truncating to the start drops the batch 
   CHECK(Join(machine.journal->ReadTail(Key(0), Offset(1), 1 << 20).value()) == next);
 }
 
+TEST_CASE("The tail cache matches the log when other changes are queued beside a truncation", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  const std::vector<std::string> batches = AppendFive(&machine, Key(0));
+  Journal& journal = *machine.journal;
+  const auto ignore = [](const auto& /*result*/) {};
+  const auto append = [&](const std::string& batch, Offset previous_end, Journal::Done done) {
+    journal.Append({PartitionAppend{Key(0), {ToPiece(batch)}, Offset(0), previous_end}}, std::move(done));
+  };
+  const auto create_with_batches = [&] {
+    journal.Create(Key(0), "orders", ignore);
+    for (const std::string& batch : batches) append(batch, kNoOffset, ignore);
+  };
+  Offset start(0);
+  Offset end(9);
+  SECTION("a refused truncation comes first") {
+    journal.Truncate(Key(0), Offset(-1), ignore);
+    journal.Truncate(Key(0), end, ignore);
+  }
+  SECTION("an earlier truncation finds no partition") {
+    journal.Remove(Key(0), ignore);
+    journal.Truncate(Key(0), Offset(3), ignore);
+    create_with_batches();
+    journal.Truncate(Key(0), end, ignore);
+  }
+  SECTION("the partition is removed and recreated between two truncations") {
+    journal.Truncate(Key(0), Offset(3), ignore);
+    journal.Remove(Key(0), ignore);
+    create_with_batches();
+    journal.Truncate(Key(0), end, ignore);
+  }
+  SECTION("a reset follows") {
+    start = end = Offset(1000);
+    journal.Truncate(Key(0), Offset(3), ignore);
+    journal.Reset(Key(0), end, ignore);
+  }
+  machine.Run();
+  REQUIRE(machine.Open(Key(0)).value().end == end);
+  const std::string kept = start == end ? "" : batches[0] + batches[1] + batches[2];
+  const std::string next = MakeBatch(end.value(), 7, 1, 50);
+  REQUIRE(machine.Call([&](auto done) { append(next, end, std::move(done)); }) == absl::OkStatus());
+  CHECK(Join(journal.ReadTail(Key(0), start, 1 << 20).value()) == kept + next);
+}
+
 TEST_CASE("A reset empties the partition, and its log starts at the given offset", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

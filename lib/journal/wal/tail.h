@@ -38,7 +38,9 @@ class Tail {
     Offset high_watermark;
     bool watermark_is_new = false;  // high_watermark has risen since it was last written to the journal
     bool removed = false;           // the partition counts as gone, though its removal isn't on disk yet
-    int changing = 0;               // number of truncations and imports in flight, which may change `end`
+    bool importing = false;         // an import is in flight, and may change `end`
+    uint64_t truncated_by = 0;      // number of the last accepted truncation
+    uint64_t emptied_by = 0;        // number of the last call that created or reset the partition
     uint64_t call = 0;              // number of the last call that removed the partition or appended to it
     uint64_t changed_by = 0;        // number of the last call that changes the partition in any way
     Offset known_from;              // `entries` has all batches at or above this offset

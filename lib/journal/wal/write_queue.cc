@@ -41,6 +41,10 @@ Tail::Partition* WriteQueue::FindPartition(const PartitionKey& key) {
   });
 }
 
+bool WriteQueue::IsEndUnknown(const Tail::Partition& partition) const {
+  return partition.importing || partition.truncated_by > written_call_;
+}
+
 bool WriteQueue::Has(PartitionKey key) {
   const MutexLock lock(mutex_);
   return FindPartition(key) != nullptr;
@@ -53,7 +57,7 @@ void WriteQueue::Create(PartitionKey key, std::string topic, Journal::Done done)
     call.refusal = InvalidError(absl::StrCat(topic, "-", key.partition, " is not a valid partition name"));
   }
   if (call.refusal.ok() && FindPartition(key) == nullptr) {
-    tail_.Add(key, Offset(0), Offset(0));
+    tail_.Add(key, Offset(0), Offset(0))->emptied_by = last_call_ + 1;
     call.change = Change{};
     call.change->type = Change::Type::kCreate;
     call.change->topic = std::move(topic);
@@ -101,11 +105,11 @@ absl::Status WriteQueue::CheckAppends(const std::vector<PartitionAppend>& append
     }
     const bool twice = std::exchange(partition->call, last_call_ + 1) == last_call_ + 1;
     const bool lacks_predecessor = appends[i].previous_end != kNoOffset && appends[i].previous_end != partition->end;
-    if (twice || lacks_predecessor || partition->changing > 0 || summaries[i].first < partition->end) {
+    if (twice || lacks_predecessor || IsEndUnknown(*partition) || summaries[i].first < partition->end) {
       return InvalidError(absl::StrCat("a batch at offset ", summaries[i].first.value(), " doesn't continue ",
                                        key.topic.ToString(), "-", key.partition, ", which ",
-                                       partition->changing > 0 ? "is being truncated or imported"
-                                                               : absl::StrCat("ends at ", partition->end.value())));
+                                       IsEndUnknown(*partition) ? "is being truncated or imported"
+                                                                : absl::StrCat("ends at ", partition->end.value())));
     }
   }
   return absl::OkStatus();
@@ -140,7 +144,7 @@ void WriteQueue::StartEpoch(PartitionKey key, Epoch epoch, Journal::Done done) {
   ChangeCall call{key, std::nullopt, std::move(done), failure_};
   const Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartitionError(key);
-  if (call.refusal.ok() && partition->changing > 0)
+  if (call.refusal.ok() && IsEndUnknown(*partition))
     call.refusal = InvalidError("the partition is being truncated or imported");
   if (call.refusal.ok()) {
     call.change = Change{};
@@ -176,7 +180,7 @@ void WriteQueue::Truncate(PartitionKey key, Offset offset, Journal::OffsetDone d
   Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartitionError(key);
   if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("the offset must not be negative");
-  if (call.refusal.ok()) ++partition->changing;
+  if (call.refusal.ok()) partition->truncated_by = last_call_ + 1;
   PushLocked(std::move(call));
 }
 
@@ -189,6 +193,7 @@ void WriteQueue::Reset(PartitionKey key, Offset offset, Journal::Done done) {
   if (call.refusal.ok()) {
     tail_.Truncate(partition, Offset(0));
     partition->end = partition->known_from = partition->high_watermark = offset;
+    partition->emptied_by = last_call_ + 1;
     call.change = Change{};
     call.change->type = Change::Type::kReset;
     call.change->offset = offset;
@@ -224,7 +229,7 @@ void WriteQueue::Retain(PartitionKey key, RetentionLimits limits, Journal::Offse
 void WriteQueue::Open(PartitionKey key, Journal::StateDone done) {
   const MutexLock lock(mutex_);
   const Tail::Partition* partition = FindPartition(key);
-  const bool is_unchanged = partition != nullptr && partition->changing == 0 && partition->changed_by <= durable_call_;
+  const bool is_unchanged = partition != nullptr && !IsEndUnknown(*partition) && partition->changed_by <= durable_call_;
   OpenCall call{key, std::move(done)};
   if (is_unchanged && failure_.ok() && !stopping_) return hooks_.read_state(std::move(call));
   PushLocked(std::move(call));
@@ -266,10 +271,10 @@ absl::Status WriteQueue::BeginImport(const PartitionKey& key) {
   if (!failure_.ok()) return failure_;
   Tail::Partition* partition = FindPartition(key);
   if (partition == nullptr) return UnknownPartitionError(key);
-  if (partition->end > Offset(0) || partition->changing > 0) {
+  if (partition->end > Offset(0) || IsEndUnknown(*partition)) {
     return InvalidError("can't import the log: the partition has records, or had records earlier");
   }
-  ++partition->changing;
+  partition->importing = true;
   return absl::OkStatus();
 }
 
@@ -359,9 +364,8 @@ void WriteQueue::FinishGroup(const std::vector<Call>& calls, bool is_durable) {
     bytes_ -= call.bytes;
     if (const auto* truncation = std::get_if<TruncateCall>(&call.body)) {
       Tail::Partition* partition = tail_.Find(truncation->key);
-      // A partition that was removed or recreated meanwhile has no truncation in flight.
-      if (partition == nullptr || partition->changing == 0) continue;
-      --partition->changing;
+      // Create and Reset change the cache as soon as they are queued. An earlier truncation must not undo that change.
+      if (partition == nullptr || call.number < partition->emptied_by) continue;
       if (!failure_.ok() || !truncation->refusal.ok() || truncation->offset >= partition->end) continue;
       tail_.Truncate(partition, truncation->offset);
       partition->high_watermark = std::min(partition->high_watermark, partition->end);

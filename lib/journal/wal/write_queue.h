@@ -166,6 +166,8 @@ class WriteQueue {
       QUORATE_REQUIRES(mutex_);
   void AppendToTail(const std::vector<PartitionAppend>& appends, const std::vector<BatchesSummary>& summaries)
       QUORATE_REQUIRES(mutex_);
+  // Whether a truncation or an import is in flight. The partition's end offset is unknown until that call completes.
+  [[nodiscard]] bool IsEndUnknown(const Tail::Partition& partition) const QUORATE_REQUIRES(mutex_);
   // Notes that the next queued call changes the partition.
   void MarkChanged(const PartitionKey& key) QUORATE_REQUIRES(mutex_);
   void PushLocked(CallBody body, uint64_t bytes = 0) QUORATE_REQUIRES(mutex_);
