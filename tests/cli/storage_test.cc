@@ -229,6 +229,7 @@ TEST_CASE("Releases and features are named as in Kafka", "[cli]") {
   CHECK_THAT(older.out, Contains("with metadata.version 4.0-IV3"));
   CHECK(format({"--feature", "kraft.version=1"}).exit_code == 0);
   CHECK_THAT(format({"--feature", "kraft.version=0"}).err, Contains("Cannot set kraft.version to 0"));
+  CHECK_THAT(format({"--feature", "kraft.version=2"}).err, Contains("level 2 is not supported"));
   CHECK_THAT(format({"--feature", "metadata.version=25"}).err, Contains("Use --release-version"));
   CHECK_THAT(format({"--feature", "foo.version=1"}).err, Contains("Unsupported feature: foo.version"));
   CHECK_THAT(format({"--release-version", "9.0"}).err, Contains("Unknown metadata.version '9.0'"));

@@ -86,6 +86,7 @@ absl::Status CheckFeature(const std::string& text, bool dynamic, const Context& 
   }
   if (name == kKraftVersion) {
     if (level == (dynamic ? 1 : 0)) return absl::OkStatus();
+    if (level > 1) return Bad(absl::StrCat("Feature level ", level, " is not supported for feature ", name));
     return Bad(level == 0 ? "Cannot set kraft.version to 0 if one of the flags --standalone, --initial-controllers, or "
                             "--no-initial-controllers is used; leave --feature out"
                           : "Cannot set kraft.version to 1 unless one of the flags --standalone, "
