@@ -82,10 +82,7 @@ bool OutputQueue::Detach() {
   if (std::exchange(detached_, true)) return true;
   try {
     for (BufferSlice& slice : slices_) {
-      if (slice.file != nullptr) continue;
-      const auto copy = std::make_shared<const std::string>(slice.memory);
-      slice.memory = *copy;
-      slice.owner = copy;
+      if (slice.file == nullptr) slice = CopyToSlice(slice.memory);
     }
   } catch (const std::bad_alloc&) {
     detached_ = false;
