@@ -1,6 +1,6 @@
 # wire: Kafka's wire format. It covers messages and their encoding, record batches, compression and error codes.
 quorate_room(wire
-  SOURCES api.cc batch_builder.cc batch_check.cc codec.cc codec_workspace.cc compression.cc coordinator_key.cc
+  SOURCES api.cc batch_builder.cc batch_check.cc codec.cc compression.cc compression_workspace.cc coordinator_key.cc
           frame.cc reader.cc record_batch.cc records.cc writer.cc messages/fetch.cc messages/produce.cc
   COLD_SOURCES field_printer.cc messages/api_versions.cc messages/cluster.cc
           messages/configs.cc messages/consumer_groups.cc

@@ -207,7 +207,8 @@ bool IsPortableSnappy(absl::string_view compressed) {
   return ReadBigEndian<int32_t>(compressed.data() + kSnappyMagic.size()) >= 1;
 }
 
-absl::StatusOr<absl::string_view> ZstdDecompress(absl::string_view compressed, size_t max, CodecWorkspace* workspace) {
+absl::StatusOr<absl::string_view> ZstdDecompress(absl::string_view compressed, size_t max,
+                                                 CompressionWorkspace* workspace) {
   ZSTD_DCtx* const stream = workspace->ZstdDecompressor(compressed);
   if (stream == nullptr) return absl::ResourceExhaustedError("there is no memory for zstd decompression");
   ZSTD_inBuffer in{compressed.data(), compressed.size(), 0};
@@ -226,7 +227,7 @@ absl::StatusOr<absl::string_view> ZstdDecompress(absl::string_view compressed, s
 }
 
 std::string ZstdCompress(absl::string_view bytes, int level) {
-  const CodecWorkspace::Loan workspace = CodecWorkspace::Borrow();
+  const CompressionWorkspace::Loan workspace = CompressionWorkspace::Borrow();
   ZSTD_CCtx* const context = workspace->ZstdCompressor();
   if (context == nullptr) return "";
   std::string compressed(ZSTD_compressBound(bytes.size()), '\0');
@@ -236,7 +237,7 @@ std::string ZstdCompress(absl::string_view bytes, int level) {
   return compressed;
 }
 
-absl::StatusOr<absl::string_view> DecompressIn(CodecWorkspace* workspace, Compression compression,
+absl::StatusOr<absl::string_view> DecompressIn(CompressionWorkspace* workspace, Compression compression,
                                                absl::string_view compressed, size_t max) {
   switch (compression) {
     case Compression::kNone:
@@ -263,17 +264,17 @@ size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t r
 
 absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view compressed, size_t max) {
   if (compression == Compression::kNone) return std::string(compressed);
-  const CodecWorkspace::Loan workspace = CodecWorkspace::Borrow();
+  const CompressionWorkspace::Loan workspace = CompressionWorkspace::Borrow();
   const absl::StatusOr<absl::string_view> bytes = DecompressIn(workspace.get(), compression, compressed, max);
   if (!bytes.ok()) return bytes.status();
-  if (bytes->size() <= CodecWorkspace::kBytesMax) return std::string(*bytes);
+  if (bytes->size() <= CompressionWorkspace::kBytesMax) return std::string(*bytes);
   // The pool wouldn't keep a buffer of this size, and a copy would double the memory.
   workspace->buffer().resize(bytes->size());
   return std::move(workspace->buffer());
 }
 
 absl::StatusOr<absl::string_view> Decompressor::Run(Compression compression, absl::string_view compressed, size_t max) {
-  if (workspace_ == nullptr) workspace_ = CodecWorkspace::Borrow();
+  if (workspace_ == nullptr) workspace_ = CompressionWorkspace::Borrow();
   return DecompressIn(workspace_.get(), compression, compressed, max);
 }
 

@@ -7,7 +7,7 @@
 // A few compressed bytes can claim to expand to gigabytes. Decompression therefore stops at a limit, and allocates
 // memory only as output is produced.
 //
-// The codecs reuse their memory between calls (codec_workspace.h). Any thread may call the functions.
+// The codecs reuse their memory between calls (compression_workspace.h). Any thread may call the functions.
 #ifndef QUORATE_WIRE_COMPRESSION_H_
 #define QUORATE_WIRE_COMPRESSION_H_
 
@@ -16,7 +16,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "wire/codec_workspace.h"
+#include "wire/compression_workspace.h"
 #include "wire/record_batch.h"
 
 namespace quorate::wire {
@@ -40,7 +40,7 @@ class Decompressor {
   absl::StatusOr<absl::string_view> Run(Compression compression, absl::string_view compressed, size_t max);
 
  private:
-  CodecWorkspace::Loan workspace_;  // null until the first call
+  CompressionWorkspace::Loan workspace_;  // null until the first call
 };
 
 // The compression.*.level settings, with Kafka's defaults.

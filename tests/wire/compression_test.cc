@@ -121,15 +121,15 @@ TEST_CASE("a malformed block can't read an earlier batch from the reused buffer"
 }
 
 TEST_CASE("the codecs keep a bounded amount of memory between calls", "[wire][compression]") {
-  const size_t size = GENERATE(size_t{1} << 20, CodecWorkspace::kBytesMax + 1);
+  const size_t size = GENERATE(size_t{1} << 20, CompressionWorkspace::kBytesMax + 1);
   const std::string bytes(size, 'x');
   const std::string packed = Compress(Compression::kZstd, bytes);
   CHECK((Decompress(Compression::kZstd, packed, size).value() == bytes));
   std::vector<Decompressor> concurrent(20);
   for (Decompressor& decompressor : concurrent) REQUIRE(decompressor.Run(Compression::kZstd, packed, size).ok());
   concurrent.clear();
-  CHECK(CodecWorkspace::IdleBytes() <= CodecWorkspace::kIdleBytesMax);
-  CHECK((CodecWorkspace::IdleBytes() >= size) == (size < CodecWorkspace::kBytesMax));
+  CHECK(CompressionWorkspace::IdleBytes() <= CompressionWorkspace::kIdleBytesMax);
+  CHECK((CompressionWorkspace::IdleBytes() >= size) == (size < CompressionWorkspace::kBytesMax));
 }
 
 }  // namespace

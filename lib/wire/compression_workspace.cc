@@ -1,4 +1,4 @@
-#include "wire/codec_workspace.h"
+#include "wire/compression_workspace.h"
 
 #include <zstd.h>
 
@@ -13,7 +13,7 @@ namespace {
 struct WorkspacePool {
   Mutex mutex;
   // The newest workspace is lent first, because it is the most likely to be in the processor's cache.
-  CodecWorkspace* newest QUORATE_GUARDED_BY(mutex) = nullptr;
+  CompressionWorkspace* newest QUORATE_GUARDED_BY(mutex) = nullptr;
   size_t bytes QUORATE_GUARDED_BY(mutex) = 0;
 };
 
@@ -37,16 +37,17 @@ std::optional<int> ZstdWindowOf(absl::string_view compressed) {
 
 }  // namespace
 
-CodecWorkspace::Loan CodecWorkspace::Borrow() {
+CompressionWorkspace::Loan CompressionWorkspace::Borrow() {
   WorkspacePool& pool = SharedWorkspacePool();
   const MutexLock lock(pool.mutex);
-  if (pool.newest == nullptr) return Loan(new CodecWorkspace);
+  if (pool.newest == nullptr) return Loan(new CompressionWorkspace);
   pool.bytes -= pool.newest->Bytes();
   return Loan(std::exchange(pool.newest, pool.newest->next_idle_));
 }
 
-void CodecWorkspace::ReturnToPool::operator()(CodecWorkspace* used) const {
-  std::unique_ptr<CodecWorkspace> workspace(used);  // declared before `lock`, so that it is freed after the unlock
+void CompressionWorkspace::ReturnToPool::operator()(CompressionWorkspace* used) const {
+  std::unique_ptr<CompressionWorkspace> workspace(
+      used);  // declared before `lock`, so that it is freed after the unlock
   const size_t bytes = workspace->Bytes();
   WorkspacePool& pool = SharedWorkspacePool();
   const MutexLock lock(pool.mutex);
@@ -56,23 +57,23 @@ void CodecWorkspace::ReturnToPool::operator()(CodecWorkspace* used) const {
   pool.newest = workspace.release();
 }
 
-size_t CodecWorkspace::IdleBytes() {
+size_t CompressionWorkspace::IdleBytes() {
   WorkspacePool& pool = SharedWorkspacePool();
   const MutexLock lock(pool.mutex);
   return pool.bytes;
 }
 
-CodecWorkspace::~CodecWorkspace() {
+CompressionWorkspace::~CompressionWorkspace() {
   ZSTD_freeCCtx(zstd_compressor_);
   ZSTD_freeDCtx(zstd_decompressor_);
 }
 
-ZSTD_CCtx* CodecWorkspace::ZstdCompressor() {
+ZSTD_CCtx* CompressionWorkspace::ZstdCompressor() {
   if (zstd_compressor_ == nullptr) zstd_compressor_ = ZSTD_createCCtx();
   return zstd_compressor_;  // ZSTD_compressCCtx resets the context itself
 }
 
-ZSTD_DCtx* CodecWorkspace::ZstdDecompressor(absl::string_view compressed) {
+ZSTD_DCtx* CompressionWorkspace::ZstdDecompressor(absl::string_view compressed) {
   // A context keeps the largest window that it has needed. It would then accept a frame that refers to bytes beyond the
   // frame's own window, although consumers can't read that frame. So only frames with equal windows share a context.
   const std::optional<int> window = ZstdWindowOf(compressed);
@@ -84,7 +85,7 @@ ZSTD_DCtx* CodecWorkspace::ZstdDecompressor(absl::string_view compressed) {
   return zstd_decompressor_;
 }
 
-size_t CodecWorkspace::Bytes() const {
+size_t CompressionWorkspace::Bytes() const {
   return sizeof(*this) + buffer_.capacity() + ZSTD_sizeof_CCtx(zstd_compressor_) + ZSTD_sizeof_DCtx(zstd_decompressor_);
 }
 

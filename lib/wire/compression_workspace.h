@@ -1,12 +1,12 @@
-// File: wire/codec_workspace.h
+// File: wire/compression_workspace.h
 //
 // Holds the memory that the compression codecs reuse from one batch to the next: an output buffer and zstd's contexts.
 // A new buffer must be zeroed, and is copied whenever it grows. A new context queries the processor's features, which
 // is slow in a virtual machine.
 //
 // The process has one pool of workspaces, and any thread may borrow from it. One thread at a time may use a workspace.
-#ifndef QUORATE_WIRE_CODEC_WORKSPACE_H_
-#define QUORATE_WIRE_CODEC_WORKSPACE_H_
+#ifndef QUORATE_WIRE_COMPRESSION_WORKSPACE_H_
+#define QUORATE_WIRE_COMPRESSION_WORKSPACE_H_
 
 #include <cstddef>
 #include <memory>
@@ -20,25 +20,25 @@ struct ZSTD_DCtx_s;
 
 namespace quorate::wire {
 
-class CodecWorkspace {
+class CompressionWorkspace {
  public:
   // The pool frees a workspace that is larger than kBytesMax, or that would take the pool above kIdleBytesMax.
   static constexpr size_t kBytesMax = 8u << 20;
   static constexpr size_t kIdleBytesMax = 16u << 20;
 
   struct ReturnToPool {
-    void operator()(CodecWorkspace* used) const;
+    void operator()(CompressionWorkspace* used) const;
   };
-  using Loan = std::unique_ptr<CodecWorkspace, ReturnToPool>;
+  using Loan = std::unique_ptr<CompressionWorkspace, ReturnToPool>;
 
   static Loan Borrow();
   // The size of all workspaces that are waiting in the pool.
   static size_t IdleBytes();
 
-  CodecWorkspace() = default;
-  ~CodecWorkspace();
-  CodecWorkspace(const CodecWorkspace&) = delete;
-  CodecWorkspace& operator=(const CodecWorkspace&) = delete;
+  CompressionWorkspace() = default;
+  ~CompressionWorkspace();
+  CompressionWorkspace(const CompressionWorkspace&) = delete;
+  CompressionWorkspace& operator=(const CompressionWorkspace&) = delete;
 
   // The buffer still holds the bytes of earlier calls.
   std::string& buffer() { return buffer_; }
@@ -52,10 +52,10 @@ class CodecWorkspace {
   std::string buffer_;
   ZSTD_CCtx_s* zstd_compressor_ = nullptr;
   ZSTD_DCtx_s* zstd_decompressor_ = nullptr;
-  std::optional<int> zstd_window_;       // the window of every frame that zstd_decompressor_ has read, if they agree
-  CodecWorkspace* next_idle_ = nullptr;  // links the pool's list, so that returning a workspace allocates nothing
+  std::optional<int> zstd_window_;  // the window of every frame that zstd_decompressor_ has read, if they agree
+  CompressionWorkspace* next_idle_ = nullptr;  // links the pool's list, so that returning a workspace allocates nothing
 };
 
 }  // namespace quorate::wire
 
-#endif  // QUORATE_WIRE_CODEC_WORKSPACE_H_
+#endif  // QUORATE_WIRE_COMPRESSION_WORKSPACE_H_
