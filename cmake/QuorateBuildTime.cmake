@@ -18,7 +18,7 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND memory_mib 
   add_compile_options(${QUORATE_COMPILER_HEAP})
 endif()
 
-# gold, which comes with binutils, links in a third of the time.
+# The gold linker, which comes with binutils, takes a third of the default linker's time.
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld" AND NOT QUORATE_SANITIZE)
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=gold QUORATE_HAS_GOLD)
@@ -63,9 +63,9 @@ set(QUORATE_COMMON_HEADERS <algorithm> <atomic> <condition_variable> <cstdint> <
   <absl/strings/str_format.h> <absl/strings/str_join.h> <absl/strings/str_split.h> <absl/time/time.h> <absl/types/span.h>)
 quorate_precompile(quorate_common_headers ${QUORATE_COMMON_HEADERS})
 
-# quorate_optimize_lightly compiles targets without hot paths at -O1, which takes a third less time than -O2. These
-# targets need their own precompiled headers. The reason is that gcc silently takes most optimiser options from the
-# precompiled headers, and not from the command line.
+# quorate_optimize_lightly is for targets that have no hot paths. It compiles them at -O1, which takes a third less time
+# than -O2. These targets need their own precompiled headers. The reason is that gcc silently takes most optimiser
+# options from the precompiled headers, and not from the command line.
 quorate_precompile(quorate_cold_headers ${QUORATE_COMMON_HEADERS})
 if(QUORATE_PRECOMPILE)
   target_compile_options(quorate_cold_headers PRIVATE $<$<CONFIG:Release>:-O1>)

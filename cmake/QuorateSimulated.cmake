@@ -1,11 +1,11 @@
 # Compiles modules of lib/ (called "rooms" here) a second time, for the simulator. The second build enables the hooks in
 # lib/base/simulation.h, such as QUORATE_MARK and QUORATE_BUGGIFY. It also contains seeded bugs: deliberate bugs that
-# the patches in tests/mutants put into a copy of the sources. No program links both builds of a module.
+# the patches in tests/mutants put into a copy of the sources. No program links both builds of a file.
 #
 #   quorate_simulated(quorate_journal_simulated ROOMS journal DEPENDS quorate::base quorate::wire)
 #
-# For a module listed under PARTS_OF, only its SEEDED_SOURCES are built again. The program links the module's other
-# files from the normal build.
+# For a module listed under PARTS_OF, only the files in its SEEDED_SOURCES (see QuorateRoom.cmake) are built again. The
+# program links the module's other files from the normal build.
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(QUORATE_MUTANTS_DIR ${PROJECT_SOURCE_DIR}/tests/mutants)

@@ -11,7 +11,7 @@ foreach(package IN LISTS CPACK_PACKAGE_FILES)
   file(READ ${tree}/DEBIAN/control control)
   string(REGEX REPLACE "Installed-Size: [0-9]+" "Installed-Size: ${kibibytes}" control "${control}")
   file(WRITE ${tree}/DEBIAN/control "${control}")
-  # These two directories get their modes from the umask, which may be strict.
+  # Set the modes of these two directories explicitly. Otherwise they depend on the umask, which may be too strict.
   file(CHMOD ${tree} ${tree}/DEBIAN
     PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
   execute_process(COMMAND dpkg-deb --root-owner-group -Zgzip --build ${tree} ${package}

@@ -1,8 +1,8 @@
 // File: quorate/broker_versions.h
 //
-// Lists the Kafka APIs and versions that each broker of a cluster advertises. The call is also the quickest way to
-// check that a broker accepts client requests. The command `quorate broker-api-versions` prints the same list
-// (docs/manual/cli.md).
+// Lists the Kafka APIs and versions that each broker of a cluster advertises. DescribeBrokerVersions is also the
+// quickest way to check that a broker accepts client requests. The command `quorate broker-api-versions` prints the
+// same list (docs/manual/cli.md).
 //
 //   const auto brokers = DescribeBrokerVersions({{"", "localhost", 9092}}, absl::Seconds(15));
 //

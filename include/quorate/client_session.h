@@ -3,7 +3,7 @@
 // With a client session, a proposal is applied only once, even if the client sends it several times (Raft thesis,
 // section 6.3).
 //
-//   const SessionId session = *OpenSessionAndWait(*node);                  // quorate/blocking.h; once
+//   const SessionId session = *OpenSessionAndWait(*node);                   // open it once; see quorate/blocking.h
 //   Proposal proposal{.records = {"+1"}, .id = ProposalId{session, n, n}};  // n = 0, 1, 2 …, one at a time
 //   // Propose it, on whichever node leads, until the outcome is known.
 //

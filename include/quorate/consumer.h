@@ -34,9 +34,10 @@
 // Only records below the high watermark are returned, so a record that was read is never rolled back. Records arrive
 // decompressed, and point into memory that the enclosing FetchedRecords object owns.
 //
-// All methods are thread-safe. Each callback runs exactly once, with no lock held. Callbacks run on the node's apply
-// thread, which is the thread that the node uses for all application code. Once the node is shut down, every callback
-// has run, and later calls fail with kShuttingDown. The consumer and the records that it returned may outlive the node.
+// All methods are thread-safe. Each `done` callback runs exactly once, with no lock held. These callbacks run on the
+// node's apply thread, which is the thread that the node uses for all application code. Once the node is shut down,
+// every callback has run, and later calls fail with kShuttingDown. The consumer and the records that it returned may
+// outlive the node.
 #ifndef QUORATE_CONSUMER_H_
 #define QUORATE_CONSUMER_H_
 
@@ -109,7 +110,7 @@ using Positions = std::vector<std::pair<TopicPartition, Offset>>;
 // The policy for a position that is out of range, for example because retention has deleted its record.
 enum class OffsetReset : uint8_t { kBeginning, kEnd, kError };
 
-// The names in comments are those of Kafka's consumer.
+// The comments name the equivalent settings of Kafka's consumer.
 struct ConsumerOptions {
   bool read_committed = false;  // isolation.level: hide records of open and aborted transactions
   // auto.offset.reset, for Poll. The default resumes at the oldest record that still exists.
@@ -211,8 +212,8 @@ class Consumer {
   // transaction, put the result into TransactionOffsets::member (producer.h).
   [[nodiscard]] virtual GroupMembership CurrentMembership() const { return {}; }
 
-  // Poll returns no records of a paused partition until Resume, Assign or a rebalance. The partition keeps its
-  // position.
+  // Poll returns no records of a paused partition. Resume, Assign or a rebalance ends the pause. The partition keeps
+  // its position.
   virtual absl::Status Pause(const std::vector<TopicPartition>& /*partitions*/) { return Unimplemented(); }
   virtual absl::Status Resume(const std::vector<TopicPartition>& /*partitions*/) { return Unimplemented(); }
   // Makes a waiting Poll return at once without records. If no Poll is waiting, the next Poll returns at once.

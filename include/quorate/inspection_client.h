@@ -59,8 +59,8 @@ class InspectionClient {
   static absl::StatusOr<std::unique_ptr<InspectionClient>> Create(InspectionClientOptions options);
   virtual ~InspectionClient() = default;
 
-  // Returns the cluster id as the operator typed it (quorate/cluster_name.h). This call also works if
-  // InspectionClientOptions::servers names controllers.
+  // Returns the cluster id as the operator typed it (quorate/cluster_name.h). This call also works if the endpoints in
+  // InspectionClientOptions::servers are controllers.
   virtual absl::StatusOr<std::string> ClusterName() = 0;
   // Describes the log directories of `brokers`, or of all unfenced brokers if `brokers` is nullopt. Fails with
   // INVALID_REQUEST if a broker doesn't exist. If a broker is unreachable, only its own result carries the error.

@@ -19,7 +19,7 @@ namespace quorate {
 // Normally returns options.metadata_dir(), which is metadata.log.dir or, by default, the first entry of log.dirs. The
 // function changes nothing and takes no lock.
 //
-// That directory may have no metadata log, while another directory in log.dirs has one. The result then depends on
+// If options.metadata_dir() has no metadata log but another directory in log.dirs has one, the result depends on
 // metadata.log.dir:
 // * If it isn't set, the function returns the directory that has the log. It fails if several directories have a log.
 // * If it is set, the function still returns metadata.log.dir, and the node fetches the log from the voters. But the

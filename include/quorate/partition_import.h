@@ -1,8 +1,8 @@
 // File: quorate/partition_import.h
 //
 // Imports a partition's records from a Kafka broker's directory, while both that broker and this node are stopped.
-// `quorate storage import-partition` (docs/manual/cli.md) calls it. ExportPartition, below, copies a partition to
-// Kafka.
+// `quorate storage import-partition` (docs/manual/cli.md) calls ImportPartition. ExportPartition, below, copies a
+// partition to Kafka.
 //
 //   PartitionImport import;
 //   import.directory = "/var/lib/kafka/orders-0";

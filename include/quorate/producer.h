@@ -80,8 +80,8 @@ struct TransactionOffsets {
   std::vector<std::pair<TopicPartition, Offset>> positions = {};  // the next offset to read
   // The result of Consumer::CurrentMembership, taken after the Poll that returned the input records. If the group has
   // rebalanced since then, the transaction is aborted. If you leave this field unset, that check is skipped, and an
-  // outdated producer is fenced only when a newer producer uses the same transactional id. In that case, give the same
-  // transactional id to all producers that process the same input partition.
+  // outdated producer is fenced only when a newer producer uses the same transactional id. So if you leave it unset,
+  // give the same transactional id to all producers that process the same input partition.
   GroupMembership member = {};
 };
 
@@ -116,8 +116,9 @@ class Producer {
 
   // Copies the record. `done` may be null. A later record may be stored even if this one is refused with kOverloaded.
   //
-  // Send blocks in only one case. Each refused record queues a callback, and this queue grows while the apply thread is
-  // busy. Once thousands of callbacks are queued, each further refusal blocks the caller for up to a millisecond.
+  // Send blocks only when refusals pile up. Each refused record queues a callback, and this queue grows while the apply
+  // thread is busy. Once thousands of callbacks are queued, each further refusal blocks the caller for up to a
+  // millisecond.
   virtual void Send(const ProducerRecord& record, Done done) = 0;
 
   // Blocks until the callbacks of all earlier records have run, and returns OK even if some records failed. Returns

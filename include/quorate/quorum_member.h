@@ -14,7 +14,8 @@
 // An application that needs a different storage, transport or executor must build the QuorumNode itself
 // (docs/manual/embedding-a-quorum.md).
 //
-// Link quorate::service. If you call only OpenTcp, quorate::member is enough. Thread-safe.
+// Link against the CMake target quorate::service. If you call only OpenTcp, the target quorate::member is enough.
+// QuorumMember is thread-safe.
 #ifndef QUORATE_QUORUM_MEMBER_H_
 #define QUORATE_QUORUM_MEMBER_H_
 
@@ -41,8 +42,8 @@ struct QuorumMemberOptions {
   // empty disk the old identity. The member would count as the same voter, although it has forgotten its votes and its
   // log. The quorum could then lose committed records.
   std::optional<DirectoryIdentity> format_if_empty = {};
-  // Members talk to each other over TCP, and fall back to gRPC for members of an earlier release. Without
-  // `listener.serve_tcp`, they use only gRPC.
+  // Members talk to each other over TCP, and fall back to gRPC for members of an earlier release. If
+  // `listener.serve_tcp` is false, they use only gRPC.
   GrpcListenerOptions listener = {};
   // Open fills in cluster_id and self from the directory. It also fills in initial_voters if you leave that list empty.
   QuorumOptions quorum = {};
@@ -55,7 +56,8 @@ struct QuorumMemberOptions {
   std::shared_ptr<LogSink> log_sink = {};                // used by every component whose options set no log sink
   // Like `attach`, but can add only RPC methods. With OpenTcp, use this callback instead of `attach`.
   std::function<absl::Status(QuorumNode* node, RpcServer* server)> attach_rpc = {};
-  // TLS for the port and for connections to other members. Without client_auth, every client is User:ANONYMOUS.
+  // TLS for the port and for connections to other members. If `tls->client_auth` is kNone, every client has the
+  // principal User:ANONYMOUS.
   std::optional<TlsOptions> tls = {};
   PeerAuthorizer authorize_peer = {};  // if null, every peer that reaches the port is allowed
 };

@@ -34,7 +34,7 @@ absl::string_view ToString(SaslMechanism mechanism);    // "SCRAM-SHA-512"
 absl::string_view ToString(SecurityProtocol protocol);  // "SASL_SSL"
 std::optional<SaslMechanism> ParseSaslMechanism(absl::string_view name);
 
-// A client's login. Its principal is "User:" followed by the name.
+// A client's login. The client's principal is "User:" followed by `username`.
 struct SaslOptions {
   SaslMechanism mechanism = SaslMechanism::kScramSha512;  // sasl.mechanism
   std::string username = {};                              // sasl.jaas.config
@@ -81,8 +81,8 @@ struct ListenerSecurity {
 };
 
 struct NodeSecurity {
-  // The key is the listener's name, in upper case. A broker also needs an entry for the controller listener, because it
-  // connects to that listener.
+  // The map's key is the listener's name, in upper case. A broker also needs an entry for the controller listener,
+  // because it connects to that listener.
   std::map<std::string, ListenerSecurity, std::less<>> listeners = {};
   AuthorizerOptions authorizer = {};
   // TLS for NodeOptions::http_listener. In server.properties, quorate.http.listener then begins with "https://".

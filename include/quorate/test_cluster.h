@@ -57,7 +57,7 @@ struct TestClusterOptions {
   SecurityProtocol security_protocol = SecurityProtocol::kPlaintext;
 };
 
-// The APIs whose requests can be made to fail. The numbers are Kafka's.
+// The APIs whose requests can be made to fail. The values are Kafka's API keys.
 enum class KafkaApi : int16_t {
   kProduce = 0,
   kFetch = 1,
@@ -116,10 +116,10 @@ class TestCluster {
 
   // The credentials of "admin", for an AdminClient.
   [[nodiscard]] virtual ClientSecurity client_security() const { return {}; }
-  // The same credentials as a file for Kafka's Java clients and tools, and for quorate's commands. Empty with
-  // PLAINTEXT.
+  // The path of a properties file with the credentials of "admin". The file is for Kafka's Java clients and tools, and
+  // for quorate's commands. The path is empty with PLAINTEXT.
   [[nodiscard]] virtual std::string client_properties_file() const { return ""; }
-  // The same credentials as a file with librdkafka's keys, as for `kcat -F`.
+  // The path of a file with the same credentials under librdkafka's property names, for example for `kcat -F`.
   [[nodiscard]] virtual std::string librdkafka_properties_file() const { return ""; }
   // Creates the principal "User:" + `name` without ACLs. Returns its SCRAM login or, with SSL, its certificate.
   virtual absl::StatusOr<ClientSecurity> AddUser(const std::string& /*name*/) { return Unimplemented(); }

@@ -1,7 +1,7 @@
 // File: quorate/tls.h
 //
-// The TLS settings of a listener or a client, and a small certificate authority for development and tests. The names in
-// comments are Kafka's keys.
+// The TLS settings of a listener or a client, and a small certificate authority for development and tests. The ssl.*
+// names in the comments are Kafka's configuration keys.
 //
 //   quorate::TlsOptions tls;
 //   tls.certificate_file = "node.crt";

@@ -1,7 +1,7 @@
 // File: base/buffer_pool.h
 //
 // Keeps large buffers for reuse, to avoid page faults. The allocator returns a freed large buffer to the system, so
-// each new one costs a page fault for every 4 KiB. The pool doesn't clear a buffer before reusing it.
+// each new buffer costs a page fault for every 4 KiB. The pool doesn't clear a buffer before reusing it.
 //
 // Thread-safe. Buffers may outlive their pool.
 #ifndef QUORATE_BASE_BUFFER_POOL_H_

@@ -42,8 +42,9 @@ inline BufferSlice CopyToSlice(absl::string_view bytes) {
   return {copy, *copy};
 }
 
-// A slice keeps its whole buffer alive, but memory limits count only the slice's size. So if `slices` use less than
-// half of their buffers' `buffer_bytes`, this function replaces them with copies. Slices in a file stay unchanged.
+// A slice keeps its whole buffer alive, but memory limits count only the slice's size. So this function replaces
+// `slices` with copies if they use less than half of their buffers. `buffer_bytes` is the total size of those buffers.
+// Slices in a file stay unchanged.
 inline void ReleaseSparseBuffers(uint64_t buffer_bytes, std::vector<BufferSlice>* slices) {
   if (SizeOf(*slices) >= buffer_bytes / 2) return;
   for (BufferSlice& slice : *slices) {

@@ -10,7 +10,7 @@
 // handle therefore counts the method calls in flight, and waits for them before it destroys the object.
 //
 //   HostHandle<Engine> engine(std::make_unique<Engine>(…));
-//   engine->Run();   // counted until it returns
+//   engine->Run();   // the handle counts this call as in flight until Run returns
 //
 // T must have two methods. `IsCalling()` returns whether the current thread is inside a callback. `Abandon()` waits for
 // the callbacks that are running on other threads. If the handle is destroyed inside a callback, it calls Abandon()

@@ -13,7 +13,7 @@
 namespace quorate::platform {
 namespace {
 
-// Some sandboxes refuse the system call for random bytes, but provide the device.
+// Some sandboxes refuse getrandom and getentropy, but provide /dev/urandom.
 bool ReadUrandom(uint64_t* value) {
   const int device = ::open("/dev/urandom", O_RDONLY | O_CLOEXEC);
   if (device < 0) return false;

@@ -37,8 +37,8 @@ class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
     virtual void Evict() = 0;
   };
 
-  // One response's share of a budget. Set changes the number of bytes that are counted, and the destructor releases
-  // them. Calls must come from one thread at a time.
+  // The bytes that one response counts against a budget. Set() changes their number, and the destructor releases them.
+  // Calls must come from one thread at a time.
   class Charge {
    public:
     // Counts nothing if `budget` is null.

@@ -28,7 +28,7 @@ namespace quorate {
 
 // Says what must change before a failed call can succeed.
 enum class RetryCondition : uint8_t {
-  kNone,              // the call itself must change
+  kNone,              // a retry can't succeed; the call itself must change
   kOtherNode,         // the caller must try another node, or the same node after an election
   kNeverThisNode,     // the caller must try another node; this node won't accept the call in this epoch
   kQueueSpace,        // a full queue must drain
@@ -103,7 +103,7 @@ constexpr RetryCondition RetryConditionOfKafkaError(int16_t error) {
     case kafka_errors::kRequestTimedOut:
       return RetryCondition::kLongerTimeout;
     case kafka_errors::kUnknownTopicOrPartition:
-    case kafka_errors::kUnsupportedVersion:  // the broker is too old to store records, but may be upgraded
+    case kafka_errors::kUnsupportedVersion:  // quorate.version is too low to store records, but may be raised
       return RetryCondition::kFreshMetadata;
     default:
       return RetryCondition::kNone;

@@ -75,7 +75,7 @@ class Strand {
   // Runs `first`, if it isn't null, and then the queued tasks.
   void Drain(const absl::FunctionRef<void()>* first);
   void RunTurn(absl::FunctionRef<void()> task);
-  // Continues running the strand, unless another thread has taken it over.
+  // Continues running the strand after a handover to `relief`. Does nothing if another thread has already taken over.
   void Resume();
 
   Executor* const relief_;
@@ -85,7 +85,7 @@ class Strand {
   std::mutex mutex_;
   std::vector<Task> queue_;          // guarded by mutex_
   bool running_ = false;             // guarded by mutex_; if true, a runner will check queue_ again
-  bool parked_ = false;              // guarded by mutex_; the strand waits for a new runner, which clears this flag
+  bool parked_ = false;              // guarded by mutex_; true from a handover until a new runner takes over
   std::condition_variable changed_;  // notified when parked_ is set, and when a task of RunAndWait has run
   std::vector<Task> round_;          // the tasks of the current round; a member, to reuse its memory
   std::atomic<std::thread::id> runner_{};

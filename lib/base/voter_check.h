@@ -28,7 +28,8 @@ namespace quorate {
 // Whether `host` is a wildcard address: "0.0.0.0" or "::", in any spelling. A server can bind to such an address, but a
 // connection to it reaches the caller's own machine.
 bool IsAnyAddress(absl::string_view host);
-// Whether a connection reaches the caller's own machine: `host` is a wildcard address, or a loopback name or address.
+// Whether `host` is a wildcard address, or a loopback name or address. A connection to such a host reaches the caller's
+// own machine.
 bool IsOwnMachine(absl::string_view host);
 
 // Checks an address that other nodes connect to. An example finding is "has an endpoint without a host".

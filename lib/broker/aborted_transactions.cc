@@ -45,7 +45,7 @@ std::map<Offset, BufferSlice> MarkersByOffset(const partition::Replica& replica,
 }
 
 // A hole is a damaged range of the log that was skipped when the producer state was built. A transaction that was open
-// at the start of a hole is presumed to be aborted inside the hole. Its real outcome is unknown.
+// at the start of a hole is treated as if its abort marker lay inside the hole. Its real outcome is unknown.
 bool IsInHole(const partition::Replica& replica, Offset offset) {
   return std::ranges::any_of(replica.producers().holes(), [offset](const partition::Producers::Hole& hole) {
     return hole.begin <= offset && offset < hole.end;
@@ -69,8 +69,8 @@ AbortedInResponse::AbortedInResponse(const std::vector<BufferSlice>& slices) {
     end_ = Offset(header.next_offset());
     if (!header.is_transactional()) continue;
     batches_.push_back(ToInfo(header, walk));
-    // ToInfo returns kEmptied in two cases: the marker's record was removed, or the record can't be read. A positive
-    // records_count rules out the first case.
+    // ToInfo returns kEmptied in two cases: compaction has removed the marker's record, or the record can't be read. A
+    // positive records_count rules out the first case.
     if (batches_.back().marker == partition::Marker::kEmptied && header.records_count > 0) is_readable_ = false;
   }
   if (bytes != SizeOf(slices)) is_readable_ = false;

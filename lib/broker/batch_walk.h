@@ -49,11 +49,12 @@ class BatchWalk {
 
 partition::BatchInfo ToInfo(const wire::BatchHeader& header);
 // Like the overload above, but also reads whether a control batch commits or aborts. If the batch can't be read from
-// its file, the marker is reported as Marker::kEmptied. The read can't fail within WalkLog, whose batches are in
-// memory.
+// its file, the result has Marker::kEmptied, as if compaction had removed the transaction marker. The read can't fail
+// within WalkLog, whose batches are in memory.
 partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk);
 
-// Truncates the slices before the first batch that begins at or above `limit`, or whose header can't be read.
+// Finds the first batch that begins at or above `limit`, or whose header can't be read. Drops that batch and all later
+// batches from `slices`.
 void TruncateAt(Offset limit, std::vector<BufferSlice>* slices);
 // Like TruncateAt, but also recompresses the LZ4 frames that Kafka's Java client rejects. Logs written by release 0.2.0
 // may hold such frames. Recompression may change the result's size a little.

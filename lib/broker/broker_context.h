@@ -48,8 +48,9 @@ class PeerContact {
   bool SetDiskHangs(bool hangs) { return disk_hangs_.exchange(hangs, std::memory_order_relaxed) != hangs; }
   [[nodiscard]] bool disk_hangs() const { return disk_hangs_.load(std::memory_order_relaxed); }
 
-  // Sets whether this broker's disk hangs while another broker is healthy. The other brokers have then probably taken
-  // over this broker's partitions. This broker may never learn of that, because its metadata log may hang too.
+  // Sets whether this broker redirects its clients to other brokers. It does so while its own disk hangs and another
+  // broker is healthy. The other brokers have then probably taken over this broker's partitions. This broker may never
+  // learn of the takeover, because its metadata log may hang too.
   void SetRedirectsClients(bool redirects) { redirects_clients_.store(redirects, std::memory_order_relaxed); }
   [[nodiscard]] bool redirects_clients() const { return redirects_clients_.load(std::memory_order_relaxed); }
 
@@ -173,7 +174,8 @@ struct BrokerContext {
 };
 
 // A scope guard that tells the node to stop if an invariant breaks while the guard exists. Use it in code that runs
-// outside any strand. Code on a strand needs no guard, because the strand's owner checks for broken invariants.
+// outside any strand (serial executor). Code on a strand needs no guard, because the strand's owner checks for broken
+// invariants.
 class InvariantWatch {
  public:
   InvariantWatch(BrokerContext* context, absl::string_view where) : context_(context), where_(where) {}

@@ -83,9 +83,9 @@ void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal:
 // Expires the partition's idle producers.
 //
 // As a side effect, Partition::Do opens the log. If the partition has only one replica, opening also raises the high
-// watermark to the log end offset, so that retention can proceed. Check() relies on this side effect. It skips
-// RaiseSoleWatermark whenever a Partition object exists, although a rejected request can create that object without
-// opening the log.
+// watermark to the log end offset, so that retention can proceed. Check() relies on this side effect, because it skips
+// RaiseSoleWatermark whenever a Partition object exists. The log may still be unopened then, because a rejected request
+// can create the object without opening the log.
 void Housekeeping::ForgetProducers(Partition* partition, const partition::Settings& settings) {
   partition->Do(
       [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),

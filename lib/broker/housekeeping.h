@@ -56,7 +56,9 @@ class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
   std::atomic<bool> stopped_{false};
   std::atomic<int64_t> compactions_{0};  // the number of compactions that are queued or running
   std::atomic<bool> keeps_lease_{false};
-  Instant compacted_at_;  // the time of the last compaction pass; needs no lock, because passes never overlap
+  // The start of the current log.cleaner.backoff.ms interval. It needs no lock, because calls of CheckCompacted and
+  // CompactAll never overlap.
+  Instant compacted_at_;
 };
 
 }  // namespace quorate::broker

@@ -34,8 +34,8 @@ namespace {
 
 // Confirms with the quorum that this broker still leads a partition. A leader that was paused or cut off may have been
 // deposed without knowing it. It could then return a false error, such as OFFSET_OUT_OF_RANGE for an offset that the
-// new leader has. Some errors make clients give up or reset their position, so the broker confirms its leadership
-// before it returns such an error.
+// new leader has. The broker therefore confirms its leadership before it returns an error that makes clients give up or
+// reset their position.
 //
 // The MetadataLease can't replace this check. The lease only proves that the broker's metadata were current a few
 // seconds ago, and the controller may have elected a new leader since then.

@@ -1,10 +1,11 @@
 // File: broker/oversized_batches.h
 //
 // Remembers the sizes of a partition's batches that were read from the disk, but didn't fit into a fetch response.
-// Without the sizes, every fetch would read and discard the same batches again, until each batch had its turn as the
-// first one of a response.
+// Only the first batch of a response may exceed the fetch's size limit. Without the remembered sizes, every fetch would
+// read and discard the same oversized batch again, until that batch came first in a response.
 //
-// A size is only a hint. If the log changes, a wrong size delays the batch until it is the first one of a response.
+// A remembered size is only a hint, and may be wrong after the log changes. At worst, a wrong size delays the batch
+// until it comes first in a response.
 //
 // Not thread-safe.
 #ifndef QUORATE_BROKER_OVERSIZED_BATCHES_H_

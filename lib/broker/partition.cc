@@ -148,7 +148,7 @@ void Partition::ResumeFetching() {
 void Partition::CarryOut() {
   StopIfBroken();
   log_start_.store(replica_.start().value(), std::memory_order_relaxed);
-  // If a callback calls this Partition again, that call is queued. So effects_ doesn't change during these loops.
+  // If a callback calls this Partition again, the strand queues that call. So effects_ is stable during these loops.
   for (const partition::LogChange& change : effects_.log) CarryOutChange(change);
   StoreNow();
   for (const partition::Finished& finished : effects_.finished) {
@@ -351,8 +351,8 @@ void Partition::StoreNow() {
   if (to_store_.empty()) return;
   std::vector<BufferSlice> batches = std::exchange(to_store_, {});
   const Offset end = to_store_end_;
-  // The written batches must end at the state machine's log end offset. One batch more or less would shift all later
-  // offsets.
+  // The written batches must end at the log end offset that `replica_` holds in memory. An extra or missing batch would
+  // shift all later offsets.
   QUORATE_INVARIANT(end == replica_.end(), "writes_up_to=", end.value(), " log_end=", replica_.end().value());
   const size_t size = SizeOf(batches);
   QUORATE_INVARIANT(size > 0 && replica_.open(), "size=", size, " open=", replica_.open());

@@ -190,8 +190,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   Offset stored_end_;  // the end offset of the batches passed to the journal
   int failures_ = 0;   // log failures since the last successful append
   int open_retries_ = 0;
-  Instant report_failure_at_;  // the earliest time for the next replica_failed line
-  Instant report_damage_at_;   // the earliest time for the next replica_damaged line
+  Instant report_failure_at_;  // the earliest time for the next replica_failed log line
+  Instant report_damage_at_;   // the earliest time for the next replica_damaged log line
   State state_ = State::kUnopened;
   bool closed_ = false;
   // Incremented after each failure, so that the callbacks of earlier journal calls are ignored.

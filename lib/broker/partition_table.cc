@@ -324,9 +324,10 @@ bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& in
          !context_->journal->Has({id.topic.value(), id.partition});
 }
 
-// After a start, the broker must not lead until the image shows the broker's new registration (K-R6). While the broker
-// replays the metadata log, an old image may name it as the leader in an outdated leader epoch. The ISR may have grown
-// since that image. If the broker acted as the leader, it could acknowledge writes that the newer ISR members lack.
+// After a start, the broker must not lead until the image shows the broker's new registration (rule K-R6 in
+// docs/internals/rules.md). While the broker replays the metadata log, an old image may name it as the leader in an
+// outdated leader epoch. The ISR may have grown since that image. If the broker acted as the leader, it could
+// acknowledge writes that the newer ISR members lack.
 //
 // The partition's own log can't always reveal that an epoch is outdated. The log lists only the leader epochs in which
 // the partition was open, and the partition may have been dormant in the newer epochs.
@@ -391,11 +392,11 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
       to_update_.insert(to_update_.end(), removed_.begin(), removed_.end());
     }
     std::vector<TopicId> deleted = delta.topics_transient;
-    // Drop deleted topics from names_ at once: a new topic may have the name already.
+    // Drop deleted topics from names_ at once, because a new topic may already use the same name.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
       // The deleted topic's logs must be removed. The table normally finds them through this broker's assignments in
-      // the old image, but a stray has no assignment. So RemoveStoredOf searches the journal for the topic's logs as
-      // long as strays may exist. That is the case until stored_names_ is cleared.
+      // the old image, but a stray has no assignment. Strays may exist until stored_names_ is cleared. So until then,
+      // RemoveStoredOf searches the journal for the topic's logs.
       if (!stored_names_.empty()) {
         deleted.push_back(gone.id);
       } else if (stored_topics_.contains(gone.id)) {
@@ -505,7 +506,8 @@ bool PartitionTable::UpdateSome() {
   return true;
 }
 
-// Moves partitions that a metadata change has affected from `affected_` to the queue to_update_.
+// Moves partitions from `affected_` to the queue to_update_. `affected_` holds the partitions that metadata changes
+// have affected.
 //
 // The function keeps that queue short, so that an urgent update, such as a leader change, doesn't wait behind many
 // others. The backlog stays in `affected_`, which returns the most urgent partitions first.
@@ -559,7 +561,7 @@ void PartitionTable::Update(const PartitionId& id) {
     }
   }
   // The eligible leader replicas (ELR) have left the ISR, but the controller may still elect them. That is safe only if
-  // the high watermark stands still while the ISR is smaller than min.insync.replicas.
+  // the high watermark doesn't advance while the ISR is smaller than min.insync.replicas.
   //
   // Suppose that min.insync.replicas has just been raised. A leader that still used the old value could commit records
   // that the ELR lack, and electing an ELR member would lose those records. So apply the topic's settings first.

@@ -8,10 +8,10 @@
 // may come from a client, from a follower, or from the leader (wakeups.h). But a replicated partition that already has
 // a log on this broker is opened without a request, because its log must be kept in sync with the other replicas.
 //
-// After a metadata change, a background task opens such partitions and removes deleted partitions, a few at a time.
-// Lookups reflect the newest metadata at once, even if that task is still running.
+// After a metadata change, a background task opens these replicated partitions and removes deleted partitions, a few
+// at a time. Lookups reflect the newest metadata at once, even if that task is still running.
 //
-// Thread-safe. Partitions are called without the lock held.
+// Thread-safe. The table doesn't hold its lock while it calls a Partition.
 #ifndef QUORATE_BROKER_PARTITION_TABLE_H_
 #define QUORATE_BROKER_PARTITION_TABLE_H_
 
@@ -48,8 +48,8 @@ namespace quorate::broker {
 //
 // A proposal is a request to the controller for a new ISR. A partition may wake (be opened) while its proposal is in
 // flight. The controller may already have accepted the proposal, so the high watermark must wait for the proposed
-// members (K-R22). To tell a waking partition who these members are, this class keeps each proposal until newer
-// metadata supersede it.
+// members (rule K-R22 in docs/internals/rules.md). To tell a waking partition who these members are, this class keeps
+// each proposal until newer metadata supersede it.
 //
 // Not thread-safe. PartitionTable calls this class with the table's mutex held. The same mutex is held when a Partition
 // is created.
@@ -63,7 +63,7 @@ class DormantIsrs {
 
   explicit DormantIsrs(NodeId self) : self_(self) {}
 
-  // Queues a partition whose ISR may lack an active broker.
+  // Queues a partition for Take, because an active replica may be missing from its ISR.
   void Add(const PartitionId& id) { due_.push_back(id); }
   [[nodiscard]] bool has_due() const { return !due_.empty(); }
   // Examines queued partitions, and returns their proposals. `checks` limits the number of partitions examined. Each
@@ -156,8 +156,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // claimed partition can't be opened until ReleaseStrays, even if it is assigned to this broker again.
   [[nodiscard]] bool ClaimStray(const journal::PartitionKey& key);
   // Releases the partitions that ClaimStray claimed. Set `are_set_aside` if their logs have been moved. Until the logs
-  // are moved, the table doesn't open a new topic with the same name as a stray's topic. Both topics would use the same
-  // directories.
+  // are moved, the table doesn't open a new topic with the same name as a stray's topic. Otherwise both topics would
+  // use the same directories.
   void ReleaseStrays(bool are_set_aside);
 
   // Whether a reassignment has removed this broker's replica, but the replica's log still exists (lifecycle/strays.h).
@@ -244,7 +244,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // Replicas that a reassignment has removed, but whose logs still exist. They have no Partition object.
   absl::btree_set<PartitionId> removed_ QUORATE_GUARDED_BY(mutex_);
   // stored_names_ maps a topic name to its ids in stored_topics_. It is cleared once the strays are set aside.
-  // seen_deleted_ holds the stored topics that this broker has seen deleted in the metadata.
+  // seen_deleted_ holds the stored topics whose deletion this broker has seen in the metadata.
   absl::flat_hash_map<std::string, absl::flat_hash_set<TopicId>> stored_names_ QUORATE_GUARDED_BY(mutex_);
   absl::flat_hash_set<TopicId> seen_deleted_ QUORATE_GUARDED_BY(mutex_);
   absl::btree_set<PartitionId> claimed_strays_ QUORATE_GUARDED_BY(mutex_);

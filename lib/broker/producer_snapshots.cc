@@ -81,7 +81,7 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
         [this](journal::OffsetRange damaged) { OnDamage(damaged); });
   }
 
-  // Skips the damaged range. The replica deals with the damage once it is open.
+  // Skips the damaged range. The replica deals with the damage after the log has been opened.
   void OnDamage(journal::OffsetRange damaged) {
     log_.producers.OnHole(std::max({damaged.begin, next_, log_.start}), std::min(damaged.end, log_.end));
     unseen_.clear();
@@ -109,8 +109,8 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
 
   // Ends each transaction that is open in the snapshot but has no batch left in the log. Retention or compaction may
   // have removed the transaction's batches and its commit or abort marker. Without this function, such a transaction
-  // would stay open for ever. The function treats it as committed. An abort would have the same effect, because the
-  // transaction has no records left.
+  // would stay open for ever. The function treats the transaction as committed. An abort would have the same effect,
+  // because the transaction has no records left.
   void EndVanishedTransactions() {
     Offset from = snapshot_offset_;
     for (const auto& [id, producer] : unseen_) from = std::min(from, producer.transaction);

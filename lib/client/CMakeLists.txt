@@ -12,5 +12,6 @@ quorate_room(client
           admin/reassignments.cc admin/security.cc admin/transactions.cc
   DEPENDS quorate::client_core quorate::requests)
 quorate_optimize_lightly(quorate_client)
-# Applications written for releases 0.1 and 0.2 get AdminClient by linking quorate::requests. This keeps them working.
+# Applications written for releases 0.1 and 0.2 get AdminClient by linking quorate::requests. The next line keeps
+# them working.
 target_link_libraries(quorate_requests INTERFACE quorate::client)

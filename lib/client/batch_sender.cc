@@ -55,9 +55,9 @@ class OutgoingBatch {
 
   // Returns the encoded batch for one attempt. No record can be added afterwards.
   std::shared_ptr<std::string> Encode(const ProducerStamp& stamp);
-  // Divides the records into new batches of about `size` bytes. If there are at least two records, the result has at
-  // least two batches, even if all records would fit in `size`. This batch can't be used afterwards. If its
-  // records can't be decompressed, the result is empty and this batch stays whole.
+  // Moves the records into new batches of about `size` bytes, after which this batch can't be used. If there are at
+  // least two records, the result has at least two batches, even if all records would fit in `size`. If the records
+  // can't be decompressed, the result is empty and this batch keeps them.
   std::vector<std::shared_ptr<OutgoingBatch>> Split(size_t size);
   // The records' callbacks, in their order.
   std::vector<Producer::Done>& callbacks() { return done_; }
@@ -133,7 +133,7 @@ struct BatchSender::Partition {
   // number. If the copy is outdated, the callback is about an earlier batch, and is ignored.
   uint64_t turn = 0;
   ProducerStamp stamp;         // the producer id, epoch and sequence number for the next batch
-  size_t batch_bytes_max = 0;  // halved when the topic refuses a batch as too large
+  size_t batch_bytes_max = 0;  // halved when the leader refuses a batch as too large
 };
 
 namespace {
@@ -394,7 +394,8 @@ void BatchSender::Split(const Turn& turn, bool is_too_large) {
           std::max<size_t>(std::min(partition.batch_bytes_max, batch->size()) / 2, kBatchBytesMin);
     }
     std::vector<BatchPtr> parts = batch->Split(partition.batch_bytes_max);
-    if (parts.empty()) parts = {batch};  // the codec has no memory now, so try again after the next refusal
+    // The split fails if decompression runs out of memory. Resend the whole batch, and split it at the next refusal.
+    if (parts.empty()) parts = {batch};
     partition.waiting.insert(partition.waiting.begin(), parts.begin(), parts.end());
     next = StartNextLocked(turn.partition);
   }

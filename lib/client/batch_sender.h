@@ -5,8 +5,8 @@
 // next batch. There is no linger.ms.
 //
 // A retry carries the same producer id, epoch and sequence, so that the leader can detect duplicates. If a batch fails
-// with an unknown outcome, the producer bumps the partition's epoch and restarts the sequence at 0 (KIP-360). The
-// producer does the same if the leader rejects a batch's sequence or epoch.
+// with an unknown outcome, the producer bumps its producer epoch for that partition and restarts the sequence at 0
+// (KIP-360). The producer does the same if the leader rejects a batch's sequence or epoch.
 //
 // If a partition has no batch in flight, the thread that appends a record also compresses and sends the batch. Batches
 // that had to wait are compressed and sent by the node's worker thread. The previous batch's response callback doesn't
@@ -139,7 +139,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<PartitionPtr> partitions_ QUORATE_GUARDED_BY(mutex_);
   int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;  // given to each partition that has no producer id yet
-  int16_t first_epoch_ QUORATE_GUARDED_BY(mutex_) = 0;   // the initial epoch of each partition
+  int16_t first_epoch_ QUORATE_GUARDED_BY(mutex_) = 0;   // each partition's initial producer epoch
   bool requests_id_ QUORATE_GUARDED_BY(mutex_) = false;  // an InitProducerId request is in flight
   std::vector<Turn> waiting_for_id_ QUORATE_GUARDED_BY(mutex_);
   Instant watched_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();  // the deadline for which a timer is set

@@ -39,7 +39,7 @@ constexpr size_t kWaitingCallsMax = 1024;
 // A liveness check can take several attempts, because a dying process may still accept and reset connections. The check
 // ends as soon as the client connects or the peer refuses the connection.
 //
-// The client retries quickly during this first part of a liveness check. Afterwards it uses the normal backoff.
+// The client retries quickly for this long at the start of a liveness check. Afterwards it uses the normal backoff.
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
 // The client gives up a liveness check after this time.
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);

@@ -88,8 +88,8 @@ class ClientConnection {
   virtual ~ClientConnection() = default;  // call Stop first
   virtual void Call(ClientCall call) = 0;
   // Connects after the delay, unless already connected. A connection is useful even without calls, because it breaks
-  // when the broker dies and so reveals the failure. Unlike CheckAlive, this method ignores a refusal by a broker that
-  // may still be starting. It runs `on_gone` only for a broker that is already considered down.
+  // when the broker dies and so reveals the failure. If the broker refuses the connection, `on_gone` runs only if the
+  // broker is already considered down. Any other broker may still be starting, so this method ignores its refusal.
   virtual void Connect(absl::Duration after) = 0;
   // Checks whether the broker is up by connecting to it, unless already connected. `on_gone` runs if the broker refuses
   // the connection.

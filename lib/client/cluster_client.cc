@@ -335,10 +335,12 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
     return KafkaStatus(wire::kNotCoordinator, "a coordinator moved during the listing");
   };
   for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
-    // Query every broker, even if it seems to lead no partition. The bootstrap server's metadata may be out of date.
+    // Query every broker, even if it seems to lead no partition of `topic`, because the bootstrap server's metadata may
+    // be out of date.
     //
     // Give each broker only a part of the timeout. If a broker hangs, its partitions soon get new leaders, but the
-    // broker stays in the metadata until the controller fences it. Waiting for it could use up the whole timeout.
+    // broker stays in the metadata until the controller fences it. Waiting for that broker could use up the whole
+    // timeout.
     const bool may_lead = MayLead(*before, id);
     Server limited = broker;
     const absl::Duration share = may_lead ? timeout_ / 3 : std::min(timeout_ / 3, kFirstProbeMax);

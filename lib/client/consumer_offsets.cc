@@ -90,7 +90,7 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall<Requ
   LocalNode::Done<Response> done_;
 };
 
-// Maps each topic to the places where its partitions appear in a list. For example, the list [a-7, b-5, a-9] gives
+// Maps each topic to the indexes at which its partitions appear in a list. For example, the list [a-7, b-5, a-9] gives
 // {a: [0, 2], b: [1]}.
 using IndexesByTopic = std::map<std::string, std::vector<size_t>>;
 

@@ -46,8 +46,8 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
   void AfterCommits(Task task);
   [[nodiscard]] bool IsCommitting();
   void Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done);
-  // Drops failed commits from the queue without sending them. Call PendingCalls::Close first: it fails all commits that
-  // Commit() has queued.
+  // Call PendingCalls::Close first, which fails all commits that Commit() has queued. This method then drops those
+  // commits from the queue without sending them.
   void Close() { StartNextCommit(); }
 
  private:

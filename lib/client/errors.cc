@@ -41,7 +41,7 @@ absl::string_view Explanation(wire::ErrorCode error) {
     case wire::kRequestTimedOut:
       return "the request timed out at the server";
     case wire::kKafkaStorageError:
-      return "the broker's disk has failed, is full or hangs";
+      return "the broker's disk has failed, is full or isn't responding";
     case wire::kPolicyViolation:
       return "the topic's configuration forbids the request";
     case wire::kCoordinatorLoadInProgress:

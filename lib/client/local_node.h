@@ -77,7 +77,8 @@ class LocalNode {
   virtual void Post(Task task) = 0;
   virtual void PostAt(Instant when, Task task) = 0;
   virtual void PostAfter(absl::Duration delay, Task task) = 0;
-  // Runs `call` on the node's thread for application code. If the node has stopped, runs `call` on the calling thread.
+  // Runs `call` on the thread where the node runs the application's callbacks. If the node has stopped, runs `call` on
+  // the calling thread.
   virtual void CallApplication(Task call) = 0;
   [[nodiscard]] virtual bool IsInApplication() = 0;
   // Whether the calling thread can safely wait for the node. Returns true if the node has threads of its own, and the

@@ -208,8 +208,8 @@ class AbortedTransactions {
   }
   void OnMarker(const wire::BatchHeader& marker) {
     // The response may contain the marker but none of the transaction's records, so the transaction may still be in
-    // `coming_`. Take it out now. Otherwise the next batch would add the producer to `producers_` after the erase
-    // below, and the producer's next transaction would count as aborted.
+    // `coming_`. AdvanceTo removes it from there. Without this call, the next batch would add the producer to
+    // `producers_` after the erase below, and the producer's next transaction would count as aborted.
     AdvanceTo(marker);
     producers_.erase(marker.producer_id);
   }

@@ -1,9 +1,9 @@
 // File: client/partition_fetch.h
 //
 // Fetches and decodes the records of one partition. The fetch reads the replica on this node if there is one, and
-// otherwise goes to the leader. The start position may be an offset, the beginning, the end or a time. The last three
-// are first resolved to an offset, with a ListOffsets request to the leader. After a transient error, such as a leader
-// election, the fetch is retried until `wait_max` has passed.
+// otherwise goes to the leader. The start position may be an offset, the log's beginning, the log's end or a
+// timestamp. If it isn't an offset, the fetch first resolves it with a ListOffsets request to the leader. After a
+// transient error, such as a leader election, the fetch is retried until `wait_max` has passed.
 //
 // Any thread may call the functions.
 #ifndef QUORATE_CLIENT_PARTITION_FETCH_H_

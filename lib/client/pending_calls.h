@@ -30,8 +30,8 @@ class PendingCalls : public std::enable_shared_from_this<PendingCalls> {
   uint64_t Add(absl::Duration timeout, OnFailure fail);
   // Runs `callback` to give the application the result. Does nothing if call `id` has already completed.
   void Complete(uint64_t id, Task callback);
-  // Runs `callback`, which reports an error to the application. Use it for a call that is refused without being
-  // registered, for example because of invalid arguments.
+  // Runs `callback`, which reports an error to the application. Use this method to refuse a call that wasn't registered
+  // with Add, for example because its arguments are invalid.
   void Refuse(Task callback) { callbacks_->Add(std::move(callback)); }
   [[nodiscard]] bool IsPending(uint64_t id);
   // Fails all current and later calls.

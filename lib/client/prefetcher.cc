@@ -161,8 +161,8 @@ TopicIds Prefetcher::Topics() {
   for (const auto& [partition, assigned] : assigned_) {
     if (assigned.topic == TopicId()) continue;
     // If a topic was deleted and re-created, some of its partitions may still have positions in the old topic. In that
-    // case, report the old topic's id. Commits carry this id, so the old positions can't be committed for the new
-    // topic.
+    // case, report the old topic's id. Offset commits carry this id, which prevents the consumer from committing the
+    // old positions for the new topic.
     const auto [entry, is_new] = topics.try_emplace(partition.topic, assigned.topic);
     if (!is_new && !view->image->FindTopic(assigned.topic).has_value()) entry->second = assigned.topic;
   }

@@ -113,8 +113,8 @@ absl::StatusOr<Server> ServerConnections::ProbeRpc(Server server, const absl::St
   return server;
 }
 
-// Drops the cached probe result if the server was unreachable or lacked an API version. The server may have been
-// restarted with another release.
+// Drops the cached probe result if the server was unreachable or didn't support the request's API version. The server
+// may have been restarted with another release.
 void ServerConnections::ForgetIfGone(const Endpoint& endpoint, const absl::Status& status) {
   if (!WasNotReached(status) && ReasonOf(status) != Reason::kUnsupportedVersion) return;
   const MutexLock lock(mutex_);

@@ -3,7 +3,8 @@
 // Runs the transactions of one Producer, under transaction.version 2 (KIP-890). The first batch sent to a partition
 // adds that partition to the transaction. Each transaction has its own producer epoch.
 //
-//   idle → beginning → open → ending: waits for the records, commits the offsets, sends EndTxn → idle
+// The states are idle → beginning → open → ending → idle. In the ending state, the manager waits for the records in
+// flight, commits the offsets, and sends EndTxn.
 //
 // If a record can't be written or the offsets can't be committed, the method End aborts the transaction, even if the
 // application asked to commit. If the EndTxn request fails, the next call to Begin sends InitProducerId with the
@@ -39,8 +40,8 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
   absl::Status Admit(Producer::Done* done) QUORATE_EXCLUDES(mutex_);
   // Call it when the producer refuses a record. The open transaction then lacks that record, so End will abort it.
   void OnRecordLost(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
-  // Fails a pending call to Begin or End with `cause`. The call's callback is only queued, so the caller must then call
-  // CallbackQueue::Schedule to run it.
+  // Fails a pending call to Begin or End with `cause`. Close only queues that call's callback. To run the callback,
+  // call CallbackQueue::Schedule afterwards.
   void Close(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
 
  private:

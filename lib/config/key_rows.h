@@ -1,8 +1,9 @@
 // File: config/key_rows.h
 //
-// The rows from which keys.cc builds the table of keys. Some broker keys only supply the default of a topic key. For
-// example, message.max.bytes supplies the default of max.message.bytes. Most such broker keys have no row of their own.
-// Instead, the topic key's row names them in `broker_key`. The rows are constants, so any thread may read them.
+// The rows from which keys.cc builds the table of configuration keys. Some broker keys only supply the default of a
+// topic key. For example, message.max.bytes supplies the default of max.message.bytes. Most such broker keys have no
+// row of their own. Instead, the topic key's row names them in `broker_key`. The rows are constants, so any thread may
+// read them.
 #ifndef QUORATE_CONFIG_KEY_ROWS_H_
 #define QUORATE_CONFIG_KEY_ROWS_H_
 

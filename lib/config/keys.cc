@@ -119,8 +119,8 @@ bool IsSensitive(const Key* key) { return key == nullptr || key->type == KeyType
 
 // ---- Values ---------------------------------------------------------------------------------------------------------
 //
-// Parses and validates the values of keys against the table. The error messages match Kafka's exactly, because Kafka's
-// tools display them and tests compare their text.
+// Parses and validates the values of keys against the key tables. The error messages match Kafka's exactly, because
+// Kafka's tools display them and tests compare their text.
 
 namespace {
 

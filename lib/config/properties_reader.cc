@@ -49,7 +49,7 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
   for (const PropertyProblem& problem : parsed.problems) AddProblem(problem.line, problem.message);
   bool in_pem = false;
   bool follows_secret = false;
-  bool lacks_secret = false;  // the previous key's value is empty, and may have slipped onto the current line
+  bool lacks_secret = false;  // the previous key has no value, so the current line may be its missing value
   for (Property& property : parsed.properties) {
     // A multi-line PEM value needs a backslash at the end of each line. Without the backslashes, the parser takes each
     // PEM line for a configuration key. The warning about that unknown key would quote the line, which may be secret.

@@ -25,7 +25,7 @@
 namespace quorate::config {
 
 // Makes a value safe for messages and logs. It escapes control characters, so that the value can't forge log lines
-// (fault F-X08). It also truncates a long value.
+// (fault F-X08 in docs/internals/rules.md). It also truncates a long value.
 std::string Shown(absl::string_view value);
 
 class PropertiesReader {
@@ -79,8 +79,8 @@ class PropertiesReader {
   std::map<std::string, Property> properties_;
   std::set<std::string> bad_keys_;
   std::set<std::string> used_keys_;
-  // The unknown keys that may really be parts of a secret. Messages never show them. Such a key arises if a line of a
-  // multi-line secret lacks its final backslash: the parser then takes the secret's next line for a key.
+  // The unknown keys that may really be parts of a secret. Messages never show them. If a line of a multi-line secret
+  // lacks its final backslash, the parser mistakes the secret's next line for a key.
   std::set<std::string> unnamed_keys_;
   std::map<std::string, std::string> unresolved_;  // the original text of each value that has a ${…} reference
   std::vector<std::pair<int, std::string>> problems_;

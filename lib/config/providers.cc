@@ -34,7 +34,7 @@ class Provider {
   Provider(const std::map<std::string, std::string>& properties, absl::string_view alias)
       : properties_(properties), prefix_(absl::StrCat("config.providers.", alias, ".")) {}
 
-  // Returns the value that `reference` points to. Its form is "PATH:KEY", or "NAME" for an environment variable.
+  // Returns the value that `reference` points to. A reference is "PATH:KEY", or "NAME" for an environment variable.
   [[nodiscard]] absl::StatusOr<std::string> Get(absl::string_view reference) const {
     const std::string name(absl::StripPrefix(Setting("class").value_or(""), kProviderPackage));
     if (name == "EnvVarConfigProvider") return FromEnvironment(std::string(absl::StripPrefix(reference, ":")));

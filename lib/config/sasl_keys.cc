@@ -115,7 +115,7 @@ absl::StatusOr<security::JaasSections> ReadJaasFile() {
     const std::pair<std::string, std::string> property = absl::StrSplit(word, absl::MaxSplits('=', 1));
     properties[property.first] = property.second;
     if (!absl::ConsumePrefix(&word, "java.security.auth.login.config=")) continue;
-    // Java also accepts a second '=' and a file: URL.
+    // Like Java, accept "config==PATH" and "config=file:PATH" as well as "config=PATH".
     path = std::string(absl::StripPrefix(absl::StripPrefix(word, "="), "file:"));
   }
   if (path.empty()) return security::JaasSections();

@@ -37,7 +37,7 @@ constexpr absl::string_view kEnforced =
     "delete.topic.enable connections.max.reauth.ms";
 
 // Kafka's string-valued TLS and SASL keys; kafka_keys.cc has the numeric and boolean keys. Client keys are included,
-// because command-line tools may read a node's file too.
+// because command-line tools may also read a node's configuration file.
 constexpr absl::string_view kTlsAndSaslKeys =
     "sasl.client.callback.handler.class sasl.enabled.mechanisms sasl.jaas.config sasl.kerberos.kinit.cmd "
     "sasl.kerberos.principal.to.local.rules sasl.kerberos.service.name sasl.login.callback.handler.class "

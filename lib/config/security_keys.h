@@ -46,8 +46,8 @@ void ReadSasl(PropertiesReader& reader, NodeOptions& options);
 
 // Checks that NodeOptions::security agrees with the listeners and their protocols.
 std::vector<OptionProblem> CheckListenerSecurity(const NodeOptions& options);
-// Checks that user names and passwords are set. Call it only when a node starts. `storage format` needs no credentials,
-// and runs without the KAFKA_OPTS that may supply them.
+// Checks that user names and passwords are set. Call it only when a node starts, not from `storage format`. That
+// command needs no credentials, and runs without the KAFKA_OPTS variable that may supply them.
 std::vector<OptionProblem> CheckLogins(const NodeOptions& options);
 
 // ---- TLS ------------------------------------------------------------------------------------------------------------

@@ -57,7 +57,7 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
     };
   };
   reader.List("listeners", listeners_into(&options.listeners));
-  // Without the key, use Kafka's default listener.
+  // If `listeners` isn't set, use Kafka's default listener.
   if (!reader.Has("listeners")) options.listeners.push_back(Endpoint{"PLAINTEXT", "", 9092});
   for (const Endpoint& listener : options.listeners) {
     const Property* limit =

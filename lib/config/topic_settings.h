@@ -78,7 +78,7 @@ struct TopicSettings {
 };
 
 // Computes the effective settings. An invalid value is treated as unset, so that it can't keep a broker from starting.
-// The metadata can hold such a value if it was stored by another quorate release, which validates differently.
+// An invalid value can get into the metadata through another quorate release that has different validation rules.
 TopicSettings Resolve(const Layers& layers);
 
 // The source of a value for a topic key. The numbers are those of ConfigSource in DescribeConfigs.

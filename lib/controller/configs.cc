@@ -158,7 +158,8 @@ absl::Status CheckStoreLocations(const ConfigMap& values, const MetadataImage& i
 }
 
 // If min.insync.replicas changes, empties the affected partitions' lists of eligible leader replicas (ELR). An ELR
-// member must have all committed records. Under the new value, the leader might commit records that the member lacks.
+// member is outside the ISR but has all committed records, because the leader commits nothing while the ISR is smaller
+// than min.insync.replicas. Under the new value, the leader might commit records that the member lacks.
 absl::Status PrepareMinIsr(const ConfigResource& resource, const ConfigMap& present, const ConfigMap& values,
                            Draft& draft) {
   const auto value_in = [](const ConfigMap& map) {

@@ -33,9 +33,9 @@ inline constexpr absl::string_view kCordonKey = "cordoned.log.dirs";
 bool IsCordoned(const MetadataImage& image, NodeId broker);
 
 // The functions below handle min.insync.replicas. While the ISR is smaller than this value, the leader doesn't advance
-// the high watermark. Suppose that a replica leaves the ISR, and the remaining ISR is that small. No further record can
-// be committed, so the replica still has all committed records. The controller therefore lists it as an eligible leader
-// replica (ELR, KIP-966).
+// the high watermark. Suppose that a replica leaves the ISR, and the remaining ISR is smaller than this value. No
+// further record can be committed, so the replica that left still has all committed records. The controller therefore
+// lists that replica as an eligible leader replica (ELR, KIP-966).
 //
 // The ELR would be wrong if the leader used a lower min.insync.replicas than the controller, because the leader could
 // then keep committing records. Two rules prevent this: the controller uses exactly the value in the metadata, and a
@@ -47,7 +47,8 @@ inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
 size_t MinIsrOf(const MetadataImage& image, const TopicId& topic);
 
 // Returns true if the controller's configuration file sets min.insync.replicas above 1 and the metadata has no
-// cluster-wide value yet. PublishMinIsr then writes the file's value to the metadata.
+// cluster-wide value yet. PublishMinIsr then writes the file's value to the metadata. The result is always false until
+// quorate.version reaches kQuorateVersionElr.
 bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& image);
 void PublishMinIsr(const ControllerConfig& config, Draft& draft);
 

@@ -188,7 +188,8 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, Draft& dra
     }
     return true;
   });
-  // Schedule another scan of the partitions. If these records fail to commit, the next scan repeats the elections.
+  // If this step elected any leaders, schedule another scan. That scan repeats the elections if their metadata records
+  // fail to commit.
   if (draft.size() > before) changed_ = true;
   at_ = std::move(next);
   due_ = at_.has_value() ? now : now + interval_;

@@ -22,9 +22,9 @@
 
 namespace quorate::controller {
 
-// Each partition succeeds or fails by itself. The whole request fails with POLICY_VIOLATION if it needs too many
-// elections. One call handles a bounded number of partitions, starting at `portion.from`. If partitions remain, it sets
-// `portion.next`.
+// Each partition's election succeeds or fails independently. The whole request fails with POLICY_VIOLATION if it needs
+// too many elections. One call handles a bounded number of partitions, starting at `portion.from`. If partitions
+// remain, it sets `portion.next`.
 absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& request, const ControllerConfig& config,
                                                   const LogReports& reports, Portion& portion, Draft& draft);
 

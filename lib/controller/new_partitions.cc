@@ -75,8 +75,8 @@ absl::StatusOr<int32_t> CheckCount(const RequestedGrowth& requested, int32_t pre
                           absl::StrCat("The topic ", requested.name, " currently has ", present, " partition(s); ",
                                        requested.count, " would not be an increase."));
   }
-  // These two topics can't get more partitions. The partition of a group or transactional id is computed from the
-  // partition count, so a new count would separate the id from its stored state.
+  // These two topics can't get more partitions. Each group id or transactional id maps to a partition, and the mapping
+  // depends on the partition count. With a new count, an id could map to a partition that doesn't hold its state.
   if (requested.name == "__consumer_offsets" || requested.name == "__transaction_state") {
     return MakeKafkaError(kInvalidPartitions, absl::StrCat("The topic ", requested.name, " can't get more partitions, ",
                                                            "because its coordinators would lose their state."));

@@ -1,7 +1,7 @@
 // File: controller/new_partitions.h
 //
-// Chooses the replicas, ISR and leader of a new partition, both when a topic is created and when it is extended.
-// This code keeps no state.
+// Chooses the replicas, ISR and leader of a new partition, both for a new topic and when partitions are added to an
+// existing topic. This code keeps no state.
 #ifndef QUORATE_CONTROLLER_NEW_PARTITIONS_H_
 #define QUORATE_CONTROLLER_NEW_PARTITIONS_H_
 

@@ -68,8 +68,8 @@ class PartitionSweeper {
  private:
   // The kinds of sweeps, the most urgent first.
   enum class Kind : uint8_t {
-    kLeads,       // partitions that the broker leads get another leader
-    kLeaderless,  // leaderless partitions of any broker get a leader
+    kLeads,       // elects a new leader for each partition that the broker leads
+    kLeaderless,  // elects a leader for each leaderless partition, on any broker
     kIsDropped,   // the broker leaves every ISR and ELR (see Drop)
     kIsInSync,    // the broker leaves the ISRs of the partitions that it follows
   };

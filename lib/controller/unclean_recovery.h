@@ -1,10 +1,10 @@
 // File: controller/unclean_recovery.h
 //
 // Elects a leader for a partition that has an empty ISR and no eligible leader replicas (ELR, KIP-966). First, every
-// broker with a replica must report where its log ends. A report counts only if the broker hasn't registered again
-// since it sent the report. The replica with the best log wins the election. The best log is the one whose last record
-// has the highest leader epoch. If several logs end in that epoch, the longest of them is the best. Length alone isn't
-// enough, because a deposed leader may have a long log that ends in uncommitted records.
+// broker with a replica must report where its log ends. A report becomes invalid when its broker registers again. The
+// replica with the best log wins the election. The best log is the one whose last record has the highest leader epoch.
+// If several logs end in that epoch, the longest of them is the best. Length alone isn't enough, because a deposed
+// leader may have a long log that ends in uncommitted records.
 //
 // If a data directory fails, the broker reports the replicas in that directory as offline. An offline replica loses its
 // leadership and leaves the ISR and the ELR. For the election above, an offline replica counts as not having reported
@@ -48,8 +48,8 @@ class LogReports {
   // doesn't count.
   [[nodiscard]] bool IsOffline(const MetadataImage& image, const PartitionId& id, NodeId replica) const;
 
-  // Returns the replica's reported log. Returns null unless the report was made under the current broker epoch and the
-  // current leader epoch.
+  // Returns the replica's reported log. Returns null if there is no report, or if the report's broker epoch or leader
+  // epoch is out of date.
   [[nodiscard]] const ReplicaLog* Find(const MetadataImage& image, const PartitionId& id,
                                        const PartitionInfo& partition, NodeId replica) const;
   // Returns the replica with the best reported log, or kNoNode if there is none. Replicas on brokers that are fenced or

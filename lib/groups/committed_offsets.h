@@ -45,8 +45,8 @@ class CommittedOffsets {
   [[nodiscard]] size_t size() const { return size_ + pending_.size(); }
 
   // These functions handle one request each. For each change that they accept, they add a record to `event`, which
-  // collects the records to append to __consumer_offsets. A commit may add offsets for at most `new_offsets_max`
-  // partitions that have none yet.
+  // collects the records to append to __consumer_offsets. `new_offsets_max` limits how many partitions may get their
+  // first offset from one commit request.
   wire::OffsetCommitResponse Commit(Event* event, const Caller& caller, Group* group,
                                     const wire::OffsetCommitRequest& request, size_t new_offsets_max);
   wire::TxnOffsetCommitResponse CommitPending(Event* event, const Caller& caller, Group* group,

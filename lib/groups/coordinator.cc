@@ -87,8 +87,8 @@ bool IsExpiredGroup(const Event& event, const Group& group) {
 // Implements Coordinator (groups/coordinator.h). GroupTable routes requests to the groups, schedules their timers, and
 // removes unneeded groups.
 //
-// A group stays in the table while it has members, offsets or records in the log. It also stays while a client that has
-// received a member id has yet to join. A request for an unknown group is handled by a temporary empty group.
+// A group stays in the table while it has members, offsets or records in the log. It also stays while it waits for a
+// client to join with a newly issued member id. A request for an unknown group is handled by a temporary empty group.
 //
 // One call appends at most one batch to the log. If a job needs more than one batch, later OnTime calls continue it.
 //

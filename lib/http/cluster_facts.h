@@ -80,9 +80,9 @@ struct DiskFacts {
   int64_t reserve_bytes = 0;  // records are refused when `free_bytes` falls to this value
 };
 
-// The validity period of a TLS listener's certificate chain or trust store. One certificate represents each:
-// * In a chain, it is the first certificate to expire, because one expired certificate breaks the chain.
-// * In a trust store, it is the last certificate to expire, because the store is usable until then.
+// The validity period of a TLS listener's certificate chain or trust store. The dates come from a single certificate:
+// * For a chain, they come from the first certificate to expire, because one expired certificate breaks the chain.
+// * For a trust store, they come from the last certificate to expire, because the store is usable until then.
 struct CertificateFacts {
   NodeId node = kNoNode;
   std::string listener = {};
@@ -101,7 +101,7 @@ struct ClusterFacts {
   std::vector<BrokerFacts> brokers = {};
   std::vector<DiskFacts> disks = {};
   PartitionFacts partitions = {};
-  // Partitions whose leader is the only in-sync replica, and has corrupt records in its log.
+  // Partitions whose leader has corrupt records in its log and is the only in-sync replica.
   std::vector<PartitionFacts::LoneLeader> damaged_leaders = {};
   // Partitions whose leader is running, but responds with NOT_LEADER_OR_FOLLOWER.
   std::vector<PartitionFacts::LoneLeader> refusing_leaders = {};

@@ -26,7 +26,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kPurgeCheckInterval = absl::Seconds(5);
-// Idleness triggers a purge only if the journal has more files than this, because each purge costs two catalog writes.
+// An idle journal is purged early only if it has more files than this, because each purge costs two catalog writes.
 constexpr size_t kIdleFilesMax = 2;
 
 absl::Status ClosingError() {
@@ -105,7 +105,8 @@ void DiskJournal::Purger::Start() {
   const absl::Duration first = std::min(options_.journal_retention, options_.shrink_after);
   if (first == absl::InfiniteDuration()) return;
   const Instant now = options_.clock->Now();
-  // Purge the files found at startup too. Their age is unknown, and frequent restarts must not keep them for ever.
+  // Purge the files found at startup too. Their age is unknown, and a broker that restarts often would otherwise keep
+  // them for ever.
   if (parts_.segments->file_count() > 0) purge_at_ = now + first;
   appends_ = parts_.catalog->With([](const Catalog& catalog) { return catalog.appends; });
   Schedule(now);

@@ -5,8 +5,9 @@
 // A call is a request to the journal, such as Append or Truncate. DiskJournal checks each call and queues it
 // (wal/write_queue.h). The thread `quorate-journal` writes the queued calls to disk (wal/write_loop.h).
 //
-// The settler then copies ("settles") the durable batches into the partitions' segments. It runs on the thread
-// `quorate-settle`. The appends of a busy partition may instead go straight to its segment. These are direct writes.
+// The Settler then copies ("settles") the durable batches from the journal into the partitions' segment files. It runs
+// on the thread `quorate-settle`. The appends of a busy partition may instead go straight to its segment. Such appends
+// are called direct writes.
 //
 // The newest batches stay in an in-memory cache, called the tail. The `quorate-read` threads read older batches from
 // disk. Each of these threads serves one queue of reads, called a lane (segments/log_reader.h).
@@ -93,8 +94,8 @@ class DiskJournal final : public Journal {
   [[nodiscard]] bool Knows(const PartitionKey& key) const { return queue_.Knows(key); }
   // Stops the threads and completes all pending calls. Returns true if any call was pending.
   //
-  // A call that is queued after Close stays pending until you run Close again. The destructor runs Close only if it has
-  // never run before.
+  // A call that is queued after Close stays pending until you run Close again. The destructor runs Close only if Close
+  // has never run before.
   bool Close();
 
  private:
@@ -126,8 +127,8 @@ class DiskJournal final : public Journal {
 
   Compactor::Hooks CompactorHooks();
   void SaveDamage(const PartitionKey& key);
-  // Gives the partition's directory the suffix "-stray". Fails if the partition still has data in the journal. Runs on
-  // the settler's thread.
+  // Gives the partition's directory the suffix "-stray", which marks a partition that is no longer assigned to this
+  // broker. Fails if the partition still has data in the journal. Runs on the settler's thread.
   absl::Status MoveAside(const PartitionKey& key);
 
   const JournalOptions options_;

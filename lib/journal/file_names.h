@@ -2,8 +2,8 @@
 //
 // Builds and parses the names of all files that a journal puts into a data directory.
 //
-//   quorate-journal.POSITION         20 digits; docs/internals/formats/journal.md
-//   quorate-catalog.POSITION         docs/internals/formats/catalog.md
+//   quorate-journal.POSITION         POSITION has 20 digits; see docs/internals/formats/journal.md
+//   quorate-catalog.POSITION         see docs/internals/formats/catalog.md
 //   TOPIC-PARTITION/BASE.log, .index, .timeindex, partition.metadata       the same files as in Kafka
 //   TOPIC-PARTITION/OFFSET.note                              a producer snapshot
 //   TOPIC-PARTITION.ID-delete                                a removed partition's directory, named as in Kafka

@@ -50,7 +50,7 @@ void FreeSpace::Refresh() {
   {
     const MutexLock lock(mutex_);
     if (now.nanos() < next_query_) return;
-    next_query_ = (now + kCheckInterval).nanos();  // until then, all threads use the cached values
+    next_query_ = (now + kCheckInterval).nanos();  // until next_query_, all threads use the cached values
   }
   const absl::StatusOr<uint64_t> free = options_.files->FreeBytes(options_.path);
   const uint64_t unsettled = catalog_->With([](const Catalog& catalog) { return catalog.unsettled_bytes; });

@@ -27,8 +27,8 @@
 //
 // Callbacks: each callback runs once, and never inside the call that passed it. A callback may call the journal again.
 // Keep callbacks short, because the next group commit waits for them. Methods that change data run their callbacks in
-// the order of the calls, unless a method's comment says otherwise. The callbacks of Open(), Read() and SeekTime() run
-// in any order, as soon as the data has been read.
+// the order of the calls, unless a method's comment says otherwise. The callbacks of Open(key), Read() and SeekTime()
+// run in any order, as soon as the data has been read.
 //
 // Errors: the journal reports every refusal as an error. If a call fails with Outcome::kNotApplied, it has changed
 // nothing. If a write or sync fails, the directory goes offline until the next start. Every later call then fails with
@@ -130,7 +130,7 @@ struct KnownPartition {
   Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1 if there is none
 };
 
-// A partition directory that was copied in from elsewhere. It holds records, but the journal doesn't know it.
+// A partition directory that was copied in from elsewhere. It holds records, but the catalog doesn't list it.
 struct UnlistedPartition {
   std::string path;
   std::string topic;
@@ -218,8 +218,8 @@ struct JournalOptions {
   size_t open_files = 512;                // limit on open segment files: half for readers, half for writers
   // quorate.data.scrub.bytes.per.second: how fast the scrubber verifies segments. 0 turns the scrubber off.
   uint64_t scrub_bytes_per_second = 8u << 20;
-  // quorate.data.direct.bytes: a partition uses direct writes if it appends this many bytes per group commit. The value
-  // 0 turns direct writes off.
+  // quorate.data.direct.bytes: a partition uses direct writes if it appends at least this many bytes per group commit.
+  // The value 0 turns direct writes off.
   uint64_t direct_bytes = 0;
   bool direct_io = false;  // quorate.data.direct.io: direct writes may bypass the page cache
   // The settler normally copies a batch to its segment once the batch has been in the journal for this long.
@@ -259,7 +259,7 @@ class Journal {
   static absl::StatusOr<std::unique_ptr<Journal>> Open(JournalOptions options);
   // Opens one journal over several directories (routing_journal.h). Callbacks are ordered only within a directory.
   static absl::StatusOr<std::unique_ptr<Journal>> OpenAll(std::vector<JournalOptions> directories);
-  // Completes all calls, then stops. Slices that were handed out stay readable.
+  // Completes all pending calls, then stops. Slices that were handed out stay readable.
   virtual ~Journal() = default;
 
   // ---- Queries ----
@@ -270,7 +270,7 @@ class Journal {
   [[nodiscard]] virtual std::vector<DirectoryState> Directories() const = 0;
   // Whether the partition was created and not removed since, even if that isn't on disk yet.
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
-  // Whether the partition's directory has failed. That lasts until the next start.
+  // Whether the partition's directory has failed. A failed directory stays offline until the next start.
   [[nodiscard]] virtual bool IsOffline(PartitionKey key) const = 0;
   // Returns the offsets that can't be read (see PartitionState::damaged). By the time a Read reports damage, the range
   // is already in this list. The list is empty for an unknown partition.
@@ -282,7 +282,7 @@ class Journal {
   // at known offsets (see DamagedRanges) doesn't count as such a loss, because it can be repaired from another replica.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 
-  // ---- Changes. Each is on disk once it completes with OK. ----
+  // ---- Changes. With FlushMode::kJournal, each change is on disk once it completes with OK. ----
   // Creates an empty partition that starts at offset 0. OK if it exists already.
   virtual void Create(PartitionKey key, std::string topic, Done done) = 0;
   // Removes the partition and its segments for good. OK if there is none.
@@ -293,8 +293,9 @@ class Journal {
   virtual void Append(std::vector<PartitionAppend> appends, Done done) = 0;
   // Records that a new leader epoch begins at the log end offset, before the leader writes its first batch (K-L27).
   virtual void StartEpoch(PartitionKey key, Epoch epoch, Done done) = 0;
-  // Advances the log start offset to `start`. A lower high watermark rises to `start` too. If the log already starts at
-  // a higher offset, nothing changes. If `start` is above the log end, the call fails with kInvalidArgument; see Reset.
+  // Advances the log start offset to `start`. If the high watermark is below `start`, it rises to `start` too. If the
+  // log already starts at a higher offset, nothing changes. If `start` is above the log end, the call fails with
+  // kInvalidArgument; see Reset.
   // Called for retention, for DeleteRecords, and when a follower takes its leader's log start offset.
   virtual void AdvanceLogStart(PartitionKey key, Offset start, Done done) = 0;
   // Truncates the log at `offset`, and returns the new end. If `offset` lies inside a batch or a damaged range, the
@@ -332,8 +333,8 @@ class Journal {
   // Replaces the damaged offsets in `range` with another replica's batches. The batches must be in memory, and the
   // caller must have checked them. If no batch covers a damaged offset, that offset becomes a gap. Intact records stay.
   //
-  // `done` gets the offset at which the caller should continue. It doesn't always run in call order. If it gets
-  // kOverloaded, try again in a moment.
+  // `done` gets the offset at which the caller should continue. It doesn't always run in call order. If `done` gets
+  // kOverloaded, call Repair again in a moment.
   //
   // The journal rewrites one segment at a time, and one rewrite may span several Repair calls. DamagedRanges keeps
   // listing the repaired offsets until the rewrite is finished. The journal finishes the rewrite when a call reaches
@@ -356,8 +357,8 @@ class Journal {
   // Fails with kCorruption if `from` lies inside a damaged range. Fails with kInvalidArgument if `from` is below the
   // log start or above the log end.
   virtual void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) = 0;
-  // Returns the partition's state after all earlier calls. On a full disk, it may overtake a call to Retain. Fails with
-  // kInvalidArgument for an unknown partition.
+  // Returns the partition's state after all earlier calls. There is one exception: on a full disk, this call may
+  // complete before an earlier call to Retain. Fails with kInvalidArgument for an unknown partition.
   virtual void Open(PartitionKey key, StateDone done) = 0;
 
   // ---- Timestamp search. These methods narrow a search down without reading any records. ----
@@ -372,7 +373,7 @@ class Journal {
   // appends still succeed, unless the queue grows to several times JournalOptions::queue_bytes.
   //
   // The result is false in three cases:
-  // * The calls that wait to be written have reached queue_bytes.
+  // * The total size of the queued changes has reached queue_bytes.
   // * The journal is more than three quarters full.
   // * The journal is more than half full, and appends have exceeded a rate limit. The limit gives the settler time to
   //   free space. The fuller the journal is, the lower the allowed rate.

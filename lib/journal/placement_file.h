@@ -34,8 +34,8 @@ struct Placement {
   };
   std::map<std::string, DirectoryId> directories = {};  // the id of each data directory, keyed by path
   std::map<PartitionKey, Partition> partitions = {};
-  // The broker's epoch when this file was written. Each data directory stores the epoch too. A later epoch there means
-  // that this file is stale, because the node has since run a release that doesn't maintain the file.
+  // The broker's epoch when this file was written. Each data directory stores the epoch too. If a data directory has a
+  // later epoch, the node has since run a release that doesn't maintain this file. The file is then stale.
   int64_t broker_epoch = -1;
 };
 

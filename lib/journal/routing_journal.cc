@@ -1,7 +1,7 @@
 // RoutingJournal spreads a broker's partitions over several data directories. Each directory has its own journal, which
 // is the write-ahead log for the partitions in that directory. A route maps a partition to its journal.
 //
-// A directory is unavailable if it couldn't be opened at startup. The partitions in such a directory are absent. The
+// A directory is called unavailable if it couldn't be opened at startup, and its partitions are called absent. The
 // placement file records which directory holds each partition, so the node can tell which partitions are absent.
 //
 // A stray is a partition that is still on disk, but isn't assigned to this broker any more. Setting a stray aside
@@ -337,7 +337,9 @@ std::vector<DirectoryState> RoutingJournal::Directories() const {
   return all;
 }
 
-// Returns the lowest broker epoch of all directories, because a directory with an older epoch may be an outdated copy.
+// The broker sends this epoch to the controller as proof that its logs are complete. A directory with an older epoch
+// than the other directories may be an outdated copy, so this function returns the lowest epoch.
+//
 // Returns nullopt if a directory is unavailable or has no epoch. A directory without an epoch may be new, or may have
 // lost its partitions.
 std::optional<int64_t> RoutingJournal::LastBrokerEpoch() const {

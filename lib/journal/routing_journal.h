@@ -5,12 +5,12 @@
 // When a directory goes offline, only the calls for its partitions fail.
 //
 // At startup, this class learns the routes from the journals. A directory is unavailable if it can't be used at
-// startup. Its partitions stay offline, and are called absent. This class finds the absent partitions in the placement
-// file, which lists the directory of every partition (placement_file.h).
+// startup. Its partitions stay offline, and are called absent. To learn which partitions are absent, this class reads
+// the placement file, which lists the directory of every partition (placement_file.h).
 //
-// A new partition goes to the directory with the fewest partitions. Only directories that accept records are
-// candidates. Create(key) and Open(key) also wait until the placement file lists the partition. Because of that wait,
-// their callbacks may run after the callbacks of later calls.
+// A new partition goes to the directory with the fewest partitions. A directory that refuses appends is chosen only if
+// no directory accepts them. Create(key) and Open(key) complete only when the placement file lists the partition.
+// Because of that wait, their callbacks may run after the callbacks of later calls.
 #ifndef QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 #define QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 
@@ -50,8 +50,8 @@ struct RoutingOptions {
 
 class RoutingJournal final : public Journal {
  public:
-  // Opens the journal of each directory. Fails if no directory is usable. Also fails if the placement file can't
-  // identify the partitions of an unavailable directory. Open then returns the unavailable directory's error.
+  // Opens the journal of each directory. Fails if no directory is usable. Also fails if a directory is unavailable and
+  // the placement file doesn't reliably list its partitions. Open then returns the unavailable directory's error.
   static absl::StatusOr<std::unique_ptr<RoutingJournal>> Open(std::vector<JournalOptions> directories,
                                                               RoutingOptions options);
   ~RoutingJournal() override;

@@ -1,4 +1,4 @@
-# kafka: the server for the Kafka protocol. It has the connections, and one handler file per API.
+# kafka: the server for the Kafka protocol. It has the connection handling, and one handler file per API.
 quorate_room(kafka
   SOURCES connection.cc replica_client.cc server.cc handlers/consumer_group_describe.cc
           handlers/consumer_group_heartbeat.cc handlers/delete_groups.cc handlers/delete_records.cc

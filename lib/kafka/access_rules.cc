@@ -149,8 +149,8 @@ class Ruling : public AnyRuling {
     return Each(names, results, [&](const std::string& name) { return Judge(operation, {type, name}); });
   }
 
-  // Registers the function `change`, which will edit the handler's response. If several functions are registered, they
-  // run in that order. They run when the handler responds, possibly on another thread, so `change` must not refer to
+  // Registers the function `change`, which will edit the handler's response. The functions run in the order of
+  // their registration. They run when the handler responds, possibly on another thread, so `change` must not refer to
   // this Ruling.
   template <typename Change>
   Ruling& Amend(Change change) {

@@ -31,7 +31,7 @@ wire::ApiVersionsResponse DescribeApis(const ApiTable& table, Listeners listener
                                        int16_t version, const wire::ApiVersionsRequest& request);
 
 // Returns the response to an ApiVersions request whose version this node doesn't know. The caller must encode the
-// response as version 0 (K-B2).
+// response as version 0 (rule K-B2 in docs/internals/rules.md).
 wire::ApiVersionsResponse UnknownVersionOfApiVersions();
 
 }  // namespace quorate::kafka

@@ -13,8 +13,8 @@
 namespace quorate::kafka {
 namespace {
 
-// Limits on the requests that one connection has in flight. The byte limit doesn't apply to a request that is the only
-// one in flight. For comparison, Kafka's producers keep at most five requests in flight by default.
+// Limits on the requests that one connection has in flight. A single request may exceed the byte limit if no other
+// request is in flight. For comparison, Kafka's producers keep at most five requests in flight by default.
 constexpr size_t kPipelinedRequestsMax = 32;
 constexpr size_t kPipelinedBytesMax = 32u << 20;
 
@@ -89,8 +89,8 @@ void Connection::Start(std::shared_ptr<net::FrameStream> stream, Events events) 
     stream_ = stream;
   }
   if (login_ != nullptr) {
-    // Start the timer on the I/O thread, because that thread also cancels it. This task runs before the stream delivers
-    // its first frame.
+    // Start the login timer on the I/O thread, because that thread also cancels the timer. The posted task runs before
+    // the stream delivers its first frame.
     thread_->Post([self = shared_from_this()] {
       self->login_timer_ = self->thread_->PostAt(net::MonotonicNow() + self->state_->options.login_timeout,
                                                  [self] { self->OnLoginTimeout(); });
@@ -353,7 +353,7 @@ void Connection::OnLoginTimeout() {
 std::optional<Connection::Completion> Connection::Complete(Request* request, End how, std::vector<BufferSlice> frame,
                                                            absl::string_view reason) {
   const MutexLock lock(mutex_);
-  // A request must complete only once. If it got two responses, the client would match the second to its next request.
+  // A request must complete only once. The client would mistake a second response for the next request's response.
   if (!QUORATE_INVARIANT(request->end == End::kNone, "ended=", static_cast<int>(request->end),
                          " again=", static_cast<int>(how))) {
     return std::nullopt;

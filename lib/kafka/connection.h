@@ -109,7 +109,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
     // limit on the number of connections is exceeded. The connection is then closed without a response.
     // `may_be_node` is true if the listener and the principal show that the peer could be another node of the cluster.
     std::function<bool(const std::string& client_id, bool may_be_node)> on_identified;
-    // The connection is closed, and no other event follows.
+    // Runs when the connection has closed. No other event follows.
     std::function<void()> on_closed;
   };
   void Start(std::shared_ptr<net::FrameStream> stream, Events events);

@@ -69,8 +69,8 @@ struct ServerOptions {
   absl::Duration login_timeout = absl::Seconds(10);
   absl::Duration failed_login_delay = absl::Milliseconds(100);
   size_t login_frame_bytes_max = 512u << 10;
-  // Returns true if a connection's listener and principal show that the peer could be another node. If this function
-  // is null, every peer could be a node. A connection from a possible node can get two privileges:
+  // Returns true if a connection's listener and principal show that the peer could be another node. A null function
+  // counts as true for every peer. If the result is true, the connection can get two privileges:
   // - If it has a broker's client id or is on a controller listener, it counts against the cluster's reserve instead of
   //   `connections_max`.
   // - If it has a broker's client id, its fetches and other inter-broker requests are pipelined.

@@ -91,7 +91,7 @@ void BrokersSection::Erase(NodeId id, Changes* changes) {
 
 // Registers a broker. If the record has the broker's current epoch, it updates the existing registration, for example
 // with new endpoints. A record with a lower epoch is an error, because it would restore the registration of an earlier
-// broker process (fault F-B01).
+// broker process (rule F-B01 in docs/internals/rules.md).
 absl::Status BrokersSection::Apply(const RegisterBrokerRecord& record, const ImageState&, Changes* changes) {
   const auto* registered = registrations_.Find(record.broker.id);
   if (registered != nullptr && record.broker.epoch < (*registered)->epoch) {

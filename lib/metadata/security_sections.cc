@@ -43,7 +43,8 @@ bool AclTable::ForEachCovering(AclResourceType type, absl::string_view name, Vis
   // Find the prefixed patterns that match `name`, without looking up every prefix of `name`. Each lookup returns the
   // first stored pattern that sorts at or after the current prefix. That pattern shows which prefixes can be skipped.
   // For example, suppose that `name` is "orders", and that the lookup of "o" returns "ordinal". Both "or" and "ord"
-  // sort before "ordinal", so neither is stored. The next prefix to look up is "orde".
+  // sort between "o" and "ordinal", so the lookup would have returned them if they were stored. The next prefix to look
+  // up is therefore "orde".
   for (size_t length = 1; length <= name.size();) {
     const absl::string_view prefix = name.substr(0, length);
     const AclBinding* next = nullptr;

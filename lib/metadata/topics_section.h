@@ -60,7 +60,7 @@ class TopicsSection final : public TopicsState {
   // Returns the topic's index in `topics`. Caches the last result, because a topic's records are usually consecutive.
   std::optional<Slot> SlotOf(const TopicId& id);
 
-  TopicId last_topic_;  // the topic that SlotOf has cached, or zero
+  TopicId last_topic_;  // the topic that SlotOf has cached, or the all-zero id if none is cached
   Slot last_slot_ = 0;
 };
 

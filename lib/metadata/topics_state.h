@@ -55,7 +55,8 @@ struct TopicState {
   [[nodiscard]] Slot SlotOf(int32_t partition) const;  // 0 <= partition < partition_count
 };
 
-// The partitions of one broker. The broker may be unregistered, since replica lists can still name it.
+// The partitions of one broker. An unregistered broker may have partitions too, because replica lists can still name
+// it.
 struct Holdings {
   SlotSet replicates;   // the partitions that have a replica on the broker
   uint32_t in_isr = 0;  // how many of those partitions have the broker in their ISR
@@ -88,7 +89,7 @@ struct TopicsState {
   size_t partition_count = 0;
   MetadataDigest digest_sum;
 
-  // Queries. A topic slot that is passed in must hold a topic.
+  // Queries. An argument of type Slot must refer to an existing topic.
   [[nodiscard]] std::optional<Slot> FindTopicSlot(const TopicId& id) const;
   [[nodiscard]] TopicInfo InfoOf(Slot topic) const;
   [[nodiscard]] PartitionId IdOf(const PartitionState& partition) const;

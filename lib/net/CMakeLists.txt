@@ -13,6 +13,6 @@ quorate_room(io
 target_include_directories(quorate_io SYSTEM PRIVATE ${QUORATE_ASIO_HEADERS})
 target_compile_definitions(quorate_io PRIVATE ASIO_STANDALONE ASIO_NO_DEPRECATED)
 if(QUORATE_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # gcc warns that the sanitizer doesn't see Asio's fences. quorate's own code doesn't rely on those fences.
+  # gcc warns that ThreadSanitizer doesn't see Asio's memory fences. quorate's own code doesn't rely on those fences.
   target_compile_options(quorate_io PRIVATE -Wno-tsan)
 endif()

@@ -11,7 +11,7 @@
 // One thread polls the listening socket, a wake-up eventfd, and the connections that have sent nothing yet. A silent
 // connection therefore costs a descriptor, but never a thread (F-X03). On a port that serves Kafka, a silent connection
 // counts as a Kafka client, and has a Kafka client's idle timeout. The loop accepts a new connection even when the
-// limit on Kafka clients is reached, because the caller might be another node or a quorate tool. The loop closes such a
+// limit on Kafka clients is reached, because it might come from another node or a quorate tool. The loop closes such a
 // connection unless its first bytes arrive within a short time.
 // TLS handshakes run on the loop's thread too. A flood of handshakes therefore takes at most one core, and never
 // occupies a thread that serves records. After a handler has taken a connection, the loop no longer reads from it, and
@@ -54,26 +54,27 @@ class TlsContext;
 
 // ---- Connection registry --------------------------------------------------------------------------------------------
 //
-// Which accepted connections still live, in total and per address (F-X06).
+// Counts the accepted connections that are still open, in total and per address (F-X06).
 //
-// A descriptor that was handed to gRPC is closed by gRPC, without a word to us. Watching a duplicate of it would
-// take a second descriptor per connection, just when descriptors are short, and a duplicate keeps the socket open
-// after its owner closed it. So each connection is remembered as (descriptor, inode of the socket): the kernel
-// never gives two living sockets the same inode, hence fstat tells whether that descriptor still is that socket.
-// The accept loop looks when it matters: before a cap refuses somebody, and from time to time for the gauge. A
-// sweep over 1,000 connections takes about 0.2 ms and there is no cost per message.
+// gRPC closes the descriptors that it was handed, and doesn't tell the accept loop. Watching a duplicate descriptor is
+// no solution: it would cost a second descriptor per connection, even when descriptors are scarce, and would keep the
+// socket open after gRPC has closed it. So the registry stores each connection's descriptor and socket inode. Two open
+// sockets never have the same inode, so fstat shows whether the descriptor still refers to the same socket.
 //
-// One thread (the accept loop's).
+// Sweep makes this check for every connection. It runs before a limit refuses a connection, and periodically to update
+// the count of open connections. Sweeping 1,000 connections takes about 0.2 ms, and there is no cost per message.
+//
+// Use the registry only on the accept loop's thread.
 class ConnectionRegistry {
  public:
   ConnectionRegistry(int total_max, int per_address_max) : total_max_(total_max), per_address_max_(per_address_max) {}
 
-  // Whether one more from `address` fits; sweeps first when it seems not to.
+  // Returns whether the limits allow another connection from `address`. Calls Sweep before it returns false.
   bool HasRoom(const std::string& address);
   void Add(int fd, const std::string& address);
-  // The caller is about to close `fd` itself.
+  // Forgets `fd`. Call it before closing `fd`.
   void Remove(int fd);
-  // Forgets what others have closed.
+  // Forgets the connections that their handlers have closed.
   void Sweep();
 
   [[nodiscard]] int size() const { return static_cast<int>(connections_.size()); }

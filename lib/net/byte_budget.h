@@ -9,9 +9,10 @@
 // use is thus at most one frame above the limit, plus the small frames that FrameStream reads even when the budget is
 // full.
 //
-// A frame from a slow sender holds its memory for a long time. So that such frames can't keep everyone else waiting,
-// they share only three quarters of the limit. Beyond that, the rule above applies to them: one at a time may go on.
-// Bytes beyond their share don't count against the limit, so the last quarter stays free for fast senders.
+// A frame from a slow sender holds its memory for a long time, and could keep all other readers waiting. Slow senders
+// therefore get only three quarters of the limit between them. When that portion is full, one reader at a time may
+// exceed it to complete a frame, as described above. The excess bytes don't count against the limit, so the last
+// quarter stays free for fast senders.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_BYTE_BUDGET_H_
@@ -65,7 +66,8 @@ class ByteBudget {
   [[nodiscard]] size_t slow_limit() const { return limit_ / 4 * 3; }
   [[nodiscard]] bool HasSlowRoom() const { return used_by_slow_.load() < slow_limit(); }
   void Take(size_t bytes, Sender sender) {
-    // In the opposite order, the budget could seem full for a moment, and nothing would wake a reader that saw it so.
+    // Raise used_by_slow_ before used_. In the opposite order, HasRoom could wrongly return false between the two
+    // steps. A reader would then start to wait, and nothing would wake it.
     if (sender == Sender::kSlow) used_by_slow_.fetch_add(bytes);
     used_.fetch_add(bytes);
   }

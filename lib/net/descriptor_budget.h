@@ -1,9 +1,9 @@
 // File: net/descriptor_budget.h
 //
-// Divides the process's file descriptors among their uses. Each method returns the share of one use, as a number of
-// descriptors. Some shares apply to each listener separately, so the total grows with the number of listeners. With up
-// to two listeners, the total is less than the process's descriptor limit. The rest is for the metadata log, snapshots,
-// outgoing connections and the application. The class only holds data, so any thread may use it.
+// Divides the process's file descriptors among their uses. Each method returns the number of descriptors for one
+// purpose (a "share"). Some shares apply to each listener separately, so the total grows with the number of listeners.
+// With up to two listeners, the total is less than the process's descriptor limit. The rest is for the metadata log,
+// snapshots, outgoing connections and the application. The class only holds data, so any thread may use it.
 #ifndef QUORATE_NET_DESCRIPTOR_BUDGET_H_
 #define QUORATE_NET_DESCRIPTOR_BUDGET_H_
 

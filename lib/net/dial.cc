@@ -191,8 +191,8 @@ void DialImpl::Handshake(int attempt) {
   const absl::StatusOr<TlsSession::Step> step = session_->Handshake(socket_->native_handle());
   if (!step.ok()) {
     const std::string problem = absl::StrCat("the TLS handshake failed: ", step.status().message());
-    // If TLS itself failed, don't try the next address. A "connection refused" from that address would hide the TLS
-    // error.
+    // If the handshake failed with a TLS error rather than a network error, don't try the next address. A "connection
+    // refused" from that address would hide the TLS error.
     tls_failed_ = absl::IsUnauthenticated(step.status());
     return tls_failed_ ? End(-1, problem) : FailedWith(problem, false);
   }

@@ -141,7 +141,7 @@ absl::StatusOr<std::optional<Frame>> FrameReader::Next(absl::string_view* bytes)
     Fill(n);
   }
   if (arrived_ < length_) return std::nullopt;
-  // If more bytes arrived than the frame's length, they were written past the end of the buffer.
+  // A count above the frame's length would mean that bytes were written past the end of the buffer.
   if (!QUORATE_INVARIANT(arrived_ == length_, "arrived=", arrived_, " length=", length_)) {
     return absl::InternalError("a frame exceeds its declared length");
   }

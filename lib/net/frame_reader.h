@@ -5,8 +5,9 @@
 // nothing costs almost nothing. A buffer holds at most 64 KiB or four times the bytes that have arrived, whichever is
 // more.
 //
-// There is one exception, which saves copying when a peer sends frames of similar sizes. A frame normally gets its
-// whole buffer at once if it is at most four times as long as the peer's longest earlier frame.
+// There is one exception, which saves copying when a peer sends frames of similar sizes. A frame gets its whole buffer
+// at once if the frame is at most four times as long as the peer's longest earlier frame. The exception doesn't apply
+// to frames above 16 MiB, or while memory is short.
 //
 // Each frame has its own reference-counted buffer, so record batches can point into it on their way to the log. A small
 // frame is copied into its buffer once. For a large frame, only the start is copied, and the rest is read directly into

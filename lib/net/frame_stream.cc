@@ -35,8 +35,9 @@ constexpr size_t kSmallReadBytes = 4096;
 // copied to their own buffer. To keep that copy short while the peer sends large frames, a read takes at most this many
 // bytes of the next frame.
 constexpr size_t kNextFrameBytes = 2048;
-// A slow sender's frame may reserve at most this many times the size of its buffer. The limit keeps a peer from
-// reserving much memory by merely announcing a long frame.
+// A frame from a slow sender may reserve memory for its whole length, but only if that length is at most this many
+// times the frame's current buffer. The limit keeps a peer from reserving much memory by merely announcing a long
+// frame.
 constexpr size_t kReservedPerBuffered = 32;
 // How long a closing connection waits for its last responses to reach the peer, and how often it checks.
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
@@ -159,7 +160,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   // Only the I/O thread uses these.
   std::shared_ptr<FrameReceiver> receiver_;
   FrameReader reader_;
-  BudgetShare partial_;     // the budget that the partly received frame holds
+  BudgetShare partial_;     // the part of the memory budget that the partly received frame holds
   absl::string_view rest_;  // unparsed bytes, in the thread's scratch memory or in backlog_
   std::string backlog_;
   Stop stopped_ = Stop::kNone;
@@ -178,9 +179,9 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::atomic<int64_t> last_write_{0};
 
   mutable Mutex mutex_;
-  // The socket must be destroyed before its I/O thread. A pending response may keep this stream alive for longer than
-  // the thread, so Finish() destroys the socket instead of leaving it to the destructor. Finish() runs on the I/O
-  // thread and holds mutex_. Only other threads need the lock to read socket_.
+  // The socket must not outlive its I/O thread. A pending response may keep this stream alive for longer than the
+  // thread, so Finish() destroys the socket instead of leaving it to the destructor. Finish() runs on the I/O thread
+  // and holds mutex_. Only other threads need the lock to read socket_.
   std::optional<asio::posix::stream_descriptor> socket_;
   OutputQueue output_ QUORATE_GUARDED_BY(mutex_);
   ResponseBudget::Charge charge_;  // only the I/O thread sets or reads charge_.budget()
@@ -459,7 +460,9 @@ bool StreamImpl::Deliver() {
   while (true) {
     if (stopped_ != Stop::kNone || OutputBlocksInput()) return false;
     reader_.set_frame_bytes_max(frame_bytes_max_.load(std::memory_order_relaxed));
-    // Any new frame may turn out to be slow. If all of them got whole buffers, they could fill the budget before that.
+    // Any new frame may turn out to arrive slowly. If every new frame got a full-length buffer, slow frames could fill
+    // the budget before the streams recognize them as slow. So buffers start small once the budget is half full, or if
+    // this peer's previous frame was slow.
     const bool is_half_full = options_.budget != nullptr && options_.budget->IsHalfFull();
     reader_.set_memory_is_short(is_half_full || last_sender_ == Sender::kSlow);
     absl::StatusOr<std::optional<Frame>> frame = reader_.Next(&rest_);
@@ -483,8 +486,10 @@ bool StreamImpl::Deliver() {
   return true;
 }
 
-// A slow sender's frame reserves its whole length if it can, and then never waits for memory again. Otherwise many
-// half-received frames would fill the slow senders' share, and only one at a time could go on.
+// Charges the partly received frame to the memory budget. Slow senders may use only a share of that budget
+// (byte_budget.h). A frame from a slow sender reserves its whole length if it can, and then never waits for memory
+// again. Without the reservation, many half-received frames would fill the slow senders' share, and the budget would
+// let only one frame at a time continue.
 void StreamImpl::ChargePartialFrame() {
   const size_t whole = reader_.frame_bytes();
   const bool may_reserve =
@@ -492,8 +497,9 @@ void StreamImpl::ChargePartialFrame() {
   const size_t in_slow_share = partial_.sender() == Sender::kSlow ? partial_.bytes() : 0;
   const bool reserves = HasReservedFrame() || (may_reserve && options_.budget->FitsSlowShare(whole - in_slow_share));
   const size_t bytes = reserves ? whole : reader_.memory();
-  // A frame that has turned slow stays in the fast senders' share while the slow share is full. Moving it would make
-  // room for new frames, which could turn slow as well, and the memory would grow without limit.
+  // While the slow senders' share is full, a frame whose sender has become slow stays charged to the fast senders'
+  // share. Moving the charge would make room for new frames. Their senders could become slow as well, so memory use
+  // would grow without limit.
   const bool changes_share = sender() != partial_.sender() && !IsMemoryShort();
   if (bytes != partial_.bytes() || changes_share) partial_ = BudgetShare(options_.budget, bytes, sender());
 }
@@ -522,7 +528,8 @@ size_t StreamImpl::UnreadBytes() {
 
 bool StreamImpl::HasBudget() {
   if (options_.budget == nullptr || options_.budget->HasRoomFor(sender())) return true;
-  // This frame needs no more memory, and pausing it would only delay the release of the memory that it has.
+  // This frame has already reserved all the memory that it needs. Pausing the read would only delay the release of that
+  // memory.
   if (HasReservedFrame()) return true;
   // Read small input despite the full budget, so that probes, heartbeats and followers' fetches don't wait behind large
   // requests.

@@ -45,7 +45,7 @@ struct FrameStreamOptions {
   ByteBudget* budget = nullptr;
   // The sender counts as slow (see byte_budget.h) once the stream has waited this long for the bytes of one frame.
   absl::Duration slow_after = absl::Milliseconds(500);
-  // While memory is short, the stream closes if it makes no progress for this long:
+  // While memory is short, the stream closes if either of these stalls lasts this long:
   // * The input budget is full, and a partly received frame gets no new bytes.
   // * The output budget is more than half full, and the socket accepts none of the unsent bytes.
   absl::Duration stall_timeout = absl::Seconds(2);

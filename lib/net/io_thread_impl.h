@@ -23,11 +23,12 @@ struct IoThread::Impl {
   // The concurrency hint of 1 tells Asio that one thread runs the context, which saves locking and wake-ups.
   asio::io_context context{1};
   asio::executor_work_guard<asio::io_context::executor_type> work{context.get_executor()};
-  // Streams read into the buffer `scratch` before the frame boundaries are known. Only the I/O thread uses it.
+  // A stream reads into `scratch` while its frame boundaries are still unknown. Only the I/O thread uses this buffer.
   static constexpr size_t kScratchBytes = 64u << 10;
   // A TlsSession returns only whole TLS records, so a TLS read may leave the end of `scratch` unused. With an extra
-  // 32 KiB, a TLS read can return as many bytes as a plain read. That matters because FrameReader sizes a large frame's
-  // buffer by the first read. After a short read, the buffer would have to grow more often, with a copy each time.
+  // 32 KiB, a TLS read can return as many bytes as a plain read. That matters because the size of the first read
+  // determines how large a buffer FrameReader allocates for a large frame. After a short first read, that buffer would
+  // have to grow more often, with a copy each time.
   static constexpr size_t kTlsScratchBytes = kScratchBytes + (32u << 10);
   const std::unique_ptr<char[]> scratch{new char[kTlsScratchBytes]};
 

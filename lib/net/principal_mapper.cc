@@ -53,8 +53,8 @@ std::string EscapeAttribute(absl::string_view value) {
   return escaped;
 }
 
-// Copies and frees `size` bytes that OpenSSL allocated. Returns nullopt if `size` is negative, OpenSSL's sign of an
-// error.
+// Copies and frees `size` bytes that OpenSSL allocated. Returns nullopt if `size` is negative, which is how OpenSSL
+// reports an error.
 std::optional<std::string> TakeBytes(unsigned char* bytes, int size) {
   std::optional<std::string> text;
   if (size >= 0) text.emplace(bytes, bytes + size);
@@ -262,7 +262,7 @@ absl::Status PrincipalMapper::Rule::Parse(absl::string_view* text) {
   regex = std::make_unique<RE2>(*translated, RE2::Quiet);
   if (!regex->ok()) {
     return absl::InvalidArgumentError(
-        absl::StrCat("has a regular expression that RE2 refuses (it has no lookaround, backreferences, possessive "
+        absl::StrCat("has a regular expression that RE2 refuses (RE2 has no lookaround, backreferences, possessive "
                      "quantifiers or Java-specific character classes): ",
                      ShownSubject(regex->error())));
   }

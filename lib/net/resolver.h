@@ -44,7 +44,8 @@ class Names {
   void Prefer(const std::string& host, const std::string& address);
   // Undoes Prefer. Call it when `address` no longer responds.
   void Doubt(const std::string& host, const std::string& address);
-  // Returns the address at which `host` was last reached; empty if there is none, or after Doubt.
+  // Returns the address that was last passed to Prefer for `host`. Returns an empty string if there is none, or if
+  // Doubt has cleared it.
   [[nodiscard]] std::string Preferred(const std::string& host) const;
 
   // Whether `host` is a literal IP address.

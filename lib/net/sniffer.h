@@ -4,7 +4,7 @@
 // in the accept loop.
 //
 // A Kafka request begins with a four-byte length and a two-byte API key. Text and TLS can't be mistaken for a Kafka
-// request, because their first four bytes would mean a length of 350 MiB or more.
+// request, because their first four bytes, read as a length, would give 350 MiB or more.
 //
 // The functions depend only on the bytes received so far, so any thread may call them.
 #ifndef QUORATE_NET_SNIFFER_H_

@@ -3,7 +3,7 @@
 // The TLS state of one connection, over a non-blocking socket that the caller owns.
 //
 // After the handshake, OpenSSL never touches the socket. Read fetches many TLS records with one system call and
-// decrypts all of them. The session never keeps a complete TLS record for a later Read. The caller can therefore wait
+// decrypts all of them. So no complete TLS record stays hidden in the session after a Read, and the caller can wait
 // for input by polling the socket, as it would without TLS. Encrypt returns many records, which the caller sends with
 // one write. An idle session holds no buffer.
 //

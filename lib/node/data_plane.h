@@ -4,7 +4,7 @@
 //   - the journal, a write-ahead log that all partitions of a data directory share;
 //   - the replicas;
 //   - the Kafka server;
-//   - the channel, through which this broker's followers reach other brokers.
+//   - the channel, through which the follower replicas on this broker reach their leaders.
 // If a node is only a controller, its data plane has just the Kafka server.
 //
 // NodeImpl owns the DataPlane, and uses it in this order:
@@ -142,7 +142,7 @@ class DataPlane {
 
   const DataPlaneDependencies given_;
   const config::Values properties_;
-  const std::shared_ptr<ResponseBudget> response_budget_;  // bounds the memory and files of unsent responses
+  const std::shared_ptr<ResponseBudget> response_budget_;  // limits the memory and open files of unsent responses
   std::vector<LogDirs::Directory> directories_;            // the data directories, including offline ones
   std::vector<journal::UnlistedPartition> unlisted_;       // partitions found on disk that the journal doesn't list
   // True if a partition in `unlisted_` belongs to an existing topic. The broker would treat that partition as empty and

@@ -180,13 +180,15 @@ bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
 }
 
 // Returns false if this broker's disk hangs. Each broker checks its own disk, because other brokers can miss the
-// problem. A partition's leader notices a follower's hung disk only if the follower has records to write there. It
-// never notices a hung disk that holds just the metadata log, although the follower then stops applying metadata.
+// problem. A partition's leader notices a follower's hung disk only if the follower has records to write there.
+// If the hung disk holds only the follower's metadata log, the follower stops applying metadata, but the leader never
+// notices.
 bool BrokerProbes::CheckOwnDisk(bool has_probe_targets) {
   const absl::Duration write_age = has_probe_targets ? parts_.write_age() : absl::ZeroDuration();
   const bool hangs = write_age > parts_.bounds.max;
-  // If all disks hang at once, no broker can take over, and clients should stay. All brokers then stop sending probes
-  // after bounds.max. So a probe that arrives clearly later shows that its sender is healthy.
+  // Redirect clients only if another broker is healthy. If all disks hang at once, no broker can take over. A broker
+  // stops sending probes once its disk has hung for bounds.max. So if a probe arrives after this broker's disk has hung
+  // for much longer than bounds.max, the probe's sender is healthy.
   const absl::Duration last_probe = write_age - parts_.contact->SinceAnyProbe(parts_.clock->Now());
   parts_.contact->SetRedirectsClients(hangs && last_probe > parts_.bounds.max * 3 / 2);
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {

@@ -30,10 +30,10 @@ namespace quorate::node {
 
 // ---- Broker watch ---------------------------------------------------------------------------------------------------
 //
-// Detects the death of another broker at once. BrokerWatch keeps a connection open to every unfenced broker, because
-// replication usually connects to only a few brokers. If a connection breaks and the broker refuses a new one,
-// BrokerWatch reports that broker to the active controller. The dead broker's partitions then get new leaders within
-// milliseconds, long before the broker's session expires.
+// Detects the death of another broker at once. BrokerWatch keeps a connection open to every unfenced broker. The
+// connections for replication aren't enough, because they usually reach only a few brokers. If a connection breaks and
+// the broker refuses a new one, BrokerWatch reports that broker to the active controller. The dead broker's partitions
+// then get new leaders within milliseconds, long before the broker's session expires.
 //
 // The controller may decide not to fence the reported broker. BrokerWatch then waits for a third of the session
 // timeout, and tries to connect again. It keeps trying for as long as the broker is unfenced and unreachable.
@@ -42,9 +42,9 @@ namespace quorate::node {
 // report almost at once.
 //
 // A restarted broker checks and reports other brokers even before it is registered. Such reports carry the broker epoch
-// of its previous process. They are needed after all brokers have lost power (F-B06). The controller then believes that
-// the old processes are still alive, and refuses to register the new ones. So no registered broker is left to report
-// the old processes as dead.
+// of its previous process. They are needed after all brokers have lost power (F-B06 in docs/internals/rules.md). The
+// controller then believes that the old processes are still alive, and refuses to register the new ones. So no
+// registered broker is left to report the old processes as dead.
 //
 // Thread-safe.
 
@@ -60,8 +60,8 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
   // Sets the epoch of this broker's registration.
   void SetBrokerEpoch(BrokerEpoch epoch) { epoch_ = epoch.value(); }
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
-  // Call it when the controller refuses to register this broker, because it believes that the broker's previous process
-  // is still alive. The other brokers may have died together with that process, so this method checks their ports.
+  // Call it when the controller refuses to register this broker on the grounds that the broker's previous process is
+  // still alive. The other brokers may have died together with that process, so this method checks their ports.
   void OnDuplicateRegistration();
   // Called when the port of `broker` refuses connections.
   void OnGone(NodeId broker);
@@ -89,8 +89,8 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
 // responses to probes. The other brokers then report it as silent.
 //
 // Each broker probes only a few other brokers, its targets. So the cost per broker doesn't depend on the number of
-// brokers or partitions. The active brokers form a ring in the order of their ids, and a broker's targets are its next
-// successors in that ring. At most one probe and one report are in flight per target.
+// brokers or partitions. The active brokers form a ring in the order of their ids, and a broker's targets are the next
+// few brokers in that ring. At most one probe and one report are in flight per target.
 //
 // Thread-safe. A periodic check runs on Parts::executor, and sends all probes and reports.
 

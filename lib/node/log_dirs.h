@@ -43,8 +43,8 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
 
 // ---- Records directory ----------------------------------------------------------------------------------------------
 //
-// Opens the directories in a broker's log.dirs. Each directory has a journal, which is the write-ahead log that its
-// partitions share. One of the directories may also hold the metadata log.
+// Opens the directories in a broker's log.dirs. Each directory has a journal: a write-ahead log that all partitions in
+// the directory share. One of the directories may also hold the metadata log.
 //
 // OpenRecords blocks. Call it once for each start of the node, while holding the metadata directory's lock.
 

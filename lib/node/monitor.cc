@@ -169,7 +169,7 @@ http::ClusterFacts Monitor::OwnFacts(const NodeStatus& status, const QuorumDescr
   return facts;
 }
 
-// The scan covers every partition, so its result is kept until the metadata changes.
+// Computing the facts takes a scan of every partition, so this function caches them until the metadata changes.
 http::PartitionFacts Monitor::PartitionsOf(const MetadataImage& image) {
   {
     const MutexLock lock(mutex_);
@@ -441,7 +441,8 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
 // lead. To detect a refusal, this function sends ListOffsets to the leader.
 //
 // A broker keeps a partition closed until its first use, to save resources. ListOffsets would open such an unused
-// partition. So the request lists only partitions that are known to be in use: a running follower has their records.
+// partition. So the request lists a partition only if a running follower has records of it, which shows that the
+// partition is in use.
 void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
   std::map<TopicPartition, const http::PartitionFacts::LoneLeader*> lone;
   for (const auto& each : facts->partitions.lone_leaders) lone[{each.topic, each.index}] = &each;

@@ -103,7 +103,9 @@ NodeTls::NodeTls(const NodeOptions& options, const NodeDependencies& dependencie
       loader_(listeners_.empty() ? nullptr : dependencies.executors->MakeSerial("quorate-tls")) {}
 
 void NodeTls::Stop() {
-  std::unique_ptr<Executor> loader;  // declared first, so it is destroyed after unlocking; its tasks take mutex_
+  // The executor's tasks take mutex_, so the executor must be destroyed after the lock is released. That is why
+  // `loader` is declared before `lock`.
+  std::unique_ptr<Executor> loader;
   const MutexLock lock(mutex_);
   loader = std::move(loader_);
 }

@@ -157,8 +157,8 @@ absl::Status CheckKafkaStopped(const PartitionExport& job) {
                    absl::StrCat("a Kafka broker is running on ", job.directory, ": stop it first"));
 }
 
-// Fails if `directory` lies in a quorate node's data directory. That node's journal wouldn't know the exported
-// segments.
+// Fails if `directory` lies in a quorate node's data directory. A node uses only the segments that its journal has
+// recorded, so it wouldn't use the exported segments.
 absl::Status CheckNotQuorate(FileSystem* files, const std::string& directory) {
   const absl::StatusOr<std::vector<std::string>> names = files->List(journal::JoinPath(directory, ".."));
   const auto is_journal_file = [](const std::string& name) { return journal::ParseSegmentName(name).has_value(); };
@@ -437,8 +437,8 @@ absl::Status Transfer::CheckRoom() const {
   const absl::StatusOr<uint64_t> free = import_.files->FreeBytes(target_);
   if (!free.ok() || *free >= bytes) return absl::OkStatus();
   return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
-                   absl::StrCat("copying the records needs ", bytes, " bytes including the reserve, but ", target_,
-                                " has ", *free, " free"));
+                   absl::StrCat("copying the records needs ", bytes,
+                                " bytes including quorate.data.reserve.bytes, but ", target_, " has ", *free, " free"));
 }
 
 absl::Status Transfer::CopyAndImport() {
@@ -465,8 +465,8 @@ absl::Status Transfer::CopyAndImport() {
     journal::RemoveCopy(import_.files, target_).IgnoreError();
     return status;
   }
-  // Drop the idle producers, because no client of this cluster uses the imported producer ids. The producer snapshot
-  // needs only the open and aborted transactions.
+  // Drop all producers that have no open transaction, because no client of this cluster uses the imported producer
+  // ids. The producer snapshot needs only the open and aborted transactions.
   producers.Expire(/*now_ms=*/INT64_MAX, /*after_ms=*/0);
   const std::string snapshot = producers.Encode(journal::kProducerSnapshotBytesMax);
   if (snapshot.size() <= journal::kProducerSnapshotBytesMax) {  // without a snapshot, the broker replays the log
@@ -513,11 +513,12 @@ void Transfer::AddWarnings(const journal::CopiedLog& copy) {
   }
 }
 
-// An out-of-sync replica may be the last copy, so the export warns about it instead of refusing it.
+// An out-of-sync replica may be the partition's only remaining copy, so the export warns instead of failing.
 void Transfer::WarnIfOutOfSync(ExportedPartition* result) const {
   const bool is_eligible = std::ranges::find(partition_.elr, options_.id) != partition_.elr.end();
   if (partition_.InIsr(options_.id) || is_eligible) {
-    // A killed node never learns that it has left the ISR, so its stored metadata still lists it as in sync.
+    // Even this replica may be behind. A killed node never learns that it has left the ISR, so its stored metadata
+    // still lists it as in sync.
     ReplicaList others = partition_.isr;
     std::erase(others, options_.id);
     if (others.empty()) return;

@@ -30,7 +30,7 @@ class RecordAccess final : public client::LocalNode {
   // The node owns the objects behind these pointers.
   struct Parts {
     NodeId self = kNoNode;
-    std::string listener;  // the listener at which other brokers are reached
+    std::string listener;  // the name of the inter-broker listener
     Clock* clock = nullptr;
     Random* random = nullptr;
     ExecutorFactory* executors = nullptr;
@@ -49,7 +49,7 @@ class RecordAccess final : public client::LocalNode {
 
   explicit RecordAccess(Parts parts) : parts_(std::move(parts)) {}
 
-  // Call it once the node has opened its partitions.
+  // Call Open after the node has opened its partitions.
   void Open(broker::Replicas* replicas, broker::ReplicaChannel* channel, broker::ConsumerChannel* consumers);
   // Closes all clients; their last callbacks still run on the application's thread. Returns once no thread is using the
   // objects in Parts. A second call to Close does nothing.

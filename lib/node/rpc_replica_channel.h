@@ -107,9 +107,9 @@ inline constexpr char kKafkaCall[] = "/quorate.v1.Kafka/Ask";
 
 // Serves kKafkaCall on the listener named `listener`. If a request would make a broker close the client's connection,
 // the RPC fails instead. A request that expects no response gets an empty reply. All calls fail once `is_stopped`
-// returns true. That check is needed because a halted node keeps its listeners open. Without the check, a halted node
-// would still respond to liveness probes. It would then remain the leader of its partitions until its broker session
-// expired.
+// returns true. That check is needed because a node that halts after a fatal error keeps its listeners open. Without
+// the check, the halted node would still respond to liveness probes. It would then remain the leader of its partitions
+// until its broker session expired.
 void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, std::string listener,
                      Clock* clock, std::function<bool()> is_stopped = nullptr);
 

@@ -7,7 +7,7 @@
 // The first copy comes from `storage format --add-scram`. The node rewrites the file whenever the users change, so a
 // deleted user doesn't come back with a restart.
 //
-// A cluster that never had a SCRAM user has no such file. docs/internals/formats/records.md has its format.
+// The file doesn't exist if the cluster never had a SCRAM user. docs/internals/formats/records.md describes its format.
 //
 // Find is thread-safe and doesn't block. OnMetadata runs on the thread that calls all MetadataPublishers, and writes
 // the file there. A burst of changes arrives as one call, so it causes only one write.

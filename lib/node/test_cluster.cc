@@ -28,7 +28,7 @@ namespace quorate {
 namespace {
 
 // A file system that writes real files but never syncs them. The data survives a crash of the process, but not a crash
-// of the machine. New files are extended without writing zeros.
+// of the machine. ZeroFill extends a file without writing zeros.
 class UnsyncedFiles final : public FileSystem {
  public:
   // `files` must outlive this object, and this object must outlive the files that it opens.
@@ -398,7 +398,7 @@ absl::Status Cluster::Launch(int id) {
   NodeOptions options = member.options;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // If the quorum is dynamic, a wiped node must join it again. A static quorum accepts the empty disk as it is.
+    // If the quorum is dynamic, a wiped node must join it again. A static quorum needs no such step.
     if (member.is_wiped && options.static_voters.empty()) {
       options.format_if_empty = NodeFormat{member.cluster.ToString(), given_.nodes == 1};
       options.auto_join = given_.nodes > 1;
@@ -423,7 +423,8 @@ absl::Status Cluster::AwaitService(int id) {
   Node* started = node(id);
   if (started == nullptr) return BadNode(id, "was stopped meanwhile");
   if (absl::Status running = started->WaitUntilBrokerRunning(given_.start_timeout); !running.ok()) return running;
-  // A cluster refuses records until quorate.version is at least 1. That level means that every node can store records.
+  // A cluster refuses records until the feature quorate.version reaches level 1, which means that every node can store
+  // records.
   const auto takes_records = [](const MetadataImage& image) { return image.quorate_version() >= 1; };
   if (!Watcher::Wait(started, takes_records, given_.start_timeout)) {
     return TookTooLong("the cluster still doesn't accept records", given_.start_timeout);

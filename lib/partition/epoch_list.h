@@ -1,8 +1,8 @@
 // File: partition/epoch_list.h
 //
 // The start offset of each leader epoch in a log, like Kafka's leader epoch cache. If an epoch starts at the same
-// offset in two logs, the logs are identical up to the lower of that epoch's two end offsets. A follower uses this rule
-// to find where to truncate (KIP-101, KIP-279). Only one thread at a time may use each object.
+// offset in two logs, the logs are identical until that epoch ends in either log. A follower uses this rule to find
+// where to truncate (KIP-101, KIP-279). Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_EPOCH_LIST_H_
 #define QUORATE_PARTITION_EPOCH_LIST_H_
 

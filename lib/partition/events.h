@@ -52,7 +52,7 @@ struct Incident {
     kFollowerAhead,      // this leader lacks committed records, starting at `offset`, but follower `peer` has them
     kRepairStarted,      // this follower fetches its damaged ranges from `peer`, the first at `offset`
     kRepairImpossible,   // the log of leader `peer` is damaged at `offset`, too
-    kGapCopied,          // no replica has the records at `offset`, and follower `peer` gets a gap there
+    kGapCopied,          // no replica has the records at `offset`, so the log of follower `peer` gets a gap there
   };
   Kind kind = Kind::kTruncationRefused;
   NodeId peer = kNoNode;
@@ -97,7 +97,7 @@ enum class ReadLimit : uint8_t { kEnd, kHighWatermark, kLastStable };
 struct Effects {
   std::vector<LogChange> log;
   std::vector<Finished> finished;  // writes and deletions of records
-  std::vector<uint64_t> wake;      // readers that should check again
+  std::vector<uint64_t> wake;      // waiting readers that should retry their read
   std::vector<Incident> incidents;
   // If set, the fetched batches replace this damaged range. The owner must store the batches, and then call OnRepaired.
   std::optional<OffsetRange> repair;
@@ -118,7 +118,7 @@ struct Effects {
 // The state of a log, as read from disk when the log is opened.
 struct StoredLog {
   Offset start;
-  Offset high_watermark;  // a lower bound
+  Offset high_watermark;  // may be lower than the actual high watermark
   Offset end;
   EpochList epochs;
   Producers producers;
@@ -139,7 +139,7 @@ struct Write {
   uint64_t token = 0;
   int16_t acks = -1;  // with acks 0 or 1, the write doesn't wait for followers
   Instant deadline = Instant::Infinite();
-  // The error from validating the batch. The producer gets this error only if this replica leads (K-P8).
+  // The error from validating the batch. The producer gets this error only if this replica is the leader (K-P8).
   wire::ErrorCode refused = wire::kNone;
   int64_t wall_ms = 0;  // the wall-clock time, used to expire idle producers
   // `deadline` comes from the client's timeout, which is meant to limit the wait for followers. Some writes wait only
@@ -150,7 +150,7 @@ struct Write {
   // this batch look out of order. The producer then gets a retriable error, not OUT_OF_ORDER_SEQUENCE_NUMBER (K-I5).
   bool follows_refusal = false;
   size_t producers_max = Producers::kProducersMax;
-  std::optional<Verification> verification = std::nullopt;  // if this is outdated, the batch is refused
+  std::optional<Verification> verification = std::nullopt;  // an outdated verification fails the write
   // Set only if a group or transaction coordinator writes the batch. The value is the leader epoch in which that
   // coordinator loaded the log. A coordinator's batches have no sequence numbers.
   std::optional<int32_t> coordinator_of_epoch = std::nullopt;
@@ -158,7 +158,7 @@ struct Write {
 
 struct Admission {
   wire::ErrorCode error = wire::kNone;
-  Offset base = kNoOffset;  // the batch's base offset; for a duplicate, the original one
+  Offset base = kNoOffset;  // the batch's base offset; for a duplicate, the base offset of the first copy
   // If set, the caller must append the batch. Unless acks is 0, the result comes later in Effects::finished.
   bool append = false;
 };

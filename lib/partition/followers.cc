@@ -10,8 +10,8 @@
 namespace quorate::partition {
 namespace {
 
-// A follower has stalled if it held up the high watermark for a whole timeout. Every stall delays producers, so such a
-// follower may rejoin the ISR only after a backoff.
+// The leader marks a follower as stalled if the follower holds up the high watermark for too long (see leading.cc).
+// Every stall delays producers, so a stalled follower may rejoin the ISR only after a backoff.
 constexpr absl::Duration kRejoinBackoffMin = absl::Seconds(1);
 constexpr absl::Duration kRejoinBackoffMax = absl::Seconds(64);
 constexpr absl::Duration kStallsForgottenAfter = absl::Minutes(2);

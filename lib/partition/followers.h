@@ -75,8 +75,8 @@ class Followers {
   // Adds and removes followers to match `partition`. The replicas may change within a leader epoch.
   void SetReplicas(const PartitionInfo& partition, NodeId self, Offset leader_end);
   void OnFetch(Instant now, NodeId id, BrokerEpoch epoch, Offset from, Offset start, Offset leader_end);
-  // Call it before an append at `end`. Followers that have reached `end` count as caught up at `now`. Their last fetch
-  // may be much older, because the followers of an idle partition don't keep fetching it.
+  // Call it before an append at `end`. Followers that have reached `end` count as caught up at `now`, not at the time
+  // of their last fetch. That fetch may be long past, because followers stop fetching an idle partition.
   void OnAppend(Instant now, Offset end);
   // Call it when the follower has lost records that it had acknowledged.
   void MarkBehind(NodeId id);

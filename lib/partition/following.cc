@@ -73,7 +73,8 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   if (response.diverging.has_value()) {
     const EpochEnd ours = log_.epochs().EndOf(response.diverging->epoch, log_.end());
     // If both logs have the diverging epoch, they agree up to the lower of its two end offsets. If this log lacks that
-    // epoch, keep only the earlier epochs. The next fetch then compares the rest with the leader's log (KIP-279).
+    // epoch, keep only the earlier epochs. The next fetch then compares the remaining log with the leader's log
+    // (KIP-279).
     Offset common = std::min(ours.epoch < 0 ? response.diverging->end : ours.end, log_.end());
     if (ours.epoch == response.diverging->epoch) common = std::min(common, response.diverging->end);
     Discard(now, common, response.start, out);
@@ -184,8 +185,8 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   if (response.error == wire::kCorruptMessage) {
     if (leader_damage_.empty())
       out->incidents.push_back({Incident::Kind::kRepairImpossible, requested.leader, requested.from});
-    // The leader's copy is damaged too. `response.start` says where the leader's damage ends. A leader with an earlier
-    // release doesn't send that offset, so assume that such a leader lacks the whole requested range.
+    // The leader's copy is damaged too. `response.start` says where the leader's damage ends. A leader that runs an
+    // earlier release doesn't send that offset, so assume that such a leader lacks the whole requested range.
     const OffsetRange lacking{requested.from, response.start > requested.from ? response.start : requested.repair_end};
     leader_damage_.insert(std::ranges::upper_bound(leader_damage_, lacking.begin, {}, &OffsetRange::begin), lacking);
     return ReloadIfDue(out);

@@ -8,9 +8,9 @@
 //   - It refuses to truncate below its own high watermark. The exception is an election that is allowed to lose
 //     committed records, such as an unclean election. If such an election took place after the last epoch in the
 //     follower's log, the follower accepts the loss and truncates.
-//   - If its log is damaged, it fetches only the damaged ranges, and has them written into the log. The follower
-//     stays out of the ISR meanwhile. If the leader's copy of a range is damaged too, the repair waits for the next
-//     leader.
+//   - If its log is damaged, it fetches only the damaged ranges, and the replica's owner writes them into the log. The
+//     follower stays out of the ISR meanwhile. If the leader's copy of a range is damaged too, the repair waits for the
+//     next leader.
 //
 // replica.h documents the events. Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_FOLLOWING_H_

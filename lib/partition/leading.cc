@@ -40,7 +40,8 @@ bool Leading::MayBegin(const LogState& log, const PartitionInfo& assignment) {
   // find their common prefix.
   if (log.epochs().last_epoch() > assignment.leader_epoch) return false;
   const bool led_before = log.epochs().StartOf(assignment.leader_epoch).has_value();
-  // A sole replica may resume its epoch after a crash, because it has no follower whose log could diverge.
+  // A broker normally must not resume an epoch that it led before a crash. A sole replica may do so, because it has no
+  // follower whose log could diverge.
   return !led_before || assignment.replicas.size() <= 1;
 }
 
@@ -59,8 +60,8 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
     epoch_durable_ = false;
     out->log.push_back(
         {.kind = LogChange::Kind::kStartEpoch, .epoch = assignment_.leader_epoch, .offset = epoch_start_});
-    // Give out-of-order batches a retriable error at first. This broker or the previous leader may have refused a
-    // producer's earlier batch just before this epoch began.
+    // For the first kSuccessorsWait of this epoch, give out-of-order batches a retriable error. This broker or the
+    // previous leader may have refused a producer's earlier batch just before this epoch began.
     if (assignment_.leader_epoch > 0) refusal_.Remember(now, wire::kNotLeaderOrFollower);
   }
   AdvanceWatermark(now, out);
@@ -122,7 +123,7 @@ bool HasMinIsr(const PartitionInfo& partition, int32_t min_insync_replicas) {
   // Cap min.insync.replicas at the number of replicas (K-P11). That number normally excludes the replicas that a
   // reassignment is still adding.
   //
-  // While the ELR has entries, the number includes those replicas. The reason is that a controller of an older release
+  // While the ELR has entries, the number includes the replicas that are being added. A controller of an older release
   // counts them when it maintains the ELR, and the leader must use the same minimum as the controller.
   const size_t adding = partition.elr.empty() ? partition.adding_replicas.size() : 0;
   const size_t min = std::min(static_cast<size_t>(std::max(min_insync_replicas, 1)),
@@ -232,7 +233,7 @@ void Leading::OnEpochDurable(Instant now, int32_t epoch, Effects* out) {
 }
 
 bool Leading::CountsForWatermark(const Follower& follower, Instant now) const {
-  // A member that is being added or removed counts until the controller has decided (K-R22).
+  // Until the controller has decided on a proposal, the members of both the current and the proposed ISR count (K-R22).
   if (Contains(assignment_.isr, follower.id)) return true;
   if (proposal_.has_value()) {
     for (const IsrMember& member : proposal_->isr) {
@@ -269,7 +270,8 @@ ReadPlan Leading::PlanFollowerRead(const FollowerFetch& fetch) const {
     return {.error = fetch.leader_epoch >= 0 ? wire::kUnknownLeaderEpoch : wire::kNotLeaderOrFollower};
   }
   for (const Peer& peer : peers_) {
-    // Refuse a fetch that the follower sent before it restarted, because its records may be gone (KIP-903).
+    // Refuse a fetch that the follower sent before it restarted. The follower may since have lost the records that it
+    // had when it sent the fetch (KIP-903).
     if (peer.id == fetch.replica && peer.active && fetch.epoch != kNoBrokerEpoch && fetch.epoch < peer.epoch) {
       return {.error = wire::kNotLeaderOrFollower};
     }
@@ -395,7 +397,7 @@ std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effect
     return proposal_;
   }
   std::vector<IsrMember> wanted = WantedIsr(now);
-  // All followers may lag only because this leader's own disk hangs, so that they get no records. Removing them would
+  // If this leader's own disk hangs, the followers get no records, and all of them seem to lag. Removing them would
   // leave this leader as the sole ISR member, and no replica could replace it. So resign instead.
   if (wanted.size() == 1 && assignment_.isr.size() > 1 && IsOwnDiskLate(now)) {
     wanted.clear();
@@ -505,8 +507,9 @@ bool Leading::MayStall(const Follower& follower, Instant now, const RoundProgres
   return !Contains(assignment_.isr, follower.id) || progress.members_done >= EarlyIsrFloor();
 }
 
-// Divides `time` by four for each stall that the follower has had. A broken follower stalls in one partition after
-// another. The timeouts then add up to T + T/4 + T/16 + ..., which is little more than one full timeout T.
+// Divides `time` by four for each stall that the follower has had in any partition. A broken follower stalls in one
+// partition after another. The timeouts then add up to T + T/4 + T/16 + ..., which is little more than one full
+// timeout T.
 absl::Duration Leading::Shortened(absl::Duration time, const Follower& follower) const {
   if (follower.CannotAppend()) return absl::ZeroDuration();
   const int stalls = options_.stalls == nullptr ? 0 : options_.stalls->StallsOf(follower.id);

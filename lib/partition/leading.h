@@ -9,9 +9,10 @@
 //
 // A broker that restarts must not go on leading in the same leader epoch. A crash may lose records that the leader had
 // already sent to followers. If the restarted leader wrote new records with the same offsets and epoch, followers
-// couldn't tell the new records from the lost records. So a replica doesn't lead in an epoch that its log already
-// contains, and waits for the next epoch (K-R6). This check needs the epoch to be on disk. Followers therefore get no
-// records of a new epoch until the leader has stored the epoch's start offset.
+// couldn't tell the new records from the lost records. So if a replica's log already contains the epoch, the replica
+// waits for the next epoch before it leads (K-R6), unless the partition has no other replica. This check needs the
+// epoch to be on disk. Followers therefore get no records of a new epoch until the leader has stored the epoch's start
+// offset.
 //
 // A follower that holds up the high watermark is removed from the ISR early, before replica.lag.time.max.ms has passed.
 // A leader whose own disk stalls removes itself in the same way.
@@ -33,8 +34,9 @@ namespace quorate::partition {
 // Whether the ISR is large enough for writes with acks=all.
 [[nodiscard]] bool HasMinIsr(const PartitionInfo& partition, int32_t min_insync_replicas);
 
-// The last retriable error with which a batch was refused. The producer may already have sent further batches. Until
-// `successors_until`, those batches get the same error, even if this replica has become the leader meanwhile.
+// The last retriable error with which this replica refused a batch. The producer may already have sent further batches,
+// which then look out of order. Until `successors_until`, such batches get the same error, even if this replica has
+// become the leader meanwhile.
 struct LastRefusal {
   wire::ErrorCode error = wire::kNone;
   Instant successors_until;
@@ -55,7 +57,7 @@ class Leading {
   void Begin(Instant now, std::optional<IsrProposal> inherited, Effects* out);
   // Call it when the partition's metadata has changed but its leader epoch hasn't.
   void OnPlacement(Instant now, Effects* out);
-  // Ends all waits with `error`.
+  // Fails all waiting writes and deletions with `error`.
   void End(wire::ErrorCode error, Effects* out);
   void OnTime(Instant now, Effects* out);
   [[nodiscard]] Instant next_deadline() const;
@@ -83,14 +85,15 @@ class Leading {
   void CheckInvariants() const;
 
  private:
-  // Tracks how long the replicas take to reach one log end offset, in order to detect a replica that stalls.
+  // A round measures how long the replicas take to reach the offset `end`. The leader uses rounds to detect a replica
+  // that stalls.
   struct Round {
     Offset end;
     Instant began;
     Instant next_check = {};
     absl::Duration check_interval = {};  // the time from the previous check to next_check
-    // True once EarlyIsrFloor() members of the ISR have the records, or all members of a smaller ISR. The timeout for
-    // the remaining replicas starts then.
+    // True once EarlyIsrFloor() members of the ISR have reached `end`. If the ISR is smaller than that, all its members
+    // must have reached `end`. The timeout for the remaining replicas starts then.
     bool others_done = false;
     absl::Duration waited = {};  // time since others_done was set; each check adds to it
     bool found_stall = false;
@@ -135,8 +138,8 @@ class Leading {
   LastRefusal& refusal_;
 
   Followers followers_;
-  // The ranges that followers have asked to repair, but that this leader can't supply: their first offset is damaged in
-  // this log too.
+  // The ranges that followers have asked to repair, but that this leader can't supply. The first offset of each range
+  // is damaged in the leader's log too.
   std::vector<FollowerDamage> shared_damage_;
   Offset first_end_;           // the log end when this role began
   Offset epoch_start_;         // the log end when this leader epoch began

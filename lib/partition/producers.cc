@@ -206,8 +206,8 @@ void Producers::EndTransaction(int64_t producer_id, Producer& producer, Offset l
   producer.transaction = kNoOffset;
   if (aborted_.size() <= aborted_max_) return;
   // The list of aborted transactions is too long. Keep the newest entries, because readers near the log end need them.
-  // Forget at least half of the older entries. A reader must search the log for a forgotten transaction's marker. So
-  // forget the transactions that span the fewest offsets, because their search is shortest.
+  // Forget at least half of the older entries. To learn that a forgotten transaction was aborted, a reader must search
+  // the log for its marker. So forget the transactions that span the fewest offsets, which need the shortest search.
   std::vector<int64_t> lengths(aborted_.size() - aborted_max_ / 4);
   for (size_t i = 0; i < lengths.size(); ++i) lengths[i] = aborted_[i].last - aborted_[i].first;
   const auto median = lengths.begin() + static_cast<std::ptrdiff_t>(lengths.size() / 2);

@@ -39,8 +39,8 @@ class Producers {
   explicit Producers(size_t aborted_max) : aborted_max_(aborted_max) {}
 
   struct Verdict {
-    // POLICY_VIOLATION (too many producers), OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH or INVALID_TXN_STATE;
-    // for a marker also TRANSACTION_COORDINATOR_FENCED.
+    // POLICY_VIOLATION (too many producers), OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH or INVALID_TXN_STATE.
+    // A marker (the control batch that ends a transaction) may also get TRANSACTION_COORDINATOR_FENCED.
     wire::ErrorCode error = wire::kNone;
     std::optional<Offset> duplicate_of = std::nullopt;  // the base offset that the same batch got before
     Offset duplicate_end = kNoOffset;
@@ -49,7 +49,8 @@ class Producers {
   };
   // Whether a leader that keeps at most `producers_max` producers may append `batch`.
   [[nodiscard]] Verdict Check(const BatchInfo& batch, size_t producers_max) const;
-  // Checks the epochs of a batch without sequence numbers: a marker, or a coordinator's records (K-T24).
+  // Checks only the epochs. Use it for a batch that has no sequence numbers: a marker, or a batch that a coordinator
+  // writes (K-T24).
   [[nodiscard]] wire::ErrorCode CheckEpochs(const BatchInfo& batch) const;
 
   // Updates the state for a `batch` that is in the log. The batch isn't checked, because a follower must accept every
@@ -72,7 +73,8 @@ class Producers {
   struct Aborted {
     int64_t producer_id = -1;
     Offset first;
-    Offset last;  // the marker's offset; if the marker is lost, an offset before the producer's next batch
+    // The offset of the abort marker. If the marker is lost, this is an offset before the producer's next batch.
+    Offset last;
     friend bool operator==(const Aborted&, const Aborted&) = default;
   };
   // A range of the log that was unreadable when this state was built. Any open transaction may have ended there.
@@ -111,7 +113,7 @@ class Producers {
   // `log_end` and `coordinator_epoch` are the log end offset and the coordinator's epoch at the time of that check. The
   // result is true if the producer has a marker at or above `log_end`, or a marker from a later coordinator epoch.
   [[nodiscard]] bool MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordinator_epoch) const;
-  // When this replica saw the oldest open transaction begin; nullopt if there is none.
+  // Returns the time at which this replica saw the oldest open transaction begin, or nullopt if no transaction is open.
   [[nodiscard]] std::optional<int64_t> OldestOpenSinceMs() const;
 
   struct Description {

@@ -109,7 +109,8 @@ void Replica::OnFailed(Instant now, Effects* out) {
   if (closed_with_ != wire::kNone) return;
   if (leading() != nullptr) {
     resumable_epoch_ = assignment().leader_epoch;
-    inherited_ = leading()->ProposeIsr(now, false, out);  // a proposal in flight may still be committed
+    // Keep any ISR proposal that is in flight, because the controller may still commit it.
+    inherited_ = leading()->ProposeIsr(now, false, out);
     refusal_.Remember(now, wire::kKafkaStorageError);
   }
   if (following() != nullptr && log_.durable() < log_.end()) unstored_ = {assignment().leader_epoch, log_.end()};
@@ -363,9 +364,9 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   if (plan.error != wire::kNone || plan.diverging.has_value() || intact == fetch.from) return plan;
   // The fetch offset lies in a range that is damaged on this leader.
   //
-  // A follower omits its log start offset from a fetch while it repairs its log, or compares its log with the leader's.
-  // During a comparison, fail the fetch instead of skipping the damaged range. The follower would mistake a skipped
-  // range for a gap left by compaction.
+  // A follower omits its log start offset from a fetch in two cases: it is repairing its log, or it is comparing its
+  // log with the leader's. During a comparison, fail the fetch instead of skipping the damaged range. The follower
+  // would mistake a skipped range for a gap left by compaction.
   const bool repairs = fetch.last_epoch == kRepairEpoch;
   if (fetch.start == kNoOffset && !repairs) return {.error = wire::kCorruptMessage};
   // Let the follower skip a damaged range only if no replica has its records. Skipping must be the last resort, because

@@ -15,8 +15,11 @@
 // The metadata assigns the replica a role: leader or follower. This class passes each event to the role's object
 // (leading.h, following.h). That object lasts for one leader epoch. The log's state lasts across epochs (log_state.h).
 //
-// The store keeps the log on disk. A damaged range is a range of offsets that the store can't read. A leader resigns by
-// proposing an ISR without itself. A partition is dormant while it exists in the metadata but hasn't been opened yet.
+// This file uses these terms:
+// * The store is the component that keeps the log on disk.
+// * A damaged range is a range of offsets that the store can't read.
+// * A leader resigns by proposing an ISR without itself.
+// * A partition is dormant while it exists in the metadata but hasn't been opened yet.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_REPLICA_H_
@@ -174,8 +177,8 @@ class Replica {
   [[nodiscard]] Offset durable() const { return log_.durable(); }
   [[nodiscard]] const EpochList& epochs() const { return log_.epochs(); }
   [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return log_.damaged(); }
-  // Whether the producer state lacks damaged batches that another replica may still supply. If so, the caller must not
-  // save the producer state as a snapshot.
+  // Whether the producer state is incomplete because some batches were damaged, and another replica may still supply
+  // those batches. If so, the caller must not save the producer state as a snapshot.
   [[nodiscard]] bool awaits_producers() const { return log_.producers_partial() && assignment().replicas.size() > 1; }
   // Whether this leader had to skip a damaged range when it built its producer state, and that range is readable again.
   // If so, the owner must reopen the log to rebuild the state.

@@ -119,7 +119,7 @@ absl::Status EncodeForSession(Proposal* proposal, uint32_t sessions_max) {
 
 }  // namespace
 
-// ---- Taking calls ----
+// ---- Accepting calls ----
 
 absl::Status Calls::Refusal() const {
   if (!context_.fault.ok()) {
@@ -361,8 +361,8 @@ absl::Status Calls::UnknownFate(Reason reason, absl::string_view why) const {
 }
 
 void Calls::LeadershipLost() {
-  // M-31: A proposal that is already in the log may still be committed, so its outcome is unknown. A proposal that is
-  // still queued fails as not applied.
+  // A proposal that is already in the log may still be committed, so its outcome is unknown. A proposal that is still
+  // queued fails as not applied (rule M-31 in docs/internals/rules.md).
   absl::Status refusal = Refusal();
   if (refusal.ok()) {
     refusal =

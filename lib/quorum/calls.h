@@ -38,11 +38,11 @@ using CallDone = absl::AnyInvocable<void(absl::Status) &&>;
 
 // Tracks the calls whose outcome the Raft core decides: voter changes and leadership transfers.
 //
-// The core also knows each deadline, and normally fails an overdue call first, with a more precise error. The deadline
-// in this table ensures that every call ends even if the core doesn't respond. If the core reports an outcome after the
-// call has ended, the outcome is ignored.
+// Each call has a deadline. The core knows it too, and normally fails an overdue call first, with a more precise error.
+// This class enforces the deadline as well, so that every call ends even if the core doesn't respond. If the core
+// reports an outcome after the call has ended, the outcome is ignored.
 //
-// Only the engine's strand may use the table. A call's callback may add further calls.
+// Only the engine's strand may use this class. A call's callback may add further calls.
 class PendingCalls {
  public:
   static constexpr size_t kCallsMax = 1024;

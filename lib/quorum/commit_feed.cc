@@ -68,7 +68,7 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
 // Reads committed batches that are no longer in memory, as happens after a restart or with a slow state machine.
 void CommitFeed::ReadCommittedFromLog() {
   reading_committed_ = true;
-  // Note the high watermark before the read starts. The state machine gets only batches below that offset, because
+  // Save the high watermark before the read starts. The state machine gets only batches below that offset, because
   // later batches may be truncated and replaced during the read.
   const Offset committed = context_.core->high_watermark();
   auto read = [this, committed, generation = feed_generation_](absl::StatusOr<std::vector<Batch>> batches) {

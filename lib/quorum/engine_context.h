@@ -47,11 +47,12 @@ struct CapturedState {
   LogPosition position;                    // the end of the applied records; {0, 0} if there are none
   int64_t append_time_ms = 0;              // the append time of the last applied batch
   std::unique_ptr<SnapshotSource> source;  // null if the sink takes no snapshots
-  uint64_t session_records = 0;            // how many of the source's first records describe client sessions
+  uint64_t session_records = 0;            // the source begins with this many client session records
 };
 using CaptureDone = absl::AnyInvocable<void(absl::StatusOr<CapturedState>) &&>;
 
-// A verified snapshot to continue from. The records may be read on any thread, one at a time; reading blocks.
+// A verified snapshot that replaces the sink's state. Any thread may read the records, but only one thread at a time.
+// Reading blocks.
 struct SnapshotToLoad {
   LogPosition position;
   int64_t append_time_ms = 0;  // the append time of the snapshot's last batch
@@ -125,7 +126,7 @@ struct EngineContext {
   QuorumDependencies dependencies;
   CommitSink* const sink;
   absl::AnyInvocable<void(absl::Status)> halt;  // stops this node for good
-  std::unique_ptr<Executor> timer;              // runs timers, the fault callback and the strand's leftover tasks
+  std::unique_ptr<Executor> timer;              // runs timers and the fault callback; takes over a busy strand
   Strand strand;
   std::unique_ptr<raft::Core> core;           // null before Start
   std::unique_ptr<SnapshotWorker> snapshots;  // null without a snapshot store

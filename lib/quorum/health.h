@@ -1,7 +1,8 @@
 // File: quorum/health.h
 //
-// Logs lasting problems for operators. Examples are a missing leader, a slow disk, a quorum of only two voters, and a
-// replica that the leader refuses to serve. This class only logs, and never changes the node's behavior.
+// Warns operators in the log about problems that persist. Examples are a missing leader, a slow disk, a quorum of only
+// two voters, and a replica that the leader refuses to serve. This class only logs, and never changes the node's
+// behavior.
 //
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_HEALTH_H_

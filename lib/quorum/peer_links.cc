@@ -14,7 +14,7 @@ absl::Status PeerVersions::Introduce(const PeerIntroduction& who) {
   const NodeId peer = who.peer.id;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // If the table is full, a new peer isn't recorded, and so counts as having version 0.
+    // If known_ is full, a new peer isn't recorded. Of() then returns version 0 for that peer.
     if (known_.size() < limits::kVotersMax + limits::kObserversMax || known_.contains(peer)) {
       known_[peer] = {who.quorate_version, who.host_version};
     }
@@ -40,7 +40,8 @@ std::optional<int32_t> PeerVersions::HostVersionOf(NodeId peer) const {
 }
 
 void PeerLinks::OnMessage(Message message) {
-  // Messages are the most frequent event, so use Strand::Enter. It allocates no memory if the strand is idle.
+  // Messages are the most frequent event, so use Strand::Enter. It allocates no memory if the strand (the serial
+  // executor) is idle.
   context_.strand.Enter([this, message = std::move(message)] {
     if (context_.runs()) context_.core->Receive(context_.Now(), message);
   });

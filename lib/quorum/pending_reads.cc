@@ -42,8 +42,8 @@ void PendingReads::Confirmed(uint64_t probe, Offset offset) {
   last_refusal_ = absl::OkStatus();
   probes_.erase(found);
   // A confirmation says that all reads with ids up to `up_to` may complete once the log is applied up to `offset`. So
-  // the new confirmation also covers the reads of earlier confirmations. Keep an earlier confirmation only if its
-  // offset is lower, because its reads can then complete sooner.
+  // the new confirmation also covers the reads of earlier confirmations. An earlier confirmation is worth keeping
+  // only if it has a lower offset, which lets its reads complete sooner.
   while (!confirmed_.empty() && (confirmed_.back().offset >= offset || confirmed_.size() >= kConfirmedMax)) {
     confirmed_.pop_back();
   }
@@ -59,7 +59,7 @@ void PendingReads::Refused(uint64_t probe, Instant when, absl::Status why) {
 // ---- Completing -------------------------------------------------------------------------------------
 
 void PendingReads::CompleteFirst(const absl::StatusOr<Offset>& result) {
-  // Remove the read before completing it, because the callback may re-enter.
+  // Remove the read before completing it, because the callback may call this object again.
   const auto first = reads_.begin();
   by_deadline_.erase({first->second.deadline, first->first});
   ReadDone done = std::move(first->second.done);

@@ -3,8 +3,8 @@
 //
 // To get a read offset, this class sends the Raft core a request, called a *probe*. Many reads share one probe. A probe
 // covers every read that arrived before the probe was sent (M-28). So a probe stores only the id of its newest read,
-// and its cost doesn't grow with the number of callers. Few probes are in flight at a time; at the limit, new reads
-// wait for a probe to end.
+// and its cost doesn't grow with the number of callers. At most kProbesMax probes are in flight at a time. At that
+// limit, new reads wait for a probe to end.
 //
 // If a probe is refused for lack of a leader, one new probe retries all its reads after retry_backoff. So during an
 // election, ten thousand waiting reads need no more probes than a single read.
@@ -44,7 +44,7 @@ class PendingReads {
   [[nodiscard]] bool MayProbe() const;
   // Like MayProbe, but also requires that the backoff has passed.
   [[nodiscard]] bool WantsProbe(Instant now) const { return MayProbe() && now >= retry_at_; }
-  // Starts a probe for all current reads. Returns its id for the core.
+  // Starts a probe for all current reads. Returns the probe's id, which the caller passes to the Raft core.
   uint64_t BeginProbe();
 
   // The quorum confirmed the probe. Its reads complete once everything below `offset` is applied.

@@ -156,8 +156,8 @@ class StoppedReplica {
   // Returns a voter set that has only this replica.
   //
   // The other voters go into the list of removed voters, by node id only. A node in controller.quorum.voters becomes a
-  // voter again automatically only if the log shows that it was a voter before. These entries show that, even if the
-  // node has a new disk.
+  // voter again automatically only if the log shows that it was a voter before. These entries provide that
+  // evidence, even if the node has a new disk.
   //
   // The entries must have no directory id. An entry with a directory id would keep that replica from rejoining
   // automatically.

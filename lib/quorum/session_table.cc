@@ -16,8 +16,8 @@ namespace {
 constexpr uint8_t kSessionTag = 0;
 constexpr uint8_t kAppliedTag = 1;
 
-// Returns the size of the results. Each result counts a few extra bytes, so that even empty results count towards the
-// memory limit.
+// Returns the size of the results. The function adds a fixed overhead for each result, so that even empty results count
+// towards the memory limit.
 size_t ResultBytesOf(const Proposed& response) {
   constexpr size_t kStringBytes = 32;
   size_t bytes = 0;
@@ -104,7 +104,7 @@ void SessionTable::DropResults(Proposed* response) {
   response->results = std::vector<std::string>();
 }
 
-// Forgets the proposals with a lower sequence number, or all of them if `sequence` is UINT64_MAX.
+// Forgets the session's proposals that are numbered below `sequence`, or all of them if `sequence` is UINT64_MAX.
 void SessionTable::ForgetBelow(Session* session, uint64_t sequence) {
   auto& applied = session->applied;
   while (!applied.empty() && (applied.begin()->first < sequence || sequence == UINT64_MAX)) {

@@ -7,8 +7,8 @@
 // to apply. So these contents depend only on the log (M-30).
 //
 // The table also keeps the state machine's result for each proposal. If the results take too much memory, the table
-// drops the oldest results, but keeps their sessions and proposals. Expiring sessions instead would make the tables
-// diverge, because a result's size may differ between members.
+// drops the oldest results, but keeps their sessions and proposals. The table must not expire sessions to free that
+// memory. A result's size may differ between members, so the members would expire different sessions.
 //
 // Only the apply thread uses the table.
 #ifndef QUORATE_QUORUM_SESSION_TABLE_H_
@@ -55,7 +55,7 @@ class SessionTable {
     SessionId id = {};
     Offset last_used = {};
     uint64_t settled_below = 0;                 // the client has stopped waiting for all lower sequence numbers
-    std::map<uint64_t, Proposed> applied = {};  // keyed by sequence number; DropResults may empty `results`
+    std::map<uint64_t, Proposed> applied = {};  // keyed by sequence number; DropResults may clear Proposed::results
   };
 
   Session* Add(Session session);

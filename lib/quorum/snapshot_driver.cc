@@ -99,7 +99,7 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
     });
     return;
   }
-  failing_snapshots_.Ends(context_.Now(), [](absl::string_view) {});  // the next log line reports the recovery
+  failing_snapshots_.Ends(context_.Now(), [](absl::string_view) {});  // snapshot_taken below reports the recovery
   context_.Log(LogLevel::kInfo, "snapshot",
                absl::StrCat("event=snapshot_taken end=", written->id.end.value(), " epoch=", written->id.epoch.value(),
                             " bytes=", written->bytes));

@@ -37,14 +37,15 @@ namespace quorate::raft {
 // A voter is called faulty here if it can win an election but can't serve fetch requests. A faulty leader normally
 // resigns after a timeout, and names a successor (M-09). But a second faulty voter may win a new election before that
 // timeout. The two voters can then take turns as leader. The healthy voters may never win, for two reasons:
-// - Every new leader writes a record, so a faulty voter always has the most up-to-date log.
+// - Every new leader appends a record, and a faulty leader can't replicate it. So a faulty voter always has the most
+//   up-to-date log.
 // - The faulty voters may have the highest priorities.
 //
 // Voters yield only in a quorum of five or more. In a smaller quorum, two faulty voters leave no healthy majority.
 class FutileTerms {
  public:
-  // Call when this replica wins an election. `term` is the time that one faulty leader wastes: the duration of its
-  // election, plus the time until it resigns.
+  // Call when this replica wins an election. `term` is not a Raft term, but the time that one faulty leader wastes: the
+  // duration of its election, plus the time until it resigns.
   void Elected(Instant now, Offset high_watermark, size_t voters, absl::Duration term) {
     const size_t minority = (voters - 1) / 2;
     const bool again = high_watermark == elected_at_;

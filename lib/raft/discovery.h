@@ -18,7 +18,7 @@ class Discovery {
   Discovery(CoreState& state, Candidacy& candidacy, LeaderLink& link)
       : state_(state), candidacy_(candidacy), link_(link) {}
 
-  // Call it when the node has just started.
+  // Call BeginSearch when the node has just started.
   void BeginSearch(Unattached& role);
   void HeardOfNoLeader(Unattached& role, const ReplicaKey& from);
   void Discover(Unattached& role);

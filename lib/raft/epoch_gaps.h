@@ -11,7 +11,7 @@
 namespace quorate::raft {
 
 // A message counts as corrupt if its epoch is more than this far ahead of the replica's epoch. Adopting such an
-// epoch could leave too few epoch numbers for future elections (F-N17).
+// epoch could leave too few epoch numbers for future elections (rule F-N17 in docs/internals/rules.md).
 inline constexpr int64_t kEpochJumpMax = 1 << 24;
 // A quorum recovery with FormNewQuorum skips up to this many epochs (quorate/quorum_recovery.h).
 inline constexpr int64_t kRecoveryEpochGap = 1 << 19;

@@ -1,7 +1,8 @@
 // File: raft/joining.h
 //
-// Requests changes to this replica's own entry in the voter set. A replica may ask to update its address (KIP-853,
-// UpdateRaftVoter), to become a voter (KIP-1186), or to replace a lost disk. The leader decides; see membership.cc.
+// Joining asks the leader to change this replica's own entry in the voter set. A replica may ask to update its address
+// (KIP-853, UpdateRaftVoter), to become a voter (KIP-1186), or to replace a lost disk. The leader decides; see
+// membership.cc.
 //
 // In a static quorum (controller.quorum.voters), a voter that starts on a new disk asks to replace its old entry.
 //

@@ -53,7 +53,8 @@ void LeaderLink::MeasureLink(Epoch epoch, PeerError error, size_t bytes, bool in
   Follower* const role = state_.As<Follower>();
   if (role == nullptr || state_.leader.gone()) return;
   role->fetch_deadline = std::max(role->fetch_deadline, state_.now + state_.window.wait_min());
-  // An observer waits only briefly for a session's first response. That wait is too short for a distant leader.
+  // An observer normally waits only briefly for a session's first response. A late response shows that the leader is
+  // alive but may be far away, so wait for the full fetch timeout instead.
   if (state_.window.has_late_response() && !candidacy_.MayLead())
     role->fetch_deadline = std::max(role->fetch_deadline, state_.now + state_.timing.Fetch());
 }

@@ -22,8 +22,8 @@ class LeaderLink {
   FetchRequest FetchFrom(uint64_t session) const;
   void SendFetch(Follower& role);
   void HeardLeader(Follower& role);
-  // Call it for every fetch or snapshot response, even for one that will be dropped. `bytes` is the size of its records
-  // or of its chunk. `in_session` is false for a fetch response that doesn't belong to the current session.
+  // Call this for every fetch or snapshot response, even if the response will be dropped. `bytes` is the size of the
+  // response's records or snapshot chunk. `in_session` is false for a fetch response from outside the current session.
   void MeasureLink(Epoch epoch, PeerError error, size_t bytes, bool in_session);
   // The bytes that the leader may send ahead of this follower's acknowledgement.
   uint32_t Credit() const { return state_.window.Limit(state_.config.fetch_credit_bytes); }

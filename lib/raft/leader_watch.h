@@ -12,8 +12,8 @@
 //   silent    The leader has sent nothing for the whole timeout. This replica stops naming that node as the leader, and
 //             doesn't wait for its vote in an election. The next message from that node ends this state.
 //
-// If the same process of a silent leader sends a message in a later epoch, it was only paused, and hadn't died. This
-// replica then increases the timeout.
+// If a silent leader sends a message in a later epoch and hasn't restarted in between, it was only paused. This replica
+// then increases the timeout.
 //
 // Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_LEADER_WATCH_H_

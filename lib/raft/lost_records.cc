@@ -11,9 +11,9 @@ LostRecords::LostRecords(const RecoveredState& recovered)
     : lost_end_(recovered.lost_end),
       blank_(recovered.log.end.end == Offset(0)),
       ran_before_(recovered.election.has_value() && recovered.election->epoch > Epoch(0)) {
-  // A replica is blank if it starts with an empty log. It may have lost records when its disk was replaced. If the
-  // present disk holds a vote from epoch E, the replacement happened no later than epoch E. The replica then assumes
-  // that any lost records are from epochs before E.
+  // A replica is blank if it starts with an empty log. Its disk may have been replaced, so it may have lost records.
+  // If the present disk holds a vote from epoch E, any replacement happened no later than epoch E. The replica then
+  // assumes that any lost records are from epochs before E.
   const std::optional<ElectionState>& election = recovered.election;
   if (blank_ && election.has_value() && election->voted_for.id != kNoNode) there_since_ = election->epoch;
 }
@@ -56,8 +56,8 @@ bool LostRecords::OthersHaveNoMore(const VoteTally& tally, const LogPosition& lo
 
 // A replica that started with an empty log may have lost records, so it refuses some votes (IsBlankBefore). This
 // function lifts that restriction once the replica has caught up to the high watermark. A new leader's high watermark
-// may be too low until the leader has committed a record of its own epoch (M-15). So the last record below the high
-// watermark must be from the leader's epoch.
+// may be too low until the leader has committed a record of its own epoch (M-15). So the restriction is lifted only
+// if the last record below the high watermark is from the leader's epoch.
 void LostRecords::Followed(const ReplicaLog& log, Epoch epoch, Offset high_watermark) {
   if (!blank_ || high_watermark <= Offset(0) || log.end_offset() < high_watermark) return;
   if (log.epochs().EpochAt(high_watermark - 1) == epoch) blank_ = false;

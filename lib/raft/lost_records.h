@@ -1,4 +1,5 @@
-// Tracks records that a replica has lost, or may have lost, and restricts its vote accordingly.
+// Tracks records that a replica has lost, or may have lost, and restricts its vote accordingly (rule R-05 in
+// docs/internals/rules.md).
 //
 // Raft assumes that a voter keeps every record that it has acknowledged. For each committed record, any majority then
 // includes a voter with that record. A voter that has lost records breaks this assumption, and could help to elect a
@@ -7,7 +8,7 @@
 //
 // This file uses three terms:
 // - The lost end is the position where a log ended before it lost records (RecoveredState::lost_end).
-// - A blank replica started with an empty log, and hasn't caught up with a leader yet.
+// - A replica is blank if it started with an empty log and hasn't caught up with a leader yet.
 // - A founding member is a blank replica that has voted for a candidate with an empty log.
 //
 // Case 1: the last batch is corrupt. The replica knows its lost end. Until its log reaches the lost end again, the
@@ -22,8 +23,8 @@
 // only for candidates with empty logs. In a new cluster, all logs are empty, so a first leader can be elected. In an
 // established cluster, the voters that have records refuse a candidate with an empty log.
 //
-// A replica stops being blank once it has caught up to the high watermark of a leader that has committed a record in
-// its own epoch. A replica also stops being blank if it restarts with a non-empty log.
+// A replica stops being blank once it has caught up to a leader's high watermark. That leader must already have
+// committed a record in its own epoch. A replica also stops being blank if it restarts with a non-empty log.
 //
 // Case 2 has two exceptions. Without them, a new cluster could get stuck: its first leader may write a record and then
 // fail, while other voters are still blank.
@@ -36,11 +37,11 @@
 //   were committed in earlier epochs.
 // - The candidate's log matches that leader's log up to the last record, so the candidate has those records too.
 //
-// Exception 2: a blank replica has restarted. The disk stores only the vote of the newest epoch, so the replica may
-// have forgotten that it is a founding member. It would then refuse all candidates that have records, which could block
-// every election in a new cluster of two or four voters. To avoid that, the replica notes each voter's log end from
-// that voter's vote requests. Once it has heard from all other voters, it may vote for the one with the most up-to-date
-// log. The vote is safe, because that voter has every committed record that any voter still has.
+// Exception 2 applies to a blank replica that has restarted. The disk stores only the vote of the newest epoch, so the
+// replica may have forgotten that it is a founding member. It would then refuse all candidates that have records, which
+// could block every election in a new cluster of two or four voters. To avoid that, the replica notes each voter's log
+// end from that voter's vote requests. Once it has heard from all other voters, it may vote for the one with the most
+// up-to-date log. The vote is safe, because that voter has every committed record that any voter still has.
 //
 // Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_LOST_RECORDS_H_

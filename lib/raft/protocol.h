@@ -5,8 +5,8 @@
 // it in Protocol, but not those below it. Every part may also trigger a role transition (roles.h).
 //
 // Logic that doesn't depend on the role lives in smaller classes, which have their own tests: VoteTally, Progress,
-// ReplicaLog, Outbox, Peers, LeaderWatch, LostRecords and ReadQueue. The functions that rank successors and compute
-// majorities have their own tests too.
+// ReplicaLog, Outbox, Peers, LeaderWatch, LostRecords and ReadQueue. The functions that rank a leader's possible
+// successors and compute majorities have their own tests too.
 //
 // The protocol's rules have ids that begin with "M-". Each rule is implemented in one place; search for its id.
 #ifndef QUORATE_RAFT_PROTOCOL_H_

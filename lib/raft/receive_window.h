@@ -3,8 +3,9 @@
 // Lets a follower catch up over a slow link.
 //
 // A follower sees a message only when all of it has arrived. While a large message crosses a slow link, the leader
-// therefore seems silent. The follower times out and opens a new session, the leader sends the same records again, and
-// the follower drops the first copy because it belongs to the old session. Three measures keep this from repeating:
+// therefore seems silent. The follower times out and opens a new fetch session, so the leader sends the same records
+// again. The follower then drops the first copy, because that copy belongs to the old session. Three measures keep this
+// cycle from repeating:
 //
 //  - The window limits the bytes that the follower asks for. After a timeout the window is small. It then grows for as
 //    long as messages arrive quickly, as in TCP's slow start.
@@ -52,8 +53,9 @@ class ReceiveWindow {
   // too, because they also show the link's speed. `timeout` is the follower's normal failure-detection timeout.
   void OnResponse(Instant now, size_t bytes, bool in_session, absl::Duration timeout) {
     has_late_response_ = has_timed_out_;
-    // An empty response outside the session may come from a search for the leader. The search can use a second
-    // connection, and so overtake a large message. That message would then seem to have arrived quickly.
+    // Don't time an empty response outside the session, because it may answer the follower's search for the leader.
+    // The search can use a second connection, so its response can overtake a large message. Measured from that
+    // response, the large message would seem to have arrived quickly.
     if (bytes == 0 && !in_session && last_response_.has_value()) return;
     const std::optional<Instant> previous = std::exchange(last_response_, now);
     if (bytes > kBytesMin) is_caught_up_ = false;
@@ -63,7 +65,7 @@ class ReceiveWindow {
       if (bytes > kBytesMin) wait_min_ = std::max(wait_min_, std::min(2 * gap, kWaitMax));
       return;
     }
-    // The next message can be twice as large as this one, and still arrives within the timeout.
+    // This message arrived quickly, so a message of twice its size would still arrive within the timeout.
     bytes_ = static_cast<uint32_t>(std::min<size_t>(bytes_ + bytes, kBytesMax));
     if (bytes_ == kBytesMax) wait_min_ = absl::ZeroDuration();
   }

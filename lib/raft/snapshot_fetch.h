@@ -57,7 +57,8 @@ class SnapshotFetch {
   void AbandonIfCommitted();
   // Cancels the request for the next chunk. Called when this replica's Raft role changes.
   void ForgetRequest();
-  // Call it when the leader offers a snapshot, because it has already trimmed the records that this replica needs.
+  // Call it when the leader offers a snapshot. The leader does so if it has already trimmed the records that this
+  // replica needs.
   void OnSnapshotOffered(Follower& role, LogPosition id);
   void AskForPiece();
   void On(const Message& message, const SnapshotResponse& response);

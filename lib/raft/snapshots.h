@@ -47,7 +47,7 @@ class Snapshots {
   Snapshots(CoreState& state, Roles& roles)
       : state_(state), roles_(roles), snapshot_budget_(state.config.snapshot_bytes_per_second) {}
 
-  // Halts and returns false if the recovered log and snapshot don't fit together.
+  // Checks that the recovered log continues from the newest snapshot. If not, halts the node and returns false.
   bool CheckRecovered();
   LogPosition snapshot() const;
   void SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to);

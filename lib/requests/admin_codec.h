@@ -47,7 +47,7 @@ std::string EncodeUpdateFeatures(const controller::UpdateFeaturesRequest& reques
 absl::StatusOr<controller::UpdateFeaturesRequest> DecodeUpdateFeatures(absl::string_view bytes, bool* forwarded);
 
 struct DescribeTopicsCall {
-  std::optional<std::vector<std::string>> names;  // nullopt means all topics whose names follow `after`
+  std::optional<std::vector<std::string>> names;  // nullopt means all topics whose names sort after `after`
   std::string after;
   bool with_elr = false;
 };

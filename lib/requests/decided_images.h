@@ -3,7 +3,8 @@
 // A decision is a group of records that the active controller proposes together. For each decision, the controller
 // builds the resulting metadata image. This class keeps the images until their records are committed. The controller's
 // node can then reuse an image, instead of building it a second time from the committed records.
-// Only decisions that create topics or change partitions are kept, because only those can have millions of records.
+// The class keeps a decision only if all its records create topics, or create or change partitions. Only decisions of
+// this kind can have millions of records.
 //
 // The class holds at most one image per uncommitted proposal. Use it only on the quorum engine's serial executor.
 #ifndef QUORATE_REQUESTS_DECIDED_IMAGES_H_

@@ -97,7 +97,7 @@ std::vector<ConfigState> OfAllBrokers(const std::vector<std::string>& keys, cons
   std::vector<ConfigState> configs;
   for (const auto& [name, value] : cluster) {
     const config::Key* const key = config::FindKey(config::Resource::kBroker, name);
-    if (key == nullptr || !IsWanted(keys, name)) continue;  // `key` is null if this release doesn't know it
+    if (key == nullptr || !IsWanted(keys, name)) continue;  // null if this release doesn't know `name`
     configs.push_back(StateOf(*key, value, {{name, value, config::Source::kCluster}}));
   }
   return configs;

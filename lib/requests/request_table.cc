@@ -87,7 +87,7 @@ Row ByAnyNode(const char* method, const Codec<Request>& codec,
   return row;
 }
 
-// Builds the row of a request that the active controller decides.
+// Builds the row of a request that the active controller handles.
 template <typename Request>
 Row ByController(const char* method, const Codec<Request>& codec,
                  absl::StatusOr<controller::Decision<ResponseTo<Request>>> (Controller::*decide)(

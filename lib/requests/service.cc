@@ -249,8 +249,8 @@ absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call
   const double taken = CountMutations(row, call.request.get(), nullptr, *image, parts_.file);
   if (taken == 0) return absl::OkStatus();
   if (const absl::Duration wait = parts_.quotas->TakeMutations(*call.client, taken); wait > absl::ZeroDuration()) {
-    // Cap the wait at one minute, because it may be far too long. For example, a huge, invalid request counts against
-    // the quota while it is in flight, but is refunded as soon as it fails.
+    // Cap the wait at one minute, because the computed wait may be far longer than necessary. For example, a huge,
+    // invalid request counts against the quota while it is in flight, but is refunded as soon as it fails.
     const StatusDetail detail{.reason = Reason::kRefused,
                               .outcome = Outcome::kNotApplied,
                               .retry_after = std::min(wait, absl::Minutes(1)),
@@ -357,8 +357,8 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
     std::move(reply)(request.status());
     return;
   }
-  // Earlier releases forward a request without an envelope that identifies the client. Refuse such a request, because
-  // it would run with the forwarding node's rights.
+  // A node of an earlier release forwards requests without the envelope, so the original client is unknown. Refuse such
+  // a request, because it would run with the forwarding node's rights.
   if (forwarded && !client.forwarded && parts_.authorizer != nullptr) {
     return std::move(reply)(
         RefuseForwarded("it doesn't identify the original client; configure the authorizer on the forwarding node"));
@@ -374,7 +374,7 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
     }
   };
   // Setting `client.forwarded` keeps this node from forwarding the request. No request is forwarded twice. A broker's
-  // request isn't forwarded at all, because brokers find the active controller themselves.
+  // own request, such as a heartbeat, isn't forwarded at all, because brokers find the active controller themselves.
   client.forwarded |= forwarded || row.of_brokers;
   Dispatch(row, *std::move(request), MinusResponseMargin(timeout), client, std::move(responded));
 }

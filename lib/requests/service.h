@@ -12,7 +12,7 @@
 // finds it through another. Kafka's brokers, in contrast, respond from metadata that may lag. quorate uses lagging
 // metadata only while there is no quorum, and then marks the response "stale".
 //
-// Thread-safe, except Attach. It never blocks.
+// Thread-safe, except Attach. Only Drain blocks.
 #ifndef QUORATE_REQUESTS_SERVICE_H_
 #define QUORATE_REQUESTS_SERVICE_H_
 
@@ -57,9 +57,9 @@ class Service final : public Requests {
  public:
   explicit Service(ServiceParts parts);
 
-  // Call it before the engine starts.
+  // Call Attach before the engine starts.
   void Attach(quorum::Engine* engine) { engine_ = engine; }
-  // These register RPC handlers. Call ServeAdmin for every port, and ServeBrokers for controller ports only.
+  // These methods register RPC handlers. Call ServeAdmin for every port, and ServeBrokers for controller ports only.
   void ServeAdmin(RpcServer* server, bool is_controller_listener);
   void ServeBrokers(RpcServer* server);
 
@@ -117,7 +117,7 @@ class Service final : public Requests {
   ControllerReply Logged(const Row& row, AnyRequest request, const CallContext& client, ControllerReply reply);
   // Waits until this node has applied the change that `response` reports. Then passes `response` to `reply`.
   void AwaitImage(Instant deadline, ControllerResponse response, ControllerReply reply);
-  // Serves the request from this node's image.
+  // Serves the request from this node's metadata image.
   void ServeFromImage(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);
   // Runs Row::decide for the call. The forwarder calls this method if this node appears to lead.
   void Decide(ControllerCall call, ControllerReply reply);

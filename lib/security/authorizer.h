@@ -155,8 +155,8 @@ class Authorizer {
 
   // Replaces the ACLs. The call takes constant time, because the AclIndex is built later, on first use.
   void SetAcls(AclSource source);
-  // Call it once the node has caught up with the metadata log after its start. Until then, the authorizer refuses every
-  // client that isn't a super user.
+  // Call this method when the starting node has caught up with the metadata log. Until then, the authorizer refuses
+  // every client that isn't a super user.
   void SetReady();
 
   // Returns a counter that grows whenever a client's permissions may have changed. If you call version() and then

@@ -154,7 +154,7 @@ class JaasParser {
     for (int digits = rest_.front() <= '3' ? 3 : 2; digits > 0 && is_octal(); --digits) {
       code = code * 8 + (TakeByte() - '0');
     }
-    if (code >= 0x80) token_ += static_cast<char>(0xC0 | code >> 6);  // Latin-1 codes from 0x80 take two bytes
+    if (code >= 0x80) token_ += static_cast<char>(0xC0 | code >> 6);  // UTF-8 needs two bytes for codes >= 0x80
     token_ += static_cast<char>(code >= 0x80 ? 0x80 | (code & 0x3F) : code);
   }
 

@@ -1,8 +1,8 @@
 // File: security/quotas.h
 //
 // Enforces the client quotas on one node, with Kafka's lookup order and arithmetic. A Budget tracks the recent usage
-// that counts against one quota. The functions return the throttle time: how long the client has to wait. If no quota
-// of some kind is set, checking that kind costs only one atomic load.
+// that counts against one quota. The functions return the throttle time: how long the client has to wait. Checking a
+// QuotaKind for which no quota is set costs only one atomic load.
 //
 // Thread-safe.
 #ifndef QUORATE_SECURITY_QUOTAS_H_
@@ -29,7 +29,7 @@
 
 namespace quorate::security {
 
-// Visits a set of quotas. The quotas must neither move nor change while the function object exists.
+// Calls `visit` for each quota in a set. The quotas must neither move nor change while the QuotaSource exists.
 using QuotaSource = std::function<void(absl::FunctionRef<void(const ClientQuota&)> visit)>;
 
 // kProduce and kFetch are measured in bytes, kRequestTime in hundredths of a second, kMutations in partitions, and

@@ -23,7 +23,7 @@ std::unique_ptr<SaslClient> NewScramClient(std::shared_ptr<const SaslLogin> logi
 // all have this size.
 size_t ScramKeyBytes(SaslMechanism mechanism);
 
-// A salt that looks like a RandomSecret(), and depends only on the arguments.
+// Returns a salt that depends only on the arguments, but looks like a result of RandomSecret().
 std::string DeriveSalt(absl::string_view key, SaslMechanism mechanism, absl::string_view user);
 
 // Compares two secrets. The function compares their hashes in constant time, so the timing doesn't reveal where the

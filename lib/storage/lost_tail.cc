@@ -60,7 +60,7 @@ std::optional<std::string> RepairOneByte(absl::string_view file, uint64_t begin,
   std::string whole(batch);
   uint32_t difference = Crc32c(batch.substr(kCoveredFrom)) ^ ReadLittleEndian<uint32_t>(batch.data() + kSumAt);
   for (const uint32_t byte : {0xffU, 0xff00U, 0xff0000U, 0xff000000U}) {
-    if ((difference & ~byte) == 0) return whole;  // the checksummed bytes are intact
+    if ((difference & ~byte) == 0) return whole;  // the data is intact; only the stored checksum can be wrong
   }
   // Walk back from the end, unwinding the CRC, until one wrong byte explains the remaining difference.
   for (size_t at = batch.size(); at-- > kCoveredFrom;) {

@@ -12,7 +12,7 @@
 // byte is wrong.
 //
 // Recovery truncates the batch in both cases. But a corrupt batch may have been committed, so this replica must
-// remember it. Before truncating, recovery saves the log end in a small file. Two restrictions then apply: this
+// remember the loss. Before truncating, recovery saves the log end in a small file. Two restrictions then apply: this
 // replica doesn't campaign, and it doesn't vote for a candidate whose log lacks the batch (R-05, raft/lost_records.cc).
 // The restrictions end when this replica's log reaches the saved end again, or when all other voters confirm that they
 // lack the batch too.
@@ -37,7 +37,7 @@ std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec
                                          const ChainEnd& chain);
 
 // Returns the log end that RememberLostEnd saved in an earlier run, or nullopt. Fails with kCorruption if the file
-// can't be read.
+// is damaged.
 absl::StatusOr<std::optional<LogPosition>> LoadLostEnd(FileSystem* files, const std::string& directory,
                                                        DirectoryId directory_id);
 // Saves `end` in a file. The file is durable when this function returns OK.

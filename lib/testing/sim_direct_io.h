@@ -49,7 +49,8 @@ class SimDirectIo final : public DirectIo {
 
   // Performs one write, but skips its leading bytes if the file already holds them. An append rewrites the file's last
   // block, so the write begins with old data. A real device is assumed to keep this old data intact even if the write
-  // is torn. The simulated disk, however, may damage any byte of a torn write. Skipping the old data protects it.
+  // is torn. The simulated disk, however, may damage any byte of a torn write. So the old data is safe only if it isn't
+  // rewritten.
   absl::Status WriteChangedBytes(const Write& write) const {
     const auto position = static_cast<uint64_t>(write.bytes.data() - buffer_.get());
     const bool is_aligned = (position | write.offset | write.bytes.size()) % kBlockBytes == 0;

@@ -173,8 +173,8 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
     if (is_full) ExpireOldest(out);
     at = entries_.try_emplace(*request.transactional_id).first;
     // If the transactional id is unknown because it has expired, the request may carry an old producer id and epoch. A
-    // retry would carry them too. Store both, so that the coordinator recognizes the retry and doesn't fence the
-    // producer.
+    // retry would carry them too. Store that id and epoch, so that the coordinator recognizes the retry and doesn't
+    // fence the producer.
     at->second.transaction = {.producer_id = *id,
                               .producer_epoch = 0,
                               .previous_producer_id = request.producer_id,
@@ -290,7 +290,7 @@ void Coordinator::EndTransaction(Now now, Call call, Effects* out) {
   if (IsPreparing(transaction)) return WaitForMarkers(&at->second, std::move(call), out);
   // EndTxn normally needs an ongoing transaction. The exception is an abort under transaction.version 2. In that
   // version, the producer's first batch begins the transaction. If that batch fails, the producer can't know whether a
-  // transaction has begun. So it may abort a transaction that never began.
+  // transaction has begun. So the producer is allowed to abort a transaction that never began.
   if (transaction.state != State::kOngoing && (!bumps || request.committed)) {
     return RespondWithError(call, wire::kInvalidTxnState, out);
   }

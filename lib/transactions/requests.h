@@ -19,7 +19,7 @@ namespace quorate::transactions {
 
 // At this transaction.version and above, the producer's epoch is bumped at the end of each transaction (K-T11).
 inline constexpr int16_t kBumpsEpochs = 2;
-// Only brokers send this and later versions of AddPartitionsToTxn, on a client's behalf. Clients send earlier versions.
+// From this version on, only brokers send AddPartitionsToTxn, on a client's behalf. Clients send earlier versions.
 inline constexpr int16_t kAddVersionOfBrokers = 4;
 
 using AddRequest = wire::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction;

@@ -23,8 +23,9 @@
 
 namespace quorate::transport {
 
-// Creates an inbound stream, and returns its gRPC reactor. `door` admits and owns the listener's inbound streams.
-// Returns null if the listener is stopping, or if too many streams are still waiting for their first message.
+// Creates an inbound stream, and returns its gRPC reactor. `door` owns the stream until the first message arrives, and
+// then passes the stream to the destination node's transport. Returns null if the listener is stopping, or if too many
+// streams are still waiting for their first message.
 grpc::ServerGenericBidiReactor* ServeGrpcPeer(const std::shared_ptr<PeerDoor>& door,
                                               grpc::GenericCallbackServerContext* context, const GrpcCaller& caller);
 

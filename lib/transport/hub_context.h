@@ -50,7 +50,7 @@ struct HubContext {
 
   const HubOptions options;
   TransportIdentity identity;
-  PeerHandler* handler = nullptr;  // set by Start, before any stream
+  PeerHandler* handler = nullptr;  // set by the transport's Start, before any stream opens
   net::LogThrottle throttle{absl::Minutes(1)};
 
   // PeerHub reports these counters as GrpcTransport::Counters. quorate/transport_adapters.h says what each one counts.

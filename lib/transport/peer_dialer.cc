@@ -4,7 +4,7 @@
 // "stream". The endpoint's host name may resolve to several addresses. In one "round", the link tries each address
 // once.
 //
-// Two links can lead to the same peer, for example when one of them dials a bootstrap server. If one of the two links
+// Two links can lead to the same peer, for example if the peer is also a bootstrap server. If the peer's own link
 // fails, it can borrow the other link's stream. This is called a "detour".
 
 #include "transport/peer_dialer.h"
@@ -325,7 +325,7 @@ bool PeerDialer::ReportLost(NodeId peer, Link* link) {
 
 void PeerDialer::DeliverReports() {
   std::unique_lock<std::mutex> lock(mutex_);
-  if (reporting_) return;  // the thread that is delivering will deliver this report, too
+  if (reporting_) return;  // another call is already in the loop below, and will deliver the new reports too
   reporting_ = true;
   while (!reports_.empty()) {
     const Report report = reports_.front();
@@ -350,7 +350,7 @@ void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::S
                    " address=", endpoint.Address(), " reason=\"", absl::CHexEscape(why.message()), "\""));
 }
 
-// ---- Streams that come and go ----------------------------------------------------------------------
+// ---- Stream callbacks ------------------------------------------------------------------------------
 
 void PeerDialer::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) {
   {

@@ -14,8 +14,8 @@
 // has timed out, so that a later attempt can use the result (lib/net/resolver.h). The peer is unreachable only when all
 // addresses have failed.
 //
-// A peer's address can change. For example, a quorum may restart at new addresses. The metadata log then still names
-// the old addresses, while the configured bootstrap servers name the new ones. The link to a peer's old address fails.
+// A peer's address can change. For example, a quorum may restart at new addresses. The metadata log then still has the
+// old addresses, while the configured list of bootstrap servers has the new ones. The link to the old address fails.
 // But if that peer is also a bootstrap server, a second link reaches it at its new address. Messages for the peer then
 // use the second link's stream. This is called a "detour".
 //
@@ -148,7 +148,7 @@ class PeerDialer {
     bool up = false;
     NodeId leads_to = kNoNode;  // the node at the remote end, while up
     bool unreachable = false;   // the last round ended without a connection
-    bool detour = false;        // the peer is reached by the stream of another link
+    bool detour = false;        // messages for the peer use another link's stream
     bool loss_reported = false;
     Instant next_attempt;
     Instant attempt_deadline;  // while dialing
@@ -189,7 +189,7 @@ class PeerDialer {
   void NoAddress(NodeId peer, Link* link, const absl::Status& why, Work* work);
   absl::Duration NextDelay(Link* link, bool was_up, Instant now);
 
-  // The next three queue reports for the handler, and need mutex_ held.
+  // The next three methods add reports for the handler to the queue. They need mutex_ held.
   void QueueReport(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
   // Returns false, and reports nothing, if a detour still reaches the peer or if the loss was already reported.
   bool ReportLost(NodeId peer, Link* link);
@@ -198,7 +198,7 @@ class PeerDialer {
   void DeliverReports();
   void LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up);
 
-  // The next four need mutex_ held.
+  // The next four methods need mutex_ held.
   Link* FindLink(const OutboundStream* stream);
   void RetireStream(const OutboundStream* stream);
   Link* FindDetour(NodeId peer);
@@ -217,7 +217,7 @@ class PeerDialer {
 
   std::mutex mutex_;                  // guards all below
   std::condition_variable wake_;      // wakes the dialer's thread when dirty_ is set
-  std::condition_variable all_gone_;  // outbound_ became empty
+  std::condition_variable all_gone_;  // notified when outbound_ becomes empty
   bool stopping_ = false;
   bool dirty_ = false;
   std::map<NodeId, Link> links_;

@@ -1,7 +1,7 @@
 // Routes a port's inbound peer streams. A peer stream carries the Raft messages between two nodes. Many quorums may
 // share a port. A stream's first message, the hello, names the cluster and usually the destination node. PeerDoor owns
-// the stream until the hello arrives, and then passes the stream to that node's transport (PeerHub). A stream that
-// sends nothing is closed after a timeout (F-X03).
+// the stream until the hello arrives, and then passes the stream to that node's hub (PeerHub), which is the node's
+// transport. A stream that sends nothing is closed after a timeout (F-X03).
 //
 // Thread-safe.
 #ifndef QUORATE_LIB_TRANSPORT_PEER_DOOR_H_
@@ -34,7 +34,7 @@ class PeerDoor {
   // Ends all inbound streams, including those that a hub has taken over. Call it when the listener stops.
   void Close();
 
-  // -- For the streams --
+  // -- Called by the streams --
   // Returns the running hub that best matches the hello. If all running hubs belong to other clusters, returns one of
   // those hubs anyway. That hub then refuses the stream, and tells the peer that the cluster ids differ. Returns null
   // if no hub is running.

@@ -2,8 +2,8 @@
 // the Raft messages.
 //
 // PeerTransport also owns the StreamOpeners, which create the outbound streams. An opener may run its streams on a
-// thread of its own, and must not be destroyed on that thread. The hub can't own the openers for that reason: each
-// stream holds a shared_ptr to the hub, so the hub's destructor may run on an opener's thread.
+// thread of its own, and must not be destroyed on that thread. Each stream holds a shared_ptr to the hub, so the hub's
+// destructor may run on an opener's thread. The hub therefore can't own the openers.
 #include <memory>
 #include <utility>
 

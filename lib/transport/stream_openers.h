@@ -34,7 +34,7 @@ class StreamOpener {
  public:
   // Destroy an opener only after its last stream has ended. Never destroy it on a thread that runs its streams.
   virtual ~StreamOpener() = default;
-  // Call it once, before Make.
+  // Call Start once, before Make.
   virtual absl::Status Start() = 0;
   // Constructs a stream, but must not start it. The dialer holds its lock while it calls Make.
   virtual std::shared_ptr<OutboundStream> Make(std::shared_ptr<PeerHub> hub, DialTarget target) = 0;
@@ -49,7 +49,8 @@ struct PeerTransportParts {
   HubOptions options = {};
   std::vector<std::shared_ptr<PeerDoor>> doors = {};  // one for each port on which peers reach this transport
   std::unique_ptr<StreamOpener> opener = {};
-  // Each connection attempt uses `opener` first. If the peer declines that protocol, `fallback` is tried at once.
+  // Each connection attempt uses `opener` first. If the peer declines that opener's protocol, the transport tries
+  // `fallback` at once.
   std::unique_ptr<StreamOpener> fallback = {};
   net::Names* names = net::Names::System();  // the DNS resolver; must outlive the transport
 };

@@ -303,7 +303,7 @@ void TcpServer::AwaitNoSessions(Instant deadline) {
 
 void TcpServer::Remove(const Session* session) {
   const MutexLock lock(mutex_);
-  sessions_.erase(session);  // safe under the lock: the stream still owns the session
+  sessions_.erase(session);  // doesn't destroy the session under the lock, because the stream still owns it
   if (sessions_.empty()) none_left_.NotifyAll();
 }
 
@@ -396,7 +396,7 @@ void TcpServedCalls::Complete(const net::FrameStream* stream, uint64_t serial, a
 }
 
 void TcpServedCalls::OnClosed(const net::FrameStream* stream) {
-  decltype(calls_)::node_type dropped;  // released without the lock
+  decltype(calls_)::node_type dropped;  // destroyed after unlocking
   const MutexLock lock(mutex_);
   dropped = calls_.extract(stream);
   if (calls_.empty()) idle_.NotifyAll();

@@ -35,7 +35,8 @@ void WriteFields(Value of_struct, int16_t version, bool flexible, Writer* out);
 // "hex:00ff".
 std::string PrintFields(Value of_struct, int16_t version);
 
-// Pairs a message with its Describe function. QUORATE_WIRE_MESSAGE instantiates this in the message's .cc file.
+// Pairs a message with its Describe function. The macro QUORATE_WIRE_MESSAGE instantiates this template in the
+// message's .cc file.
 template <typename Message>
 Value MessageValue(const Message& message);
 

@@ -29,7 +29,8 @@ absl::Status TooLarge(size_t max) {
 size_t GuessedBytes(absl::string_view compressed) { return compressed.size() * 4 + 64; }
 
 // The part of `*buffer` that a codec may write. Its size doubles whenever it is full, up to `max + 1` bytes. The one
-// extra byte detects output that exceeds the limit `max`. `*buffer` never shrinks, so reusing it zeroes nothing.
+// extra byte detects output that exceeds the limit `max`. `*buffer` never shrinks, so a reused buffer doesn't have to
+// be resized and zero-filled again.
 class Output {
  public:
   Output(std::string* buffer, size_t size, size_t max) : buffer_(buffer), max_(max) { Resize(size); }
@@ -151,7 +152,8 @@ absl::StatusOr<absl::string_view> Lz4Decompress(absl::string_view compressed, si
   }
   const std::unique_ptr<LZ4F_dctx, decltype(&LZ4F_freeDecompressionContext)> freed(context,
                                                                                    &LZ4F_freeDecompressionContext);
-  // LZ4 gets the whole buffer. If the room is smaller than a full block, LZ4 decodes elsewhere and copies the result.
+  // Give LZ4 the whole buffer, to avoid a copy. If the output space is smaller than a full block, LZ4 decodes into an
+  // internal buffer and copies the result.
   Output out(buffer, std::max(GuessedBytes(compressed), buffer->size()), max);
   size_t wanted = 1;
   while (true) {
@@ -212,8 +214,9 @@ absl::StatusOr<absl::string_view> ZstdDecompress(absl::string_view compressed, s
   ZSTD_DCtx* const stream = workspace->ZstdDecompressor(compressed);
   if (stream == nullptr) return absl::ResourceExhaustedError("there is no memory for zstd decompression");
   ZSTD_inBuffer in{compressed.data(), compressed.size(), 0};
-  // zstd doesn't check a frame's window size if the whole frame fits into the room. The room therefore ignores the
-  // buffer's size, or earlier batches would decide whether this batch is valid.
+  // zstd doesn't check a frame's window size if the whole frame fits into the output space. So the output space must
+  // not depend on the size of the reused buffer. Otherwise the same batch could be accepted or rejected, depending on
+  // how far earlier batches had grown the buffer.
   Output out(&workspace->buffer(), GuessedBytes(compressed), max);
   while (true) {
     ZSTD_outBuffer slice{out.at(), out.room(), 0};
@@ -268,7 +271,8 @@ absl::StatusOr<std::string> Decompress(Compression compression, absl::string_vie
   const absl::StatusOr<absl::string_view> bytes = DecompressIn(workspace.get(), compression, compressed, max);
   if (!bytes.ok()) return bytes.status();
   if (bytes->size() <= CompressionWorkspace::kBytesMax) return std::string(*bytes);
-  // The pool wouldn't keep a buffer of this size, and a copy would double the memory.
+  // Move the buffer instead of copying it. The workspace pool would free such a large buffer anyway, and a copy would
+  // double the memory use.
   workspace->buffer().resize(bytes->size());
   return std::move(workspace->buffer());
 }

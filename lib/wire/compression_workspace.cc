@@ -12,7 +12,7 @@ namespace {
 
 struct WorkspacePool {
   Mutex mutex;
-  // The newest workspace is lent first, because it is the most likely to be in the processor's cache.
+  // The most recently returned workspace is lent first, because it is the most likely to be in the processor's cache.
   CompressionWorkspace* newest QUORATE_GUARDED_BY(mutex) = nullptr;
   size_t bytes QUORATE_GUARDED_BY(mutex) = 0;
 };
@@ -74,8 +74,9 @@ ZSTD_CCtx* CompressionWorkspace::ZstdCompressor() {
 }
 
 ZSTD_DCtx* CompressionWorkspace::ZstdDecompressor(absl::string_view compressed) {
-  // A context keeps the largest window that it has needed. It would then accept a frame that refers to bytes beyond the
-  // frame's own window, although consumers can't read that frame. So only frames with equal windows share a context.
+  // A zstd context keeps the largest window that it has needed. A reused context could therefore accept a frame that
+  // refers to bytes beyond the frame's own window, although consumers can't read that frame. So only frames with equal
+  // windows share a context.
   const std::optional<int> window = ZstdWindowOf(compressed);
   if (!window.has_value() || window != zstd_window_) ZSTD_freeDCtx(std::exchange(zstd_decompressor_, nullptr));
   zstd_window_ = window;

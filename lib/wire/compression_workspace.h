@@ -1,8 +1,8 @@
 // File: wire/compression_workspace.h
 //
 // Holds the memory that the compression codecs reuse from one batch to the next: an output buffer and zstd's contexts.
-// A new buffer must be zeroed, and is copied whenever it grows. A new context queries the processor's features, which
-// is slow in a virtual machine.
+// Reuse saves time. A new buffer would have to be zeroed, and copied whenever it grows. A new context would query the
+// processor's features, which is slow in a virtual machine.
 //
 // The process has one pool of workspaces, and any thread may borrow from it. One thread at a time may use a workspace.
 #ifndef QUORATE_WIRE_COMPRESSION_WORKSPACE_H_
@@ -52,7 +52,7 @@ class CompressionWorkspace {
   std::string buffer_;
   ZSTD_CCtx_s* zstd_compressor_ = nullptr;
   ZSTD_DCtx_s* zstd_decompressor_ = nullptr;
-  std::optional<int> zstd_window_;  // the window of every frame that zstd_decompressor_ has read, if they agree
+  std::optional<int> zstd_window_;             // the window of the last frame that was decompressed, if known
   CompressionWorkspace* next_idle_ = nullptr;  // links the pool's list, so that returning a workspace allocates nothing
 };
 

@@ -8,7 +8,7 @@
 // If the reader, writer and printer were templates, they would be instantiated for each of 330 structs. The result
 // would be half a megabyte of code, and compiling it would be the longest step of the build.
 //
-// These are constants and plain values, so any thread may use them.
+// This file defines constants and plain values, which any thread may use.
 #ifndef QUORATE_WIRE_FIELDS_H_
 #define QUORATE_WIRE_FIELDS_H_
 

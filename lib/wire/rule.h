@@ -3,7 +3,7 @@
 // A Rule says which versions of a message have a field, and in which versions the field may be null. A Tag marks a
 // tagged field. wire/describe.h shows how a message's Describe function uses them.
 //
-// These are constants, so any thread may read them.
+// Rules and Tags are constants, so any thread may read them.
 #ifndef QUORATE_WIRE_RULE_H_
 #define QUORATE_WIRE_RULE_H_
 

@@ -6,8 +6,8 @@
 //
 // A shard must load its partition's log before it can serve requests:
 // * A transaction coordinator is loaded as soon as this broker becomes the leader.
-// * A group coordinator whose partition has followers is also loaded at once. The previous leader may have been another
-//   broker, and the groups' members will then soon send their requests to this broker.
+// * A group coordinator whose partition has followers is also loaded at once. The leadership may have just moved here
+//   from another broker. In that case, the groups' members will soon send their requests to this broker.
 // * Any other group coordinator is loaded when its first request arrives, or when a periodic timer fires. The timer is
 //   needed because old offsets must expire even if no request arrives.
 //

@@ -96,8 +96,8 @@ void NodeTransactions::List(const wire::ListTransactionsRequest& request,
   pending->Done();
 }
 
-// Every offset commit is first verified with the transaction coordinator, which also checks the producer epoch. Only
-// then does the commit go to the group coordinator.
+// Handles TxnOffsetCommit. The transaction coordinator first verifies that the group's __consumer_offsets partition is
+// part of the transaction, and checks the producer epoch. Only then does the commit go to the group coordinator.
 void NodeTransactions::CommitOffsets(groups::Caller caller, wire::TxnOffsetCommitRequest request,
                                      ResponseCallback<wire::TxnOffsetCommitResponse> respond) {
   const std::optional<TopicInfo> topic = table_->image()->FindTopic(kGroupsTopic);

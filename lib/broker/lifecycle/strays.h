@@ -59,9 +59,9 @@ class Strays : public std::enable_shared_from_this<Strays> {
 //
 // Deletes the logs of replicas that a reassignment has removed from this broker. Such a log isn't deleted at once. One
 // of the remaining replicas may have lost its disk just before the reassignment completed, and this log may then be the
-// last copy. The controller needs up to a broker session timeout to notice that loss. So the log is kept for kDelay,
-// which is longer than the default session timeout. After that delay, the log is deleted only when current metadata
-// show all of the partition's replicas in sync.
+// last copy. The controller may not notice that loss until the broker session timeout has passed. So the log is kept
+// for kDelay, which is longer than the default session timeout. After that delay, the log is deleted only when current
+// metadata show all of the partition's replicas in sync.
 //
 // There is one exception. The partition may have had a leader election that could lose committed records, such as an
 // unclean election. If the removed replica's last leader epoch is older than that election, its log may hold the last

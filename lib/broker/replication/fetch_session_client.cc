@@ -9,8 +9,9 @@
 namespace quorate::broker {
 namespace {
 
-// Whether both positions request the same records. For `start`, the follower's log start offset, it only matters
-// whether the field is set. A normal fetch sets it. A fetch that checks or repairs the follower's log leaves it unset.
+// Whether both positions request the same records. `start` is the follower's log start offset. The comparison ignores
+// its value, and checks only whether it is set. A normal fetch sets `start`. A fetch that checks or repairs the
+// follower's log leaves it unset.
 bool SameRecords(const FetchSessionClient::Position& a, const FetchSessionClient::Position& b) {
   return a.leader_epoch == b.leader_epoch && a.last_epoch == b.last_epoch && a.from == b.from &&
          (a.start == kNoOffset) == (b.start == kNoOffset);

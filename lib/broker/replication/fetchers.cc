@@ -51,7 +51,8 @@ constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 constexpr absl::Duration kGatherPerPartitionInFlight = absl::Microseconds(20);
 // If a response arrives while later requests are in flight, the leader answers those requests at once with the same
 // records, because they carry the old fetch offsets. If the records exceed this size, the follower sends nothing until
-// those requests have returned. Otherwise each of them would prompt a new request, and the repeats would never end.
+// those requests have returned. Otherwise each repeated response would prompt a new request, and the repeats would
+// never end.
 constexpr uint64_t kRepeatedBytesMax = 16u << 10;
 // The backoff after a failed request is at least this duration times the number of partitions in the session. A retry
 // lists every partition, so it is costly to build. The longer backoff limits the CPU time that a follower spends on a

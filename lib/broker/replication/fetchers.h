@@ -5,8 +5,8 @@
 // class sends the replicas' fetch positions to the leader, and passes the responses to the replicas.
 //
 //   auto fetchers = Fetchers::Make(context, channel);
-//   context->hooks.on_fetch = …                    // OnChange
-//   fetchers->SetBrokerEpoch(epoch);         // nothing is fetched until this broker has registered
+//   context->hooks.on_fetch = …       // a callback that calls fetchers->OnChange
+//   fetchers->SetBrokerEpoch(epoch);  // nothing is fetched until this broker has registered
 //
 // The follower writes a response's records to disk before it sends the next request, because the next request's fetch
 // offsets acknowledge those records. One flush of the journal (the shared write-ahead log) covers all partitions of a
@@ -24,11 +24,11 @@
 // election. If a leader is unreachable, the whole session backs off in the same way. The session's backoff ends early
 // if that broker wins an election for a partition that this broker follows, because only live brokers are elected.
 //
-// A throttled replica outside the ISR needs permission from the throttle, called a turn, for each fetch. All such
-// replicas wait for their turns in one queue, even if they follow different leaders. A waiting replica is
-// removed from its fetch session, so that the session's other partitions aren't slowed down.
+// A throttled replica outside the ISR needs the throttle's permission for each fetch. That permission is called a turn.
+// These replicas wait for their turns in one queue, even if they follow different leaders. A waiting replica is removed
+// from its fetch session, so that the session's other partitions aren't slowed down.
 //
-// Thread-safe. Partitions and the channel are called without a lock held.
+// Thread-safe. This class holds no lock while it calls a partition or the channel.
 #ifndef QUORATE_BROKER_REPLICATION_FETCHERS_H_
 #define QUORATE_BROKER_REPLICATION_FETCHERS_H_
 
@@ -72,8 +72,9 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     bool repairs = false;  // the replica is replacing its corrupt records with the leader's
     int32_t leader_epoch = -1;
     Offset responded_from = kNoOffset;  // the fetch offset that the last response answered
-    // Determines the backoff. Counts the consecutive responses for `responded_from` that had an error, records or a
-    // diverging epoch. Records count too, because a second response with the same records means no progress.
+    // Determines the backoff. Counts the consecutive responses for `responded_from` that carried an error code, a
+    // diverging epoch or records. Responses with records count too, because the leader sends the same records again if
+    // the replica rejects them.
     int errors = 0;
     Instant backoff_until;
     Turn turn = Turn::kNone;              // the throttle's permission to fetch

@@ -64,7 +64,7 @@ struct IsrProposals::Round {
     std::optional<Proposal> proposal;
   };
   std::vector<Entry> entries;
-  std::vector<DormantIsrs::Entry> dormant;  // proposals for unopened partitions, sent after `entries`
+  std::vector<DormantIsrs::Entry> dormant;  // proposals for unopened partitions; they follow `entries` in the request
   std::atomic<size_t> pending{0};           // how many entries haven't reported their proposal yet
   BrokerEpoch epoch;
   Instant sent_at;
@@ -123,7 +123,7 @@ void IsrProposals::Stop() {
   later_.clear();
 }
 
-// ---- Time ----
+// ---- Timers ----
 
 void IsrProposals::PollAll() {
   for (const auto& [id, leader] : leaders_) due_.insert(due_.end(), id);
@@ -187,7 +187,7 @@ void IsrProposals::SendDue() {
   for (Round::Entry& entry : round->entries) {
     entry.partition->Notify([self = shared_from_this(), round, &entry](Replica& replica, Effects* out) {
       entry.proposal = replica.ProposeIsr(self->context_->clock->Now(), out);
-      entry.leads = entry.proposal.has_value() ||  // a replica that has stopped leading may propose to resign
+      entry.leads = entry.proposal.has_value() ||  // a replica that has stopped leading may propose to leave the ISR
                     (replica.role() == Replica::Role::kLeader && replica.assignment().replicas.size() > 1);
       if (--round->pending == 0) self->context_->executor->Post([self, round] { self->Send(round); });
     });

@@ -1,7 +1,7 @@
 // File: broker/replication/isr_proposals.h
 //
-// IsrProposals sends the ISR changes of this node's leaders to the controller (AlterPartition, KIP-497). It passes the
-// results back to the leaders.
+// IsrProposals collects ISR changes from the partition leaders on this node, and sends them to the controller
+// (AlterPartition, KIP-497). It passes the results back to the leaders.
 //
 // A "proposal" is the new ISR that a leader asks for. IsrProposals "polls" a leader to get its proposal. The leader
 // chooses the members, and decides how a pending proposal affects the high watermark (partition/replica.h, K-R20 to
@@ -22,10 +22,10 @@
 // * The request is lost, or there is no controller. IsrProposals retries after a backoff, or as soon as a new
 //   controller is known.
 //
-// While a proposal to add a follower is pending, the high watermark already waits for that follower. The wait ends when
-// the leader learns of a refusal. But suppose that request 1 times out, and its retry, request 2, is refused. Request 1
-// may still reach the controller and add the follower, so the high watermark must keep waiting. IsrProposals therefore
-// doesn't tell the leader about a refusal while an unanswered request may still be in flight.
+// While a proposal to add a follower is pending, the high watermark already waits for that follower. If the leader
+// learns of a refusal, the wait ends. But suppose that request 1 times out, and its retry, request 2, is refused.
+// Request 1 may still reach the controller and add the follower, so the high watermark must keep waiting. IsrProposals
+// therefore doesn't tell the leader about a refusal while an unanswered request may still be in flight.
 //
 // IsrProposals also polls every leader twice per replica.lag.time.max.ms. These polls detect followers that have
 // stopped fetching, because such followers trigger no call to OnChange.

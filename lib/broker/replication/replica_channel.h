@@ -120,8 +120,8 @@ class ConsumerChannel {
                       absl::Duration timeout, ReplicaChannel::Done<wire::OffsetCommitResponse> done) = 0;
   virtual void Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request,
                          absl::Duration timeout, ReplicaChannel::Done<wire::OffsetFetchResponse> done) = 0;
-  // The requests that a group member sends under the classic rebalance protocol. JoinGroup and SyncGroup are parked,
-  // like Read, until the other members arrive.
+  // The requests that a group member sends under the classic rebalance protocol. The coordinator parks JoinGroup and
+  // SyncGroup until the other members arrive. As with Read, other calls don't wait behind these parked requests.
   virtual void JoinGroup(NodeId coordinator, std::shared_ptr<const wire::JoinGroupRequest> request,
                          absl::Duration timeout, ReplicaChannel::Done<wire::JoinGroupResponse> done) = 0;
   virtual void SyncGroup(NodeId coordinator, std::shared_ptr<const wire::SyncGroupRequest> request,

@@ -22,8 +22,8 @@ namespace quorate::broker {
 
 class Throttle {
  public:
-  // An idle throttle builds up credit, but no more than the bytes that the rate allows in kBurst: 100 kB at 1 MB/s. A
-  // single transfer should not exceed that size.
+  // An idle throttle builds up credit, up to rate * kBurst bytes (for example, 100 kB at 1 MB/s). A single transfer
+  // should not exceed that size.
   static constexpr absl::Duration kBurst = absl::Milliseconds(100);
   // The longest delay that Wait returns. The caller then checks again, because the rate may have changed.
   static constexpr absl::Duration kWaitMax = absl::Seconds(1);

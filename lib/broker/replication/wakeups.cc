@@ -9,8 +9,8 @@ namespace {
 
 constexpr size_t kWakeupsPerRequest = 1000;
 // A wake-up is a request that makes a follower open a partition and start fetching. Opening one partition takes about
-// this long. For example, if 10,000 wake-ups to a follower are pending, the leader waits a second before it repeats
-// any of them. Repeating them sooner would only slow the follower down.
+// kTimeToWake, so the leader waits that long per pending wake-up before it repeats any of them. For example, it waits a
+// second if 10,000 wake-ups to a follower are pending. Repeating them sooner would only slow the follower down.
 constexpr absl::Duration kTimeToWake = absl::Microseconds(100);
 constexpr absl::Duration kTimeToWakeAllMax = absl::Seconds(5);
 

@@ -55,8 +55,8 @@ BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
 
 // A disk read may return a slice (a range of record batches) that is both in a file and in memory. The response needs
 // only one of the two. This function prefers the file, which then stays open until the response is sent. `budget`
-// limits the number of these open files. At the limit, the function copies the batches instead, because the read's
-// buffer may be much larger than they are.
+// limits the number of these open files. At the limit, the function keeps a copy of the batches in memory instead. It
+// doesn't keep the read's own buffer, because that buffer may be much larger than the batches.
 void KeepFileOrMemory(ResponseBudget* budget, BufferSlice* slice) {
   if (slice->file == nullptr) return;
   std::shared_ptr<const void> file = budget == nullptr ? slice->owner : budget->PinFile(slice->owner);

@@ -125,8 +125,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // Records that the batch just read from the disk doesn't fit into the response. Any thread may call it.
   void NoteDiscarded(uint64_t bytes);
   // Puts the slices (buffers of record batches) into the result, and lists their aborted transactions. If the replica
-  // has dropped some of those transactions from memory, this method finds them in the log. Any thread may call it, so
-  // it also serves the callback of a disk read.
+  // has dropped some of those transactions from memory, this method finds them in the log. Any thread may call this
+  // method, including the thread that completes a disk read.
   void TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices);
 
   // Reports a failed read to the Partition. Returns true if the read hit a damaged range. The caller should then plan
@@ -155,8 +155,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // The offset at which the read starts. Normally this is the fetch offset. If the fetch offset lies in a damaged
   // range, the read starts after that range.
   Offset read_from_;
-  // Set if the last read found no batch between the fetch offset and a damaged range. That gap ends at this offset,
-  // where the damaged range begins. The next read resets this field.
+  // If the last read reached a damaged range before it found any batch, this field holds the first offset of that
+  // range. The next read resets this field.
   Offset gap_end_ = kNoOffset;
   std::shared_ptr<Place> place_;  // null if the partition is still to be looked up
 };

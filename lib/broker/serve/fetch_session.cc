@@ -12,7 +12,8 @@ namespace {
 constexpr int16_t kFetchVersionFromFollowers = 11;
 constexpr size_t kSpentMax = 100;
 constexpr size_t kRequestsWaitingMax = 32;  // the most requests that one connection can have in flight
-// A request may discard kDiscardedBytesMin of its disk reads, plus kDiscardedPerKept bytes for each byte that it keeps.
+// A request discards the records that it has read from disk but can't fit into the response. It may discard
+// kDiscardedBytesMin bytes, plus kDiscardedPerKept bytes for each byte in the response.
 constexpr uint64_t kDiscardedBytesMin = 64u << 10;
 constexpr uint64_t kDiscardedPerKept = 2;
 
@@ -147,7 +148,7 @@ void FetchSession::Turn() {
     } else if (entry->result().error_code == wire::kNotLeaderOrFollower) {
       urgent_ = true;
     } else {
-      ++unknown_;  // an unknown partition doesn't end the wait for the others (K-F3)
+      ++unknown_;  // the request keeps waiting for records in its other partitions (K-F3)
     }
   }
 }
@@ -293,7 +294,7 @@ bool FetchSession::RedirectsConsumer() const {
 bool FetchSession::Redirect(FetchPartition* entry) {
   if (!RedirectsConsumer()) return false;
   const std::optional<PartitionInfo> info = table_->image()->FindPartition(entry->id().topic, entry->id().partition);
-  // No other replica can take over from a leader that is alone in the ISR.
+  // A leader that is alone in the ISR keeps serving the consumer, because no other replica can take over.
   if (info.has_value() && info->leader == context_->options.self && info->isr.size() <= 1) return false;
   entry->Refuse(wire::kNotLeaderOrFollower);
   return true;
@@ -301,8 +302,9 @@ bool FetchSession::Redirect(FetchPartition* entry) {
 
 void FetchSession::Read(const EntryPtr& entry) {
   Budget budget = Left();
-  // A parked request rereads a partition that has grown. The first partition must keep its oversized batch then, or a
-  // consumer would never get that batch while other partitions keep receiving records.
+  // Only the first partition with records may exceed the byte limit, by returning one oversized batch. That partition
+  // keeps this right when a waiting request rereads it because it has grown. Otherwise a consumer would never get the
+  // oversized batch while other partitions keep receiving records.
   budget.first = budget.first || entry.get() == first_;
   // A batch's size is known only once the batch has been read. Without this limit, a request could read and discard one
   // batch of every remaining partition.
@@ -317,7 +319,7 @@ void FetchSession::Read(const EntryPtr& entry) {
     throttled_ = budget.bytes < wanted;
     charge_.Set(response_bytes_ + budget.bytes);
   }
-  reading_ = entry;  // one at a time, since the partitions share the byte limit
+  reading_ = entry;  // partitions are read one at a time, since they share the byte limit
   entry->Read(shared_from_this(), budget);
 }
 
@@ -338,7 +340,8 @@ void FetchSession::OnRead(const EntryPtr& entry) {
   if ((entry->is_full() && throttled_) || entry->result().preferred_read_replica >= 0) urgent_ = true;
   // Respond to a follower as soon as the high watermark rises, because consumers that read from the follower need the
   // new value (KIP-392). The same goes for the log start offset. Don't respond early if the leader's value is lower
-  // than the follower's. That state can last a long time, and a follower without a session would fetch in a busy loop.
+  // than the follower's. That state can last a long time, so early responses would make a follower without a session
+  // fetch in a busy loop.
   const bool has_changes = params_.follower != kNoNode && entry->HasHigherOffsets();
   if (has_changes || entry->result().error_code != wire::kNone || entry->result().diverging_epoch.end_offset >= 0)
     urgent_ = true;
@@ -373,7 +376,8 @@ constexpr int16_t kFetchVersionWithSessions = 7;
 constexpr absl::Duration kIdleMin = absl::Minutes(2);  // a session unused for this long may be evicted
 constexpr absl::Duration kWaitMax = absl::Minutes(5);  // caps max_wait_ms, since the client may be gone
 constexpr size_t kSessionPartitionsMax = 100'000;      // the most partitions in one session
-// Caps max_bytes at 1 GiB. A response may take 2 GiB, which leaves space for an oversized first batch and the headers.
+// Caps max_bytes at 1 GiB. The limit for a whole response is 2 GiB, so an oversized first batch and the headers still
+// fit.
 constexpr int32_t kFetchBytesMax = 1 << 30;
 constexpr int32_t kLastEpoch = INT32_MAX;
 

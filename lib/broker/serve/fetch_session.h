@@ -156,7 +156,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
 // only the changes. A session belongs to a principal, not to a connection. The cache is bounded; a client that gets no
 // session sends full fetches, which always works.
 //
-// Thread-safe. Sessions are called without the lock held.
+// Thread-safe. The cache doesn't hold its lock while it calls a session.
 
 class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache> {
  public:

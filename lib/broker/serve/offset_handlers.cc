@@ -285,7 +285,7 @@ void HandleListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
             if (FillFromState(query, replica, slot, &limit)) return pending->Done();
             const std::optional<int64_t> time =
                 query.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(query.timestamp);
-            // With only one replica, damaged records have no copy to be repaired from. Skip them, as Fetch does.
+            // A sole replica can't repair damaged records from another copy. Skip those records, as Fetch does.
             const bool is_sole = replica.assignment().replicas.size() == 1;
             SearchOffset(journal, key, replica.start(), limit, time, is_sole,
                          [pending, slot](absl::StatusOr<FoundOffset> found) {

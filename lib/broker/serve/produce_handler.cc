@@ -75,9 +75,9 @@ bool ReportsLogStart(wire::ErrorCode error) {
   }
 }
 
-// Returns the error that a Produce gets while the cluster's feature level quorate.version is below kRecordsLevel. At
-// such a level, a broker may still run an old release that can't store records. If that broker became the leader, any
-// accepted records would be lost.
+// Returns the error for a Produce request that arrives while the cluster's level of the feature quorate.version is
+// below kRecordsLevel. Below that level, a broker may still run an old release that can't store records. If that broker
+// became the leader, any accepted records would be lost.
 wire::BatchError TooEarly(const MetadataImage& image) {
   const absl::Status early = metadata::RequireQuorateVersion(image, kRecordsLevel, "Taking records");
   return {wire::kUnsupportedVersion, std::string(early.message()), {}};
@@ -166,8 +166,8 @@ struct ProduceHandler::Part {
   void Finish(wire::ErrorCode error, Offset base);
 };
 
-// A Produce request that waits until all its partitions have finished. `parts` has inline space for one batch, so the
-// most common request needs only one allocation.
+// A Produce request that waits until each of its batches has succeeded or failed. `parts` has inline space for one
+// batch, so the most common request needs only one allocation.
 struct ProduceHandler::Pending {
   ProduceResponse response;
   absl::InlinedVector<Part, 1> parts;

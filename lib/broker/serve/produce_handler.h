@@ -45,7 +45,7 @@ class RefusedBatches {
   void Add(Instant now, size_t partition, const wire::BatchHeader& batch);
   // Returns false if no refused batch is remembered. Takes no lock.
   [[nodiscard]] bool active() const { return active_.load(std::memory_order_acquire); }
-  // Whether an earlier batch of the same producer may just have been refused.
+  // Whether this broker may have refused an earlier batch of the same producer in the last few seconds.
   [[nodiscard]] bool HasPredecessor(Instant now, size_t partition, const wire::BatchHeader& batch);
 
  private:

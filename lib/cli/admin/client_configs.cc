@@ -80,8 +80,8 @@ absl::StatusOr<ScramUserChange> ParseCredential(const std::string& user, ScramMe
     text.remove_prefix(comma + 1);
   }
   if (!absl::ConsumePrefix(&text, "password=")) return malformed;
-  // The password extends to the end of the value. After a missing comma or a wrong order, it would silently include the
-  // next setting.
+  // The password extends to the end of the value. If the user omits a comma or puts `iterations` last, the password
+  // would silently include the next setting.
   const std::string compact = absl::StrReplaceAll(absl::AsciiStrToLower(text), {{" ", ""}});
   for (const absl::string_view setting : {"scram-sha-256=", "scram-sha-512=", "iterations="}) {
     if (absl::StrContains(compact, setting)) return malformed;

@@ -100,7 +100,7 @@ std::string Misuse(const ConfigsArgs& args) {
   if (args.entity_default && args.type == ConfigResource::Type::kTopic) {
     return "topics have no default entity; use --broker-defaults, whose settings apply unless a topic overrides them";
   }
-  // The cluster would take an empty broker id for the default of all brokers.
+  // Refuse an empty name. To the cluster, an empty broker id selects the default settings of all brokers.
   if (args.name && args.name->empty()) return "--entity-name: the value is empty";
   const bool changes = !args.add.empty() || !args.add_file.empty() || !args.remove.empty();
   if (args.describe && changes) return "--add-config, --add-config-file and --delete-config go with --alter only";

@@ -107,7 +107,8 @@ void AddLogDirsCommand(CLI::App* app, Context* context) {
   CLI::App* command = app->add_subcommand("log-dirs", "Show the brokers' disk usage (kafka-log-dirs.sh)");
   auto args = std::make_shared<LogDirsArgs>();
   AddConnectionOptions(command, &args->connection);
-  // Only brokers have log directories. The flag is hidden from --help, but still parsed, so that its refusal says why.
+  // Only brokers have log directories. So --bootstrap-controller is hidden from --help. It is still parsed, so that
+  // RunLogDirs can refuse it with an explanation.
   command->get_option("--bootstrap-controller")->group("");
   AddOutputOption(command, &args->format);
   command->add_flag("--describe", args->describe, "Show the directories with their partitions");

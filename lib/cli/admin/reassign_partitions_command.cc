@@ -332,7 +332,8 @@ absl::Status RunReassign(const ReassignArgs& args, const Context& context) {
   if (!targets.ok()) return targets.status();
   const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(**admin, Cordons::kSkip);
   if (!placement.ok()) return placement.status();
-  // Cancelling needs no permission on the topics. It still reports hidden topics, because their throttles remain.
+  // --cancel works even on topics that the user isn't allowed to see. But it can't clear those topics' throttles, so it
+  // reports an error after it has cancelled the reassignments.
   const absl::Status hidden = RequireTopicsVisible(**admin, FindUnlistedTopics(*targets, *placement));
   if (args.cancel) {
     const absl::Status cancelled = CancelListed(args, *targets, *placement, **admin, context);

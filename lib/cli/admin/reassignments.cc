@@ -48,7 +48,8 @@ absl::Status ReadBrokers(AdminClient& admin, Cordons cordons, ClusterPlacement* 
   if (resources.empty() || cordons == Cordons::kSkip) return absl::OkStatus();
   const absl::StatusOr<std::vector<ResourceDescription>> configs = admin.DescribeConfigs(std::move(resources));
   if (!configs.ok()) return configs.status();
-  // Without this check, all brokers would seem cordoned, and a rebalance would find nothing to move.
+  // Fail if the user may not read the brokers' configurations. Otherwise all brokers would seem cordoned, and a
+  // rebalance would find nothing to move.
   if (std::ranges::any_of(*configs, &IsAccessDenied, &ResourceDescription::status)) {
     return MakeKafkaError(kafka_errors::kClusterAuthorizationFailed,
                           "this user needs DESCRIBE_CONFIGS on the cluster, to see which brokers are cordoned");
@@ -60,7 +61,8 @@ absl::Status ReadBrokers(AdminClient& admin, Cordons cordons, ClusterPlacement* 
   return absl::OkStatus();
 }
 
-// Validates the changes without applying them, so that a missing permission can't leave them half done.
+// Checks that the user may make all the changes, without applying any. Otherwise a missing permission could stop
+// ChangeThrottles after it has applied only some of them.
 absl::Status CheckThrottleRights(AdminClient& admin, const std::vector<ResourceChange>& changes) {
   for (const std::vector<ResourceChange>& batch : InBatches(changes)) {
     const absl::StatusOr<std::vector<ResourceResult>> results = admin.AlterConfigs(batch, /*validate_only=*/true);

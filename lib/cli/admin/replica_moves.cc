@@ -73,8 +73,8 @@ struct MoveGoal {
 };
 
 struct ThrottledTopics {
-  std::set<std::string> by_list;      // topics that list their throttled replicas one by one, as a move does
-  std::set<std::string> by_wildcard;  // topics with "*", which is usually an operator's own setting
+  std::set<std::string> by_list;      // topics with an explicit list of throttled replicas, as --throttle sets it
+  std::set<std::string> by_wildcard;  // topics that throttle all replicas ("*"), usually set by an operator
 };
 
 absl::StatusOr<ThrottledTopics> FindThrottledTopics(AdminClient& admin) {
@@ -93,7 +93,8 @@ absl::StatusOr<ThrottledTopics> FindThrottledTopics(AdminClient& admin) {
 }
 
 // Clears the throttles of all topics, not just those in `targets`. An interrupted command may have left throttles on
-// topics that have since finished moving. A "*" stays unless its topic is in `targets`.
+// topics that have since finished moving. A topic that throttles all its replicas ("*") keeps that setting, unless the
+// topic is in `targets`.
 absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacement& placement, AdminClient& admin,
                           const Context& context) {
   const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
@@ -125,8 +126,8 @@ absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacem
   return absl::OkStatus();
 }
 
-// A command without --throttle clears no throttles, because they may be an operator's own, or belong to a move that
-// another command is about to start.
+// A command without --throttle only warns about existing throttles, and doesn't clear them. An operator may have set
+// them by hand, or they may belong to a move that another command is about to start.
 void WarnOfThrottles(AdminClient& admin, const Context& context) {
   const ThrottledTopics found = FindThrottledTopics(admin).value_or(ThrottledTopics());
   if (!found.by_wildcard.empty()) {
@@ -326,7 +327,7 @@ absl::Status SetCordon(AdminClient& admin, NodeId broker, bool is_cordoned) {
   if (IsAccessDenied(status)) {
     return MakeKafkaError(KafkaErrorOf(status), "to change a cordon, this user needs ALTER_CONFIGS on the cluster");
   }
-  // Ignore the error if the broker is unregistered or down, because it gets no new replicas anyway.
+  // Ignore the error if the broker is unregistered or down, because such a broker gets no new replicas anyway.
   const bool is_down = is_cordoned && KafkaErrorOf(status) == kafka_errors::kBrokerNotAvailable;
   return is_down || KafkaErrorOf(status) == kafka_errors::kBrokerIdNotRegistered ? absl::OkStatus() : status;
 }
@@ -394,7 +395,8 @@ std::string RemoveControllerCommand(NodeId node, AdminClient& admin) {
   return "";
 }
 
-// A plan for a whole broker or cluster is wrong if it misses a topic.
+// Reports a failure of RequireAllTopicsVisible. A plan for a whole broker or cluster must cover every topic, so the
+// command can't continue if ACLs may hide a topic from the user.
 int FailOfHiddenTopics(const Context& context, const absl::Status& status) {
   if (!IsAccessDenied(status)) return Fail(context, status);
   return Fail(context, absl::StrCat("the plan could miss replicas, because ", status.message()), kDescribeAllRemedy);

@@ -26,8 +26,8 @@ struct MoveOptions {
 // Adds --dry-run and --throttle.
 void AddMoveOptions(CLI::App* command, MoveOptions* options);
 
-// `connection` and `format` hold the options of `brokers`. The subcommand shares them, so each of these options may
-// stand before or after the word `decommission`. Both must outlive `brokers`.
+// `connection` and `format` hold the options of the parent command `brokers`, and must outlive it. The subcommand
+// shares these options, so the user may give each of them before or after the word `decommission`.
 void AddDecommissionCommand(CLI::App* brokers, ConnectionArgs* connection, OutputFormat* format, Context* context);
 void AddRebalanceCommand(CLI::App* cluster, Context* context);
 

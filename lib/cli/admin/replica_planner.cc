@@ -183,11 +183,12 @@ class BalancingPass {
 };
 
 using LeaderCounts = absl::flat_hash_map<NodeId, int>;
-// For each broker, maps the other brokers to a partition whose preferred leadership the broker could pass to them.
+// handovers[from][to] is a partition whose preferred leadership broker `from` could pass to broker `to`.
 using Handovers = std::map<NodeId, std::map<NodeId, size_t>>;
 
 // Searches, breadth first, for a chain of handovers from `source` to a broker that leads at least two partitions fewer.
-// Applies the chain, and returns whether there was one. Only the counts at its two ends change.
+// Applies the chain, and returns whether there was one. Only the chain's first and last brokers change their leader
+// counts.
 bool HandOverAlongChain(NodeId source, Handovers& handovers, LeaderCounts& leads,
                         std::vector<Layout::Partition>& partitions) {
   std::map<NodeId, NodeId> previous = {{source, source}};
@@ -211,8 +212,8 @@ bool HandOverAlongChain(NodeId source, Handovers& handovers, LeaderCounts& leads
   return false;
 }
 
-// Evens out two brokers that can exchange a leadership only through other brokers. Returns whether it found such a
-// pair.
+// Evens out the leader counts of two brokers that can exchange a leadership only through other brokers. Returns whether
+// it found such a pair.
 bool HandOverIndirectly(const CountedLayout& counted, LeaderCounts& leads, std::vector<Layout::Partition>& partitions) {
   Handovers handovers;
   for (size_t p = 0; p < partitions.size(); ++p) {

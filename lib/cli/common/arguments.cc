@@ -10,7 +10,8 @@
 namespace quorate::cli {
 namespace {
 
-// Returns the option that `arg` names, with or without "=VALUE", or null. The parent commands' options count too.
+// Returns the option that `arg` names, or null if there is none. `arg` may end in "=VALUE". The search covers `command`
+// and its parent commands.
 const CLI::Option* OptionNamedBy(const CLI::App* command, const std::string& arg) {
   if (!absl::StartsWith(arg, "-")) return nullptr;
   for (; command != nullptr; command = command->get_parent()) {
@@ -41,7 +42,7 @@ absl::StatusOr<std::vector<std::string>> NormalizeArguments(const CLI::App& app,
   while (next != args.end() && *next != "--") {
     std::string arg = *next++;
     command = CommandAfter(command, arg);
-    // Short options, -t and -tvalue, stay as they are.
+    // A long option with one dash, such as -topic, gets a second dash. Short options (-t, -tvalue) stay as they are.
     const bool has_one_dash = arg.size() > 2 && arg[0] == '-' && arg[1] != '-';
     if (has_one_dash && OptionNamedBy(command, "-" + arg) != nullptr) arg.insert(0, 1, '-');
     if (arg == "--version") return std::vector<std::string>{arg};  // as in Kafka's tools, it overrides all others

@@ -19,8 +19,8 @@ class App;
 
 namespace quorate::cli {
 
-// `args` excludes the program's name. Fails if an option stands in the place of another option's value, as it does in
-// `--group $UNSET --dry-run`.
+// `args` excludes the program's name. Fails if an option needs a value but is followed by another long option. For
+// example, the shell expands `--group $UNSET --dry-run` to `--group --dry-run`.
 absl::StatusOr<std::vector<std::string>> NormalizeArguments(const CLI::App& app, const std::vector<std::string>& args);
 
 }  // namespace quorate::cli

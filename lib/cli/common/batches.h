@@ -1,6 +1,6 @@
 // File: cli/common/batches.h
 //
-// Splits a change over several requests, because the controller limits the size of one request
+// Splits a long list of changes into several requests, because the controller limits the size of one request
 // (limits::kRecordsPerOperationMax).
 #ifndef QUORATE_CLI_COMMON_BATCHES_H_
 #define QUORATE_CLI_COMMON_BATCHES_H_

@@ -11,8 +11,8 @@
 namespace quorate::cli {
 namespace {
 
-// No topic name contains this character. So a probe that ends with it matches only the wildcard and the prefixed ACLs
-// that cover the rest of the probe.
+// A probe is a topic name that is used to test the user's permissions. No valid topic name contains this character. So
+// the probe "abc~" matches only the wildcard ACLs and the prefixed ACLs that cover "abc".
 constexpr char kProbeSuffix[] = "~";
 
 // Returns a name that the user may not describe, or an empty string if there is none. The cluster checks the permission
@@ -27,8 +27,8 @@ absl::StatusOr<std::string> FindDeniedName(AdminClient& admin, std::vector<std::
   return std::string();
 }
 
-// Returns one name for each set of ACLs that a topic can match. The authorizer decides alike for all topics that match
-// the same ACLs, so these names stand for all possible topics.
+// Returns one probe for each combination of ACLs that a topic name can match. Topics that match the same ACLs get the
+// same decision from the authorizer, so testing these probes is equivalent to testing all possible topics.
 std::vector<std::string> ProbesFor(const std::vector<AclBinding>& acls) {
   std::set<std::string> probes = {kProbeSuffix};
   for (const AclBinding& acl : acls) {

@@ -19,13 +19,13 @@ namespace quorate::cli {
 
 inline constexpr absl::string_view kDescribeAllRemedy = "Grant the user DESCRIBE on the cluster and on all topics";
 
-// Whether the authorizer refused a topic or the cluster.
+// Returns true if `status` says that the authorizer denied access to a topic or to the cluster.
 bool IsAccessDenied(const absl::Status& status);
 
 // Returns TOPIC_AUTHORIZATION_FAILED, with a message that names the topic.
 absl::Status HiddenTopicError(absl::string_view name);
 
-// Returns HiddenTopicError if the user may not describe one of these topics, even if it doesn't exist.
+// Returns HiddenTopicError if the user lacks DESCRIBE on one of these topics, whether or not that topic exists.
 absl::Status RequireTopicsVisible(AdminClient& admin, std::vector<std::string> names);
 
 // Succeeds only if no topic can be hidden from the user. The check reads the ACLs, so it needs DESCRIBE on the cluster.

@@ -62,8 +62,8 @@ absl::StatusOr<std::vector<GroupListing>> ListConsumerGroups(AdminClient& admin)
 }
 
 // Checks that every partition of __consumer_offsets has a leader. If a partition has none, its groups are missing from
-// the listing, so the function prints a warning and returns kExitFailure. The check passes if the topic can't be
-// described, for example because the user lacks the permission.
+// the listing, so the function prints a warning and returns kExitFailure. If the topic can't be described, for example
+// because the user lacks the permission, the function skips the check and returns kExitOk.
 int CheckListingIsComplete(const Context& context, AdminClient& admin) {
   const auto topics = admin.DescribeTopics(std::vector<std::string>{"__consumer_offsets"});
   if (!topics.ok()) return kExitOk;

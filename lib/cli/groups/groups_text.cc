@@ -28,7 +28,7 @@ size_t WidthOf(const std::string& text) {
 std::string OrDash(const std::string& text) { return text.empty() ? "-" : text; }
 std::string OrDash(const std::optional<int64_t>& number) { return number ? absl::StrCat(*number) : "-"; }
 
-// Formats a member's assignment as Kafka's tool does, for example "a:0,1 b:2".
+// Formats a member's assignment as Kafka's tool does, for example "a:0,1;b:2".
 std::string AssignmentText(const std::vector<TopicPartition>& partitions) {
   std::map<std::string, std::vector<int32_t>> topics;
   for (const auto& [topic, partition] : partitions) topics[topic].push_back(partition);

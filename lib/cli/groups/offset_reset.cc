@@ -227,8 +227,8 @@ absl::StatusOr<std::optional<int64_t>> TargetTimestamp(const GroupsArgs& args, c
 }
 
 // Looks up the log offsets that the reset needs, for all groups together. This takes up to three ListOffsets calls. A
-// partition that fails in one call is left out of the later calls, because an offline partition would delay each of
-// them by several seconds.
+// partition that fails in one call is left out of the later calls, because an offline partition would delay every
+// call by several seconds.
 absl::StatusOr<LogOffsetsByPartition> LookUpLogOffsets(AdminClient& admin, const ResetScopes& scopes,
                                                        std::optional<int64_t> timestamp) {
   LogOffsetsByPartition logs;

@@ -493,7 +493,7 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
                             {"auto.offset.reset", args.from_beginning ? "earliest" : "latest"}};
   if (!selection.group.empty()) {
     defaults.emplace_back("group.id", selection.group);
-    defaults.emplace_back("enable.auto.offset.store", "false");  // RecordSource::StoreOffsets does it
+    defaults.emplace_back("enable.auto.offset.store", "false");  // RecordSource::StoreOffsets stores the offsets
   }
   if (!selection.includes_internal && !args.include.empty()) {
     defaults.emplace_back("topic.blacklist", "^__consumer_offsets$,^__transaction_state$,^__share_group_state$");

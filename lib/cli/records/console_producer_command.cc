@@ -149,7 +149,7 @@ void Flush(rd_kafka_t* client, Signals* signals) {
   }
 }
 
-// Sends lines until the end of the input, a line that can't be parsed, or a signal.
+// Sends each input line as a record. Stops when the input ends, a line can't be parsed, or a signal arrives.
 absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const Context& context, KafkaClient* client,
                      Signals* signals, Deliveries* done) {
   LineReader lines(context.read_input);

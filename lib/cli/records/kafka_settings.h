@@ -23,7 +23,7 @@ namespace quorate::cli {
 struct KafkaSetting {
   std::string key = {};  // librdkafka's name for the property
   std::string value = {};
-  std::string where = {};  // the property's origin for error messages, such as "client.properties, line 3"
+  std::string where = {};  // where the property was set, for error messages: "client.properties, line 3"
 };
 
 // Translates one property. Returns no settings if only the Java client uses the property. For an invalid value, the

@@ -64,7 +64,8 @@ std::vector<HealthProblem> FindHealthProblems(AdminClient& admin) {
   return problems;
 }
 
-// The brokers report some facts as configuration values, and CheckHealth skips those that the user may not read.
+// Some checks use facts that the brokers report as configuration values. CheckHealth skips those checks if the user may
+// not read the configuration.
 void WarnOfSkippedChecks(const Context& context, AdminClient& admin) {
   const auto defaults = admin.DescribeConfigs({{ConfigResource::Type::kBroker, ""}});
   if (!defaults.ok() || defaults->empty() || !IsAccessDenied(defaults->front().status)) return;

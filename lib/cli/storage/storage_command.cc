@@ -132,7 +132,7 @@ void PrintPartitions(std::ostream& out, absl::string_view what, const std::vecto
 // A surviving broker whose metadata log is shorter than the best log. Its directory may be an older backup.
 struct OlderSurvivor {
   MetadataImagePtr image;      // the broker's own metadata
-  bool is_last_state = false;  // true if the broker was shutting down, and hasn't registered again since
+  bool is_last_state = false;  // true if `image` shows the broker fenced or shutting down, and it has stayed down
 };
 
 absl::StatusOr<std::map<NodeId, OlderSurvivor>> FindOlderSurvivors(const std::vector<Survivor>& survivors,

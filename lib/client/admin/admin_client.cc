@@ -197,7 +197,7 @@ absl::StatusOr<std::unique_ptr<AdminClient>> AdminClient::Create(AdminClientOpti
   return std::make_unique<client::KafkaAdminClient>(std::move(options));
 }
 
-// ---- Forwards -------------------------------------------------------------------------------------------------------
+// ---- Forwarding wrappers --------------------------------------------------------------------------------------------
 //
 // MaintenanceClient, InspectionClient and DescribeBrokerVersions each expose a part of AdminClient as public API. They
 // forward every call to an AdminClient.

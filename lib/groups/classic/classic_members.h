@@ -56,7 +56,7 @@ class ClassicMembers {
   // Reserves an issued member id until the deadline. While an id is reserved, a rebalance waits for that client's
   // JoinGroup, even if all members have already rejoined.
   void Reserve(const std::string& id, Instant until);
-  // Returns false if the id wasn't reserved.
+  // Ends the reservation of `id`. Returns false if the id wasn't reserved.
   bool Release(const std::string& id) { return pending_.erase(id) > 0; }
   ClassicMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
   ClassicMember* Rename(Event* event, const std::string& old_id, const std::string& new_id);

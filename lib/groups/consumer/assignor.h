@@ -7,7 +7,7 @@
 //            a partition moves only if the balance requires it. This is the default assignor.
 //   range    Each topic's partitions are split into ranges, one per subscriber, in a stable order. Topics with equal
 //            partition counts and the same subscribers are thus co-partitioned: one member reads partition 3 of
-//            both. This assignor ignores the previous assignment.
+//            each such topic. This assignor ignores the previous assignment.
 //
 // The running time of both assignors is proportional to the number of subscriptions and partitions. A group with a
 // thousand members and ten thousand partitions takes milliseconds.

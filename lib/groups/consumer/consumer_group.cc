@@ -135,7 +135,7 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
   const Partitions owned = IdsOf(*event->image, wants->owned);
   epochs.Advance(event, member, std::move(info), members.size() != members_before, &owned);
   members.KeepAlive(*event, member);
-  // The member must send SyncGroup, to get its assignment, within its rebalance timeout.
+  // Within its rebalance timeout, the member must send SyncGroup to get its assignment.
   if (member->has.state != MemberState::kUnrevoked) members.StartRebalanceTimeout(*event, member);
 
   wire::JoinGroupResponse response;

@@ -16,7 +16,7 @@
 // Target assignments are computed during heartbeats, so an idle group costs nothing. The only background work is
 // matching regular expressions against a large number of topics (consumer_topics.h).
 //
-// Rules: K-G1 to K-G11. Calls must come from one thread at a time.
+// See rules K-G1 to K-G11 in docs/internals/rules.md. Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_GROUP_H_
 #define QUORATE_GROUPS_CONSUMER_CONSUMER_GROUP_H_
 

@@ -66,7 +66,8 @@ class ConsumerTopics {
   // The arguments belong to the group, and must outlive this object.
   ConsumerTopics(const std::string& group_id, Alarm* alarm) : group_id_(group_id), alarm_(alarm) {}
 
-  // To load a group, call Replay for each regular expression's record, then Count for each member, then Start.
+  // To load a group, first call Replay() for each stored regular expression. Then call Count() for each member, and
+  // finally call Start().
   absl::Status Replay(const std::string& text, std::optional<absl::string_view> value);
   void Count(const MemberValue& info);
   void Start(Instant now);
@@ -96,7 +97,7 @@ class ConsumerTopics {
   struct Regex {
     RegexValue value;
     bool known = false;   // whether `value` is resolved
-    bool logged = false;  // whether `value` is in __consumer_offsets; false for a very long list of topics
+    bool logged = false;  // whether `value` is in __consumer_offsets; a very long list of topics isn't stored there
     int32_t members = 0;  // how many members subscribe to this regex
     bool is_old = false;  // whether this regex must be resolved again
     std::unique_ptr<TopicSearch> search;

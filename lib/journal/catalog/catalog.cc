@@ -48,7 +48,7 @@ void Catalog::ApplyExtent(const FrameHeader& frame, const Extent& extent) {
   unsettled_bytes -= log->RunBytes();
   log->Extend(extent, frame.high_watermark);
   // If a segment has rolled, queue the partition for the settler, the background writer that maintains the segments.
-  // The settler records when the old segment was closed.
+  // The settler then marks the old segment as closed, by setting its `complete_at`.
   if (extent.segments.size() > 1) Queue(frame.key, log, frame.position);
 }
 
@@ -56,7 +56,7 @@ void Catalog::ReplayExtent(const FrameHeader& frame, const Extent& extent) {
   ApplyExtent(frame, extent);
   PartitionLog* log = FindFor(frame);
   if (log == nullptr) return;
-  log->sweep = true;  // a crash may have left batches without an extent
+  log->sweep = true;  // after a crash, the segment may hold batches that no extent lists
   if (!extent.is_first) return;
   // A deleted topic may have used the same directory name as this partition. That topic's directory was deleted before
   // this partition's first extent was written, but `removals` may still list it. Drop such entries, because repeating
@@ -209,9 +209,9 @@ void Catalog::QueueAll() {
 
 void Catalog::Queue(const PartitionKey& key, PartitionLog* log, uint64_t position) {
   if (std::exchange(log->queued, true)) return;
-  // The journal keeps all data at or after a queued partition's position. That position is set only once, so it must
-  // also cover batches that the partition appends later. If the partition has no data in the journal yet (UINT64_MAX),
-  // use the journal's current end.
+  // The journal keeps all data at or after a queued partition's position. That position doesn't change while the
+  // partition is queued, so it must not be higher than the position of a batch that the partition appends later. If the
+  // partition has no data in the journal yet (UINT64_MAX), use the journal's current end.
   if (position == UINT64_MAX) position = applied;
   const auto next = std::upper_bound(unsettled.begin(), unsettled.end(), position,
                                      [](uint64_t value, const Unsettled& other) { return value < other.position; });

@@ -65,8 +65,8 @@ class Catalog {
   // Call after a replay. Queues every partition that has data in the journal, or obsolete files in its directory.
   void QueueAll();
   void Queue(const PartitionKey& key, PartitionLog* log, uint64_t position);
-  // Queues the partition at the oldest journal position that it needs, even if it is already queued at a later
-  // position.
+  // Queues the partition at the oldest journal position that the partition needs. If the partition is already queued,
+  // the new entry replaces the old entry.
   void Requeue(const PartitionKey& key, PartitionLog* log);
   // Returns the lowest journal position that a queued partition still needs.
   [[nodiscard]] uint64_t OldestNeeded() const;
@@ -81,8 +81,8 @@ class Catalog {
   uint64_t applied = 0;          // all frames below this journal position have been applied
   uint64_t appends = 0;          // how many frames have added batches to a partition since startup
   uint64_t unsettled_bytes = 0;  // size of the batches that are in the journal but in no segment yet
-  // The total size of the segments that were dropped because their log's start offset moved past them. The settler
-  // resets this count when it begins to delete their files.
+  // The total size of the segments that were dropped because the log start offset moved past them. The settler resets
+  // this count when it begins to delete the files of those segments.
   uint64_t expired_bytes = 0;
 
  private:

@@ -5,8 +5,9 @@
 // the journal.
 //
 // Recovery first reads the catalog file, and then replays the journal. The journal keeps growing while the catalog file
-// is written, so the partitions are copied at different positions. Each partition's entry therefore stores the position
-// at which it was copied. For that partition, the replay skips all journal entries below the stored position.
+// is written, so the partitions' states are captured at different journal positions. Each partition's entry therefore
+// stores the position at which its state was captured. For that partition, the replay skips all journal entries below
+// the stored position.
 //
 // Batches and producer snapshots normally move from the journal into their partition's directory. If that directory is
 // unusable, they must stay in the journal. Their positions are then called pinned.
@@ -46,8 +47,8 @@ struct WrittenCatalog {
   // The pinned positions, in ascending order. They may lie below `needs_from`. A journal file that contains a pinned
   // position must not be deleted.
   //
-  // The catalog file doesn't store this list. To cover the pinned positions, the file's header stores the minimum of
-  // `needs_from` and the first pinned position.
+  // The catalog file doesn't store this list. Instead, CatalogHeader::needs_from is lowered to the first pinned
+  // position, if that position lies below `needs_from`.
   std::vector<uint64_t> pinned = {};
 };
 

@@ -1,8 +1,8 @@
 // File: journal/catalog/change.h
 //
-// The body of a `change` frame, which is an entry in the journal (the shared write-ahead log). Such a frame describes
-// a change to a partition. New batches and producer snapshots use other frames. One struct serves all types of change.
-// The comment beside each type lists the fields that the type uses.
+// The body of a `change` frame. A frame is an entry in the journal (the shared write-ahead log), and a `change` frame
+// describes a change to a partition. New batches and producer snapshots use other frames. One struct serves all types
+// of change. The comment beside each type lists the fields that the type uses.
 //
 // These types only hold data; any thread may use them.
 #ifndef QUORATE_JOURNAL_CATALOG_CHANGE_H_

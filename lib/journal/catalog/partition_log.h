@@ -1,7 +1,8 @@
 // File: journal/catalog/partition_log.h
 //
-// The durable state of one partition: offsets, epochs, segments, and the batches that are still in the journal. Every
-// change is a method here. Recovery replays the journal through the same methods, and so reaches the same state.
+// The durable state of one partition: offsets, epochs, segments, and the batches that are still in the journal.
+// PartitionLog has a method for each kind of change to this state. Recovery replays the journal through the same
+// methods, and so reaches the same state.
 //
 // The journal is the write-ahead log that all partitions share. A background writer, the settler, copies batches from
 // the journal to the segments. A batch that has been copied has "settled". A "sweep" deletes everything in the
@@ -57,7 +58,7 @@ struct Extent;  // extent.h
 
 struct PartitionLog {
   std::string topic;
-  uint64_t as_of = 0;  // this state already includes the journal's frames below this position
+  uint64_t as_of = 0;  // this state already includes the journal entries below this position
   Offset start;
   Offset high_watermark;
   Offset end;

@@ -104,7 +104,7 @@ bool KeyMap::IsNewest(absl::string_view key, int64_t offset) const {
 namespace {
 
 constexpr uint64_t kCompactionStepBytes = 1u << 20;
-constexpr uint64_t kGroupSpaceMin = 64u << 10;  // a group reserves up to this much disk space before it is copied
+constexpr uint64_t kGroupSpaceMin = 64u << 10;  // the most disk space that a pass reserves before copying a group
 
 }  // namespace
 
@@ -254,8 +254,8 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   // A partial pass must keep all tombstones and markers, because they may apply to records in the skipped segments. The
   // pass sets now_ms to 0, so that no delete horizon appears to have passed.
   //
-  // A new horizon is computed as now_ms + delete_retention_ms. To keep that sum right, the real time is added to
-  // delete_retention_ms.
+  // A new horizon is computed as now_ms + delete_retention_ms. To keep that sum right, the pass adds the current time
+  // to delete_retention_ms.
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
   // The first segment of a partial pass must not become empty, because its base offset shows where the damaged range

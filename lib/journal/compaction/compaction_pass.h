@@ -166,7 +166,7 @@ class CompactionPass {
  private:
   enum class Phase { kSurvey, kKeys, kCopy, kDone };
 
-  // The next batch of the phase's segments; nullopt at their end.
+  // Returns the next batch of the segments that the current phase reads, or nullopt after the last batch.
   absl::StatusOr<std::optional<wire::Batch>> NextBatch();
   absl::Status OpenNext();
   void EndPhase();
@@ -198,7 +198,8 @@ class CompactionPass {
   // Set if the disk ran out of space for the group's new segment. This is an error only if differs_ is set too.
   // Otherwise the new segment would equal the old one, and is discarded anyway.
   bool is_out_of_space_ = false;
-  // Set if the new segment differs from the group: it merges several segments, or a batch was changed or dropped.
+  // Set if the new segment differs from the old segments that it replaces: several segments are merged, or a batch was
+  // changed or dropped.
   bool differs_ = false;
   absl::flat_hash_set<int64_t> open_data_;  // producers with retained records in their current transaction
   Change change_;

@@ -76,7 +76,8 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
   const uint64_t catalogs = hooks_.catalogs_written();
   return catalog_->With([&](const Catalog& catalog) -> std::optional<Candidate> {
     const PartitionLog* log = catalog.Find(key);
-    if (log == nullptr || log->pass != 0) return std::nullopt;  // a nonzero `pass` means that a repair is running
+    // No compaction is running at this point, so a nonzero `pass` means that a repair of damaged records is running.
+    if (log == nullptr || log->pass != 0) return std::nullopt;
     const Offset end = std::min(log->high_watermark, limits.last_stable);
     Candidate found;
     found.known = true;
@@ -120,7 +121,9 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
 }
 
 void Compactor::CloseLastSegment(const PartitionKey& key) {
-  if (hooks_.is_settling(key)) return;  // the settler is copying batches into the segment, and would reopen it
+  // Don't close the segment while batches are being copied into it from the write-ahead log ("settling"). The copying
+  // would reopen the segment.
+  if (hooks_.is_settling(key)) return;
   const uint64_t catalogs = hooks_.catalogs_written();
   catalog_->With([&](Catalog& catalog) {
     PartitionLog* log = catalog.Find(key);
@@ -188,7 +191,8 @@ bool Compactor::IsCurrent() const {
 
 void Compactor::WriteChange() {
   hooks_.write(key_, pass_->change(), [this](const absl::Status& status) {
-    catalog_->With([&](const Catalog& /*catalog*/) {  // under this lock, DiskJournal::Close can't stop the executor
+    // Hold the catalog's lock, so that DiskJournal::Close can't stop the executor between the check and the Post.
+    catalog_->With([&](const Catalog& /*catalog*/) {
       if (!stopping_) executor_->Post([this, status] { OnWritten(status); });
     });
   });

@@ -5,9 +5,9 @@
 // settler. The settler copies batches from the journal (the shared write-ahead log) to the segments.
 //
 // A catalog file is a checkpoint that lists every partition's segments. The two newest catalog files are kept on disk.
-// Recovery may start from either file, and replays the journal from there. Suppose that a segment is newer than the
-// file from which recovery starts. The replay then takes the segment's batches from the journal, uncompacted, and would
-// bring back any records that a pass has removed. To prevent this, a pass compacts only segments that both files list.
+// Recovery may start from either file, and replays the journal from there. If that file doesn't list a segment, the
+// replay restores the segment's batches from the journal, uncompacted. This would bring back any records that a pass
+// has removed from the segment. To prevent this, a pass compacts only segments that both files list.
 //
 // When the disk is full, the compactor ignores min.cleanable.dirty.ratio. It also closes the active segment, so that
 // this segment can be compacted too. The segment wouldn't roll by itself, because appends are refused on a full disk.
@@ -41,7 +41,7 @@ class Compactor {
     std::function<void()> want_catalogs;                               // asks to replace both catalog files soon
     std::function<SegmentLimits(const PartitionKey&)> segment_limits;  // as set by SetSegmentLimits
     std::function<bool(uint64_t bytes)> has_free_space;                // whether the disk has `bytes` to spare
-    std::function<CompactionSpace()> space;                            // the space for a pass that begins now
+    std::function<CompactionSpace()> space;                            // the disk space that a new pass may use
     std::function<bool(uint64_t bytes, uint64_t floor)> borrow_space;  // reserves disk space for a pass's output
     std::function<void(uint64_t bytes)> give_space_back;
     std::function<bool()> is_disk_full;  // whether appends are refused for lack of space
@@ -57,7 +57,7 @@ class Compactor {
   // Keeps the newest record of each key in the closed segments, if the log is dirty enough; see Journal::Compact.
   void Compact(const PartitionKey& key, const CompactionLimits& limits, Journal::Done done);
   void Stop() { stopping_ = true; }  // no further step begins
-  // Completes all pending requests. Call it when nothing runs on the executor any more.
+  // Completes all pending requests. Call it only after the executor has stopped running tasks.
   void CompleteAll(const absl::Status& status);
 
  private:
@@ -101,7 +101,7 @@ class Compactor {
   // Only the executor's thread uses the members below.
   std::map<PartitionKey, Request> requests_;
   std::map<PartitionKey, Postponed> postponed_;
-  Instant next_report_;  // the earliest time to log another lack of space
+  Instant next_report_;  // the earliest time to log the next out-of-space message
   bool scheduled_ = false;
   PartitionKey key_;                      // the partition of the running pass
   uint64_t number_ = 0;                   // the number of the running pass

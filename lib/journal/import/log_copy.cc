@@ -32,7 +32,7 @@ namespace {
 //     if (!batch.ok() || !batch->has_value()) break; …
 //   }
 //
-// Calls block, and only one thread at a time may make them.
+// The methods block, and only one thread at a time may call them.
 class LogScanner {
  public:
   LogScanner(std::unique_ptr<File> file, std::string path, const LogSegment& log)
@@ -210,8 +210,9 @@ absl::StatusOr<Offset> ReadCheckpointOf(FileSystem* files, absl::string_view dir
 
 // The checkpoint file is in the parent of the partition's directory. The path may contain symbolic links, so this
 // function looks in two places:
-// 1. The parent of the path as the user gave it. This is right if Kafka's partition directory links to another disk.
-// 2. The parent of the resolved path. This is right if the user gave "." or a link to Kafka's partition directory.
+// 1. The parent of the path as the user gave it. The file is there if Kafka's partition directory is a link to
+//    another disk.
+// 2. The parent of the resolved path. The file is there if the user gave "." or a link to Kafka's partition directory.
 absl::StatusOr<Offset> Copier::ReadCheckpoint(absl::string_view name) const {
   absl::StatusOr<Offset> given = ReadCheckpointOf(job_.files, job_.from, name);
   if (!given.ok() || *given > Offset(0)) return given;
@@ -228,7 +229,8 @@ absl::Status Copier::FindStart() {
   if (!start.ok()) return start.status();
   out_.is_start_known = *start != kNoOffset;
   out_.start = std::max(sources_.front().base, *start);
-  // Kafka omits a partition whose log starts at a segment's base offset, so 0 says nothing about the first segment.
+  // Kafka's checkpoint file omits a partition whose log starts at its first segment's base offset. ReadCheckpoint then
+  // returns 0, so a 0 doesn't mean that offsets are missing before the first segment.
   if (*start > Offset(0)) out_.offsets_before_segments = static_cast<uint64_t>(out_.start - *start);
   return absl::OkStatus();
 }

@@ -28,8 +28,8 @@ class BadBlocks {
   // `options` must outlive this object.
   explicit BadBlocks(const JournalOptions& options) : options_(options) {}
 
-  // Reads like File::ReadAt, but a lost block reads as zeros. Only the first `needed` bytes are required. If a later
-  // block fails, the read succeeds and returns the bytes before that block.
+  // Reads like File::ReadAt, but a lost block reads as zeros. Only the first `needed` bytes are required. If a block
+  // beyond those bytes is unreadable, the call still succeeds and returns the bytes before that block.
   absl::Status Read(File* file, const std::string& path, uint64_t position, uint64_t needed, uint64_t length,
                     std::string* out);
 

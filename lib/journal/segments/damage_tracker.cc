@@ -58,7 +58,7 @@ bool DamageTracker::IsDataDirectoryGone(const PartitionKey& key) {
   options_.log_sink->Write(
       LogLevel::kError, "journal",
       absl::StrCat("event=directory_gone path=", options_.path, " remedy=\"mount its disk, and restart the node\""));
-  save_(key);  // forces a write, whose failure takes the directory offline
+  save_(key);  // forces a write; when that write fails, the directory goes offline
   return true;
 }
 

@@ -26,9 +26,9 @@ class DamageTracker {
   DamageTracker(const JournalOptions& options, SharedCatalog* catalog, std::function<void(const PartitionKey&)> save)
       : options_(options), catalog_(catalog), save_(std::move(save)), bad_blocks_(options) {}
 
-  // `generation` is the PartitionLog::generation that the caller saw before it examined the bytes. If the generation
-  // has changed since then, Mark and Clear do nothing. The examined bytes may have been truncated, compacted or deleted
-  // in the meantime.
+  // `generation` is the PartitionLog::generation that the caller saw before it read the batches in `range`. If the
+  // generation has changed since then, those batches may have been truncated, compacted or deleted, so Mark and Clear
+  // do nothing.
   void Mark(const PartitionKey& key, uint64_t generation, OffsetRange range, absl::string_view description);
   void Clear(const PartitionKey& key, uint64_t generation, OffsetRange range);
   // Marks the offsets of missing segment files as damaged. Does blocking I/O.

@@ -31,7 +31,7 @@ constexpr uint64_t kCatchUpBytes = 1u << 20;
 constexpr uint64_t kCatchUpSpeed = 4;
 constexpr uint64_t kRunCostMin = 4096;
 
-constexpr size_t kRollsPerGroupMax = 4;  // each roll costs syncs, which delay all partitions
+constexpr size_t kRollsPerGroupMax = 4;  // per group commit; rolling a segment needs syncs that delay all partitions
 constexpr uint64_t kUnindexedBytesMax = 4u << 20;
 constexpr uint64_t kWriteOutBytes = 1u << 20;
 
@@ -148,8 +148,8 @@ bool DirectWriter::StaysBusy(Stream* stream, Instant now) const {
   if (options_.flush == FlushMode::kJournal && 2 * load.bytes < load.groups * options_.direct_bytes) return false;
   if (load.bytes / kQuietLoad >= options_.direct_bytes) stream->busy_at = now;
   // A stream that is catching up copies old batches out of the journal only when new batches arrive. The settler
-  // doesn't copy them while the stream exists. An idle stream would leave them stuck in the journal, so it is stopped
-  // after just one quiet window.
+  // doesn't copy them while the stream exists. An idle stream would leave them stuck in the journal, so the stream
+  // stops after just one quiet kWindow.
   if (stream->state != State::kDirect) return now - stream->busy_at <= kWindow;
   // Check that the file still exists, because writes and syncs succeed even on a removed file.
   const std::string path =
@@ -170,7 +170,7 @@ absl::Status DirectWriter::Review() {
     if (read.contains(key)) stream.cached_until = now + kPageCacheTime;
     if (!CheckGrant(&stream) || !StaysBusy(&stream, now)) {
       if (absl::Status status = Stop(&stream); !status.ok()) return status;
-    } else if (stream.state == State::kRequested) {  // the settler hasn't granted the request; ask again
+    } else if (stream.state == State::kRequested) {  // the settler hasn't handed over the segment yet; ask again
       catalog_->With([&stream = stream](Catalog& catalog) { catalog.direct_requests.insert(stream.key); });
       settler_->WakeNow();
     }
@@ -396,9 +396,9 @@ absl::Status DirectWriter::Stop(Stream* stream) {
   if (std::exchange(stream->needs_sync, false)) {
     if (absl::Status status = writer->SyncFiles(); !status.ok()) return status;
   }
-  // StopDirectIo flushes the queued writes and truncates the segment's preallocated space. Its error needn't be
-  // returned here. If the flush failed, the next Sync() returns that error. If the truncation failed, the settler
-  // truncates the file later.
+  // StopDirectIo flushes the queued writes and truncates the segment's preallocated space. Stop needn't return
+  // an error from that call. If the flush failed, the next Sync() returns that error. If the truncation failed, the
+  // settler truncates the file later.
   if (writer != nullptr && !writer->StopDirectIo().ok()) stream->has_failed = true;
   // Only index entries are still unwritten. An index is only a hint, so an error is harmless.
   if (state == State::kDirect && !stream->has_failed) writer->Finish().IgnoreError();

@@ -27,8 +27,8 @@
 //    descriptors or permissions. Its batches go to the journal instead, and the settler later deals with the cause.
 //
 // A stream bypasses the page cache if JournalOptions::direct_io and FlushMode::kJournal are set (direct_io_appender.h).
-// This applies only after the stream has caught up. The stream returns to the page cache while a lagging consumer reads
-// the partition's segments, so that the consumer doesn't have to wait for the disk.
+// The bypass begins only after the stream has caught up. While a lagging consumer reads the partition's segments, the
+// stream writes through the page cache again, so that the consumer doesn't have to wait for the disk.
 //
 // Only the thread `quorate-journal` may call this class, unless a method's comment says otherwise. The class uses the
 // `quorate-sync` threads to sync several segments in parallel.
@@ -62,7 +62,7 @@ namespace quorate::journal {
 
 class DirectWriter {
  public:
-  // The writer evaluates the load of each partition once per window.
+  // DirectWriter evaluates the load of each partition once per window.
   static constexpr absl::Duration kWindow = absl::Milliseconds(200);
 
   struct Append {
@@ -117,7 +117,7 @@ class DirectWriter {
     bool needs_sync = false;            // true while the batches of some extent aren't durable
     bool has_failed = false;            // if set, the segments may have bytes that no extent covers
     size_t pending_extents = 0;         // extents that haven't taken effect in the catalog yet
-    std::vector<Append*> appends;       // this partition's appends in the current group
+    std::vector<Append*> appends;       // this partition's appends in the current group commit
   };
   // A partition's appends in the current window.
   struct Load {
@@ -135,9 +135,9 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // WriteBatches, CopyRuns and AddBatches must never sync the batches of earlier extents, because a failed sync could
-  // lose those batches. After an error from these methods, FallBack may keep the directory online and send only the new
-  // batches to the journal (rule 6). Such a loss would then go unnoticed.
+  // WriteBatches, CopyRuns and AddBatches must never sync the batches of earlier extents. A failed sync could lose
+  // those batches, and the loss could go unnoticed: after an error from these methods, FallBack may keep the directory
+  // online and send only the new batches to the journal (rule 6).
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);
@@ -160,7 +160,7 @@ class DirectWriter {
   std::unique_ptr<DirectIoQueue> direct_io_;  // created when a stream first needs it
 
   std::map<PartitionKey, Stream> streams_;
-  std::vector<Stream*> in_group_;             // the streams of the current group commit; a member to reuse memory
+  std::vector<Stream*> in_group_;             // the current group commit's streams; kept here to reuse the allocation
   std::map<PartitionKey, Instant> backoffs_;  // the earliest time at which each partition may get a new stream
   absl::flat_hash_map<PartitionKey, Load> loads_;
   uint64_t groups_ = 0;

@@ -77,13 +77,13 @@ void SliceFiles::Release(std::shared_ptr<File> file) {
 
 namespace {
 
-constexpr int kAttempts = 16;              // limits the retries of a read whose batches move to another file
+constexpr int kAttempts = 16;              // a read is retried if its batches move to another file during the read
 constexpr size_t kResumePointsMax = 1024;  // limit on the size of one segment's `resume_at` map
 constexpr uint64_t kLocateBytes = 8u << 10;
 constexpr size_t kPartBytesMax = 4u << 20;  // the most that is read into memory at once, unless one batch is larger
-// A read can return a file range for sendfile. The range saves a copy, but needs a system call of its own, and keeps
-// its file open. The saving is too small if the range is below kSendFileBytesMin. It is also small beside the work for
-// each batch if the average batch is below kSendFileBatchBytesMin.
+// A read can return a file range, which is then sent with sendfile. That saves a copy, but costs an extra system call
+// and keeps the file open. The saving isn't worth that cost if the range is smaller than kSendFileBytesMin. If the
+// average batch is smaller than kSendFileBatchBytesMin, the saving is negligible compared with the per-batch work.
 constexpr size_t kSendFileBytesMin = 64u << 10;
 constexpr size_t kSendFileBatchBytesMin = 8u << 10;
 constexpr size_t kIdleBufferBytesMax = 8u << 20;
@@ -234,8 +234,8 @@ absl::StatusOr<std::optional<absl::string_view>> LogReader::ReadRun(const Run& r
   return bytes.substr(FrameHeader::kBytes);
 }
 
-// Returns how many bytes of a run (consecutive batches in the journal) are still in the log. Batches after the run's
-// last offset were truncated.
+// Returns how many bytes of a run (consecutive batches in the journal) are still in the log. `bytes` may continue past
+// the run's last offset, with batches that a truncation has removed from the log.
 size_t LogReader::CountedBytes(const Run& run, absl::string_view bytes) {
   size_t length = 0;
   while (const std::optional<wire::Batch> batch = wire::TakeBatch(&bytes)) {
@@ -401,7 +401,8 @@ LogReader::MaybeSlices LogReader::ReadPart(const PartitionKey& key, const Source
   const bool is_repeated = from >= log->served.begin && next <= log->served.end;
   if (!is_repeated)
     log->served = {from >= log->served.begin && from <= log->served.end ? log->served.begin : from, next};
-  // A file range is sent with sendfile, which saves a copy. It also lets the readers of one range share the page cache.
+  // A file range is sent with sendfile, which saves a copy. With sendfile, several readers of the same range also share
+  // the page cache instead of each holding a copy.
   const bool saves_cpu = slice.memory.size() >= std::max(kSendFileBytesMin, batches * kSendFileBatchBytesMin);
   if ((saves_cpu || is_repeated) && log->file->descriptor() >= 0) {
     slice.copy = std::exchange(slice.owner, slice_files_->Hold(log->file));

@@ -50,7 +50,7 @@ struct OpenSegmentFiles {
   std::string path;
   std::shared_ptr<File> file;
   uint64_t generation = 0;               // the files are outdated once PartitionLog::generation differs from this
-  std::unique_ptr<File> index;           // null if there was none
+  std::unique_ptr<File> index;           // null if the index file is missing or couldn't be opened
   std::map<Offset, uint64_t> resume_at;  // maps the offset at which a read ended to its file position
   OffsetRange served = {};               // the latest contiguous range of offsets that was read
 };
@@ -86,7 +86,7 @@ class SliceFiles : public std::enable_shared_from_this<SliceFiles> {
  public:
   // While the executor is null, a file is closed by the thread that drops its last slice.
   void SetExecutor(Executor* executor);
-  // Returns an owner for a slice of `file`.
+  // Returns a handle that keeps `file` open. A BufferSlice of that file stores the handle as its owner.
   std::shared_ptr<const void> Hold(std::shared_ptr<File> file);
 
  private:
@@ -120,8 +120,8 @@ class LogReader {
   absl::StatusOr<std::string> ReadSnapshot(const PartitionKey& key, const std::string& topic,
                                            const ProducerSnapshot& snapshot) const;
 
-  // Some partitions bypass the journal and write straight to their segments (direct_writer.h). Returns those of them
-  // whose segments were read since the last call.
+  // Some partitions bypass the journal and write straight to their segments (direct_writer.h). Of these partitions,
+  // the method returns those whose segments were read since the last call.
   std::set<PartitionKey> TakeDirectPartitionsRead();
   // Whether any partition's segments were read within the last `time`.
   [[nodiscard]] bool WasSegmentReadWithin(absl::Duration time) const;
@@ -141,7 +141,7 @@ class LogReader {
     std::vector<Run> runs;
     SegmentBounds bounds;
     Offset log_end;
-    Offset readable_end;    // the first damaged offset ahead, or else the log end
+    Offset readable_end;    // the next damaged offset, or the log end if there is none
     std::string directory;  // the partition's directory
     uint64_t generation = 0;
     bool is_direct = false;  // the partition's writes bypass the journal
@@ -165,8 +165,8 @@ class LogReader {
   absl::StatusOr<std::optional<absl::string_view>> ReadRun(const Run& run, std::string* frame, std::string* path,
                                                            uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
-  // Finds the first batch or damaged range that ends after `offset`. Only the header of the returned batch is valid.
-  // The batch's bytes are freed before Locate returns.
+  // Finds the first batch or damaged range that ends after `offset`. Only the header of the returned batch is valid,
+  // because the batch's bytes are freed before Locate returns.
   absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenSegmentFiles& open, const Source& source,
                                                              Offset offset) const;
   // Returns null if the partition's segments have changed since `source` was looked up.

@@ -32,8 +32,8 @@ struct LogSegment {
   // ---- In memory only ----
   uint64_t unindexed = UINT64_MAX;  // bytes after the last index entry; UINT64_MAX: unknown
   // The number of catalog files written before this segment was closed; UINT64_MAX while the segment is active. The
-  // disk keeps only the two newest catalog files. Once the number reaches `complete_at + 2`, both of those files were
-  // written after the segment was closed.
+  // disk keeps only the two newest catalog files. Once `complete_at + 2` catalog files have been written, both files on
+  // the disk were written after the segment was closed.
   uint64_t complete_at = UINT64_MAX;
 };
 

@@ -210,8 +210,8 @@ absl::Status LogWriter::WriteParts(uint64_t position) {
   if (absl::Status status = file_->WriteAt(position, parts_); !status.ok()) return status;
   if (!options_.starts_write_out) return absl::OkStatus();
   // Limit the amount of writeback in flight, because writeback slows down the journal's syncs. StartWriteOut first
-  // waits for any writeback that is already running in the given range. The first call below uses this to wait for the
-  // previous write. The second call starts the writeback of this write.
+  // waits for any writeback that is already running in the given range. So the first call below waits for the writeback
+  // of the previous write. The second call starts the writeback of the current write.
   if (position > written_out_) {
     if (absl::Status status = file_->StartWriteOut(written_out_, position - written_out_); !status.ok()) return status;
   }

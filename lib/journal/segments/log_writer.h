@@ -32,7 +32,7 @@ class LogWriter {
     SegmentLimits limits;
     int64_t now_ms = 0;            // for batches without timestamps
     bool roll = false;             // the first batch rolls a new segment
-    uint64_t pass = 0;             // the compaction's number, or 0; a compaction's segments get temporary names
+    uint64_t pass = 0;             // nonzero for a compaction, repair or import; goes into temporary file names
     bool starts_write_out = true;  // whether this writer, rather than its caller, calls File::StartWriteOut
     // Optional. The writer calls this function before it writes batches, and passes the size of the write. The function
     // returns a queue to switch the segment to direct I/O, or null to keep using the page cache. If you set this
@@ -44,7 +44,7 @@ class LogWriter {
 
   // Rolls a new segment at `base`. Append and Add do this themselves when a limit is reached.
   absl::Status BeginSegment(Offset base);
-  // Appends whole batches. A slice must be in memory.
+  // Appends whole batches. A BufferSlice must hold its bytes in memory, not only in a file.
   absl::Status Append(BufferSlice batches);
   absl::Status Append(std::string batches);
   // Appends one batch without copying it, so its bytes must stay valid until FlushLog.

@@ -174,8 +174,8 @@ absl::Status PartitionDirectories::TruncateSegment(const std::string& directory,
   const absl::StatusOr<uint64_t> size = (*log)->Size();
   if (!size.ok()) return size.status();
   if (*size <= segment.bytes) return absl::OkStatus();
-  // Truncate the indexes before the log file. If a crash interrupts this work, the log file is then still too long, and
-  // its size makes the next Sweep repeat the work.
+  // Truncate the indexes first and the log file last. If a crash comes in between, the next Sweep sees that the log
+  // file is still too long, and repeats the work.
   for (absl::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
     const absl::StatusOr<std::unique_ptr<File>> index =
         files_->Open(JoinPath(directory, OffsetFileName(segment.base, suffix)), OpenMode::kReadWrite);

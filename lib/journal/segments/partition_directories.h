@@ -31,8 +31,8 @@ class PartitionDirectories {
   // and not as another topic's.
   [[nodiscard]] absl::StatusOr<Uuid> ForeignTopic(const PartitionKey& key, absl::string_view topic) const;
   // Ensures that the partition's directory exists. If another topic's directory is in the way, it is renamed to
-  // "*-stray". Set `has_files` if the catalog lists segments for the partition. Make then also accepts an existing
-  // directory whose topic id is corrupt (see ForeignTopic).
+  // "*-stray". Set `has_files` if the catalog lists segments for the partition. With `has_files`, an existing directory
+  // is also kept if its topic id differs from `key.topic` in only one character (see ForeignTopic).
   absl::Status Make(const PartitionKey& key, absl::string_view topic, bool has_files) const;
   // Replaces the partition's directory with the directory `prepared`, which has the same parent. The replacement is
   // durable.

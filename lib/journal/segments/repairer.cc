@@ -288,8 +288,8 @@ absl::Status Repairer::Begin(const Call& call) {
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
   if (status.ok()) status = rewrite_->Open(parts_.damage->bad_blocks());
   if (status.ok()) return status;
-  // Leave the phase kBefore, in which Finish() would run `call.done`. That callback must run only once, and Step() runs
-  // it with the error that this function returns.
+  // Change the phase, because in kBefore, Finish() would run `call.done`. That callback must run only once, and Step()
+  // runs it with the error that this function returns.
   phase_ = Phase::kPatch;
   Finish(status);
   return status;

@@ -52,7 +52,7 @@ class Repairer {
   // Fills the damaged offsets in `range` with another replica's batches; see Journal::Repair.
   void Repair(const PartitionKey& key, OffsetRange range, std::vector<BufferSlice> batches, Journal::OffsetDone done);
   void Stop() { stopping_ = true; }  // no further step begins
-  // Completes all pending calls. Call it when nothing runs on the executor any more.
+  // Completes all pending calls. Call this method only after the executor has stopped running tasks.
   void CompleteAll(const absl::Status& status);
 
  private:

@@ -155,7 +155,9 @@ bool Scrubber::NextPartition() {
   cost_ += kPartitionCost;
   const bool is_ours = parts_.damage->CheckOwner(*key_);
   parts_.damage->CheckSegmentsExist(*key_);
-  if (!is_ours) key_.reset();  // skip another topic's directory, whose batches would look intact
+  // Skip a directory that belongs to another topic. Its batches would look intact, so a scan would clear the marks
+  // that CheckOwner has just set.
+  if (!is_ours) key_.reset();
   return true;
 }
 

@@ -39,7 +39,7 @@ class IndexAudit {
   // `index` and `time_index` are the files' contents, empty for a missing file.
   IndexAudit(Offset base, uint32_t interval_bytes, std::string index, std::string time_index);
 
-  // Takes each batch of the segment, in order.
+  // Call it once for each batch of the segment, in order.
   void Add(uint64_t position, const wire::BatchHeader& header);
   // Call it after the last batch. Returns true if an index entry matches no batch, or if most entries are missing.
   [[nodiscard]] bool NeedsRebuild() const;

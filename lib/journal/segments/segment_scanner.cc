@@ -21,7 +21,7 @@ constexpr uint64_t kBelievedBatchBytes = 8u << 20;
 // many bytes is accepted as real batches.
 constexpr uint64_t kConvincingChainBytes = 8u << 20;
 
-// Doesn't overflow, even for a corrupt header.
+// The arithmetic doesn't overflow, even for a corrupt header.
 bool EndsAtOrBelow(const wire::BatchHeader& header, Offset end) {
   return header.base_offset >= 0 && header.last_offset_delta >= 0 && header.base_offset < end.value() &&
          header.last_offset_delta < end.value() - header.base_offset;
@@ -70,7 +70,7 @@ absl::Status SegmentScanner::Seek(Offset offset) {
     if (matches) Resume(position, Offset((*header)->base_offset));
   }
   absl::Status status = SkipContiguous(offset);
-  window_ = nullptr;  // the next read is a large one
+  window_ = nullptr;  // drop the small buffer of headers, so that the next read fetches read_ahead_ bytes
   return status;
 }
 
@@ -173,7 +173,7 @@ std::optional<uint64_t> SegmentScanner::BufferedBatchBytes() const {
 absl::Status SegmentScanner::SkipDamage() {
   const absl::StatusOr<MaybeHeader> damaged = HeaderAt(position_, kHeaderReadBytes);
   if (!damaged.ok()) return damaged.status();
-  if (damaged->has_value()) {  // the length field is probably intact, so look for the next batch there first
+  if (damaged->has_value()) {  // the length field is probably intact, so first try the position that it points to
     const wire::BatchHeader& header = **damaged;
     const absl::StatusOr<bool> resumed =
         TryResume(position_ + header.size(),

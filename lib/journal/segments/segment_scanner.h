@@ -65,7 +65,7 @@ class SegmentScanner {
         read_ahead_(read_ahead),
         begin_(bounds_.segment.base) {}
 
-  // Reads into buffers of `pool`, which outlives the scanner.
+  // Makes the scanner read into buffers from `pool`. The pool must outlive the scanner.
   void UsePool(BufferPool<std::string>* pool) { pool_ = pool; }
 
   // Uses the index to move close to `offset`. An index entry is only a hint, so Seek checks it against the batch.

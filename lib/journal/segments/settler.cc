@@ -7,7 +7,7 @@
 //
 // The settler runs in short "steps" on its executor. A "visit" settles batches of one partition. A "round" visits
 // several partitions and then syncs their files together. A round can span several steps. The settler may pause
-// ("rest") between rounds. It also deletes obsolete segment files, which is called a "sweep".
+// ("rest") between rounds. In a "sweep", the settler deletes obsolete segment files.
 //
 // A busy partition can ask for "direct writes". The DirectWriter then writes the partition's batches straight to its
 // segments, bypassing the journal.
@@ -290,7 +290,7 @@ void Settler::Step() {
     due_below_ = catalog.applied;
   });
   // Write new catalog files if a partition's directory has become usable again. The old catalog files still refer to
-  // the partition's batches in the journal, so the journal can't free that space yet.
+  // the partition's batches in the journal. The journal can't free that space until those files are replaced.
   if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;
   unusable_.RetryDue(begun);
   absl::Status status = Work();
@@ -303,7 +303,7 @@ void Settler::Step() {
   }
   SetStalled(CheckPinned());
   // Schedule the next step soon if SettleAll is running, catalog files are wanted, or journal segments must be freed.
-  // Waiting for Wake() could hang: appends trigger Wake(), and a full journal blocks all appends.
+  // The settler can't rely on Wake() in these cases: appends trigger Wake(), but a full journal blocks all appends.
   if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
   const bool idle =
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
@@ -439,8 +439,8 @@ absl::Status Settler::FinishRound() {
   return status;
 }
 
-// Returns true if the disk is full, or if a full journal is blocking an append. A journal that is full at startup harms
-// no client until the first append arrives.
+// Returns true if the disk is full, or if a full journal is blocking an append. A journal that is full at startup
+// doesn't count until the first append arrives, because no client is waiting before then.
 bool Settler::NeedsSpace() const {
   return (hooks_.is_disk_full != nullptr && hooks_.is_disk_full()) ||
          (is_append_wanted_ && hooks_.is_journal_full != nullptr && hooks_.is_journal_full());
@@ -535,15 +535,15 @@ bool Settler::CatalogIsDue(bool is_wanted) {
   const uint64_t grown = applied - last.replay_from;
   const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
   // Write an extra catalog file whenever the journal starts a new segment. The file's replay position then lies in that
-  // segment, which tells recovery that the segment must exist. Otherwise the loss of the newest segment would look like
+  // segment, so recovery knows that the segment must exist. Otherwise the loss of the newest segment would look like
   // the normal end of the journal. Skip the extra file if the catalog is huge, or if it holds no broker epoch.
   const std::optional<JournalSegment> newest = segments_->Find(applied - 1);
   const bool lags = newest.has_value() && last.replay_from <= newest->position + kBlockBytes &&
                     kCatalogsPerGrowth * last.bytes <= options_.segment_bytes && grown > 0 &&
                     catalog_->With([](const Catalog& catalog) { return catalog.broker_epoch.has_value(); });
   if (!many && !lags && !MustFree() && !is_wanted) return false;
-  // If the journal hasn't grown, append an empty entry with `hooks_.touch`. A new catalog file needs a new replay
-  // position, because the file is named after that position.
+  // A catalog file is named after its replay position, so a new file needs a new position. If the journal hasn't grown,
+  // `hooks_.touch` advances the position by appending an empty entry.
   if (grown == 0 && std::exchange(touched_at_, applied) != applied) hooks_.touch();
   return grown > 0;
 }

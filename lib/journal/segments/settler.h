@@ -89,7 +89,7 @@ class UnusableDirectories {
 class Settler {
  public:
   struct Hooks {
-    std::function<uint64_t()> durable_end;            // returns the journal's durable end
+    std::function<uint64_t()> durable_end;            // returns the position up to which the journal is durable
     std::function<void()> freed;                      // called when the journal may have space again
     std::function<void(const absl::Status&)> failed;  // called when the disk has returned an error
     std::function<void()> touch;                      // appends an empty entry to advance the journal's position
@@ -129,7 +129,8 @@ class Settler {
   // Deletes a partition's directory before the journal records the removal. Use this method when the disk is too full
   // for the journal to write.
   void RemoveEarly(const PartitionKey& key);
-  // Whether the last step failed for a transient reason, such as a full disk. The settler retries by itself.
+  // Whether the last step failed for a transient reason, such as a full disk, or CheckPinned has reported an error. The
+  // settler retries by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
   // Returns the settler's recent throughput, or 0 if it is unknown. The measured time excludes deliberate delays.
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_; }
@@ -206,7 +207,7 @@ class Settler {
   std::deque<Tick> ticks_;
   SettlerRound round_;
   uint64_t step_bytes_ = 0;
-  size_t rests_after_ = 0;             // if a rest is due, the number of visits in the round before it; otherwise 0
+  size_t rests_after_ = 0;             // the last round's number of visits if a rest must follow; otherwise 0
   std::optional<Instant> busy_since_;  // start of the busy period that MeasureRate measures next
   double measured_bytes_ = 0;
   double measured_seconds_ = 0;

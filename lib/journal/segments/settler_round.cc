@@ -27,7 +27,7 @@ namespace {
 // JournalOptions::segment_bytes / kVisitsPerSegmentMax bytes.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
 // A visit copies no batches if the partition uses direct writes. The visit still counts as this many bytes of work.
-// Otherwise a long series of these visits would never reach kStepBytes, and the settler would not pause.
+// The settler pauses after kStepBytes of work, so it would otherwise never pause during a long series of these visits.
 constexpr uint64_t kSharedVisitBytes = 256u << 10;
 // A round has at most this many visits, because Has() searches them linearly. The round's limit on bytes doesn't bound
 // the number of visits, because some visits only delete files and write nothing.

@@ -95,7 +95,8 @@ class SettlerRound {
   // Lowers the limit on open files when the process is short of descriptors. The limit grows again with each successful
   // round.
   void UseFewerFiles() { files_max_ = std::max<size_t>(files_max_ / 16, 1); }
-  // Queues the partitions whose segments still hold truncated batches. Call it only when no reader is left.
+  // Queues the partitions whose segment files still hold truncated batches, so that their next visits shorten the
+  // files. Call it only when no reader is left, because a reader may still use those bytes.
   void QueueTruncatedSegments();
 
   // The time that visits have spent deleting obsolete files since the last ResetSweepTime.

@@ -180,9 +180,9 @@ bool IsWholeFrame(const FrameCodec& codec, const FrameHeader& header, absl::stri
 }
 
 // Corrects one damaged byte in a batch's length or magic field. The frame's checksum covers the first bytes of each
-// batch, and those two fields are needed to find the batches. If one of them is damaged, the checksum is computed over
-// the wrong bytes, and the syndrome is useless. So this function finds the first invalid batch, and tries every value
-// for each byte of the two fields.
+// batch, and the reader needs the length and magic fields to find the batches. If either field is damaged, the reader
+// computes the checksum over the wrong bytes, and the syndrome is useless. So this function finds the first invalid
+// batch, and tries every value for each byte of the two fields.
 bool CorrectLengthOrMagic(const FrameCodec& codec, const FrameHeader& header, std::string* frame) {
   absl::string_view rest = absl::string_view(*frame).substr(FrameHeader::kBytes);
   for (absl::string_view next = rest; const std::optional<wire::Batch> batch = wire::TakeBatch(&next); rest = next) {

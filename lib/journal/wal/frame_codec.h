@@ -7,7 +7,7 @@
 // - A frame is one journal entry. It has a header and a body.
 // - A group is a set of frames that are written and synced together.
 // - A sync marker follows a group, and records that the group is durable.
-// - A batch's head is its first 21 bytes. The frame's checksum protects the head, because the batch's own CRC doesn't.
+// - A batch's head is its first 21 bytes. The batch's own CRC doesn't cover the head, so the frame's checksum does.
 //
 // Each frame stores its position, and its checksum covers the directory's id. Recovery can therefore reject two kinds
 // of stray frame (F-D06): old frames in a reused segment file, and frames that the disk wrote to the wrong place.
@@ -42,8 +42,8 @@ constexpr uint64_t RoundUp(uint64_t value, uint64_t to) { return (value + to - 1
 struct SegmentHeader {
   uint64_t position = 0;  // journal position of the segment's first byte
   // The position at which the valid frames of the earlier segments end. A crash or a failed write may have left further
-  // frames between there and the start of this segment. Recovery ignores those frames. The first recovery after a crash
-  // copies the usable ones into the new segment that it creates.
+  // frames between there and the start of this segment. This field cancels those frames, so recovery ignores them. The
+  // usable frames aren't lost: the first recovery after a crash copies them into the new segment that it creates.
   uint64_t cancels_from = 0;
   // If true, the writer keeps at least one spare block after the last group, unless the segment is full. A missing
   // spare block then tells recovery that the file was truncated. Release 0.2 doesn't write the spare block.

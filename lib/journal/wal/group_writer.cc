@@ -148,9 +148,9 @@ absl::Status GroupWriter::BeginSegment() {
   }
   if (!next.ok()) return next.status();
   active_ = *std::move(next);
-  // The journal may store a broker epoch, as proof that it has lost no acknowledged record. Recovery erases that epoch
-  // if it finds a truncated file, and the header's flag has_trailing_block lets it detect the truncation. Without an
-  // epoch the flag has no use. Leave it unset then, which keeps the header the same as in release 0.2.
+  // Set the header's has_trailing_block flag only if the journal stores a broker epoch. A stored epoch is proof that
+  // the journal has lost no acknowledged record, so recovery must erase the epoch if a file was truncated. The flag
+  // lets recovery detect the truncation. Without an epoch, the flag stays unset and the header is as in release 0.2.
   const auto sets_epoch = [](const Frame& frame) {
     const auto* change = std::get_if<Change>(&frame.effect);
     return change != nullptr && change->type == Change::Type::kBrokerEpoch;
@@ -268,7 +268,7 @@ absl::Status GroupWriter::Write() {
   const uint64_t begin = has_unflushed_extents_ ? written_end_ : position_;
   const uint64_t end = Encode(begin);
   QUORATE_INVARIANT(end > begin && end <= active_->end(), "end=", end, " segment_end=", active_->end());
-  // After a broken invariant, nothing of the group may reach the disk.
+  // If an invariant check has failed, none of these frames may reach the disk.
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return broken;
   if (absl::Status status = WriteSlices(begin - active_->position - segment_header_.size()); !status.ok()) {
     // The failed write may have left garbage after the unflushed frames, and the next flush would make that garbage

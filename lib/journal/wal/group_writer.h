@@ -104,7 +104,7 @@ class GroupWriter {
 
   const bool may_resume_;  // on a full disk, the first write may append to the last segment that recovery found
   std::optional<JournalSegment> active_;
-  uint64_t position_;     // journal position of the next group, or of the next segment
+  uint64_t position_;     // where the next group begins; without active_, where the first new segment begins
   uint64_t written_end_;  // end of the last written frame
   std::atomic<uint64_t> durable_end_;
   uint64_t unflushed_bytes_ = 0;  // includes the batches that extent frames point to

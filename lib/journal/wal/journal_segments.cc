@@ -79,7 +79,8 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
     if (!file.ok()) return ExplainFull(files_, directory_, 0, file.status());
     next.file = *std::move(file);
   }
-  // Sync the directory before the first write, or a crash could lose the new file name and with it the frames.
+  // Sync the directory before the first write. Otherwise a crash could lose the file's new name, and recovery wouldn't
+  // find the data in the file.
   if (absl::Status status = files_->SyncDirectory(directory_); !status.ok()) {
     if (!IsOutOfDescriptors(status)) return status;
     AddFree(std::move(next));  // the next call of Begin reuses the file

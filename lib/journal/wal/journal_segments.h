@@ -30,8 +30,8 @@ struct JournalSegment {
   uint64_t position = 0;  // journal position of the first byte
   uint64_t capacity = 0;
   uint64_t filled = 0;  // bytes of the file whose blocks are allocated
-  // JournalSegments::Retire increments a counter. This is the counter's value when the file was created; recycling
-  // doesn't change it. The file is retired (marked for deletion) once the counter is higher.
+  // The value that JournalSegments::generation_ had when the file was created. Recycling doesn't change this field.
+  // Retire increments generation_, and a file with a lower generation is retired (marked for deletion).
   uint64_t generation = 0;
   std::string path;
   std::shared_ptr<File> file;

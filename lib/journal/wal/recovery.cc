@@ -128,9 +128,9 @@ class Recovery {
   RecoveredJournal out_;
   uint64_t replay_from_ = 0;
   uint64_t mark_ = 0;                    // the journal is known to have been durable below this position
-  uint64_t mark_behind_ = 0;             // the highest `synced_through` in frames that lie after the replay's end
+  uint64_t mark_behind_ = 0;             // the highest `synced_through` in frames found beyond the end of the replay
   uint64_t synced_end_ = 0;              // the sync markers prove durability below this position
-  bool has_remains_ = false;             // bytes after the last valid frame may be from acknowledged frames
+  bool has_remains_ = false;             // the last valid frame is followed by what may be acknowledged data
   std::set<PartitionKey> unknown_ends_;  // partitions whose end offset is in doubt: the last batch is damaged
   std::deque<PendingFrame> pending_;
   const OldSegment* last_ = nullptr;  // the segment in which the journal ends
@@ -152,7 +152,7 @@ absl::Status Recovery::FindFiles() {
       old_.push_back(std::move(segment));
     }
   }
-  return absl::OkStatus();  // the names are sorted, and so are the numbers in them
+  return absl::OkStatus();  // List sorts the names, so catalog_positions_ and old_ are sorted by position
 }
 
 absl::StatusOr<RecoveredJournal> Recovery::BeginAnew() {
@@ -219,8 +219,8 @@ absl::Status Recovery::LoadCatalog() {
   return absl::OkStatus();
 }
 
-// Lowers the journal's size limit on a small volume. Only the space available to this directory counts as the volume's
-// size. That space is the sum of the free space, the partitions' files and the journal's files.
+// Lowers the journal's size limit on a small volume. The volume's size is taken to be the free space plus the sizes of
+// the partitions' files and the journal's files (`file_bytes`). Space that other files occupy doesn't count.
 void Recovery::FitToVolume(uint64_t file_bytes) {
   const absl::StatusOr<uint64_t> free =
       options_.journal_bytes > options_.journal_bytes_min ? files_->FreeBytes(options_.path) : UINT64_MAX;
@@ -288,8 +288,8 @@ absl::Status Recovery::ReplayAll() {
         Reason::kCorruption, Outcome::kNotApplied,
         absl::StrCat(options_.path, " has lost the quorate-journal file with position ", replay_from_, kRemedy));
   }
-  // Find the position at which each segment's replay must stop. A segment's header cancels the frames of earlier
-  // segments that lie at or after `cancels_from`. So the limit is the lowest `cancels_from` of all later segments.
+  // Find the position at which each segment's replay must stop. A segment's header tells recovery to ignore all frames
+  // from `cancels_from` up to that segment's start. So the limit is the lowest `cancels_from` of all later segments.
   std::vector<uint64_t> limits(old_.size());
   uint64_t limit = UINT64_MAX;
   for (size_t i = old_.size(); i-- > 0;) {
@@ -522,9 +522,9 @@ bool Recovery::HasBrokerEpoch() const {
 // The stored broker epoch proves to the controller that the directory has lost no acknowledged record. This function
 // withdraws the proof: it adds a frame that erases the epoch.
 //
-// The frame must be written together with the new segment that holds the copies of the pending frames. Once that
-// segment exists, its header tells recovery to ignore the dropped frames. So if the node crashed before a separate
-// write of the erasure, the next recovery would see no loss, and would keep the epoch.
+// CopyUncertain copies the pending frames to a new segment, whose header tells later recoveries to ignore the dropped
+// frames. The erasing frame must be written atomically with that segment. If it were written afterwards, and the node
+// crashed in between, the next recovery would see no loss and would keep the epoch.
 void Recovery::RevokeBrokerEpoch() {
   options_.log_sink->Write(LogLevel::kWarning, "journal",
                            absl::StrCat("event=last_write_dropped path=", options_.path,
@@ -543,7 +543,7 @@ void Recovery::RevokeBrokerEpoch() {
 absl::Status Recovery::CopyUncertain() {
   const bool may_have_lost = DropTorn();
   const bool revokes = may_have_lost && HasBrokerEpoch();
-  // Continue after all existing segments. The journal never reuses a position, not even the position of a torn frame.
+  // New writes go after all old segments. The journal never reuses a position, not even the position of a torn frame.
   uint64_t next = RoundUp(std::max(out_.durable_end, mark_), kBlockBytes);
   for (const OldSegment& segment : old_) next = std::max(next, segment.file.end());
   out_.write_position = next;

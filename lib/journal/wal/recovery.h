@@ -29,9 +29,9 @@ struct RecoveredJournal {
   uint64_t durable_end = 0;              // the end of the last valid frame
   // The new segment into which recovery copied frames; nullopt if it copied none. Writing continues in this segment.
   std::optional<JournalSegment> active;
-  // True if the last valid frame is in the newest segment file that recovery found. Without `active`, the first write
-  // normally creates a new segment. If the disk is too full for a new file, this flag lets the writer append to the
-  // existing file instead.
+  // True if the last valid frame is in the newest segment file that recovery found. If `active` is nullopt, the first
+  // write normally creates a new segment. If the disk is too full for a new file, this flag lets the writer append to
+  // the existing file instead.
   bool ends_in_last_segment = false;
   // The journal stores the broker epoch, as proof to the controller that the directory has lost no acknowledged record.
   // If acknowledged records may be lost, recovery writes a frame that erases the epoch. This flag is set if the disk

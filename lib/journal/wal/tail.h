@@ -37,7 +37,7 @@ class Tail {
     Offset end;
     Offset high_watermark;
     bool watermark_is_new = false;  // high_watermark has risen since it was last written to the journal
-    bool removed = false;           // the partition counts as gone, though its removal isn't on disk yet
+    bool removed = false;           // the partition is removed, but the removal isn't on disk yet
     bool importing = false;         // an import is in flight, and may change `end`
     uint64_t truncated_by = 0;      // number of the last accepted truncation
     uint64_t emptied_by = 0;        // number of the last call that created or reset the partition

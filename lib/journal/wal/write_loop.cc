@@ -152,7 +152,7 @@ bool WriteLoop::Close(const absl::Status& closing) {
         MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the journal is being closed while its disk is full"));
     for (Call& call : calls_) Complete(&call);
   }
-  // The last callbacks may have made further calls.
+  // Callbacks may have queued more calls. Complete those calls with an error, too.
   GoOffline(closing);
   while (true) {
     queue_.TakeGroup(kGroupBytes, &calls_);
@@ -164,7 +164,7 @@ bool WriteLoop::Close(const absl::Status& closing) {
   return has_completed;
 }
 
-// ---- On the thread ----
+// ---- On the write loop's thread ----
 
 void WriteLoop::Drain() {
   const InvariantScope invariants;  // a broken invariant takes the directory offline, as a failed write does
@@ -264,9 +264,10 @@ absl::Status WriteLoop::Stage(Call* call) {
     if (replaces) return StageReplacement(change);
     if (change->change->type == Change::Type::kDamage) return StageDamage(change);
     if (change->change->type == Change::Type::kRemove) {
-      // Flush the partition's earlier calls first. The catalog has the topic's name only after they have taken effect.
-      // A producer snapshot needs no flush. Each partition saves one as it closes, so deleting a large topic would
-      // otherwise cost one sync per partition, and would stall all other writes.
+      // The removal needs the topic's name from the catalog. The name may be missing until the partition's earlier
+      // calls have taken effect, so flush those calls first. Don't flush just for a producer snapshot, though. Each
+      // partition saves a snapshot as it closes, so deleting a large topic would then cost one sync per partition, and
+      // would stall all other writes.
       if (writer_.ChangesLogOf(change->key)) {
         if (absl::Status status = FlushAll(); !status.ok()) return status;
       }

@@ -50,7 +50,8 @@ class AppendPacer {
  private:
   Clock* const clock_;
   const uint64_t journal_bytes_;
-  mutable std::atomic<int64_t> paid_until_{0};  // appends wait until this Instant, in nanoseconds; 0 means no wait
+  // An Instant in nanoseconds. Appends wait until shortly before this time. 0 means no wait.
+  mutable std::atomic<int64_t> paid_until_{0};
 };
 
 class WriteLoop {

@@ -220,12 +220,14 @@ void WriteQueue::SaveProducerSnapshot(PartitionKey key, Offset offset, std::stri
 void WriteQueue::Retain(PartitionKey key, RetentionLimits limits, Journal::OffsetDone done) {
   const MutexLock lock(mutex_);
   const Tail::Partition* partition = FindPartition(key);
-  // Retention is checked for every partition. On a full disk, these checks would keep all partitions from opening.
+  // Don't mark the partition as changed while the disk is full. Open waits for the writer if a partition is marked, and
+  // the writer waits for disk space. Retain runs for every partition, so no partition could be opened.
   if (!waits_for_disk_) MarkChanged(key);
   PushLocked(RetainCall{key, limits, std::move(done), partition == nullptr ? kNoOffset : partition->high_watermark});
 }
 
-// A partition without pending changes doesn't wait for the writer, so its records stay readable on a full disk.
+// If the partition has no pending changes, Open doesn't wait for the writer. So the partition's records stay readable
+// on a full disk.
 void WriteQueue::Open(PartitionKey key, Journal::StateDone done) {
   const MutexLock lock(mutex_);
   const Tail::Partition* partition = FindPartition(key);

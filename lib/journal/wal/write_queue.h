@@ -86,7 +86,7 @@ class WriteQueue {
     std::function<void()> drain;           // a call has arrived while the writer is idle
     std::function<void()> watermark_rose;  // a high watermark rose for the first time since PushWatermarks
     std::function<void()> waiter_added;
-    std::function<void(OpenCall)> read_state;  // an OpenCall needn't wait for the queued calls
+    std::function<void(OpenCall)> read_state;  // an OpenCall has arrived that can bypass the queue
   };
   struct Health {
     absl::Status failure;         // the disk's first error
@@ -120,8 +120,8 @@ class WriteQueue {
   // batch at or after `from` on disk.
   //
   // A batch may be written and evicted just after the caller's disk read, and must not be skipped as part of the gap.
-  // So the method stores the tail's start offset in `*tail_from`, and returns nullopt if that changes the value. The
-  // caller must then read the disk again, and repeat the call with the same `tail_from`.
+  // So if the tail's start offset differs from `*tail_from`, the method stores that offset in `*tail_from` and returns
+  // nullopt. The caller must then read the disk again, and repeat the call with the updated `*tail_from`.
   std::optional<std::vector<BufferSlice>> ReadAfterGap(const PartitionKey& key, Offset from, size_t max_bytes,
                                                        std::optional<Offset>* tail_from);
   // Begins an import. The partition must never have had records. The queue refuses appends to the partition until the
@@ -186,7 +186,7 @@ class WriteQueue {
   std::deque<Call> calls_ QUORATE_GUARDED_BY(mutex_);
   uint64_t last_call_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t written_call_ QUORATE_GUARDED_BY(mutex_) = 0;
-  uint64_t durable_call_ QUORATE_GUARDED_BY(mutex_) = 0;  // the catalog shows all calls up to this one
+  uint64_t durable_call_ QUORATE_GUARDED_BY(mutex_) = 0;  // the catalog reflects all calls up to this one
   bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;     // the writer isn't idle
   Instant progress_at_ QUORATE_GUARDED_BY(mutex_);        // when the writer was last woken or finished a group
   bool stopping_ QUORATE_GUARDED_BY(mutex_) = false;

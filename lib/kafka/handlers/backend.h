@@ -78,12 +78,13 @@ struct Backend {
   size_t auto_create_topics_max = SIZE_MAX;                 // quorate.auto.create.topics.max
   broker::TransactionCoordinators* transactions = nullptr;  // if null, this node offers no transaction API
   OwnConfigs own_configs = {};
-  // Returns true while this node's disk hangs, and its metadata may therefore be stale. Must be thread-safe and quick.
+  // Returns true while this node's disk hangs and another broker is healthy. Clients should then use another broker,
+  // because this node's metadata may be stale. Must be thread-safe and quick.
   std::function<bool()> redirects_clients = [] { return false; };
 };
 
-// The logged reason for closing a connection while Backend::redirects_clients returns true. An error response wouldn't
-// do: clients keep asking a broker for leaders and coordinators for as long as their connection to it is open.
+// The logged reason for closing a connection while Backend::redirects_clients returns true. An error response isn't
+// enough: clients keep asking the same broker for leaders and coordinators as long as their connection to it is open.
 inline constexpr absl::string_view kRedirected = "this broker's disk hangs, so the client must ask another broker";
 
 // Returns the call's context, with its deadline limited to the timeout that the client set in the request.

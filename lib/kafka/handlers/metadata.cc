@@ -168,7 +168,8 @@ MetadataResponse RefuseExcess(MetadataResponse response, const absl::flat_hash_s
 }
 
 // Returns true if `image` shows this broker as the leader of a requested partition that another replica can take over.
-// A request for all topics doesn't count, so that admin tools can still inspect this broker.
+// While this broker's disk hangs, the handler closes the connection on such a request. Returns false for a request for
+// all topics, so that admin tools can still inspect this broker.
 bool LeadsReplaceably(const Backend& backend, const MetadataImage& image, const MetadataRequest& request) {
   if (!request.topics.has_value()) return false;
   return std::ranges::any_of(*request.topics, [&](const MetadataRequest::Topic& requested) {

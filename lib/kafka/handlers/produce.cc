@@ -1,5 +1,5 @@
-// Produce. This file only handles acks=0 and turns on pipelining. broker/serve/produce_handler.cc does the work: it
-// validates each batch, and passes the batch to its partition.
+// Produce. This file just turns on pipelining, and suppresses the response if acks=0. broker/serve/produce_handler.cc
+// does the work: it validates each batch, and passes the batch to its partition.
 #include "wire/messages/produce.h"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// UpdateFeatures: sets feature levels for an operator (KIP-584). Either all features are updated, or none is. The
+// UpdateFeatures: lets an operator set feature levels (KIP-584). Either all features are updated, or none is. The
 // active controller does the work, in controller/features.cc.
 #include <string>
 #include <utility>

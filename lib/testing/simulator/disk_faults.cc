@@ -71,8 +71,8 @@ bool DiskFaults::MayLose(int index) {
   Referee& referee = target_.cluster->referee();
   int lost = lost_;
   if (target_.plan.config.static_voters != 0) {
-    // A static quorum at first knows its voters only by node id. No disk may be lost until the log also has every
-    // voter's directory id. Before that, a node with a new, empty disk would be mistaken for the original voter.
+    // A statically configured quorum at first knows its voters only by node id. No disk may be lost until the log also
+    // has every voter's directory id. Before that, a node with an empty disk would be mistaken for the original voter.
     const auto* voters = referee.history().VotersAsOf(referee.history().committed_end());
     if (voters == nullptr) return false;
     lost = 0;  // count again below, because a static voter may have rejoined after losing its disk

@@ -25,7 +25,7 @@ class DiskFaults {
   }
 
   bool DoToDisk(const FaultAction& fault, int index);
-  // Call it once the node's process has been destroyed. It applies the damage that is pending for the node's disk.
+  // Applies the damage that is pending for the node's disk. Call this method after the node's process is destroyed.
   void OnBurial(int index);
 
  private:

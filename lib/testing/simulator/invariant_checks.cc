@@ -131,9 +131,9 @@ void ElectionChecks::CheckNewLeader(Replica* replica, const raft::Core& core) {
   replica->heard.clear();
   replica->overdue_since.reset();
   replica->lost_acknowledged.clear();
-  // The new leader must hold all records that were committed in earlier epochs. The check ignores later epochs. They
-  // can exist already: a paused candidate may learn of its victory only after the other nodes have elected a newer
-  // leader.
+  // The new leader must hold all records that were committed in earlier epochs. The check ignores records of later
+  // epochs. Such records can already exist, because a paused candidate may learn of its victory only after the other
+  // nodes have elected a newer leader.
   const LogEntry* last = evidence_.history.LastCommittedBefore(epoch);
   if (last != nullptr && replica->log.start() <= last->end && replica->log.ChainAt(last->end) != last->chain) {
     evidence_.Fail("I-06", absl::StrCat("node ", replica->node, " leads epoch ", epoch.value(),

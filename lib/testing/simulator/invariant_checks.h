@@ -68,7 +68,7 @@ struct Replica {
   const raft::Core* core = nullptr;  // null before the incarnation's first step, and after it ends
   absl::Duration fetch_timeout;
   std::pair<Epoch, NodeId> followed{Epoch(-1), kNoNode};  // the epoch and leader at the last check
-  std::map<uint64_t, LogPosition> asked_votes;            // the log end in each recent vote request, by id
+  std::map<uint64_t, LogPosition> asked_votes;            // the log end in each recent vote request, by request id
   // The fields below apply while the replica leads.
   Instant leads_since;
   std::map<ReplicaKey, Instant> heard;             // when each replica's latest fetch arrived
@@ -154,9 +154,9 @@ class DiskChecks {
  public:
   explicit DiskChecks(Evidence& evidence) : evidence_(evidence) {}
 
-  // Reports the contents of a log that was just opened.
+  // Checks and records the contents of a log that was just opened.
   void LogOpened(int node, const LogBounds& bounds, const std::vector<Batch>& batches);
-  // Reports the synced contents of a running node's disk.
+  // Checks the synced contents of a running node's disk.
   void Audited(int node, const std::optional<ElectionState>& vote, const LogBounds& bounds,
                const std::vector<Batch>& batches);
   void ElectionStateLoaded(int node, const std::optional<ElectionState>& state);
