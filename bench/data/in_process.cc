@@ -5,7 +5,8 @@
 // work.
 //
 // The memory figure is the growth of the resident set while a client's buffer fills. A producer fills its buffer by
-// writing to a partition that has no leader. A consumer fills its buffer by prefetching without being polled.
+// writing to a partition that has no leader. A consumer fills its buffer by prefetching while the benchmark doesn't
+// poll it.
 #include <librdkafka/rdkafkacpp.h>
 #include <malloc.h>
 #include <unistd.h>

@@ -2,7 +2,7 @@
 // and each column is one system under test. A workload runs on every system before the next workload begins.
 //
 //   data --kafka FOLDER_WITH_JARS                           all rows and systems
-//   data --rows write.64k --systems quorate --seconds 10    one figure
+//   data --rows write.64k --systems quorate --seconds 10    one workload on one system
 //
 // bench/data/run.sh downloads the jars. docs/internals/benchmark-method.md says what the rows mean.
 #include <signal.h>

@@ -168,8 +168,8 @@ wire::CreateAclsRequest::AclCreation WriteAcl(const std::string& principal, cons
           .permission_type = static_cast<int8_t>(permission)};
 }
 
-// Creates `count` ACLs. Half of them are prefix patterns, with 30 different prefix lengths. One ACL in a hundred gives
-// another user access to the producer's topic.
+// Creates `count` ACLs. Half of them are prefix patterns, with up to 30 different prefix lengths. One ACL in a hundred
+// gives another user access to the producer's topic.
 absl::Status CreateAcls(KafkaClient& client, size_t count) {
   std::vector<wire::CreateAclsRequest::AclCreation> acls;
   for (size_t i = 0; i + 2 < count; ++i) {
@@ -190,8 +190,8 @@ absl::Status CreateAcls(KafkaClient& client, size_t count) {
         return absl::InternalError("an ACL was refused: " + result.error_message.value_or(""));
     }
   }
-  // Wait until the last ACL denies a write. The denial proves that all ACLs are effective, and that the producer isn't
-  // a super user.
+  // Wait until the broker refuses a write to kDeniedTopic. The ACL that denies this write was created last, so the
+  // refusal proves that all ACLs are in effect. It also proves that the producer isn't a super user.
   const std::string frame = ProduceFrame(kDeniedTopic, {0}, Batch(180));
   const auto is_denied = [&] {
     if (!client.Send(frame).ok()) return false;

@@ -15,7 +15,7 @@ namespace quorate::bench {
 namespace {
 
 constexpr size_t kRecordBatchBytes = 180;  // one record of about 100 bytes
-// The JVM counts as warm once the ratio of JIT compiler CPU time to all other CPU time falls below this value.
+// The JVM is considered warmed up once the ratio of JIT compiler CPU time to all other CPU time falls below this value.
 constexpr double kWarmCompilerShare = 0.2;
 
 double Megabytes(uint64_t bytes) { return static_cast<double>(bytes) / 1e6; }

@@ -39,7 +39,7 @@ struct Commits {
   int64_t elections = 0;
 };
 
-// Counts the commits of a client that waits for each record to commit before it proposes the next.
+// Counts the records that one client commits. The client waits for each commit before it proposes the next record.
 absl::StatusOr<Commits> CommitsWithSlowDisks(absl::Duration disk, absl::Duration span, uint64_t seed) {
   SimOptions options;
   options.seed = seed;

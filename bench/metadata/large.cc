@@ -3,7 +3,7 @@
 //
 //   large                                 10,000 and 100,000 partitions with three replicas, on three nodes
 //   large --partitions 2000000
-//   large --used                          each partition has a record, and so is open on all brokers
+//   large --used                          first writes a record to each partition, so that all brokers open it
 //
 // docs/internals/benchmark-method.md explains the figures and the factors that limit them.
 

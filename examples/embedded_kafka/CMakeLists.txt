@@ -1,4 +1,4 @@
-# This example needs the test framework, and librdkafka for the program under test.
+# This example needs the test framework. The program under test also needs librdkafka.
 pkg_check_modules(RDKAFKAPP IMPORTED_TARGET rdkafka++)
 if(NOT TARGET quorate_node OR NOT QUORATE_BUILD_TESTS OR NOT RDKAFKAPP_FOUND)
   return()

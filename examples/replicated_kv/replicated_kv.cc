@@ -57,7 +57,8 @@ class Store : public q::StateMachine {
     return found == values_.end() ? "" : *found->second;
   }
 
-  // Copies the keys, but only pointers to the values. Another thread writes the copy to disk while Apply continues.
+  // Copies the map, which is cheap because the copy shares the values. Another thread writes the copy to disk while
+  // Apply continues.
   absl::StatusOr<std::unique_ptr<q::SnapshotSource>> CaptureSnapshot() override {
     return std::make_unique<Snapshot>(values_);
   }

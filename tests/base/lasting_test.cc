@@ -20,7 +20,7 @@ struct Told {
   std::vector<std::string> lines;
 };
 
-TEST_CASE("a lasting condition is logged when it begins, once a minute, and when it ends", "[base][lasting]") {
+TEST_CASE("a condition is logged when it begins, once a minute while it lasts, and when it ends", "[base][lasting]") {
   Told told;
   told.Ends(1);  // the condition never began, so nothing is logged
   for (int i = 0; i < 650; ++i) told.Holds(10 + i * 0.2);

@@ -69,7 +69,7 @@ TransactionLog AbortThenCommit() {
   return log;
 }
 
-// Broker 1 as the leader of a partition that holds `log` and has no producer snapshot. `damaged` is the offset of a
+// Makes broker 1 the leader of a partition that holds `log` and has no producer snapshot. `damaged` is the offset of a
 // batch to corrupt, and `on` lists the partition's replicas.
 struct BrokerWithLog {
   explicit BrokerWithLog(const TransactionLog& log, std::optional<size_t> damaged = {},
@@ -195,7 +195,7 @@ TEST_CASE("A repair restores a follower's abort marker even if compaction has re
   CHECK(rest == log.batches[3] + log.batches[4]);
 }
 
-TEST_CASE("A repair restores a damaged batch only if its transaction was not aborted", "[transactions]") {
+TEST_CASE("In a compacted topic, a repair doesn't restore a batch of an aborted transaction", "[transactions]") {
   const TransactionLog log = AbortThenCommit();
   // Restoring the aborted record at offset 1 would be unsafe: compaction may have removed its abort marker.
   CHECK(Repaired(log, 1, log.batches[1]) == log.batches[2] + log.batches[3] + log.batches[4]);
@@ -232,7 +232,7 @@ TEST_CASE("Aborted transactions take bounded memory, and readers still skip them
   CHECK(broker.ReadCommitted(0, 33'333) == expected);
 }
 
-TEST_CASE("A response keeps no memory for the records that it read beyond the last stable offset", "[transactions]") {
+TEST_CASE("A fetch response frees the records that were read beyond the last stable offset", "[transactions]") {
   TransactionLog log;
   log.Write(-1, "plain");
   log.Write(5, std::string(15'000, 'x'));

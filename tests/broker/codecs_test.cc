@@ -110,7 +110,7 @@ TEST_CASE("a higher compression level stores fewer bytes", "[codecs]") {
   CHECK(stored_bytes(kZstd, &Settings::zstd_level, 22) < stored_bytes(kZstd, &Settings::zstd_level, -131072));
 }
 
-TEST_CASE("the decompression limit follows its configuration key", "[codecs]") {
+TEST_CASE("quorate.decompression.ratio.max limits a batch's decompressed size", "[codecs]") {
   const std::string batch =
       Sent{.values = {std::string(17 << 20, 'x')}, .compression = wire::Compression::kZstd}.Build();
   OneBroker broker;

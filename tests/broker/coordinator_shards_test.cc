@@ -176,7 +176,7 @@ TEST_CASE("a group can still commit offsets when the disk is too full for Produc
   CHECK(commit_with(48u << 20) == 0);
 }
 
-TEST_CASE("a coordinator skips a damaged batch while loading only if the partition has a single replica") {
+TEST_CASE("while loading, a coordinator skips a damaged batch only if the partition has a single replica") {
   const bool is_sole = GENERATE(true, false);
   Groups groups;
   groups.Create(is_sole ? ReplicaList{NodeId(1)} : ReplicaList{NodeId(1), NodeId(2)});
@@ -376,7 +376,7 @@ TEST_CASE("a coordinator discards the changes that it couldn't append", "[groups
   const auto commit = broker.Commit(1);
   broker.machine.Run();
   CHECK(Groups::ErrorOf(commit) == 0);
-  broker.machine.files.SetQuotaBytes(broker.machine.files.TotalBytes() + (200u << 10));  // too little even for commits
+  broker.machine.files.SetQuotaBytes(broker.machine.files.TotalBytes() + (200u << 10));  // too full even for a commit
   broker.machine.RunFor(absl::Seconds(1));
   const auto waits = broker.AskGroups<wire::JoinGroupResponse>(wire::JoinGroupRequest());
   const auto refused = broker.Commit(2);

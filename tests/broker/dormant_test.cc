@@ -58,7 +58,7 @@ TEST_CASE("If a partition wakes while a broker is down, the broker opens it afte
 }
 
 // Broker 1 leads a dormant partition and is its only in-sync replica. Broker 2 is unfenced, so broker 1 asks the
-// controller to add it to the ISR.
+// controller to add broker 2 to the ISR.
 struct DormantLeader {
   DormantLeader() {
     one.Stop();
@@ -102,7 +102,7 @@ struct DormantLeader {
 TEST_CASE("K-R22: the first write to a dormant partition also waits for a proposed ISR member") {
   DormantLeader leader;
   REQUIRE(leader.controller.open.size() == 1);
-  SECTION("the request is on its way") { CHECK(leader.Write() == std::nullopt); }
+  SECTION("the AlterPartition request is in flight") { CHECK(leader.Write() == std::nullopt); }
   SECTION("the request was accepted, and the metadata doesn't show that yet") {
     leader.Reply(wire::kNone);
     CHECK(leader.Write() == std::nullopt);

@@ -153,7 +153,7 @@ TEST_CASE("A fetch session is reopened after the leader evicts it or a request i
   }
 }
 
-TEST_CASE("K-F10: if the leader grants no session, each fetch lists all partitions and may still wait") {
+TEST_CASE("K-F10: if the leader grants no session, each fetch lists all partitions and is still a long poll") {
   FetchSessionClient session;
   session.Set({kOrders, 0}, At(5), Offset(4));
   const FetchSessionClient::NumberedRequest first = session.Next(kLimits);

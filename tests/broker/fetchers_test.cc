@@ -199,7 +199,7 @@ TEST_CASE("Fetching from a leader continues when one of its partitions moves to 
                     [](const ScriptedLeaders::Asked& asked) { return asked.leader == NodeId(2); }));
 }
 
-TEST_CASE("After a large response, a follower waits for the requests that will repeat its records") {
+TEST_CASE("After a large response, a follower waits for its in-flight fetches, which return the same records") {
   const bool is_large = GENERATE(false, true);
   const std::string records = journal::MakeBatch(0, 4, 1, is_large ? 100'000 : 10);
   FetchersFixture f;
@@ -303,7 +303,7 @@ TEST_CASE("A follower retries an unreachable leader with backoff, and fetches at
   }
 }
 
-TEST_CASE("K-R36: an error pauses one partition, and the others go on") {
+TEST_CASE("K-R36: an error pauses one partition, and the follower keeps fetching the other partitions") {
   FetchersFixture f;
   f.Assign(0, 2, 4);
   f.Answer(f.Next(), {});
@@ -360,7 +360,7 @@ TEST_CASE("A follower backs off if it can't append the leader's batches") {
   f.Assign(0, 2, 4);
   int32_t leader_epoch = 4;
   SECTION("its disk is full") { f.machine.files.SetQuotaBytes(f.machine.files.TotalBytes() + (256 << 10)); }
-  SECTION("the batch is of a later epoch") { leader_epoch = 5; }
+  SECTION("the batch has a later leader epoch") { leader_epoch = 5; }
   f.machine.RunFor(absl::Seconds(1));
   int requests = 0;
   for (const Instant end = f.machine.clock.Now() + absl::Seconds(5); f.machine.clock.Now() < end; ++requests) {
@@ -373,7 +373,7 @@ TEST_CASE("A follower backs off if it can't append the leader's batches") {
   CHECK(f.End(0) == 1);
 }
 
-TEST_CASE("A follower that needs to rejoin the ISR lists the partition in its next fetch even if it is idle") {
+TEST_CASE("A follower that needs to rejoin the ISR lists even an idle partition in its next fetch") {
   FetchersFixture f;
   f.Assign(0, 2, 4);
   f.Answer(f.Next(), {});

@@ -451,7 +451,7 @@ TEST_CASE("a queued compaction is dropped when the cleanup policy changes", "[ho
   CHECK(table.Bytes() == before);
 }
 
-// Returns the segment bytes of all strays. A stray is a log that the metadata no longer assigns to this broker.
+// Returns the size of all stray logs' segments. A log is stray if the metadata no longer assigns it to this broker.
 uint64_t StrayBytes(Table& table) {
   uint64_t bytes = 0;
   auto& files = table.broker.machine.files;

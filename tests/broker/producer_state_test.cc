@@ -22,7 +22,7 @@ void EnlargeJournal(OneBroker& broker) {
   broker.Start();
 }
 
-// Returns the bytes that the broker reads from the disk to serve the first request for the partition.
+// Returns how many bytes the broker reads from the disk to serve the first request for the partition.
 uint64_t BytesReadToOpen(OneBroker& broker, int64_t end) {
   const auto bytes = std::make_shared<uint64_t>(0);
   broker.machine.files.SetHook([bytes](const testing::FileCallInfo& info) {

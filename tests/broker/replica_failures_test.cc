@@ -214,7 +214,7 @@ TEST_CASE("a leader whose disk is nearly full gives up leadership, and rejoins t
   CHECK(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
 }
 
-TEST_CASE("a follower with a full disk costs each leader one timeout in total, not one per partition") {
+TEST_CASE("each leader waits one timeout in total for a follower with a full disk, not one per partition") {
   constexpr int kPartitions = 30;
   static constexpr absl::Duration kTimeout = absl::Milliseconds(400);
   ReplicasCluster cluster({.partitions = kPartitions,
@@ -249,7 +249,7 @@ TEST_CASE("a follower with a full disk costs each leader one timeout in total, n
 }
 
 TEST_CASE(
-    "a follower promptly leaves the ISRs of the partitions that it has no space for and stays in the other ISRs") {
+    "a follower promptly leaves a partition's ISR if it lacks space for that partition, but stays in other ISRs") {
   constexpr uint64_t kReserve = 8u << 20;
   constexpr int kPartitions = 30;
   // Broker 3's disk fills up. Partitions 0 to 2 stay writable there, because the test lets them use the disk's reserved

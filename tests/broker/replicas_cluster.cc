@@ -121,7 +121,8 @@ void ReplicasCluster::Start(int id) {
   };
   self.lifecycle = Lifecycle::Make(std::move(broker), &stage_.clock, &stage_.random, &stage_.executor, &links_.at(id),
                                    nullptr, std::move(listener));
-  // The broker starts with the controller's latest metadata. After a crash, that may still list the broker as a leader.
+  // The broker starts with the controller's latest metadata. After a crash, that metadata may still list the broker as
+  // a leader.
   self.heard = controller_.published();
   MetadataDelta everything;
   everything.base = MetadataImage::Empty();

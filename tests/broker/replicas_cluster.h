@@ -1,6 +1,7 @@
-// Runs the replicas of several brokers on one thread, in virtual time. Each broker's replicas use a journal on a
-// simulated disk. Fetches between brokers are delayed, or lost when their connection breaks. The real controller
-// chooses leaders and ISRs, and the real Lifecycle registers the brokers. Producers retry until they succeed.
+// Runs the replicas of several brokers on one thread, in virtual time. Each broker's replicas share a journal (a
+// write-ahead log) on a simulated disk. Fetches between brokers are delayed, or lost when their connection breaks. The
+// real controller chooses leaders and ISRs, and the real Lifecycle registers the brokers. Producers retry until they
+// succeed.
 //
 // This fixture is for tests that script their faults. Tests with random faults use tests/cluster_simulator.
 #ifndef QUORATE_TESTS_BROKER_REPLICAS_CLUSTER_H_

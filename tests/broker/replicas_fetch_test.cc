@@ -31,7 +31,7 @@ TEST_CASE("a fetch that finds no records waits until the next record arrives, or
   CHECK(late->value().responses.at(0).partitions.at(0).records.empty());
 }
 
-TEST_CASE("a broker whose disk hangs sends consumers away, unless it is the only ISR member", "[replicas]") {
+TEST_CASE("a broker with a hung disk redirects consumers, unless it is the only ISR member", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("shared", 1, {NodeId(1), NodeId(2)});
   broker.CreateTopic("sole");
@@ -109,7 +109,7 @@ TEST_CASE("records that don't fit into a response still count toward min bytes",
   int32_t& partition_max_bytes = request.topics.at(0).partitions.at(0).partition_max_bytes;
   SECTION("at the partition's limit") { partition_max_bytes = 1000; }
   SECTION("at the response's limit") { request.max_bytes = 900; }
-  SECTION("when no partition can add anything") {
+  SECTION("when every requested partition is at its limit") {
     partition_max_bytes = 800;
     request.topics.at(0).partitions.pop_back();
   }
@@ -146,7 +146,7 @@ TEST_CASE("when the memory budget for responses is used up, responses shrink and
   }
 }
 
-TEST_CASE("the response budget counts pinned files until their last owner is gone", "[replicas]") {
+TEST_CASE("a file counts against the response budget's file limit until its pin is released", "[replicas]") {
   const auto budget = std::make_shared<ResponseBudget>(1U << 20, 1);
   const auto file = std::make_shared<int>();
   std::shared_ptr<const void> pinned = budget->PinFile(file);
@@ -158,8 +158,8 @@ TEST_CASE("the response budget counts pinned files until their last owner is gon
 
 TEST_CASE("a leader sends a consumer to the in-sync follower in its rack", "[replicas]") {
   ReplicasOptions options;
-  SECTION("with the selector") { options.rack_aware_reads = true; }
-  SECTION("without the selector") {}
+  SECTION("with rack-aware reads") { options.rack_aware_reads = true; }
+  SECTION("without rack-aware reads") {}
   OneBroker broker(options);
   BrokerInfo third;
   third.id = NodeId(3);
@@ -294,7 +294,7 @@ void RestartWithoutCache(OneBroker& broker, FileSystem* files) {
   broker.Start();
 }
 
-TEST_CASE("a fetch of a file range reads the file once, however many batches the range has", "[replicas]") {
+TEST_CASE("a fetch reads a range of a segment file once, however many batches the range has", "[replicas]") {
   const int files_max = GENERATE(0, 1);
   const bool is_committed = GENERATE(false, true);
   ReplicasOptions options;
@@ -309,7 +309,7 @@ TEST_CASE("a fetch of a file range reads the file once, however many batches the
   wire::FetchRequest request = OneBroker::From("orders", 0);
   request.isolation_level = is_committed ? 1 : 0;
   request.min_bytes = 100;
-  broker.FetchNow(request);  // small batches are sent from the file only if they were read before
+  broker.FetchNow(request);  // the broker uses sendfile for small batches only on a repeated read
 
   const uint64_t reads = broker.machine.files.CountOf(testing::FileCall::kRead);
   const wire::FetchResponse response = broker.FetchNow(request);
@@ -321,7 +321,7 @@ TEST_CASE("a fetch of a file range reads the file once, however many batches the
   CHECK(Values(records) == sent);
 }
 
-TEST_CASE("a response keeps no read buffer that is much larger than its records", "[replicas]") {
+TEST_CASE("a response doesn't hold on to a read buffer that is much larger than the returned records", "[replicas]") {
   const size_t first_bytes = GENERATE(as<size_t>{}, 1000, 70'000);
   ReplicasOptions options;
   options.response_budget = std::make_shared<ResponseBudget>(64U << 20, 0);
@@ -390,7 +390,7 @@ TEST_CASE("a fetch stops reading from the disk when batches don't fit, and later
   }
 }
 
-TEST_CASE("a batch above its partition's limit doesn't keep other partitions out of the response", "[replicas]") {
+TEST_CASE("a batch larger than partition_max_bytes doesn't keep other partitions out of the response", "[replicas]") {
   OneBroker broker;
   wire::FetchRequest request = FetchOfColdRecords(broker, {100, 10'000, 100, 100});
   auto& partitions = request.topics.at(0).partitions;
@@ -400,7 +400,8 @@ TEST_CASE("a batch above its partition's limit doesn't keep other partitions out
   CHECK(served == std::vector<int>{0, 2, 3});
 }
 
-TEST_CASE("a batch above its partition's limit is discarded only once, with or without a session", "[replicas]") {
+TEST_CASE("a batch larger than partition_max_bytes is read in vain only once, with or without a session",
+          "[replicas]") {
   constexpr int kPartitions = 20;
   const bool has_session = GENERATE(false, true);
   OneBroker broker;
@@ -411,7 +412,8 @@ TEST_CASE("a batch above its partition's limit is discarded only once, with or w
   for (int expected = 0; expected < kPartitions; ++expected) {
     const uint64_t reads = broker.machine.files.CountOf(testing::FileCall::kRead);
     const wire::FetchResponse response = broker.FetchNow(request);
-    // The first fetches each learn the sizes of a limited number of batches.
+    // The broker learns a batch's size by reading the batch, and each fetch may read only a few batches in vain. So the
+    // first three fetches need extra reads.
     const uint64_t reads_max = expected < 3 ? kPartitions : 2;
     CHECK(broker.machine.files.CountOf(testing::FileCall::kRead) - reads <= reads_max);
     const std::vector<int> served = PartitionsWithRecords(response);
@@ -422,7 +424,7 @@ TEST_CASE("a batch above its partition's limit is discarded only once, with or w
   }
 }
 
-TEST_CASE("a parked fetch keeps its oversized first batch when the partition grows", "[replicas]") {
+TEST_CASE("a waiting fetch keeps its oversized first batch when the partition grows", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("orders", 2);
   const std::string large(2000, 'x');
@@ -467,7 +469,7 @@ struct Session {
   int32_t epoch = 0;
 };
 
-TEST_CASE("a fetch session lists its partitions once, and its responses hold only changes", "[replicas]") {
+TEST_CASE("in a fetch session, the client lists its partitions once, and responses hold only changes", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("a");
   broker.CreateTopic("b");
@@ -653,7 +655,7 @@ struct FollowerSession {
   int32_t epoch = 0;
 };
 
-TEST_CASE("The offsets in a follower's queued fetch count, even if a newer fetch replaces the queued one") {
+TEST_CASE("A follower's queued fetch advances the high watermark, even if a newer fetch replaces it") {
   FollowerSession s;
   s.Write(2);
   (void)s.one.Fetch(s.Naming(1, 0));  // keeps the session busy until partition 1's log is open
@@ -673,7 +675,7 @@ TEST_CASE("A session ends when too many of its fetches wait for the disk") {
   CHECK(last->value().error_code == wire::kFetchSessionIdNotFound);
 }
 
-TEST_CASE("If a follower fetches with a newer leader epoch, its offset counts once the leader learns that epoch") {
+TEST_CASE("If a follower fetches with a newer leader epoch, the leader uses its offset after learning that epoch") {
   FollowerSession s;
   s.Write(0);
   wire::FetchRequest early = s.Naming(0, 1);

@@ -35,7 +35,8 @@ TEST_CASE("records are acknowledged once they survive a power cut, and read back
   CHECK(broker.SendNow("orders", Sent{}.Build()).base_offset == 3);
 }
 
-// Covers rules K-P7 to K-L11. A case with two faults expects the error of the check that the broker runs first.
+// Covers the rules for refusing a batch in docs/internals/rules.md, such as K-P7. If a case breaks two rules, it
+// expects the error of the check that the broker runs first.
 TEST_CASE("a batch that can't be stored is refused with Kafka's error", "[replicas]") {
   OneBroker broker;
   broker.settings["small"].max_message_bytes = 200;
@@ -85,7 +86,7 @@ TEST_CASE("a batch that can't be stored is refused with Kafka's error", "[replic
   CHECK(broker.ReadNow("orders", 0).high_watermark == 0);
 }
 
-TEST_CASE("one bad partition doesn't keep the others of a request from being written", "[replicas]") {
+TEST_CASE("an error in one partition doesn't prevent writes to the request's other partitions", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("orders", 2);
   std::string first = Sent{.values = {"a"}}.Build();
@@ -128,7 +129,8 @@ TEST_CASE("a Produce request to the wrong broker gets the current leader in its 
   CHECK(response.node_endpoints.front().host == "two.example");
 }
 
-TEST_CASE("an idempotent producer's batch is stored once, also when it is sent again after a restart", "[replicas]") {
+TEST_CASE("an idempotent producer's batch is stored once, even if it is resent after a broker restart (K-L11)",
+          "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("orders");
   const auto batch = [](int32_t sequence) {

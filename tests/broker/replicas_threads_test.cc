@@ -1,5 +1,6 @@
-// Looks for races that virtual time can't show. Clients run on their own threads, and the broker uses real executors.
-// Producers retry unacknowledged batches while the leader epoch changes and topics are created and deleted.
+// Looks for races that a single-threaded simulation can't show. Clients run on their own threads, and the broker uses
+// real executors. Producers retry unacknowledged batches while the leader epoch changes and topics are created and
+// deleted.
 #include <atomic>
 #include <condition_variable>
 #include <map>

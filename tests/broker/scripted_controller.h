@@ -1,4 +1,4 @@
-// A fake controller that queues AlterPartition requests in `open`. The test decides when and how to respond.
+// A fake controller that queues AlterPartition requests in its member `open`. The test decides when and how to respond.
 #ifndef QUORATE_TESTS_BROKER_SCRIPTED_CONTROLLER_H_
 #define QUORATE_TESTS_BROKER_SCRIPTED_CONTROLLER_H_
 
@@ -20,10 +20,10 @@ class ScriptedController final : public ControllerChannel {
     ChannelDone<AlterPartitionResponse> done;
   };
   void Register(BrokerRegistrationRequest, absl::Duration, ChannelDone<BrokerEpoch> done) override {
-    std::move(done)(absl::UnimplementedError("not part of this"));
+    std::move(done)(absl::UnimplementedError("ScriptedController supports only AlterPartition"));
   }
   void SendHeartbeat(BrokerHeartbeatRequest, absl::Duration, ChannelDone<BrokerHeartbeatResponse> done) override {
-    std::move(done)(absl::UnimplementedError("not part of this"));
+    std::move(done)(absl::UnimplementedError("ScriptedController supports only AlterPartition"));
   }
   void AlterPartition(AlterPartitionRequest request, absl::Duration,
                       ChannelDone<AlterPartitionResponse> done) override {

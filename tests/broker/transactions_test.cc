@@ -189,7 +189,7 @@ TEST_CASE("A partition refuses a marker that has an old producer epoch or an old
   broker.Restart(GENERATE(false, true));
   const int64_t id = broker.producer;
   CHECK(broker.Mark({id, 0, true, {}, 0, 0}, topic) == wire::kInvalidProducerEpoch);
-  // This marker has producer epoch 1, so it is a duplicate of the marker that committed "first".
+  // Committing "first" bumped the producer epoch to 1. So this marker, with epoch 1, repeats that commit's marker.
   CHECK(broker.Mark({id, 1, true, {}, 0, 2}, topic) == wire::kInvalidProducerEpoch);
   CHECK(broker.Mark({id, 2, true, {}, -1, 2}, topic) == wire::kTransactionCoordinatorFenced);
   CHECK(broker.ReadCommitted().last_stable_offset == 2);

@@ -55,7 +55,7 @@ TEST_CASE("A value that looks like an option or a command stays as it was typed"
   CHECK(cluster.topics.contains(name));
 }
 
-TEST_CASE("The options of brokers count on both sides of the word decommission", "[cli]") {
+TEST_CASE("The brokers command accepts its options before or after the decommission subcommand", "[cli]") {
   const TempDir dir;
   const std::vector<std::string> options = {
       " --bootstrap-server h:1", " --timeout-ms 77", " --output json",
@@ -93,7 +93,7 @@ TEST_CASE("An option that would be ignored or misread is refused", "[cli]") {
   CHECK_THAT(result.err, Contains(error));
 }
 
-TEST_CASE("Character classes without Java's nesting select topics", "[cli]") {
+TEST_CASE("A topic regex may have character classes that don't use Java's nested syntax", "[cli]") {
   FakeCluster cluster;
   cluster.topics["a1"].name = "a1";
   for (const std::string regex : {"[a-c][0-9]", "a[[:digit:]]", "[\\[a]1"}) {
@@ -101,7 +101,7 @@ TEST_CASE("Character classes without Java's nesting select topics", "[cli]") {
   }
 }
 
-TEST_CASE("cluster has the short options of Kafka's tool", "[cli]") {
+TEST_CASE("The cluster command accepts the short options of Kafka's tool", "[cli]") {
   const TempDir dir;
   FakeCluster cluster;
   const std::string file = dir.Write("client.properties", "default.api.timeout.ms=77\n");
@@ -111,7 +111,7 @@ TEST_CASE("cluster has the short options of Kafka's tool", "[cli]") {
   CHECK(cluster.last_options.servers == std::vector<Endpoint>{{"", "h", 2}});
 }
 
-TEST_CASE("A SCRAM password never includes the text around it", "[cli]") {
+TEST_CASE("A parsed SCRAM password never includes the surrounding separators or settings", "[cli]") {
   const auto passwords = [](const std::string& add) {
     ClientQuotaEntity user;
     user.user = QuotaName::Of("u");

@@ -175,7 +175,8 @@ TEST_CASE("configs escapes control characters in the values that it prints", "[c
   CHECK_THAT(Configs(&cluster, {"--alter", "--topic", "t", "--add-config", "\x1b=burn"}).err, Contains("\\x1b"));
 }
 
-// The fake cluster refuses the value "burn". Here a later value of the same key replaces it before it is sent.
+// The fake cluster refuses the value "burn". This test overrides each "burn" with a later value for the same key, so
+// the command must never send "burn".
 TEST_CASE("configs accepts Java's properties syntax, a trailing comma, a repeated key and a repeated --delete-config",
           "[cli]") {
   FakeCluster cluster;

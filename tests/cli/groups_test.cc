@@ -79,7 +79,7 @@ TEST_CASE("A member's topics are separated by semicolons, as in Kafka's table", 
   CHECK_THAT(members.str(), Contains(" a:0,1;b:0 "));
 }
 
-TEST_CASE("Times and durations are read as people write them", "[cli]") {
+TEST_CASE("--to-datetime and --by-duration accept common ISO 8601 spellings", "[cli]") {
   const auto millis = [](const std::string& text) {
     const auto time = ParseDateTime(text, "--to-datetime");
     return time.ok() ? absl::ToUnixMillis(*time) : -1;
@@ -156,7 +156,7 @@ TEST_CASE("An offsets file may have a header and tabs, but must not list a parti
   CHECK(ParseOffsetFile(OffsetsAsCsv(odd, true), "f", {}).value_or(GroupOffsets()) == odd);
 }
 
-TEST_CASE("consumer-groups --list escapes the characters that reorder text", "[cli]") {
+TEST_CASE("consumer-groups --list escapes Unicode bidirectional control characters", "[cli]") {
   FakeCluster cluster;
   const std::string name = {'a', '\xe2', '\x80', '\xae', 'z', '\xe2', '\x81', '\xa6'};
   cluster.groups = {{name + "…", "Empty", "classic", ""}};

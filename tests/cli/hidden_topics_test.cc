@@ -1,4 +1,5 @@
-// Tests that no command draws a conclusion from a list of topics that the authorizer has filtered.
+// The authorizer hides topics that the user may not describe. Tests that no command treats such a filtered list of
+// topics as complete.
 #include <string>
 #include <vector>
 
@@ -36,7 +37,7 @@ class SecuredCluster : public RealCluster {
   ClientSecurity ops_;
 };
 
-TEST_CASE("A user from whom a topic is hidden is never told that a broker is empty or the cluster healthy", "[cli]") {
+TEST_CASE("If a topic is hidden from the user, no command reports an empty broker or a healthy cluster", "[cli]") {
   const std::string allow_all = "--allow-principal User:ops --operation Describe --topic *";
   const std::string prefixed = " --resource-pattern-type prefixed";
   struct Case {
@@ -91,7 +92,7 @@ TEST_CASE("DESCRIBE on all topics is enough to check the health and to empty a b
   CHECK_THAT(rebalance.err, Contains("needs DESCRIBE_CONFIGS"));
 }
 
-TEST_CASE("A move that may not throttle a topic sets no throttle, and names the missing permission", "[cli]") {
+TEST_CASE("If the user may not throttle a topic, decommission sets no throttle and names the permission", "[cli]") {
   const SecuredCluster cluster;
   cluster.Output("acls --add --allow-principal User:ops --operation Describe --topic *");
   const CommandResult move = cluster.RunAsOps("brokers decommission 2 --throttle 1000000");

@@ -52,9 +52,10 @@ TEST_CASE("Commands cover more topics than one request may name", "[cli]") {
   CHECK(cluster.Output("topics --list").empty());
 }
 
-TEST_CASE("A reset covers more offsets than one commit may hold", "[cli]") {
+TEST_CASE("An offset reset covers more offsets than one commit may hold", "[cli]") {
   const RealCluster cluster({.nodes = 1});
-  // Each offset's record repeats the group id, so a long id exceeds the size of a commit with few partitions.
+  // Each offset's record repeats the group id, so with a long id, fewer partitions are needed to exceed a
+  // commit's size limit.
   const std::string group = " --group " + std::string(600, 'g');
   cluster.Output("topics --create --topic t --partitions 2000");
   cluster.Output("consumer-groups --reset-offsets --execute --to-earliest --topic t" + group);

@@ -1,4 +1,4 @@
-// Runs command lines in process against real nodes, through the real admin client.
+// Runs CLI commands inside the test's process. The commands reach real nodes through the real admin client.
 #ifndef QUORATE_TESTS_CLI_REAL_CLUSTER_H_
 #define QUORATE_TESTS_CLI_REAL_CLUSTER_H_
 
@@ -50,7 +50,7 @@ class RealCluster {
     return result.out;
   }
 
-  // Returns a client of the super user.
+  // Returns an admin client that logs in as the super user.
   [[nodiscard]] std::unique_ptr<AdminClient> Admin() const {
     auto admin = AdminClient::Create({.servers = *ParseEndpointList(cluster_->bootstrap_servers(), "servers"),
                                       .timeout = absl::Seconds(120),

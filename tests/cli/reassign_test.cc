@@ -19,7 +19,7 @@ std::string RefusalOf(std::vector<std::string> args) {
   return result.err;
 }
 
-TEST_CASE("a wrong reassignment file is refused with its cause", "[cli]") {
+TEST_CASE("an invalid reassignment file is refused, and the error names the cause", "[cli]") {
   const auto [entries, cause] = GENERATE(table<std::string, std::string>({
       {"", "has no list of partitions"},
       {"\n{", "line 2"},

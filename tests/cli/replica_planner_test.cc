@@ -123,7 +123,7 @@ TEST_CASE("an evacuation moves replicas off an unregistered broker, and fails if
   CHECK_THAT(std::string(PlanEvacuation({NodeId(1)}, &layout).message()), Catch::Contains("3 replica(s) of t-0"));
 }
 
-TEST_CASE("a new replication factor keeps the preferred leaders, and spreads over racks") {
+TEST_CASE("a new replication factor keeps the preferred leaders, and spreads the replicas over racks") {
   Layout before = WithRacks("abab");
   Stripe(before, "t", 8, 1, 4);
   Stripe(before, "other", 4, 1, 4);
@@ -149,9 +149,10 @@ TEST_CASE("a lower replication factor drops the replicas that are out of sync") 
   CHECK(layout.partitions[0].replicas == std::vector{NodeId(2)});
 }
 
-TEST_CASE("a rebalance spreads the preferred leaders as evenly as any order of the replicas can") {
+TEST_CASE("a rebalance orders the replicas so that the preferred leaders are spread as evenly as possible") {
   constexpr int kBrokers = 4, kPartitions = 8;
-  // The sum of the squared leader counts is lowest for the most even spread. Bit p of `swapped` reverses partition p.
+  // The sum of the squared leader counts is lowest for the most even spread. If bit p of `swapped` is set, partition
+  // p's second replica counts as its leader.
   const auto unevenness = [](const Layout& layout, unsigned swapped) {
     std::map<NodeId, int> leads;
     for (size_t p = 0; p < layout.partitions.size(); ++p) ++leads[layout.partitions[p].replicas[swapped >> p & 1U]];
@@ -182,7 +183,7 @@ TEST_CASE("a rebalance copes with many partitions") {
   CHECK(ReplicaCounts(layout) == std::vector<int>(6, 3000));
 }
 
-TEST_CASE("The refusal to empty a broker says how to shrink an internal topic", "[cli]") {
+TEST_CASE("If too few brokers would remain for an internal topic, the error says how to reduce its replicas", "[cli]") {
   const auto refusal = [](const char* topic) {
     Layout layout = WithRacks("ab");
     layout.partitions.push_back({{topic, 0}, {NodeId(1), NodeId(2)}, {NodeId(1), NodeId(2)}});

@@ -1,4 +1,4 @@
-// Tests which commands clear the throttles that an interrupted move has left.
+// Tests which commands clear the throttles that an interrupted partition reassignment has left behind.
 #include <string>
 
 #include "cli/real_cluster.h"
@@ -21,7 +21,7 @@ void LeaveThrottles(const RealCluster& cluster) {
       "leader.replication.throttled.replicas=0:2,follower.replication.throttled.replicas=0:1");
 }
 
-TEST_CASE("A move warns of earlier throttles, and clears them only with --throttle", "[cli]") {
+TEST_CASE("A reassignment warns of leftover throttles, and clears them only with --throttle", "[cli]") {
   const std::string line =
       GENERATE("brokers decommission 2", "cluster rebalance", "topics --alter --topic t --replication-factor 1");
   CAPTURE(line);
@@ -33,7 +33,7 @@ TEST_CASE("A move warns of earlier throttles, and clears them only with --thrott
   CHECK_THAT(DynamicConfigs(cluster), !Contains("throttled"));
 }
 
-TEST_CASE("A move keeps the wildcard of another topic, and says when it has cleared the rates", "[cli]") {
+TEST_CASE("A reassignment keeps an unmoved topic's wildcard throttle, and warns when it clears the rates", "[cli]") {
   const RealCluster cluster({.nodes = 2});
   cluster.Output("topics --create --topic t --replica-assignment 1 --config leader.replication.throttled.replicas=*");
   CHECK_THAT(cluster.RunAs({}, "cluster rebalance").err, Contains("all replicas of t") && !Contains("--throttle"));

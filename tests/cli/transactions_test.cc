@@ -42,7 +42,7 @@ TEST_CASE("A hanging transaction is found and aborted", "[cli]") {
   CHECK(hanging().empty());
 }
 
-TEST_CASE("find-hanging names an offline partition, and still searches the others", "[cli]") {
+TEST_CASE("find-hanging reports an offline partition, and still searches the other partitions", "[cli]") {
   FakeCluster cluster;
   for (const char* name : {"down", "up"}) {
     cluster.topics[name].name = name;

@@ -1,4 +1,4 @@
-// Tests AdminClient against real nodes. Each request must find its leader or coordinator, even after a failover.
+// Tests AdminClient against real nodes. Each request must reach its leader or coordinator, even after a failover.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -42,7 +42,7 @@ std::vector<Endpoint> BrokerPort(TestCluster& cluster, int id) {
   return {};
 }
 
-TEST_CASE("Requests find leaders and coordinators from one bootstrap server", "[client]") {
+TEST_CASE("AdminClient finds leaders and coordinators from one bootstrap server", "[client]") {
   const auto cluster = Must(TestCluster::Create({.nodes = 3, .start_timeout = absl::Seconds(120)}));
   const auto admin = Must(AdminClient::Create({.servers = BrokerPort(*cluster, 1), .timeout = absl::Seconds(120)}));
   const NodeId one(1), two(2), three(3);

@@ -207,7 +207,7 @@ TEST_CASE("Frozen bootstrap servers don't use up a call's time", "[client]") {
   CHECK(admin->ListTopics().status() == absl::OkStatus());
 }
 
-TEST_CASE("ListGroups doesn't fail for a frozen broker that coordinates nothing", "[client]") {
+TEST_CASE("ListGroups succeeds despite a frozen broker, if that broker isn't a coordinator", "[client]") {
   const SilentPort frozen;
   ScriptedBroker broker;
   broker.second_port = frozen.endpoint.port;
@@ -263,7 +263,7 @@ TEST_CASE("Through Apache Kafka's controller port, DescribeConfigs finds a contr
   CHECK(results->at(1).status.message() == "there is no broker '7'");
 }
 
-TEST_CASE("ListGroups starts again if a coordinator moved while the brokers were asked", "[client]") {
+TEST_CASE("ListGroups starts over if a coordinator moves while the client queries the brokers", "[client]") {
   ScriptedBroker broker;
   broker.leader_epoch = 0;
   broker.Serve<wire::ListGroupsRequest, wire::ListGroupsResponse>([&](const wire::ListGroupsRequest&) {

@@ -1,6 +1,7 @@
 // Real, unmodified Kafka clients write to three real nodes and read everything back.
 //
-// A case is skipped with a notice if its client isn't installed. With QUORATE_NO_SKIPS set, as in CI, the case fails.
+// A case is skipped with a notice if its client isn't installed. If QUORATE_NO_SKIPS is set, as it is in CI, the case
+// fails instead.
 #include "clients/clients.h"
 
 #include <string>
@@ -17,7 +18,7 @@
 namespace quorate::testing {
 namespace {
 
-// All cases share three nodes, because they test only what clients see. Each case has its own topic.
+// Most cases share these three nodes, because the cases test only what clients see. Each case has its own topics.
 Cluster& ThreeNodes() {
   static Cluster* const cluster = [] {
     static Cluster made;

@@ -130,7 +130,7 @@ TEST_CASE("kafka-dump-log finds no errors in quorate's segments, including compa
   CHECK(absl::StrContains(Dump(indexes, {"--index-sanity-check"}), "passed sanity check"));
 }
 
-TEST_CASE("A partition's directory is imported, whole or not at all", "[clients]") {
+TEST_CASE("An import copies a partition's directory completely, or not at all", "[clients]") {
   if (!Have("kcat", {"/usr/bin/env", "kcat", "-V"})) return;
   OneNode node;
   const auto shell = [&](const std::string& command) {
@@ -377,7 +377,7 @@ TEST_CASE("After a graceful shutdown, an export warns only if its replica has le
   REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
   REQUIRE(cluster.Create("orders", {1}, 3).ok());
   REQUIRE(cluster.WaitUntilKnown("orders", {1, 2, 3}));
-  // Node 1 stops last, so it stays the partition's only complete replica.
+  // Node 1 stops last, so it is the only replica that is known to have all committed records.
   for (const int id : {3, 2, 1}) REQUIRE(cluster.Stop(id).has_value());
   const auto export_from = [&](int id) {
     const auto run = [&](const char* command, const std::string& directory) {

@@ -14,7 +14,8 @@ namespace {
 // The longest normal time between two responses to the client.
 //
 // A gap is a pause in the responses. It begins at the last response, so it may begin up to 50 ms before the fault that
-// causes it. Gaps::Report therefore adds 50 ms to the start of a gap, and blames the last fault before that time.
+// causes it. Gaps::Report therefore adds 50 ms to the start of a gap, and attributes the gap to the last fault before
+// the resulting time.
 constexpr absl::Duration kBetweenAnswers = absl::Milliseconds(50);
 
 std::string Summary(std::vector<absl::Duration> times) {

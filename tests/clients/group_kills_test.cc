@@ -128,7 +128,7 @@ TEST_CASE("A group processes every record in order while brokers and members are
   const std::vector<int64_t> ends = EndsOf(cluster);
   group.AwaitCommitted(ends);
   const std::string pauses = group.Check(ends);
-  if (Wanted() > absl::ZeroDuration()) WARN(kills << " blows: " << written << gaps.Report(pauses));
+  if (Wanted() > absl::ZeroDuration()) WARN(kills << " kills: " << written << gaps.Report(pauses));
 }
 
 }  // namespace

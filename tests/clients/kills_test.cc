@@ -86,8 +86,9 @@ TEST_CASE("An idempotent producer's records are stored once and in order while n
   }
 }
 
-// A dead broker must leave the ISRs quickly, because each acks=all write waits for every ISR member. Normally its
-// followers notice its death, when their fetches fail. This test kills a broker that has no followers.
+// A dead broker must leave the ISRs quickly, because each acks=all write waits for every ISR member. A dead leader's
+// followers notice its death when their fetches fail. This test kills a broker that leads no partition, so no follower
+// can notice its death that way.
 TEST_CASE("A broker that leads no partition leaves the ISRs as soon as it dies", "[clients]") {
   Cluster cluster(3, 3, "broker.session.timeout.ms=300000\n");
   for (int id = 1; id <= 3; ++id) cluster.Start(id);

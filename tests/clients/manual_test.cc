@@ -12,7 +12,7 @@
 namespace quorate::testing {
 namespace {
 
-TEST_CASE("The commands on the page for Kafka users work as documented", "[clients]") {
+TEST_CASE("The commands in the quickstart for Kafka users work as documented", "[clients]") {
   if (!Have("python3", {"/usr/bin/python3", "--version"})) return;
   if (!Have("quorate's console-producer", {Program(), "console-producer", "--help"})) return;
   std::vector<std::string> command = {"/usr/bin/python3", CLIENTS_DIR "/type_page.py",

@@ -1,5 +1,5 @@
 // Runs steady_producer.py, an idempotent producer that writes to a topic at a steady rate, even while brokers fail.
-// When it is stopped, it reads all its records back.
+// When the test stops the producer, the producer reads all its records back.
 #ifndef QUORATE_TESTS_CLIENTS_STEADY_PRODUCER_H_
 #define QUORATE_TESTS_CLIENTS_STEADY_PRODUCER_H_
 

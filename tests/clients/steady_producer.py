@@ -92,7 +92,7 @@ class Sender:
 
 def read_back(servers: str, topic: str, partitions: int, settings: dict[str, str]) -> list[list[int]]:
     """Reads the topic, and returns one list per partition with the record values in offset order."""
-    # The consumer never joins this group: the partitions are assigned manually, and nothing is committed.
+    # The consumer has a group.id, but never joins the group. It assigns the partitions manually and commits nothing.
     security = {key: value for key, value in settings.items() if key.startswith(("security.", "ssl.", "sasl."))}
     consumer = Consumer({"bootstrap.servers": servers, "group.id": "steady_producer", "enable.auto.commit": False,
                          "enable.partition.eof": True} | security)

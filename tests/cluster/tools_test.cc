@@ -75,7 +75,7 @@ TEST_CASE("The console tools turn lines into records, and records into lines", "
     CHECK_THAT(all, Contains(line));
   }
 
-  // The producer's report gives a record's partition and offset, and the consumer reads the record there.
+  // The producer's JSON output gives a record's partition and offset. The consumer reads the record at that position.
   const int64_t partition = sent["partitions"][0]["partition"], offset = sent["partitions"][0]["firstOffset"];
   const std::string place = " --partition " + std::to_string(partition) + " --offset " + std::to_string(offset);
   const std::string one = shell.Text("console-consumer --topic mail --max-messages 1 --output json" + place);

@@ -27,7 +27,7 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
     for (const auto& machine : machines_) writes += machine->disk().writes();
     return writes;
   };
-  // With a tiny fetch size, a follower needs very many tasks to catch up. That must not count as a busy loop.
+  // With a tiny fetch size, a follower needs very many scheduler tasks to catch up. They must not count as a busy loop.
   // `catches_up` returns true if the fetch size is tiny and a disk has been written since the previous call.
   auto catches_up = [&, before = disk_writes()]() mutable {
     constexpr int32_t kSmallFetchBytes = 512;

@@ -15,9 +15,9 @@ class Events {
       : cluster_(cluster), ledger_(ledger), workload_(workload), admin_(cluster, ledger) {}
 
   void Apply(const Event& event);
-  // Ends every fault and extreme setting, and starts every node.
+  // Ends every fault, reverts the settings from RestartWithExtremeSettings, and starts every node.
   void Heal();
-  // Restarts the nodes that have halted. A node that can't run on its damaged disk gets an empty disk.
+  // Starts every node that is down or has halted. A node that can't run on its damaged disk gets an empty disk.
   void Supervise();
   void CreateTopics();
   // Deletes the throttle rates, because a throttled replica may never catch up.
@@ -37,7 +37,7 @@ class Events {
   void RestartFromStalePolicy(Random& random);
   // Restarts this machine, or all machines, with a few settings drawn from their whole allowed range.
   void RestartWithExtremeSettings(Machine& machine, Random& random);
-  // Of the three brokers, call the other two A and B.
+  // The cluster has three brokers: `last`, and two others that are called A and B here.
   // 1. Stops A, which then misses the newest records.
   // 2. Stops B, so that `last` is the only running broker.
   // 3. Flips a bit in a segment on `last`.

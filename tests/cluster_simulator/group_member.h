@@ -18,8 +18,8 @@ class GroupMember {
   GroupMember(Cluster* cluster, Ledger* ledger, int32_t partition)
       : cluster_(cluster), ledger_(ledger), partition_(partition) {}
 
-  // Joins the group if necessary, and otherwise checks and commits an offset. Does nothing while a request is in
-  // flight.
+  // Joins the group if the member isn't in it. Otherwise checks the last acknowledged commit, and commits a new offset.
+  // Does nothing while a request is in flight.
   void Poll();
 
   [[nodiscard]] size_t commits() const { return acknowledged_.size(); }

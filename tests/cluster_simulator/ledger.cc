@@ -81,8 +81,8 @@ void Ledger::RefreshPolicies(PartitionHistory* partition, const MetadataImage& i
   partition->min_isr = std::stoi(Setting(image, topic, "min.insync.replicas", "1"));
   partition->unclean |= Setting(image, topic, "unclean.leader.election.enable", "false") == "true";
   // A retention or compaction policy counts as active until every running node has seen its removal. A node that
-  // restarts later may load older metadata that still has the policy. If that node deletes records under the removed
-  // policy, the ledger reports a violation.
+  // restarts later may load older metadata that still has the policy. The ledger makes no exception for that
+  // node: if it deletes records under the removed policy, the ledger reports a violation.
   const auto applies = [&](bool applied, bool (*has)(const MetadataImage&, const TopicId&)) {
     const auto& machines = cluster_->machines();
     return has(image, topic) || (applied && std::any_of(machines.begin(), machines.end(), [&](const auto& machine) {

@@ -29,8 +29,8 @@ inline bool IsOrdinaryTopic(const std::string& topic) {
   return topic != kOffsetsTopic && topic != kTransactionsTopic && topic != kOutputTopic && topic != kCompactedTopic;
 }
 
-// A log start offset that a leader has reported, but that its followers may not have yet. As in Kafka, the offset can
-// be lost if that leader fails.
+// A log start offset that a leader has reported, but that its followers may not have yet. As in Kafka, if that leader
+// fails, the next leader may have a lower log start offset.
 struct PendingLogStart {
   int64_t offset = 0;
   int32_t leader_epoch = 0;
@@ -73,7 +73,7 @@ class Ledger {
 
   // The record was acknowledged with acks=all, or served to a consumer. Both mean that it is committed at `offset`.
   void OnCommitted(PartitionHistory* partition, RecordId id, int64_t offset);
-  // A group's commit was acknowledged. Its offset in the log is unknown.
+  // A group's offset commit was acknowledged. The record's own offset in __consumer_offsets is unknown.
   void OnGroupCommit(RecordId id);
   [[nodiscard]] bool IsExcused(RecordId id) const;
   // A consumer found no record in the range of offsets [from, to).

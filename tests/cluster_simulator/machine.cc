@@ -25,8 +25,8 @@ std::vector<Voter> VotersOf(const Plan& plan) {
   return voters;
 }
 
-// Creates a node whose metadata log has 64 KiB segments, which is less than any configuration allows. Each new segment
-// is filled with zeros, so larger segments would slow the simulation down.
+// Creates a node whose metadata log has 64 KiB segments, which is below the minimum that can be configured. Each new
+// segment is filled with zeros, so larger segments would slow the simulation down.
 absl::StatusOr<std::unique_ptr<Node>> CreateNode(const NodeOptions& options, NodeDependencies dependencies) {
   FileStorageOptions storage;
   storage.path = options.metadata_dir();
@@ -107,7 +107,8 @@ absl::Status Machine::Start() {
   if (node_ != nullptr) return absl::OkStatus();
   NodeOptions options = options_;
   ApplySettings(extreme_settings_, &options);
-  // Extreme settings may contradict each other. If the node rejects them, drop them, as an operator would.
+  // Extreme settings are drawn at random from their whole allowed range, so they may contradict each other. If the node
+  // rejects them, drop them, as an operator would.
   if (has_extreme_settings() && !ValidateNodeOptions(options).ok()) {
     extreme_settings_.clear();
     options = options_;

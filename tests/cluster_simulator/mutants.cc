@@ -71,8 +71,8 @@ std::vector<Mutant> AllMutants() {
   const Focus truncations = transactional({HasLongTimeouts, {mend, cut, mend, cut, mend, cut, mend, cut, mend}});
   const Focus compactions = transactional({SingleCleansOften, {traffic, traffic, traffic, {kCrash}, {kStart}}});
   // Each row is a deliberate bug: its id, its wrong behavior, the properties that it violates, and a scenario that
-  // exposes it. In the descriptions, "eligible" means in the ELR (eligible leader replicas). A "witness" is a broker
-  // that reports another broker as unreachable. A "hole" is a range of offsets that the leader lost to disk damage.
+  // exposes it. ELR stands for eligible leader replicas. In the property "one-witness", a witness is a broker that
+  // reports another broker as unreachable.
   std::vector<Mutant> mutants = {
       {"B-11", "the last ISR member stays in the ISR after losing its disk", loses, new_disk},
       {"B-12", "a broker with a new directory id is assumed to have kept its data", loses, new_disk},

@@ -72,7 +72,7 @@ bool Find(const Mutant& mutant, const Search& search) {
   uint64_t runs = 0;
   uint64_t finds = 0;
   std::string property;
-  // `last` bounds the loop, because DrawFocusedPlan may reject every seed.
+  // A seed that DrawFocusedPlan rejects doesn't count as a run. `last` ends the loop even if every seed is rejected.
   const uint64_t last = search.first + search.limit * 1000;
   for (uint64_t seed = search.first; runs < search.limit && finds < search.finds && seed <= last; ++seed) {
     const std::optional<Plan> plan = search.focused ? DrawFocusedPlan(seed, mutant.focus) : DrawPlan(seed);

@@ -76,7 +76,8 @@ class Network {
   std::map<int, HostState> hosts_;
   std::map<std::pair<int, int>, Link> links_;
   std::map<std::string, Listener*> listeners_;
-  // A machine that loses power doesn't close its connections. So its transport stays registered until power returns.
+  // A machine that loses power doesn't close its connections. So this map keeps the machine's Raft transport
+  // registered, without a handler, until power returns.
   std::map<int, std::unique_ptr<PeerHandler>> silent_transports_;
   std::map<uint64_t, PendingCall> calls_;
   std::function<absl::Duration(wire::ApiKey)> delay_;

@@ -67,8 +67,8 @@ void ProducerClient::Send() {
     for (const auto& machine : cluster_->machines()) {
       for (const RecordId id : records_) machine->disk().Forget(id);
     }
-    // Sometimes send different records instead of retrying. A replica may wrongly keep the former leader's uncommitted
-    // batches. A retry would hide that bug, because it writes the same records at the same offsets.
+    // Sometimes send different records instead of retrying, to expose a replica that wrongly keeps the former leader's
+    // uncommitted batches. A retry would hide that bug, because it writes the same records at the same offsets.
     if (cluster_->scheduler().random().Below(3) == 0) {
       Abandon();
       return Produce();

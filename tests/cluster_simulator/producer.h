@@ -40,7 +40,7 @@ class ProducerClient {
   int32_t sequence_ = 0;
   int32_t leader_epoch_ = -1;  // the leader epoch of the last attempt
   int16_t last_error_ = 0;
-  uint64_t generation_ = 0;  // Abandon increments it, so that earlier responses and retries are ignored
+  uint64_t generation_ = 0;  // Abandon() increments it, so that the old batch's responses and retries are ignored
 };
 
 }  // namespace quorate::cluster_simulator

@@ -35,7 +35,7 @@ int64_t EndOfNewestRecord(const PartitionHistory& partition) {
 }  // namespace
 
 void CheckRepairs(Cluster& cluster, Workload& workload, absl::Duration limit) {
-  // The loop uses an index, because a new partition appends to clients() and would invalidate an iterator.
+  // The loop uses an index, because clients() grows when a partition is created, which would invalidate an iterator.
   for (size_t i = 0; i < workload.clients().size(); ++i) {  // NOLINT(modernize-loop-convert)
     Workload::Clients& clients = workload.clients()[i];
     const std::optional<int> replica = ReplicaToRepair(cluster, *clients.partition);

@@ -7,8 +7,8 @@
 namespace quorate::cluster_simulator {
 
 // For each partition with exactly one damaged replica, reads from that replica. The replica must eventually serve the
-// whole log. If it is the partition's only replica, it must serve just the undamaged records. Call this function only
-// while the cluster is idle and has no other faults.
+// whole log. A partition's only replica can't be repaired, so it needs to serve only the undamaged records. Call this
+// function only while the cluster is idle and has no other faults.
 void CheckRepairs(Cluster& cluster, Workload& workload, absl::Duration limit);
 
 }  // namespace quorate::cluster_simulator

@@ -220,8 +220,10 @@ class Simulation {
       Require("fails-over", timeout + kFailoverMargin, [this] { return PendingWrite(true); });
     }
     // Writes may have to wait for replica.lag.time.max.ms twice:
-    // 1. A follower hangs, and too few other replicas exist to report it. It stays in the ISR and blocks writes.
-    // 2. Just before the timeout would remove it from the ISR, it is elected leader. Writes then wait a second time.
+    // 1. A follower hangs, and too few other replicas exist to report it to the controller as unreachable. The follower
+    //    stays in the ISR and blocks writes.
+    // 2. Just before the timeout would remove that follower from the ISR, the controller elects it leader. Writes then
+    //    wait a second time.
     const absl::Duration limit = kRecoveryLimit + 2 * cluster_.plan().options.broker.replica_lag_time_max;
     Require("writable", limit, [this] { return PendingWrite(false); });
     // Give the broker time to notice a full disk. Then write to every partition, even where a write may fail.
@@ -289,7 +291,7 @@ class Simulation {
   }
 
   void ReadEverything() {
-    // Copy the pointers, because new partitions may add clients meanwhile.
+    // Copy the pointers, because the workload may add clients for new partitions while this function runs.
     std::vector<Workload::Clients*> readers;
     for (Workload::Clients& clients : workload_.clients()) readers.push_back(&clients);
     for (Workload::Clients* clients : readers) clients->consumer.Rewind();
@@ -393,9 +395,9 @@ class Simulation {
   Workload workload_;
   Events events_;
   Report& report_;
-  MetadataImagePtr image_before_fault_;  // the faulty node's metadata just before the lasting fault
-  // The id of the node that has the lasting fault, or that ReadEveryReplica shut down last. 0 means no node. Require()
-  // restarts halted nodes only while this field is 0.
+  MetadataImagePtr image_before_fault_;  // the faulty node's metadata just before its fault began
+  // The id of the node that CheckLastingFault keeps faulty, or that ReadEveryReplica shut down last. 0 means no node.
+  // Require() restarts halted nodes only while this field is 0.
   int faulty_node_ = 0;
 };
 

@@ -47,8 +47,8 @@ class TransactionLedger {
   int LeaderOf(NamedPartition partition);
 
   // Returns true once so many disks have lost data that a committed record may be gone. That normally takes two disks.
-  // One disk is enough in a single-broker cluster, or after a reassignment. Once data may be lost, Violate reports
-  // nothing.
+  // One disk is enough in a single-broker cluster, or after a reassignment. While this function returns true, Violate
+  // reports nothing.
   [[nodiscard]] bool MayHaveLostData() const;
   void Violate(const std::string& property, const std::string& detail);
 
@@ -57,7 +57,8 @@ class TransactionLedger {
   // UnstableOutput and PartialTransaction check the records that were read since the last Rewind. Each returns a
   // description of a problem, or "" if there is none.
   [[nodiscard]] std::string UnstableOutput() const;
-  // `committed_offset` is the offset of the loop's group after all its transactions have ended.
+  // `committed_offset` is the input offset that the loop's group has committed after all of the loop's transactions
+  // have ended.
   [[nodiscard]] std::string PartialTransaction(const std::string& loop, int64_t committed_offset) const;
 
  private:

@@ -251,7 +251,7 @@ class TransactionLoops::Process {
       }
       input_ += commits_ ? 1 : 0;
       step_ = commits_ ? Step::kBegin : Step::kConsume;
-      if (OneIn(3)) Poll();  // the next transaction races with this one's markers
+      if (OneIn(3)) Poll();  // the next transaction races with the markers of the transaction that just ended
     });
   }
 

@@ -97,7 +97,7 @@ TEST_CASE("An unusable SASL setting prevents startup, and no error shows a passw
   CHECK_FALSE(absl::StrContains(message, "hunter2"));
 }
 
-TEST_CASE("Validation rejects security settings for an unknown listener, and a SASL_SSL listener that has none") {
+TEST_CASE("Validation rejects a SASL_SSL listener without security settings, and settings for an unknown listener") {
   NodeOptions options = SingleNodeOptions("/data");
   options.security.listeners["plaintext"].sasl = SaslServerOptions{{SaslMechanism::kScramSha512}};
   CHECK(absl::StrContains(ValidateNodeOptions(options).message(), "isn't among the listeners"));

@@ -31,7 +31,7 @@ absl::StatusOr<NodeOptions> ParseTlsNode(const std::string& more, std::vector<st
   return ParseServerProperties(kTlsNode + more, "f", {}, warnings);
 }
 
-TEST_CASE("A listener can override single ssl keys and still inherit the other ssl keys") {
+TEST_CASE("A listener can override individual ssl keys and still inherit the other ssl keys") {
   std::vector<std::string> warnings;
   const auto options = ParseTlsNode(R"(ssl.client.auth=REQUIRED
 ssl.principal.mapping.rules=RULE:^CN=(.*?),.*$/$1/,DEFAULT
@@ -62,8 +62,8 @@ quorate.http.listener=https://:9644
   CHECK(options->security.http_tls.value().key_store_file == "/node.jks");
   for (const auto& [key, value] : options->properties) CHECK_THAT(value, !Contains("store-secret"));
 
-  // CLIENT is a SASL_SSL listener. SASL_SSL and HTTPS listeners ignore the unprefixed ssl.client.auth, and need the key
-  // with their own listener prefix.
+  // CLIENT is a SASL_SSL listener. SASL_SSL and HTTPS listeners ignore the unprefixed ssl.client.auth. They read only
+  // listener.name.NAME.ssl.client.auth.
   CHECK(options->security.Of("CLIENT").tls.value().client_auth == TlsClientAuth::kNone);
   CHECK(options->security.http_tls.value().client_auth == TlsClientAuth::kNone);
   CHECK(ParseTlsNode("listener.name.client.ssl.client.auth=required")->security.Of("CLIENT").tls.value().client_auth ==

@@ -54,8 +54,9 @@ TEST_CASE("healthy brokers aren't fenced just because one broker reports them as
   CHECK(cluster.log().size() == logged);
 }
 
-// One report is enough to fence a broker whose heartbeats have stopped. A report from the controller's own node is the
-// exception. Broker 3 is the reporter, and the controller runs either on node 3 or on a separate node 9.
+// Broker 3 reports broker 1 as dead. Once brokers 1 and 2 both miss their heartbeats, this single report is enough to
+// fence broker 1, unless the report comes from the controller's own node. The controller runs either on node 3 or on a
+// separate node 9.
 TEST_CASE("one report from outside the controller's node fences a broker whose heartbeats have stopped") {
   ControllerConfig config = TestConfig();
   config.self = NodeId(GENERATE(3, 9));
@@ -67,8 +68,8 @@ TEST_CASE("one report from outside the controller's node fences a broker whose h
   CHECK(Fences(cluster, Report(cluster, 3, 1)) == (config.self == NodeId(9)));
 }
 
-// Brokers 2 and 3 report that broker 1 is silent. Broker 1 isn't fenced, but another ISR member takes over as leader
-// where there is one. Broker 1 also leaves each ISR that is large enough without it.
+// Brokers 2 and 3 report that broker 1 is silent. Broker 1 isn't fenced, but it loses the leadership of each partition
+// that has another ISR member. Broker 1 also leaves each ISR that is large enough without it.
 TEST_CASE("a broker that two others can't reach loses its leaderships without being fenced") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
@@ -167,7 +168,8 @@ TEST_CASE("a broker that refuses all other brokers' connections and sends no hea
   CHECK(cluster.log().size() == logged);
 }
 
-TEST_CASE("a report doesn't fence a broker that sent a heartbeat or registered again after it was found dead") {
+TEST_CASE(
+    "a report doesn't fence a broker that has sent a heartbeat or registered again since the refused connection") {
   Cluster cluster;
   cluster.Start({1, 2});
   cluster.Pass(absl::Milliseconds(100));
@@ -211,7 +213,8 @@ TEST_CASE("once a report has proved false, further reports fence the broker only
 
 // 1. All three brokers lose power, and a new controller is elected. Broker 3 stays down.
 // 2. Brokers 1 and 2 restart. The controller refuses their registrations, because their old sessions are still open.
-// 3. Broker 1 reports broker 3 as dead, and retries its registration. The controller accepts it and fences broker 3.
+// 3. Broker 1 reports broker 3 as dead, and retries its registration. The controller registers broker 1 and fences
+//    broker 3.
 TEST_CASE("F-B06: after a power loss, restarted brokers needn't wait for a dead broker's session to expire") {
   Cluster cluster;
   cluster.Start({1, 2, 3});

@@ -95,7 +95,7 @@ void CreateMoved(Cluster& cluster) {
   REQUIRE(cluster.image()->LeaderCount(NodeId(1)) == 0);
 }
 
-TEST_CASE("An ElectLeaders request for all partitions is split into decisions of at most 500 records") {
+TEST_CASE("An ElectLeaders request for all partitions is split into batches of at most 500 metadata records") {
   Cluster cluster(Config(absl::InfiniteDuration()));
   cluster.Start({1, 2});
   CreateMoved(cluster);
@@ -114,7 +114,7 @@ TEST_CASE("Thousands of partitions return to their preferred leaders in batches,
   cluster.Start({1, 2});
   CreateMoved(cluster);
   cluster.Pass(absl::Seconds(60));
-  // Drop this decision without applying it, as if the metadata log had refused the append.
+  // Drop this tick's records without applying them, as if the metadata log had refused the append.
   REQUIRE(cluster.controller().Tick(cluster.ctx())->records.size() == 500);
   size_t moved = 0;
   while (cluster.controller().NextDeadline() <= cluster.now()) {

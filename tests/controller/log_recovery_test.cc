@@ -141,7 +141,7 @@ TEST_CASE("min.insync.replicas from the controller's properties file becomes the
   CHECK(c.At(plain).elr.empty());
 }
 
-TEST_CASE("if all brokers may have lost data, the replica with the best log is elected once all have reported") {
+TEST_CASE("if all brokers may have lost data, the most complete log wins once all brokers have reported") {
   ProofCluster c(GENERATE("1", "2", "3"));
   c.RestartAllWithoutProof();
   CHECK(absl::StrContains(c.Report(1, {3, 900, 900}), "logs of these brokers: 2,3"));
@@ -177,7 +177,7 @@ TEST_CASE("if all brokers may have lost data, the replica with the best log is e
   CHECK(now.lossy_leader_epoch == now.leader_epoch);
 }
 
-TEST_CASE("a longer log with a hole wins the election over a shorter intact log") {
+TEST_CASE("a longer log with a damaged range wins the election over a shorter intact log") {
   ProofCluster c(GENERATE("1", "2", "3"));
   c.RestartAllWithoutProof();
   c.Report(1, {});
@@ -186,7 +186,7 @@ TEST_CASE("a longer log with a hole wins the election over a shorter intact log"
   CHECK(c.At(c.id).leader == NodeId(2));
 }
 
-TEST_CASE("a sole replica that may have lost data leads again, and its new leader epoch is marked as lossy") {
+TEST_CASE("a sole replica that may have lost data leads again, and lossy_leader_epoch records that election") {
   ProofCluster c("1");
   const PartitionId sole = c.CreateOn("sole", {1});
   c.Stop({1});
@@ -216,7 +216,7 @@ TEST_CASE("an unclean election takes the best log that was reported") {
   CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
 }
 
-TEST_CASE("a replica in a failed directory loses leadership and ISR membership, and wins no unclean election") {
+TEST_CASE("a replica in a failed directory loses leadership and ISR membership, and can't win an unclean election") {
   ProofCluster c("2");
   const ReportLogsRequest offline{NodeId(1), c.Beat(1).epoch, {{c.id, c.At(c.id).leader_epoch, {}, true}}};
   REQUIRE(c.Take(c.controller().ReportLogs(offline, c.ctx())).ok());
@@ -256,7 +256,7 @@ TEST_CASE("the replica with the best log isn't elected while its directory is of
   }
 }
 
-TEST_CASE("a broker that may have lost data is removed from many ELRs a few records at a time") {
+TEST_CASE("the controller removes a broker that may have lost data from many ELRs in small batches of records") {
   ControllerConfig config = TestConfig();
   config.slice_records = 4;
   ProofCluster c("2", config, 20);

@@ -39,7 +39,7 @@ TEST_CASE("each new partition has a leader, and as many replicas as the existing
   CHECK(cluster.At({id, 6}).leader == NodeId(2));
 }
 
-TEST_CASE("the coordinators' topics keep their partition counts") {
+TEST_CASE("partitions can't be added to __consumer_offsets or __transaction_state") {
   const std::string name = GENERATE(as<std::string>{}, "__consumer_offsets", "__transaction_state");
   Cluster cluster;
   cluster.Start({1});

@@ -62,7 +62,7 @@ struct Large {
   }
 };
 
-TEST_CASE("a dead broker is fenced at once, and its partitions get new leaders before any other change") {
+TEST_CASE("a dead broker is fenced at once, and loses its leaderships before it leaves the other ISRs") {
   Large large;
   const int led = static_cast<int>(large.image().LeaderCount(NodeId(1)));
   large.Die(1);
@@ -114,8 +114,8 @@ TEST_CASE("if a broker returns during its fencing, the partitions that it led st
   }
   CHECK(large.image().LeaderCount(NodeId(1)) == 0);
   large.cluster.PartitionSweeper();
-  // The partitions that broker 1 led are now in leader epoch 1. Its other partitions stay in leader epoch 0, because
-  // broker 1 has returned with every acknowledged record.
+  // Broker 1 has returned with every acknowledged record. Even so, the partitions that it led have new leaders, and are
+  // in leader epoch 1. Its other partitions keep their leaders, so they stay in leader epoch 0.
   large.CheckEach([](const PartitionInfo& p) { return p.leader_epoch == (p.replicas[0] == NodeId(1) ? 1 : 0); });
 }
 
@@ -130,7 +130,8 @@ TEST_CASE("F-B03: a broker that lost its disk leaves all ISRs before it is regis
   // Broker 1 is in no ISR, so it can register at once.
   REQUIRE(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(1, false), large.cluster.ctx())).ok());
 
-  // In this cluster all three brokers die together, so all stay in the ISRs. Broker 1 must wait to register.
+  // In this cluster all three brokers die together, so all stay in the ISRs. Broker 1 has lost its disk, so it can't
+  // register until the controller has removed it from every ISR.
   Large together;
   together.cluster.Pass(absl::Seconds(10));
   REQUIRE(together.cluster.Take(together.cluster.controller().Tick(together.cluster.ctx())).ok());

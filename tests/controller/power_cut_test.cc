@@ -33,7 +33,7 @@ TEST_CASE("F-B06: after a power loss the ISR keeps all its members, and a return
   cluster.Start({1, 2, 3});
   const PartitionId p = cluster.CreateOn("t", {3, 1, 2});
   const int32_t before = cluster.At(p).leader_epoch;
-  cluster.Elect();  // power returns, and a new controller gives each broker a full session
+  cluster.Elect();  // power returns, and a new controller restarts each broker's session timeout
   cluster.Pass(absl::Seconds(10));
   CHECK(TickOnce(cluster) == Nodes({1, 2, 3}));
   CHECK(cluster.At(p).isr == Nodes({3, 1, 2}));

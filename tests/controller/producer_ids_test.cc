@@ -27,7 +27,7 @@ TEST_CASE("producer id blocks are consecutive across brokers and controller fail
   CHECK(cluster.image()->NextProducerId() == 3000);
 }
 
-TEST_CASE("a block that isn't committed yet isn't offered again") {
+TEST_CASE("a request gets the next block even while the previous block is uncommitted") {
   Cluster cluster;
   cluster.Start({1, 2});
   auto first = cluster.controller().AllocateProducerIds(RequestOf(cluster, 1), cluster.ctx());

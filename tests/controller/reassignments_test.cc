@@ -78,7 +78,7 @@ TEST_CASE("a reassignment keeps an in-sync replica until its replacement is in s
   CHECK(c.now_is().replicas == Nodes({2, 3}));
 }
 
-TEST_CASE("a reassignment replaces a fenced broker even if another replica's broker is unregistered") {
+TEST_CASE("a reassignment can replace a fenced broker while it keeps a replica on an unregistered broker") {
   Reassigning c({1, 2, 3});
   c.Fence(2);
   REQUIRE(c.Take(c.controller().UnregisterBroker({NodeId(3)}, c.ctx())).ok());

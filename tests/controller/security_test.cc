@@ -74,7 +74,7 @@ TEST_CASE("Q28: each ACL of a request is validated separately, and creating an A
   CHECK(cluster.log().size() == before + 2);
 }
 
-TEST_CASE("each filter reports the ACLs that it selects, and each ACL is deleted once") {
+TEST_CASE("DeleteAcls reports the matching ACLs for each filter, and deletes each ACL once") {
   Cluster cluster;
   AddAcls(cluster, {ReadAcl("orders"), ReadAcl("ord", AclPatternType::kPrefixed), ReadAcl("*"), ReadAcl("other")});
   const DeleteAclsRequest request{{{.resource_name = "orders", .pattern_type = AclPatternType::kMatch},

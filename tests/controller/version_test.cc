@@ -22,7 +22,7 @@ RaiseVersionResponse Raise(Controller& controller, Cluster& cluster, const Raise
   return decision->response;
 }
 
-TEST_CASE("quorate.version rises when all brokers and the whole quorum know the next level") {
+TEST_CASE("quorate.version rises when all brokers and all quorum members support the next level") {
   Cluster cluster = OldCluster();
   cluster.Start({1, 2});
   BrokerRegistrationRequest old = Registration(3, 1);

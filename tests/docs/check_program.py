@@ -64,7 +64,7 @@ def check_apis(program: str) -> Iterator[str]:
     yield from differences("APIs of a controller", {int(key): versions for key, _, versions, mark in table if mark},
                            controller)
     keys = dict(re.findall(r"\bk(\w+) = (\d+),", read(ROOT / "lib/wire/api.h")))
-    yield from (f"the manual says that API key {key} is {name}, but lib/wire/api.h doesn't"
+    yield from (f"the manual says that API key {key} is {name}, but lib/wire/api.h disagrees"
                 for key, name, *_ in table if keys.get(name) != key)
 
 

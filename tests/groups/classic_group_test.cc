@@ -1,4 +1,5 @@
-// Tests groups on the classic protocol (JoinGroup and SyncGroup) against the rules K-C1 to K-C37.
+// Tests groups on the classic protocol (JoinGroup and SyncGroup) against the rules K-C1 to K-C37 in
+// docs/internals/rules.md.
 #include "groups/coordinator_fixture.h"
 #include "groups/member.h"
 #include "wire/errors.h"

@@ -62,7 +62,7 @@ class OneGroup {
     }
     Set(end);
   }
-  // Simulates another broker that takes over and loads the compacted log.
+  // Simulates a coordinator failover: the new coordinator rebuilds the group from the compacted log.
   void Restart() {
     group_ = std::make_unique<ConsumerGroup>("g");
     std::map<std::string, size_t> last;

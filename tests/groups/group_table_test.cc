@@ -37,7 +37,7 @@ int16_t CommitAlone(Desk* desk, const std::string& group, int32_t partition) {
   return desk->Ask<wire::OffsetCommitResponse>(std::move(request), 8).topics.at(0).partitions.at(0).error_code;
 }
 
-TEST_CASE("a full coordinator refuses new groups and offsets, but still updates existing offsets", "[groups]") {
+TEST_CASE("a coordinator at its limits refuses new groups and offsets, but updates existing offsets", "[groups]") {
   Options options;
   options.total_groups_max = 2;
   options.total_offsets_max = 3;
@@ -88,7 +88,7 @@ TEST_CASE("a coordinator at its member limit lets a static member rejoin, but re
   }
 }
 
-TEST_CASE("a consumer group without offsets lives as long as its members", "[groups]") {
+TEST_CASE("a consumer group without offsets expires only after it has lost its members", "[groups]") {
   Desk desk;
   int32_t epoch = Beat(&desk, "a", 0);
   for (int i = 0; i < 60; ++i) {

@@ -116,7 +116,7 @@ TEST_CASE("a classic consumer joins a group on the consumer protocol (KIP-848)")
   CHECK(a.Beat() == "reads 0 1 2 3");
 }
 
-TEST_CASE("a classic member that doesn't follow the rebalance is removed") {
+TEST_CASE("a classic member is removed if it doesn't rejoin or sync within its rebalance timeout") {
   Desk desk;
   NewMember a(&desk, "A");
   Member x(&desk);  // its rebalance timeout is 5 s
@@ -196,7 +196,7 @@ TEST_CASE("converting a classic group during a rebalance makes its members rejoi
   CHECK(x.Heartbeat() == wire::kRebalanceInProgress);
 }
 
-TEST_CASE("a classic group of another protocol type isn't converted") {
+TEST_CASE("a classic group of Kafka Connect workers isn't converted to the consumer protocol") {
   Desk desk(AtOnce());
   Member worker(&desk, {.type = "connect"});
   worker.Join();

@@ -69,7 +69,7 @@ void ModelConsumer::Obey() {
   for (const PartitionId& id : *told_) stage_->totals.moves += reads_.contains(id) ? 0 : 1;
   const int64_t before = stage_->totals.revocations;
   for (const PartitionId& id : reads_) stage_->totals.revocations += told_->contains(id) ? 0 : 1;
-  // The classic protocol can report a revocation only by rejoining.
+  // A classic consumer can report revoked partitions only by rejoining the group.
   next_ = stage_->totals.revocations > before ? Next::kJoin : Next::kBeat;
   reads_ = *std::move(told_);
   told_.reset();

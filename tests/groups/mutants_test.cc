@@ -22,7 +22,7 @@ uint64_t FindBreak(uint64_t seeds) {
   return 0;
 }
 
-TEST_CASE("the random runs of groups find seeded bugs", "[groups]") {
+TEST_CASE("the random group simulations detect deliberately inserted bugs", "[groups]") {
   const std::vector<std::pair<const char*, const char*>> mutants = {
       {"G-01", "SyncGroup returns an assignment before it is persisted"},
       {"G-02", "an offset commit is acknowledged before it is persisted"},

@@ -20,8 +20,8 @@ Answered Probe(Coordinator* coordinator, Now now, Asked request, int16_t version
   return std::get<Answered>(effects.responses.at(0).response);
 }
 
-// Returns, as text, the state that a new coordinator must recover from the log: the offsets, and the members too if
-// `members` is set.
+// Describes the state that a new coordinator must recover from the log. The text lists the committed offsets. If
+// `members` is true, it also lists the group's members.
 std::string Known(Coordinator* coordinator, Now now, bool members) {
   std::string text;
   for (const char* group : {"g", "simple"}) {

@@ -17,8 +17,8 @@ class WorldReferee {
   explicit WorldReferee(Stage& stage) : stage_(stage) {}
 
   void Complain(std::string what);
-  // Checks one response. `floor` holds each partition's highest acknowledged commit from before `request` arrived. An
-  // OffsetFetch response must not return a lower offset.
+  // Checks one response. For each partition, `floor` holds the highest offset whose commit was acknowledged before
+  // `request` arrived. An OffsetFetch response must not return a lower offset.
   void CheckAnswer(const Request& request, const OffsetByPartition& floor, const Response& response);
   void LookAtLog(const std::vector<Record>& records);
   void CompareWithLog(Coordinator* coordinator, const std::vector<Record>& whole);

@@ -70,7 +70,7 @@ check_example() {
 }
 
 case ${1:-} in
-  --image-install)  # the second stage of the Dockerfile, before anything else is installed
+  --image-install)  # runs the Dockerfile's second stage, before anything else is installed
     cp /check/quorate_*.deb /tmp/
     # The package has many links to one program, and its Installed-Size (in KiB) must not count each link as a copy.
     # Check that Installed-Size is less than twice the size of the uncompressed package.

@@ -1,5 +1,5 @@
-# Checks that the program can be installed without the libraries. If the libraries are missing, find_package must report
-# that they weren't built.
+# Checks that the quorate executable can be installed without the libraries. If the libraries are missing, find_package
+# must report that they weren't built.
 file(REMOVE_RECURSE ${PREFIX}.program)
 execute_process(COMMAND ${CMAKE_COMMAND} --install ${BUILD} --prefix ${PREFIX}.program --component program OUTPUT_QUIET
   ERROR_VARIABLE error RESULT_VARIABLE result)

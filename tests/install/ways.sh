@@ -13,7 +13,8 @@
 #   conda          with conda-forge's compiler and libraries; needs micromamba
 #   aarch64        cross-compiled; needs g++-aarch64-linux-gnu and qemu-user; also runs the base, raft and storage tests
 #
-# Builds are unoptimised: `quorum` takes about 1 CPU minute and `node` about 5. Set QUORATE_WAYS_DIR to reuse them.
+# Builds are unoptimised: `quorum` takes about 1 CPU minute and `node` about 5. Set QUORATE_WAYS_DIR to a
+# directory to keep the builds between runs.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 ways=${1:-} linked=${2:-quorum}
@@ -113,7 +114,7 @@ cp -u "$root/tests/install/outside/CMakeLists.txt" "$root/tests/install/$linked/
 step "configuring the application" cmake -S "$work/application" -B "$work/build" "${common[@]}" "-DLINKED=$linked"
 step "building the application" cmake --build "$work/build" -- -k 0
 if grep -E '"command".* -(O|g|W|DNDEBUG|fPIC|fno-)' "$work/build/compile_commands.json"; then
-  fail "quorate added flags to the application's own command"
+  fail "quorate added flags to the application's compile command"
 fi
 if find "$work/build" -name 'libquorate_testing*' | grep .; then fail "libquorate_testing was built needlessly"; fi
 needed=$(readelf -d "$work/build/outside")

@@ -109,9 +109,9 @@ TEST_CASE("A full journal frees space without waiting for another append", "[jou
   }
 }
 
-// 600 partitions with one batch each. The constructor returns a few seconds after the batches' age has triggered the
-// write-back. The write-back creates each partition's directory, so `directories` shows its progress. Creating a
-// directory takes 1 ms.
+// 600 partitions with one batch each. The write-back starts once the batches are old enough, and the constructor
+// returns a few seconds later. The write-back creates each partition's directory, so `directories` shows its progress.
+// Creating a directory takes 1 ms.
 struct QuietPartitions {
   static constexpr size_t kCount = 600;
 
@@ -146,7 +146,7 @@ TEST_CASE("Write-back to segments takes pauses while it isn't urgent", "[journal
   CHECK(quiet.directories.size() < QuietPartitions::kCount / 4);
   SECTION("every partition is written back eventually") { machine.RunFor(absl::Seconds(30)); }
   SECTION("a shutdown skips the pauses") { machine.Settle(); }
-  SECTION("a journal that is filling up skips the pauses") {
+  SECTION("the pauses are skipped when the journal fills up") {
     for (int offset = 1; offset <= 9; ++offset) {
       REQUIRE(machine.Append(Key(0), MakeBatch(offset, 1, 1, 512u << 10)) == absl::OkStatus());
     }

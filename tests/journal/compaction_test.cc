@@ -98,8 +98,7 @@ class Compacted {
   int64_t end = 0;
 };
 
-TEST_CASE("The background scrubber reports no damage when compaction replaces the segments that it checks",
-          "[journal]") {
+TEST_CASE("The background scrubber reports no damage when compaction replaces segments during the check", "[journal]") {
   Compacted log;
   int reports = 0;
   log.machine.options.on_damage = [&](PartitionKey /*key*/) { ++reports; };
@@ -154,7 +153,7 @@ TEST_CASE("Compaction loses no records when it merges segments that rolled becau
   CHECK(TableOf(left).size() == kBatches);
 }
 
-TEST_CASE("A table read from the log is the same after any number of compactions", "[journal]") {
+TEST_CASE("Replaying the log gives the same key-value table after any number of compactions", "[journal]") {
   Xoshiro random(5);
   Compacted log;
   std::map<int64_t, Record> written;

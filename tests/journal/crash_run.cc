@@ -126,7 +126,7 @@ void CrashRun::LiveWithCorruption() {
   Check();
   Live();
   // Recovery can mistake a flipped bit in the journal's last entry for a torn write. Wait until the journal writes one
-  // more entry, so that a flipped bit in any write made so far counts as corruption.
+  // more entry, so that recovery treats a flipped bit in any earlier entry as corruption.
   executor_.RunFor(absl::Seconds(3));
   const size_t proven = answered_;
   for (uint64_t i = Below(10); i > 0; --i) Act();
@@ -366,7 +366,7 @@ absl::StatusOr<std::string> CrashRun::ReadAll(const PartitionKey& key, int64_t f
   const size_t step = 500 + Below(8000);
   while (true) {
     std::optional<std::vector<BufferSlice>> tail;
-    // Batches that aren't durable yet can be read only from the tail cache.
+    // Batches that aren't durable yet can be read only from the journal's in-memory cache of recent batches.
     if (options_.flush == FlushMode::kNone || Below(2) == 0) tail = journal_->ReadTail(key, Offset(from), step);
     if (!tail.has_value()) {
       std::optional<absl::StatusOr<std::vector<BufferSlice>>> answer;

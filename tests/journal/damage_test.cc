@@ -71,8 +71,8 @@ TEST_CASE("A corrupt batch in the journal is detected at startup", "[journal]") 
   REQUIRE(machine.Start() == absl::OkStatus());
   CheckOnlyThird(&machine, log, place);
   CHECK(machine.Open(Key(1)).value().damage.empty());
-  // The journal withholds the stored broker epoch only if it can't tell which records it may have lost. Here it knows
-  // that the damage is at offset 2.
+  // LastBrokerEpoch returns nullopt only if the journal can't tell which records it may have lost. Here the journal
+  // knows that the damage is at offset 2, so it returns the stored epoch.
   CHECK(machine.journal->LastBrokerEpoch() == 7);
   // The journal copies the corrupt batch unchanged into a segment, and reads of it still fail.
   machine.Settle();
@@ -115,7 +115,7 @@ TEST_CASE("A batch in a segment isn't served if any byte of its header is corrup
     CHECK(ReasonOf(corrupt) == Reason::kCorruption);
     CHECK(absl::StrContains(corrupt.message(), place.path));
     CHECK(Join(machine.Read(Key(0), 0, 1 << 20).value()) == log.batches[0] + log.batches[1]);
-    // The later batches are checked only if the length (bytes 8 to 11) and the magic (byte 16) are intact.
+    // Expect to read the later batches only if this batch's length (bytes 8 to 11) and magic (byte 16) are intact.
     const bool length_is_right = byte < 8 || byte >= 12;
     if (length_is_right && byte != 16) CHECK(machine.ReadAll(Key(0), 3).value() == log.batches[3] + log.batches[4]);
     machine.Stop();
@@ -287,7 +287,7 @@ TEST_CASE("A missing journal is never replaced by an empty journal", "[journal]"
   CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
 }
 
-TEST_CASE("The error for missing journal files names no byte position", "[journal]") {
+TEST_CASE("If journal files are missing, the error message has no byte position", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -307,7 +307,7 @@ TEST_CASE("The error for missing journal files names no byte position", "[journa
   CHECK_THAT(std::string(refusal.message()), !Catch::Matchers::Contains("at byte"));
 }
 
-TEST_CASE("The error for an unknown partition names the partition's number", "[journal]") {
+TEST_CASE("If a partition is unknown, the error message includes the partition's number", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   const PartitionKey key = Key(7);
@@ -370,7 +370,7 @@ TEST_CASE("Startup detects that the newest journal file was removed or truncated
   }
 }
 
-TEST_CASE("A journal starts with one corrupt catalog, but not with two", "[journal]") {
+TEST_CASE("The journal can start if one catalog is corrupt, but not if two are", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());

@@ -208,22 +208,22 @@ TEST_CASE("A temporary read error isn't recorded as damage", "[journal]") {
   CHECK(log.reports == 0);
 }
 
-TEST_CASE("Appends go on when segments are removed or shortened", "[journal]") {
+TEST_CASE("Appends continue after a partition's files are removed or shortened on disk", "[journal]") {
   SettledLog log;
   REQUIRE(log.machine.Truncate(Key(0), 25).value() == Offset(25));
   REQUIRE(log.machine.Append(Key(0), SettledLog::Batch(25)) == absl::OkStatus());
   log.machine.Settle();
   const bool restarts = GENERATE(false, true);
   Ranges expected;
-  SECTION("the last segment") {
+  SECTION("the last segment is removed") {
     REQUIRE(log.machine.files.Remove(JoinPath(SettledLog::kFolder, OffsetFileName(Offset(25), kLogSuffix))).ok());
     expected = OneRange(25, 26);
   }
-  SECTION("the end of the last segment") {
+  SECTION("the last segment is shortened") {
     log.machine.files.SetContents(JoinPath(SettledLog::kFolder, OffsetFileName(Offset(25), kLogSuffix)), "x");
     expected = OneRange(25, 26);
   }
-  SECTION("the directory") {
+  SECTION("the partition's directory is removed") {
     log.RemoveFolder();
     expected = OneRange(0, 26);
   }

@@ -204,7 +204,7 @@ TEST_CASE("With FlushMode::kNone, recovery doesn't mistake a removed partition's
   CHECK(log.machine.journal->Partitions().empty());
 }
 
-TEST_CASE("With FlushMode::kNone, one partition's missing segment costs other partitions no records", "[journal]") {
+TEST_CASE("With FlushMode::kNone, a missing segment causes no record loss in other partitions", "[journal]") {
   BusyLog log(FlushMode::kNone);
   log.Start();
   REQUIRE(log.machine.Create(Key(1)) == absl::OkStatus());

@@ -26,7 +26,7 @@ inline constexpr char kPath[] = "/data";
 
 inline PartitionKey Key(int32_t partition, uint64_t topic = 1000) { return PartitionKey{Uuid(1, topic), partition}; }
 
-// Builds a batch with the base offset `base` and `records` records. Each value has `bytes` bytes.
+// Builds a batch that starts at offset `base`. `records` is the record count, and `bytes` is the size of each value.
 inline std::string MakeBatch(int64_t base, int32_t epoch, int records, size_t bytes,
                              int64_t timestamp = 1'600'000'000'000) {
   wire::BatchBuilder::Options options;

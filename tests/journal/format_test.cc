@@ -1,6 +1,6 @@
-// Pins the on-disk formats that docs/internals/formats/journal.md and catalog.md describe (F-P12). A failure here means
-// that data from a released version can no longer be read. If you change a format, raise its version number and keep
-// the code that reads the old format.
+// Pins the on-disk formats that docs/internals/formats/journal.md and catalog.md describe. A failure here means that
+// data from a released version can no longer be read. If you change a format, raise its version number and keep the
+// code that reads the old format. See also rule F-P12 in docs/internals/rules.md.
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_replace.h"
 #include "base/crc32c.h"

@@ -117,7 +117,7 @@ TEST_CASE("Imported producers get ids that this cluster never hands out", "[jour
   CHECK(machine.ReadAll(Key(0), 0).value() == marker_of((int64_t{1} << 48) + 7));
 }
 
-TEST_CASE("Records that Kafka's clients deleted stay deleted", "[journal]") {
+TEST_CASE("An import doesn't restore records below Kafka's log start offset", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -154,7 +154,7 @@ TEST_CASE("An import refuses an invalid Kafka log, and names the file and the by
   WriteTheirs(&machine.files);
   REQUIRE(problem().empty());
   const std::string good = MakeBatch(100, 4, 10, 50);
-  SECTION("a torn end") {
+  SECTION("an incomplete last batch") {
     WriteFile(&machine.files, first, good + MakeBatch(110, 4, 1, 50).substr(0, 90));
     CHECK(absl::StrContains(problem(), absl::StrCat(first, " is damaged at byte ", good.size())));
   }
@@ -163,11 +163,11 @@ TEST_CASE("An import refuses an invalid Kafka log, and names the file and the by
     CHECK(
         absl::StrContains(problem(), absl::StrCat(first, " is damaged at byte ", good.size(), ": a batch's checksum")));
   }
-  SECTION("offsets that go back") {
+  SECTION("decreasing offsets") {
     WriteFile(&machine.files, first, good + MakeBatch(105, 4, 1, 50));
     CHECK(absl::StrContains(problem(), "a batch's offset is wrong"));
   }
-  SECTION("epochs that go back") {
+  SECTION("decreasing leader epochs") {
     WriteFile(&machine.files, first, good + MakeBatch(110, 3, 1, 50));
     CHECK(absl::StrContains(problem(), "a batch of leader epoch 3 lies behind one of epoch 4"));
   }

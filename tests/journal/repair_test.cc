@@ -55,7 +55,7 @@ struct RepairedLog {
   std::vector<std::string> batches;
 };
 
-TEST_CASE("A repair fills one damaged range and keeps the others", "[journal]") {
+TEST_CASE("A repair fills one damaged range, and the other ranges stay marked as damaged", "[journal]") {
   RepairedLog log;
   for (const size_t batch : {1u, 3u, 5u, 9u}) log.Damage(batch);
   CHECK(log.Repair(0, 2) == -1);

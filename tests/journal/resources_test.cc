@@ -283,7 +283,7 @@ TEST_CASE("If no inode is free for a new journal file, appends are refused until
   machine.Stop();
 }
 
-TEST_CASE("While the journal waits for a free inode, a partition without pending changes opens", "[journal]") {
+TEST_CASE("A partition with no pending changes can be opened while the journal waits for a free inode", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   for (int p = 0; p < 2; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());

@@ -9,7 +9,7 @@
 namespace quorate::journal {
 namespace {
 
-TEST_CASE("Startup opens no partition's files, even after a crash", "[journal]") {
+TEST_CASE("Startup doesn't open the files of any partition, even after a crash", "[journal]") {
   Machine machine;
   machine.options.segment_bytes = 4u << 20;
   machine.options.journal_bytes = 32u << 20;
@@ -44,7 +44,7 @@ struct RecoveredBatches {
     machine.options.waits_for_segment_limits = true;
     REQUIRE(machine.Start() == absl::OkStatus());
     REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
-    // Creating the partition's directory fails, so the batches stay in the journal.
+    // Make every call on the partition's directory fail, so that the batches stay in the journal.
     machine.files.SetHook([](const testing::FileCallInfo& call) {
       return absl::StrContains(call.path, "/orders-") ? ErrnoError("call", call.path, ENOMEM) : absl::OkStatus();
     });

@@ -15,7 +15,7 @@ Offset Seek(Machine* machine, int64_t from, int64_t timestamp) {
 
 TEST_CASE("A search by timestamp finds the right part of the log, and then uses that part's time index", "[journal]") {
   Machine machine;
-  machine.options.journal_bytes = 16u << 20;  // large enough that no batch moves into a segment early
+  machine.options.journal_bytes = 16u << 20;  // so that all batches stay in the journal until Settle
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
   machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 100'000, .index_interval_bytes = 4096});

@@ -139,7 +139,7 @@ TEST_CASE("OffsetFetch serves one group or several, depending on its version", "
   CHECK(f.coordinators.callers.size() == 3);
 }
 
-TEST_CASE("ListGroups returns the groups of all local partitions, or an error", "[kafka]") {
+TEST_CASE("ListGroups returns the groups of all coordinators on this broker, or an error", "[kafka]") {
   GroupsFixture f;
   f.CreateTopic();
   f.coordinators.led = {3, 4, 11};

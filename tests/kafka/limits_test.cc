@@ -221,7 +221,7 @@ TEST_CASE("A per-listener max.connections limits that listener's clients, but no
   }
 }
 
-TEST_CASE("Followers and peers can connect even when clients have used up max.connections", "[kafka]") {
+TEST_CASE("Followers and gRPC peers can connect even when clients have used up max.connections", "[kafka]") {
   Keeper keeper;
   ServerOptions options = WithSecondBroker();
   options.connections_max = options.connections_per_address_max = 2;
@@ -259,7 +259,7 @@ TEST_CASE("Followers and peers can connect even when clients have used up max.co
 TEST_CASE("A connection that sends nothing is subject only to the idle timeout", "[kafka]") {
   Keeper keeper;
   ServerOptions options;
-  SECTION("it outlasts the handshake timeout") {
+  SECTION("the connection stays open after the handshake timeout") {
     TestPort port(keeper.Table(), options);
     const auto loop = port.Open("OTHER", kBrokerListeners, 0, absl::Milliseconds(200));
     TestClient silent(loop->port());
@@ -268,7 +268,7 @@ TEST_CASE("A connection that sends nothing is subject only to the idle timeout",
     CHECK(halting.IsClosed());
     silent.Ask<MetadataResponse>(MetadataRequest(), 9);
   }
-  SECTION("it is closed at the idle timeout") {
+  SECTION("the connection is closed at the idle timeout") {
     options.idle_max = absl::Milliseconds(50);
     TestPort port(keeper.Table(), options);
     const auto loop = port.Open("OTHER", kBrokerListeners, 0, absl::Hours(1));
@@ -276,7 +276,7 @@ TEST_CASE("A connection that sends nothing is subject only to the idle timeout",
   }
 }
 
-TEST_CASE("Consumers that stop reading are evicted, and others are served", "[kafka]") {
+TEST_CASE("The server disconnects consumers that stop reading, and keeps serving other clients", "[kafka]") {
   constexpr uint64_t kResponseBytes = 32U << 20;  // far larger than a socket's buffer
   const auto records = std::make_shared<const std::string>(kResponseBytes, 'x');
   ApiTable table;

@@ -106,7 +106,7 @@ TEST_CASE("Nothing is served before the login, or after a failed login", "[kafka
     const wire::SaslAuthenticateRequest request{PlainToken("alice", "a-secret")};
     CHECK(client.Ask<wire::SaslAuthenticateResponse>(request, 2).error_code == wire::kIllegalSaslState);
   }
-  SECTION("another mechanism") {
+  SECTION("a mechanism that the listener doesn't offer") {
     const wire::SaslHandshakeResponse response = Handshake(client, "GSSAPI");
     CHECK(response.error_code == wire::kUnsupportedSaslMechanism);
     CHECK(response.mechanisms == std::vector<std::string>{"PLAIN"});
@@ -120,7 +120,7 @@ TEST_CASE("Nothing is served before the login, or after a failed login", "[kafka
     client.Receive<wire::SaslHandshakeResponse>(1, 1);
     CHECK(client.Receive<wire::SaslAuthenticateResponse>(2, 2).error_code == wire::kSaslAuthenticationFailed);
   }
-  SECTION("endless ApiVersions") {
+  SECTION("too many ApiVersions requests before the login") {
     for (int i = 0; i < 4; ++i) client.Ask<wire::ApiVersionsResponse>(wire::ApiVersionsRequest(), 0);
     client.Send(wire::ApiVersionsRequest(), 0, 1);
   }

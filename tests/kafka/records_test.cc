@@ -91,7 +91,7 @@ TEST_CASE("acks=0 gets no response, and an error closes the connection (K-P1)", 
   CHECK(closed.exchange->closed.has_value());
 }
 
-TEST_CASE("the other record APIs are passed on to the replicas", "[kafka]") {
+TEST_CASE("the handlers pass Fetch and the other non-Produce record requests to the replicas", "[kafka]") {
   EchoingReplicas replicas;
   Backend backend;
   backend.replicas = &replicas;

@@ -228,7 +228,7 @@ TEST_CASE("A leader's death is detected, and the client reconnects when the lead
   CHECK(back.Wait().ok());
 }
 
-// Watch(broker, after) connects once `after` has passed, and keeps the connection open to notice the broker's death.
+// Watch(broker, delay) connects after the delay, and keeps the connection open to notice the broker's death.
 TEST_CASE("Watch detects a broker's death while no request is in flight, and tries to reconnect", "[kafka]") {
   auto leader = std::make_unique<Leader>();
   const uint16_t port = leader->server.port();
@@ -259,7 +259,7 @@ TEST_CASE("A dying broker that still accepts connections is reported gone once i
   AnswerHeard<wire::FetchResponse> answered;
   follower.client->Fetch(kLeader, Fetch(1), absl::Seconds(20), answered.Done());
   REQUIRE(answered.Wait().ok());
-  leader.server.server->Stop(absl::ZeroDuration());  // its port stays open
+  leader.server.server->Stop(absl::ZeroDuration());  // the leader's listening port stays open
   REQUIRE(WaitUntil([&] { return follower.lookups > 8; }, absl::Seconds(10)));
   CHECK(follower.gone == 0);
   leader.server.loop->Stop();

@@ -276,7 +276,7 @@ TEST_CASE("K-P1: the server sends no response to acks=0, and closes the connecti
   CHECK(client.IsClosed());
 }
 
-TEST_CASE("After a request has closed the connection, later pipelined requests get no response", "[kafka]") {
+TEST_CASE("After a handler has closed the connection, later pipelined requests get no response", "[kafka]") {
   Parked parked;
   TestPort port(parked.Table());
   TestClient client(port.port());
@@ -327,7 +327,7 @@ TEST_CASE("A client that half-closes its connection still gets its responses", "
   CHECK(client.IsClosed());
 }
 
-TEST_CASE("A closed client's connection is released even if its request never completes", "[kafka]") {
+TEST_CASE("The server releases a disconnected client's connection even if its request never completes", "[kafka]") {
   Parked parked;
   TestPort port(parked.Table());
   auto client = std::make_unique<TestClient>(port.port());
@@ -391,7 +391,7 @@ TEST_CASE("A starting broker serves no connection before Open, so that no client
   }
 }
 
-TEST_CASE("Hundreds of connections at once", "[kafka]") {
+TEST_CASE("The server serves hundreds of connections at once", "[kafka]") {
   Parked parked;
   TestPort port(parked.Table());
   std::vector<std::unique_ptr<TestClient>> clients;

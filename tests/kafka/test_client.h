@@ -54,7 +54,7 @@ class TestClient {
     Write(Encode(request, version, correlation_id));
   }
 
-  // Ends the client's input to the server. The client can still read.
+  // Closes the sending side of the connection. The client can still read.
   void HalfClose() const { ::shutdown(fd_, SHUT_WR); }
 
   [[nodiscard]] bool IsSilentFor(absl::Duration time) const {

@@ -83,7 +83,7 @@ TEST_CASE("images share unchanged tables, and a delta reports ACL and quota chan
   CHECK(third->state().acls().table()->Contains(kReadOrders));
 }
 
-TEST_CASE("a digest tells nothing about a credential's keys") {
+TEST_CASE("the metadata digest doesn't depend on a SCRAM credential's keys") {
   const MetadataDigest digest = ApplySecurity(MetadataImage::Empty(), {UserWithKeys('a')}).image->digest();
   CHECK_FALSE(digest == MetadataImage::Empty()->digest());
   CHECK(digest == ApplySecurity(MetadataImage::Empty(), {UserWithKeys('b')}).image->digest());

@@ -73,7 +73,7 @@ class Hunk:
 def rank(hunk: Hunk, source: Sequence[str]) -> list[tuple[int, int]]:
     """Returns the two best places for a hunk, each as (index of the first line, number of matching context lines).
 
-    At such a place, the source must contain the hunk's '-' lines exactly. The context lines may differ.
+    A place qualifies if the source has the hunk's '-' lines there, unchanged. The context lines may differ.
     """
     old = hunk.old()
     before, behind = hunk.margins()
@@ -230,7 +230,7 @@ class Series:
             yield f"tests/mutants/{bug}.patch has no switch"
 
     def refresh(self) -> list[str]:
-        """Regenerates the patches from the current sources. Returns a message for each one that needs a manual edit."""
+        """Regenerates the patches from the current sources. Returns a message per patch that needs a manual edit."""
         named = self.named()
         misfits: list[str] = []
         for patch in self.patches:

@@ -60,7 +60,7 @@ class MutantsTest(unittest.TestCase):
     def seeded(self) -> str:
         return mutants.Series(self.root).seeded("lib/a.cc")
 
-    def test_the_patched_copy_has_the_switch_and_includes_its_header(self) -> None:
+    def test_the_patched_copy_has_the_mutant_macro_and_includes_its_header(self) -> None:
         self.assertEqual(self.problems(), [])
         switched = SOURCE.replace("epoch < epoch_", 'epoch < epoch_ && !QUORATE_MUTANT("M-01")')
         self.assertEqual(self.seeded(), mutants.HOOKS + "\n" + switched)
@@ -75,7 +75,7 @@ class MutantsTest(unittest.TestCase):
         mutants.Series(self.root).write(copy, ["lib/a.cc"])
         self.assertIn("IsLeader", (copy / "lib/a.cc").read_text())
 
-    def test_lines_that_move_need_no_refreshing(self) -> None:
+    def test_a_patch_needs_no_refresh_when_its_lines_only_move(self) -> None:
         self.change("lib/a.cc", '#include "a.h"\n', '#include "a.h"\n#include "b.h"\n')
         self.assertEqual(self.problems(), [])
 
@@ -106,7 +106,7 @@ class MutantsTest(unittest.TestCase):
         self.assertEqual(mutants.Series(self.root).refresh(), [])
         self.assertEqual(self.problems(), [])
 
-    def test_a_switch_id_may_appear_only_once(self) -> None:
+    def test_a_mutant_id_may_guard_only_one_place(self) -> None:
         second = '@@ @@\n-  return role_ == kLeader;\n+  return QUORATE_MUTANT("M-01") || role_ == kLeader;\n }\n'
         self.write("tests/mutants/M-01.patch", PATCH + second)
         self.assertEqual(self.problems(), ["M-01 switches 2 places: give each an id of its own"])
@@ -124,7 +124,7 @@ class MutantsTest(unittest.TestCase):
         self.assertEqual(self.problems(), [])
         self.assertEqual(self.seeded().count("QUORATE_MUTANT"), 2)
 
-    def test_a_bug_without_a_patch_and_a_patch_without_a_bug_are_reported(self) -> None:
+    def test_a_listed_mutant_without_a_patch_and_a_patch_for_an_unlisted_mutant_are_reported(self) -> None:
         self.change("tests/simulator/mutants.cc", "M-01", "M-03")
         self.assertEqual(
             self.problems(),
@@ -134,7 +134,7 @@ class MutantsTest(unittest.TestCase):
             ],
         )
 
-    def test_a_switch_in_the_unpatched_sources_is_reported(self) -> None:
+    def test_a_mutant_macro_in_the_unpatched_sources_is_reported(self) -> None:
         self.change("lib/a.cc", "role_ == kLeader", 'QUORATE_MUTANT("M-02")')
         self.assertEqual(len(self.problems()), 1)
         self.assertIn("lib/a.cc has a seeded bug", self.problems()[0])

@@ -35,7 +35,7 @@ std::vector<std::string> Feed(FrameReader* reader, absl::string_view bytes) {
   return frames;
 }
 
-TEST_CASE("Frames come out whole, however the stream was cut", "[net]") {
+TEST_CASE("The reader returns whole frames, no matter how the stream is split into reads", "[net]") {
   std::mt19937 random(7);
   const auto below = [&random](size_t bound) { return static_cast<size_t>(random() % bound); };
   for (int round = 0; round < 50; ++round) {

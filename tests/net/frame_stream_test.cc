@@ -278,7 +278,8 @@ TEST_CASE("Slow senders reserve whole frames, but leave a part of the byte budge
     End& end = (i <= 10 ? reserved : waiting).emplace_back(threads->Next(), options);
     end.Write(frame.substr(0, 100));
     REQUIRE(WaitUntil([&] { return end.stream->received_bytes() == 100; }, absl::Seconds(10)));
-    // The stream waits for more bytes before it runs this task, and that wait marks the sender as slow.
+    // The I/O thread runs this task only after the stream has begun to wait for more bytes. That wait marks the sender
+    // as slow.
     std::promise<void> has_waited;
     threads->Next()->Post([&] { has_waited.set_value(); });
     has_waited.get_future().wait();
@@ -307,7 +308,8 @@ TEST_CASE("Fast senders keep their quarter of the byte budget when slow senders 
   CHECK_FALSE(budget.HasRoomFor(Sender::kFast));
 }
 
-TEST_CASE("A frame that turns slow while the slow share is full makes no room for new frames", "[net]") {
+TEST_CASE("A frame stays charged to the fast senders' share if its sender turns slow while the slow share is full",
+          "[net]") {
   const auto threads = *IoThreads::Start(1);
   ByteBudget budget(1'000'000);
   const BudgetShare slow(&budget, 750'000, Sender::kSlow);
@@ -327,7 +329,7 @@ TEST_CASE("A frame that turns slow while the slow share is full makes no room fo
   CHECK(end.Gets(1));
 }
 
-TEST_CASE("A slow sender's frame reserves its length before the buffer has grown, up to a limit", "[net]") {
+TEST_CASE("A slow sender's partial frame reserves memory for its whole length, unless the frame is too long", "[net]") {
   const auto [length, charged] = GENERATE(table<size_t, size_t>({{1'000'000, 1'000'000}, {5'000'000, 64u << 10}}));
   const auto threads = *IoThreads::Start(1);
   ByteBudget budget(100'000'000);

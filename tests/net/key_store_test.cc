@@ -49,7 +49,7 @@ std::string WrittenBy(const std::function<int(BIO*)>& write) {
   return {bytes, size};
 }
 
-TEST_CASE("keytool's stores load, and their subject is spelt as in Java", "[net]") {
+TEST_CASE("Stores written by keytool load, and the certificate's subject is formatted as in Java", "[net]") {
   const TlsOptions jks{.key_store_file = SampleStore("node.jks"),
                        .key_store_password = "store-pässword",
                        .key_password = "key-password"};
@@ -88,7 +88,7 @@ TEST_CASE("A JKS file that is truncated or changed at any byte is refused", "[ne
   CHECK(accepted == 0);
 }
 
-TEST_CASE("PEM loads in any order, with any line breaks, and with every kind of key", "[net]") {
+TEST_CASE("PEM blocks load in any order, with any line breaks, and with every kind of key", "[net]") {
   const TestAuthority authority;
   const TlsCertificate node = authority.Issue({"CN=node,O=Example"});
   const std::string chain = "CN=node,O=Example < CN=authority";
@@ -175,7 +175,7 @@ TEST_CASE("The error for invalid TLS options gives the cause, and never contains
   check({.principal_mapping_rules = "DEFAULT,RULE:(/x/"}, "rule 2 of ssl.principal.mapping.rules");
 }
 
-TEST_CASE("Mapping rules give Kafka's principals", "[net]") {
+TEST_CASE("Mapping rules give the same principals as in Kafka", "[net]") {
   const auto map = [](const std::string& rules, const std::string& subject) {
     const auto mapper = PrincipalMapper::Parse(rules);
     return mapper.ok() ? (*mapper)->Map(subject).value_or("no match") : "invalid";

@@ -61,8 +61,8 @@ class TlsLog final : public LogSink {
   std::string text_;
 };
 
-// One end of a stream. With `echoes`, this end responds to the first frame with the peer's principal. It then echoes
-// every later frame.
+// One end of a stream. If `echoes` is set, this end responds to the first frame with the peer's principal. It then
+// echoes every later frame.
 class TlsEnd final : public FrameReceiver {
  public:
   static std::shared_ptr<TlsEnd> Start(IoThread* thread, Connection connection, bool echoes) {
@@ -191,7 +191,7 @@ std::string ExchangePlain(TlsPort& port, absl::string_view bytes) {
   return response;
 }
 
-TEST_CASE("A client's certificate gives its principal, and both sides learn why a certificate is refused", "[net]") {
+TEST_CASE("A client's certificate determines its principal, and both sides learn the reason for a refusal", "[net]") {
   const std::string version = GENERATE("TLSv1.2", "TLSv1.3");
   INFO(version);
   const TestAuthority authority;

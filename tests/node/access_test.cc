@@ -2,7 +2,7 @@
 //
 // GuardedCluster has three nodes and the topics "open" and "secret". The user "node" is a super user. The other users
 // have only the ACLs that a test grants. Kafka's error codes 29, 30 and 31 mean that authorization failed for a topic,
-// a group and the cluster respectively.
+// a group and the cluster respectively. Prefixes such as W2 number the access checks (tests/operations/ways_in.py).
 #include <string>
 #include <vector>
 
@@ -29,7 +29,7 @@ std::map<Uuid, int> ErrorsOf(const wire::ProduceResponse& response) {
   return errors;
 }
 
-TEST_CASE("A request is served for its allowed items, and refused for the others", "[node]") {
+TEST_CASE("A node serves the authorized items of a request, and refuses the unauthorized items", "[node]") {
   GuardedCluster cluster;
   cluster.Grant("ann", AclOperation::kWrite, kOnTopic, "open");
   const int leader = cluster.LeaderOf("open");

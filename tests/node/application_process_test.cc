@@ -51,7 +51,7 @@ std::map<std::string, uint64_t> SignalMasks() {
   return masks;
 }
 
-TEST_CASE("No thread of a running node, member or client takes the application's signals") {
+TEST_CASE("No thread of a running node, quorum member or client receives the application's signals") {
   sigset_t own;
   REQUIRE(::pthread_sigmask(SIG_BLOCK, nullptr, &own) == 0);
   REQUIRE(sigismember(&own, SIGTERM) == 0);  // otherwise every thread would inherit a blocked SIGTERM

@@ -84,7 +84,7 @@ TEST_CASE("allow.everyone.if.no.acl.found applies only to resources that have no
   CHECK(judge.Of("User:b").AllowsOnSome(Op::kWrite, AclResourceType::kTopic));
 }
 
-TEST_CASE("An ACL's host matches an address in every spelling", "[security]") {
+TEST_CASE("An ACL's host matches a client address however the address is written", "[security]") {
   const auto allows = [](const std::string& host, const std::string& address) {
     Judge judge({OnTopic("t", "User:a", Op::kRead, true, host)});
     return judge.Of("User:a", address).Allows(Op::kRead, Resource::Topic("t"));

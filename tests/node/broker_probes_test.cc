@@ -148,7 +148,8 @@ TEST_CASE("Consumers are still served if the disks of all brokers hang at once")
 }
 
 // 1. One broker's client port becomes unreachable, but the broker still sends probes, which show that it is alive.
-// 2. The other brokers don't report it as failed. (They would if replica.lag.time.max.ms were above 5 s.)
+// 2. The other brokers don't report it as failed, because replica.lag.time.max.ms is short (at most 5 s). Once that
+//    time has passed, the unreachable broker removes its lagging followers from the ISR, so no report is needed.
 // 3. The broker crashes, so its probes stop. It must then leave the ISR within two seconds.
 TEST_CASE("With a short lag timeout, an unreachable broker stays in the ISR while it still sends probes") {
   RecordsCluster cluster(3);

@@ -240,7 +240,7 @@ TEST_CASE("A Poll stays within buffer_bytes even with large batches, and serves 
   CHECK(std::set<int32_t>(order.begin(), order.begin() + 6).size() == 6);
 }
 
-TEST_CASE("Poll reports a missing topic or partition, also while another partition always has records") {
+TEST_CASE("Poll reports a missing topic or partition even if another partition always has records") {
   RecordsCluster cluster;
   cluster.StartAll();
   SendValues(cluster, {"orders", 0}, {"a"});
@@ -364,7 +364,7 @@ TEST_CASE("A failed commit is reported once, and a consumer without a group can'
   CHECK(KafkaErrorOf(Commit(cluster, *consumer, {{{"orders", 9}, Offset(1)}})) == 3);
   CHECK(KafkaErrorOf(Commit(cluster, *consumer, {{{"nothing", 0}, Offset(1)}})) == 100);
   CHECK(Committed(cluster, *consumer, {{"nothing", 0}}) == Positions{{{"nothing", 0}, kNoOffset}});
-  // Destroying the consumer completes the commits in flight.
+  // Destroying the consumer runs the callbacks of the commits in flight.
   int told = 0;
   for (int i = 0; i < 3; ++i) consumer->Commit({{{"orders", 0}, Offset(i)}}, [&](const absl::Status&) { ++told; });
   consumer.reset();
@@ -404,7 +404,7 @@ struct Subscriber {
   absl::Status error;
 };
 
-TEST_CASE("Members share a topic, hand partitions over without repeats, and leave when they are destroyed") {
+TEST_CASE("Members share a topic, hand partitions over without rereading records, and leave when destroyed") {
   RecordsCluster cluster(3);
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 3, 3).ok());

@@ -93,8 +93,8 @@ TEST_CASE("A broker halts, and keeps its metadata, when its sole controller was 
   controller.identity.directory_id = DirectoryId(Uuid(6, 6));
   if (!static_voters) controller.identity.initial_voters = {cluster.VoterOf(1)};
   REQUIRE(FormatDirectory(&controller.files, controller.path, controller.identity).ok());
-  // Start the reformatted controller twice. Its new metadata log then is longer than broker 2's copy of the old log,
-  // and has a higher epoch.
+  // Start the reformatted controller twice. Two starts make its new metadata log longer than broker 2's copy of the old
+  // log, and give the new log a higher epoch.
   for (int life = 0; life < 2; ++life) {
     if (life > 0) cluster.Crash(1);
     REQUIRE(cluster.Start(1).ok());

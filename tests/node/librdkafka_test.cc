@@ -307,7 +307,7 @@ TEST_CASE("librdkafka loses no record when the leader is isolated, stopped, kill
   CHECK(reader.values == written);
 }
 
-TEST_CASE("librdkafka goes on after all nodes were killed and started again") {
+TEST_CASE("librdkafka keeps working after all nodes are killed and restarted") {
   const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(3, 1);
   OrderWriter writer(*cluster);
   REQUIRE(writer.Write("before") == 0);

@@ -1,4 +1,5 @@
-// Tests log.dirs: a node must find its partitions and its metadata log there, and must reject foreign directories.
+// Tests log.dirs: a node must find its partitions and its metadata log there, and must reject directories that
+// belong to another node or cluster.
 #include "node/log_dirs.h"
 
 #include <algorithm>
@@ -222,7 +223,7 @@ class SecondDirectory : public RecordsCluster {
   std::unique_ptr<Producer> producer_;
 };
 
-TEST_CASE("partitions spread over log.dirs, and a failed directory takes only its replicas offline") {
+TEST_CASE("partitions are spread over log.dirs, and a failed directory takes only its replicas offline") {
   const int16_t level = GENERATE(int16_t{4}, kQuorateVersionMax);
   const bool halts = level < metadata::kQuorateVersionOfflineReplicas;
   SecondDirectory cluster(level);

@@ -43,7 +43,7 @@ TEST_CASE("F-B06: three nodes lose their power, two come back, and every partiti
   }
 }
 
-TEST_CASE("After a power cut every partition has a leader within a second after the last node is up") {
+TEST_CASE("After a power cut, every partition has a leader within a second of the last node's restart") {
   for (const absl::Duration apart : {absl::Milliseconds(1), absl::Milliseconds(700), absl::Seconds(4)}) {
     INFO(absl::FormatDuration(apart));
     NodeCluster cluster(3);

@@ -212,7 +212,7 @@ TEST_CASE("A record for a missing partition neither fails nor delays the records
   CHECK(KafkaErrorOf(wrong->status()) == kafka_errors::kUnknownTopicOrPartition);
 }
 
-TEST_CASE("A record that the topic refuses doesn't fail the others of its batch") {
+TEST_CASE("When the topic refuses one record, the other records of the batch are still stored") {
   RecordsCluster cluster;
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
@@ -232,7 +232,7 @@ TEST_CASE("A record that the topic refuses doesn't fail the others of its batch"
   CHECK(cluster.ReadAll(*cluster.MakeConsumer(1), {"orders", 0}) == stored);
 }
 
-TEST_CASE("A producer follows the partition count of a topic that is created again") {
+TEST_CASE("A producer uses the new partition count after a topic is deleted and recreated") {
   RecordsCluster cluster;
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
@@ -248,7 +248,7 @@ TEST_CASE("A null node is an invalid argument") {
   CHECK(ReasonOf(Consumer::Create(nullptr, {}).status()) == Reason::kInvalidArgument);
 }
 
-TEST_CASE("Subclasses that were written for release 0.2 still work") {
+TEST_CASE("Subclasses of Producer and Consumer that were written for release 0.2 still work") {
   struct OldProducer : Producer {
     void Send(const ProducerRecord&, Done) override { ++sent; }
     absl::Status Flush(absl::Duration) override { return absl::OkStatus(); }

@@ -131,7 +131,7 @@ TEST_CASE("New connections are refused above an address's rate limit and delayed
   CHECK(budgets.quotas.DelayOfConnection() == kNoWait);
 }
 
-TEST_CASE("A client that keeps changing its id neither grows the quota state nor escapes the quota", "[security]") {
+TEST_CASE("A client that keeps changing its id is still throttled, and the quota state stays bounded", "[security]") {
   Budgets budgets({QuotaOf({{}, QuotaName::Default()}, kProducerByteRate, 100)});
   absl::Duration wait;
   for (size_t i = 0; i < Quotas::kBudgetsMax + 10; ++i) wait = budgets.Produce(1000, "u", absl::StrCat(i));

@@ -1,5 +1,5 @@
-// Every setting must work or be refused. For each key that has an effect, a cluster runs a workload at the key's
-// minimum and at its maximum.
+// Checks that every broker setting either works or is refused. A cluster runs a workload with each configuration key at
+// its minimum and at its maximum. The test skips the keys that quorate accepts but ignores.
 #include <algorithm>
 #include <cstdint>
 #include <fstream>

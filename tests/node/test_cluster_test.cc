@@ -216,7 +216,7 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("TestCluster refuses invalid faults, and a single-node cluster starts empty after WipeDisk") {
+TEST_CASE("TestCluster rejects invalid fault injections, and a single-node cluster starts empty after WipeDisk") {
   const std::unique_ptr<TestCluster> cluster = Make();
   REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
   for (const absl::Status& status :

@@ -3,7 +3,7 @@
 if(NOT TARGET quorate)
   return()
 endif()
-# Use Debian's own Python instead of the first one in PATH, because Debian installs confluent_kafka only for its own.
+# Use Debian's Python instead of the first one in PATH, because Debian installs confluent_kafka only for that Python.
 set(python /usr/bin/python3)
 execute_process(COMMAND ${python} -c "import confluent_kafka, yaml" RESULT_VARIABLE lacks_client OUTPUT_QUIET ERROR_QUIET)
 add_test(NAME operations_keepsake COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/keepsake.py check $<TARGET_FILE:quorate>)

@@ -2,7 +2,7 @@
 
 The run fails if an acknowledged record is lost, duplicated or misplaced, or if the cluster doesn't heal afterwards. For
 each kind of fault it reports the write gaps of two clients: that producer (librdkafka), and an "eager" client that
-retries at once.
+retries at once. A write gap is a period in which a partition acknowledges none of the client's writes.
 
 The script needs root and nftables. It runs the nodes in a private network namespace, where a firewall can cut links.
 Each data directory is a small tmpfs in a private mount namespace.
@@ -39,7 +39,8 @@ CLIENT_SETTINGS = ("socket.timeout.ms=500", "socket.connection.setup.timeout.ms=
 FIRST_GROUP = 61000
 FAILURES = (SystemExit, OSError, subprocess.SubprocessError)
 
-# A fault is a context manager that yields a Hold function, usually time.sleep. This pauses node 2 for five seconds:
+# A fault is a context manager that yields a Hold function, usually time.sleep. That function keeps the fault active for
+# the given number of seconds. For example, this code pauses node 2 for five seconds:
 #     with paused(nodes, 2) as hold:
 #         hold(5)
 Hold = Callable[[float], None]

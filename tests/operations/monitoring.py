@@ -3,10 +3,10 @@
     monitoring.py PROGRAM quick              one fault; ctest runs this
     monitoring.py PROGRAM faults             injects ten faults and measures how soon each is reported
     monitoring.py PROGRAM survey             faults that are detected only by querying each broker
-    monitoring.py PROGRAM prometheus         promtool, and the shipped queries on a real Prometheus
+    monitoring.py PROGRAM prometheus         runs promtool, and runs the shipped queries on a real Prometheus
     monitoring.py PROGRAM page DIRECTORY     the page in headless Chromium; the screenshots go to DIRECTORY
 
-The last two need Debian's packages prometheus and chromium.
+The last two modes need Debian's packages prometheus and chromium.
 """
 
 import json

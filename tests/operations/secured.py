@@ -28,7 +28,7 @@ AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 @dataclass
 class Clients:
-    """The clients' login settings. All use a super user's credentials, except `stranger`, which has invalid ones."""
+    """The clients' login settings. `stranger` has invalid credentials. The other fields log in as a super user."""
 
     user: Path  # the properties file for the admin commands
     stranger: Path
@@ -205,7 +205,7 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
 
 
 def enter_without_certificate(nodes: Nodes) -> None:
-    """A TLS port refuses plaintext clients, and TLS clients that have no certificate (access check W13)."""
+    """A TLS port refuses plaintext clients, and TLS clients without a certificate (access check W13 in ways_in.py)."""
     context = ssl.create_default_context(cafile=nodes.folder / "ca.crt")
     for port in (*nodes.broker_ports.values(), *nodes.controller_ports.values()):
         require(not serves_kafka(connect(port)), "a TLS port wrongly serves a plaintext Kafka client")
@@ -215,7 +215,7 @@ def enter_without_certificate(nodes: Nodes) -> None:
 
 
 def replace_a_node(nodes: Nodes) -> None:
-    """Runs the access checks W14 and W15.
+    """Runs the access checks W14 and W15 (ways_in.py explains the numbering).
 
     W14: node 3 is replaced by a server with an untrusted certificate. Nodes 1 and 2 must refuse that server, and must
     not fall back to plaintext.

@@ -55,7 +55,7 @@ def transactional_producer(server: str) -> Producer:
 
 
 def await_transactions(nodes: Nodes) -> Producer:
-    """Retries until a transactional producer starts. Brokers learn the new feature level later than the controller."""
+    """Retries until a transactional producer starts. Brokers learn of the new feature level with a delay."""
     started: list[Producer] = []
 
     def starts() -> bool:

@@ -259,7 +259,7 @@ TEST_CASE("if the leader lacks a damaged range too, the follower asks the next l
   CHECK(t.Position().from == Offset(20));
 }
 
-TEST_CASE("a follower rebuilds its producer state after a repair, if the damage had hidden batches", "[failures]") {
+TEST_CASE("a follower rebuilds its producer state after a repair, if some batches were unreadable", "[failures]") {
   Troubled t;
   StoredLog log;
   log.end = log.high_watermark = Offset(100);
@@ -293,7 +293,7 @@ TEST_CASE("a leader skips only the offsets that are damaged on every replica", "
   CHECK(t.Reported(Incident::Kind::kGapCopied));
 }
 
-TEST_CASE("a sole ISR member resigns to an eligible replica if a follower has more committed records", "[failures]") {
+TEST_CASE("a sole ISR member hands over to an ELR member if a follower has more committed records", "[failures]") {
   Troubled t;
   t.Open();
   const bool has_eligible = GENERATE(false, true);
@@ -306,7 +306,7 @@ TEST_CASE("a sole ISR member resigns to an eligible replica if a follower has mo
   CHECK((proposal.has_value() && proposal->isr.empty()) == has_eligible);
 }
 
-TEST_CASE("a sole ISR member with a repeatedly failing log resigns to an eligible replica", "[failures]") {
+TEST_CASE("a sole ISR member whose log fails repeatedly hands over to an ELR member", "[failures]") {
   Troubled t;
   if (GENERATE(false, true)) t.Open();
   t.info.elr = {NodeId(2)};

@@ -76,7 +76,7 @@ TEST_CASE("a leader detects when other code changes its log or its assignment") 
     one.log.BeginEpoch(info.leader_epoch, Offset(5));
     CHECK(Breaks("epoch_start_ <= log_.end()", check));
   }
-  SECTION("a proposal for old metadata") {
+  SECTION("a pending ISR change with an old partition epoch") {
     REQUIRE(leading.ProposeIsr(late, /*resigns=*/false, &one.out).has_value());
     ++info.partition_epoch;
     CHECK(Breaks("proposal_->partition_epoch ==", check));

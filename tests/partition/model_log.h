@@ -17,7 +17,7 @@ struct StoredBatch {
 struct ModelLog {
   Offset start, high_watermark, end;
   std::vector<EpochStart> epochs;
-  std::vector<StoredBatch> batches;  // batches below `start` stay here, so that Opened can rebuild producer state
+  std::vector<StoredBatch> batches;  // batches below `start` stay here, so that Opened() can rebuild producer state
 
   void Append(const std::vector<StoredBatch>& appended, Offset high_watermark_then);
   void Change(const LogChange& change);

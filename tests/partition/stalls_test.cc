@@ -93,7 +93,7 @@ TEST_CASE("a stalled follower leaves the ISR within a second, and rejoins after 
   CHECK(leader.replica.next_deadline() == Instant::Infinite());  // an idle leader needs no timer
 }
 
-TEST_CASE("a leader whose disk hangs hands over within a second", "[stalls]") {
+TEST_CASE("a leader whose disk hangs gives up leadership within a second", "[stalls]") {
   LeaderOfThree leader;
   leader.Append(GENERATE(int16_t{-1}, int16_t{1}));
   leader.Catch({2, 3});
@@ -163,7 +163,7 @@ TEST_CASE("DeleteRecords waits for a fenced replica only if that replica is in t
   CHECK(effects.finished.empty() == is_eligible);
 }
 
-TEST_CASE("DeleteRecords waits for a follower under repair only if that follower is in the ELR", "[stalls]") {
+TEST_CASE("DeleteRecords waits for a follower that is repairing its log only if it is in the ELR", "[stalls]") {
   LeaderOfThree leader(3);
   leader.Append();
   leader.Catch({1, 2, 3});
@@ -208,7 +208,7 @@ TEST_CASE("a busy partition keeps its ISR", "[stalls]") {
   }
 }
 
-TEST_CASE("followers that were dropped for silence don't rejoin without a fetch", "[stalls]") {
+TEST_CASE("followers that left the ISR because they stopped fetching rejoin only after a fetch", "[stalls]") {
   LeaderOfThree leader(2);
   leader.Append();
   leader.Catch({1});
@@ -302,7 +302,7 @@ TEST_CASE("a proposal that removes a lagging member doesn't also add a replica",
   CHECK(proposal.isr.front().id == NodeId(1));
 }
 
-TEST_CASE("a resigning leader hands over as soon as the ISR has another member", "[stalls]") {
+TEST_CASE("a resigning leader transfers leadership as soon as the ISR has another member", "[stalls]") {
   LeaderOfThree leader;
   SECTION("the leader's log is closed") {
     leader.replica.Close(wire::kKafkaStorageError, &leader.effects);

@@ -46,7 +46,7 @@ void WorldBrokers::Start(int id) {
   stage_.OnNode(id, stage_.options.lag_time_max / 2, [this, id](WorldNode&) { CheckLag(id); });
 }
 
-// Crashes the broker. A random number of its oldest pending writes still reach the disk.
+// Crashes the broker. A random prefix of its queue of pending writes still reaches the disk.
 void WorldBrokers::Crash(int id) {
   WorldNode& self = stage_.node(id);
   const uint64_t kept = stage_.random.Below(self.calls.size() + 1);

@@ -30,9 +30,9 @@ void WorldReferee::Check(int id) {
   }
   if (!replica.open()) return;
   // A leader must have applied every DeleteRecords that was acknowledged in its own epoch or earlier. Later epochs are
-  // exempt, as in Kafka. For example, a fenced broker still acts as the leader of epoch 4. The leader of epoch 5
-  // deletes records without waiting for the fenced broker. A client that knows epoch 5 still can't read the deleted
-  // records, because the fenced broker answers that client with UNKNOWN_LEADER_EPOCH.
+  // exempt, as in Kafka. Suppose that a fenced broker still acts as the leader of epoch 4. The leader of epoch 5
+  // deletes records without waiting for the fenced broker, so that broker still has them. But a client that knows epoch
+  // 5 can't read them, because the fenced broker answers that client with UNKNOWN_LEADER_EPOCH.
   if (replica.role() == Replica::Role::kLeader && replica.start() < deleted_below(replica.assignment().leader_epoch)) {
     Complain(absl::StrCat("leader ", id, " exposes deleted records from offset ", replica.start().value(), " on"));
   }

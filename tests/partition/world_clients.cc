@@ -22,8 +22,8 @@ void WorldClients::Produce(int producer) {
   // 2. The leader accepts batch 2. On a non-empty partition, an unknown producer may start at any sequence (K-I5).
   // 3. The leader rejects batch 1 as out of order, on every retry.
   //
-  // A deletion can make the leader forget the producer, so these steps could then happen with any two batches. With
-  // `deletes_records`, the producer therefore always sends one batch at a time.
+  // Deleting records can make the leader forget the producer. The same steps could then happen with any two batches.
+  // So if the option `deletes_records` is set, the producer always sends one batch at a time.
   if ((self.batches == 1 || stage_.options.deletes_records) && !self.open.empty()) return;
   Batch batch;
   batch.number = self.batches++;

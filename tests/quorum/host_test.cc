@@ -235,7 +235,7 @@ TEST_CASE("F-H02: no success callback runs while Apply is stuck", "[quorum][host
   while (!host.machine.inside) std::this_thread::yield();
   for (int i = 0; i < 10; ++i) {
     host.node->ReadStale([&](LogPosition) { count(absl::OkStatus()); });
-    // Neither call needs the stuck record "y". Even so, neither may report success until Apply returns.
+    // The next two calls don't depend on the stuck record "y". Even so, they must wait for Apply before they succeed.
     host.node->TakeSnapshot([&](const auto& r) { count(r.status()); });
     host.node->TransferLeadership(NodeId(1), kPatience, [&](const auto& r) { count(r); });
   }

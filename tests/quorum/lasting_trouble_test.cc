@@ -117,7 +117,7 @@ TEST_CASE("R-05: a lost batch that no other voter had doesn't block elections", 
   CHECK(cluster.Propose(cluster.Leader(), {"1"}).ok());
 }
 
-TEST_CASE("a voter that returns with an empty disk votes for no candidate that has records", "[quorum][lasting]") {
+TEST_CASE("a voter that returns with an empty disk doesn't vote for a candidate with records", "[quorum][lasting]") {
   LastRecord cluster;
   cluster.Crash(cluster.leader);
   cluster.Crash(cluster.follower);

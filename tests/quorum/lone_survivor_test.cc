@@ -56,7 +56,7 @@ TEST_CASE("a node without a leader logs no_leader immediately, and then once a m
   CHECK(log->lines.back().find(" lasts=") != std::string::npos);
 }
 
-// A request times out on an elected leader if the leader spends that long replaying its log.
+// A request can time out on a newly elected leader that is still replaying its log.
 TEST_CASE("an elected leader doesn't tell a waiting request that no leader is known", "[quorum]") {
   SoleVoter node(1u << 20);
   std::string text;

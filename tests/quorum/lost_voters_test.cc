@@ -13,7 +13,7 @@
 namespace quorate::quorum {
 namespace {
 
-// Removes the directory ids from the initial voters, because controller.quorum.voters has no such ids.
+// Makes the quorum static by removing the initial voters' directory ids. controller.quorum.voters lists no such ids.
 void MakeStatic(QuorumCluster& cluster) {
   std::vector<Voter> voters = cluster.At(1).initial_voters;
   for (Voter& voter : voters) voter.key.directory = {};

@@ -1,4 +1,4 @@
-// The simulated disks of a CoreCluster. Writes complete in order, after a delay. A test can also hold them back.
+// The simulated disks of a CoreCluster. Writes complete in order, after a delay. A test can also stall the writes.
 //
 // A simulated snapshot file lists every batch that it covers. Two snapshots at the same position are therefore equal
 // only if both nodes applied the same records (I-18).
@@ -24,7 +24,7 @@ class ClusterDisks {
   // While `hold` is true, the node's log writes don't complete.
   void HoldDisk(int id, bool hold);
   void HoldStores(int id, bool hold);
-  // Fills the node's disk before the node starts. This is for tests that don't begin with an empty log.
+  // Preloads the node's disk before the node starts. This is for tests that don't begin with an empty log.
   void SetLog(int id, std::vector<Batch> log, std::optional<ElectionState> election);
   // Rolls the stopped node's disk back to its first `batches` batches (fault F-P11).
   void RollBack(int id, size_t batches);

@@ -20,7 +20,7 @@ class ClusterNetwork {
   void Move(int id);
   void OnPeer(DrivenCore& driven, const PeerAddress& peer);
   void Isolate(int id);
-  // Breaks the connection that `from` opened to `to`, and reports the break. The messages in flight are lost.
+  // Tells node `from` that its connection to `to` has broken. The messages in flight still arrive.
   void Disconnect(int from, int to);
   void Connect(int from, int to);
   void OnSend(DrivenCore& n, const Message& message);
@@ -30,14 +30,14 @@ class ClusterNetwork {
   void HealLinks() { cut_.clear(); }
   // From now on, the link carries one message at a time, at this rate.
   void LimitBandwidth(int from, int to, uint64_t bytes_per_second) { slow_[{from, to}] = {bytes_per_second, {}}; }
-  // From now on, responses to a search for the leader overtake the messages that wait on a slow link. That happens when
-  // the search uses a second connection, to a bootstrap server.
+  // From now on, when a node searches for the leader, the responses overtake the messages queued on a slow link. This
+  // simulates a search that uses a second connection, to a bootstrap server.
   void LetSearchesOvertake() { searches_overtake_ = true; }
   // From now on, each message on the link arrives this much later.
   void AddLatency(int from, int to, absl::Duration latency) { latencies_[{from, to}] = latency; }
-  // From now on, messages to a node's former addresses reach the node too. This simulates an operator who resolves a
-  // deadlock: voters that have moved need an election to learn each other's new addresses, but they can't hold an
-  // election until they reach each other.
+  // From now on, messages to a node's former addresses reach the node too. Voters that have moved can deadlock: they
+  // need an election to learn each other's new addresses, but can't hold an election until they reach each other. This
+  // method simulates an operator who resolves that deadlock.
   void KeepFormerAddresses() { keep_former_addresses_ = true; }
 
  private:

@@ -32,7 +32,7 @@ struct ClusterOptions {
   bool announce_crashes = true;  // whether peers notice when a crash breaks their connection
   size_t tail_cache_bytes = 1u << 20;
   uint32_t fetch_credit_bytes = 1u << 20;
-  // A node takes a snapshot each time that this many more records are committed. With 0, it never does.
+  // The number of committed records between two snapshots of a node. 0 disables snapshots.
   int snapshot_every = 0;
   size_t snapshot_piece = 1u << 20;  // the number of snapshot bytes that a disk reads at once
   size_t snapshot_padding = 0;       // makes each snapshot this many bytes larger

@@ -21,7 +21,7 @@ absl::StatusOr<std::vector<Batch>> BatchesFrom(const CoreDisk& disk, const ReadL
     bytes += batch.size();
     batches.push_back(batch);
   }
-  if (batches.empty()) return absl::OutOfRangeError("nothing begins there");
+  if (batches.empty()) return absl::OutOfRangeError("no batch begins at the requested offset");
   return batches;
 }
 

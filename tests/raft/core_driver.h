@@ -59,7 +59,7 @@ class CoreDriver {
   virtual void OnPeer(DrivenCore& node, const PeerAddress& peer) = 0;
   // Delivers the results of reads, voter changes and leadership transfers.
   virtual void OnAnswers(DrivenCore& node, const Effects& effects) = 0;
-  // These hooks run before the driver carries out the effects or the operation.
+  // The driver calls OnEffects before it carries out any effect, and OnLogOperation before each log operation.
   virtual void OnEffects(DrivenCore&, const Effects&) {}
   virtual void OnLogOperation(DrivenCore&, const LogOperation&) {}
   virtual void OnCommit(DrivenCore&, Offset) {}

@@ -43,7 +43,7 @@ TEST_CASE("peers: Want reports only the peers that were added or moved or remove
   CHECK_FALSE(changes[1].endpoint.has_value());
 }
 
-TEST_CASE("peers: Disconnected tells a broken connection from a failed attempt and from a change of address") {
+TEST_CASE("peers: Disconnected distinguishes a broken connection, a failed connection attempt and a changed address") {
   Peers peers;
   std::vector<PeerAddress> changes;
   peers.Want(AddressesAt({{2, 2}, {3, 3}}), &changes);
@@ -196,8 +196,8 @@ TEST_CASE("a voter change: each requester has its own deadline, and a repeated r
 LogPosition End(int epoch, int64_t offset) { return {Epoch(epoch), Offset(offset)}; }
 
 // The voter's log ended at offset 10, but ends at offset 8 after the loss. The voter refuses a candidate whose log ends
-// before 10. The restriction ends when the voter catches up. It also ends when all voters grant this voter's pre-vote,
-// because a voter that still had the lost records would refuse.
+// before 10. The restriction ends when the voter catches up. It also ends when all voters grant this voter's pre-vote.
+// The grants prove that no voter has the lost records, because such a voter would refuse the pre-vote.
 TEST_CASE("R-05: a voter that has lost records refuses candidates that lack those records") {
   RecoveredState recovered;
   recovered.election = ElectionState{Epoch(3), ReplicaKey(), kNoNode};
@@ -219,7 +219,7 @@ TEST_CASE("R-05: a voter that has lost records refuses candidates that lack thos
   CHECK_FALSE(lost.Lacks(end));
 }
 
-// A replica with an empty log may have lost records with an earlier disk. IsBlankBefore(end) returns true if the
+// A replica with an empty log may have lost records when its disk was replaced. IsBlankBefore(end) returns true if the
 // replica must therefore refuse a candidate whose log ends at `end`.
 TEST_CASE("R-05: a replica with an empty log restricts its vote until it has caught up") {
   LostRecords blank{RecoveredState()};

@@ -28,7 +28,7 @@ int ElectionsWithPauses(uint64_t seed, uint64_t longest_ms) {
   return c.core(1).epoch().value() - first.value();
 }
 
-TEST_CASE("F-P06: repeated leader pauses cause few elections, because followers adapt across leader changes") {
+TEST_CASE("F-P06: repeated leader pauses cause few elections, because adapted timeouts survive leader changes") {
   for (uint64_t seed = 1; seed <= 2; ++seed) {
     INFO("seed " << seed);
     CHECK(ElectionsWithPauses(seed, 500) <= 8);
@@ -110,7 +110,7 @@ TEST_CASE("M-09: a leader resigns after a limited time if its voters respond but
     one.Wait(fetch / 10);
   }
   CHECK(one.core->role() == ReplicaRole::kResigned);
-  CHECK(one.now - elected > 2 * fetch);  // the leader waited long enough for slow connections
+  CHECK(one.now - elected > 2 * fetch);  // the leader allows for voters that are slow to connect
   CHECK(one.now - elected < 4 * fetch);
 }
 

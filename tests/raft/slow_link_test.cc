@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t kBacklogBytes = 6'000'000;
 
-TEST_CASE("a replica catches up over a slow link, and the link carries few bytes twice") {
+TEST_CASE("a replica catches up over a slow link with few retransmissions") {
   const uint64_t bytes_per_second = GENERATE(100'000, 600'000, 12'000'000);
   const size_t record_bytes = GENERATE(5'000, 1'000'000);
   const bool is_observer = GENERATE(false, true);
@@ -93,7 +93,7 @@ TEST_CASE("a distant observer follows each leader, if the round trip is shorter 
   CHECK(cluster.violations() == std::vector<std::string>());
 }
 
-TEST_CASE("a voter that has caught up over a slow link notices a silent leader as soon as any other voter") {
+TEST_CASE("a voter that has caught up over a slow link notices a silent leader within the normal fetch timeout") {
   RunningCluster cluster({.announce_crashes = false});
   const int leader = cluster.Leader();
   const int behind = cluster.Follower();

@@ -14,7 +14,8 @@ add_custom_command(OUTPUT schemas.pb
   DEPENDS ${schemas})
 target_sources(test_release PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/schemas.pb)
 
-# rolling_update.sh runs this test with the old release's program. Otherwise the current program stands in for it.
+# rolling_update.sh runs this test with the old release's binary. Without that script, the test uses the current binary
+# in place of the old one.
 if(TARGET quorate)
   quorate_test(release_rolling PROGRAM cluster SOURCES kafka_clients.cc rolling_update_test.cc LABELS cluster TIMEOUT 900)
 endif()

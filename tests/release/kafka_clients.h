@@ -1,5 +1,5 @@
-// Checks a rolling update with Kafka's clients. While any node may still run the previous release, the clients must get
-// an error message. After the update, the cluster must serve them.
+// Uses Kafka's clients to check a rolling update. While any node may still run the previous release, the clients must
+// get an error message. After the update, the cluster must serve them.
 #ifndef QUORATE_TESTS_RELEASE_KAFKA_CLIENTS_H_
 #define QUORATE_TESTS_RELEASE_KAFKA_CLIENTS_H_
 
@@ -10,7 +10,7 @@ namespace quorate::testing {
 // Returns whether the clients can run on this machine. The function Have in tests/clients/clients.h does the check.
 bool HaveKafkaClients();
 
-// Creates the topics that predate the update. Call it while all nodes still run the last release.
+// Creates the topics that must exist before the update. Call it while all nodes still run the previous release.
 void CreateFirstTopics(Cluster& cluster);
 
 // Checks that node 1 refuses records. Call it after node 1 has been updated to speak Kafka's protocol, and before the

@@ -1,7 +1,7 @@
 #!/bin/bash
 # rolling_update.sh [FOLDER]: builds releases 0.1 and 0.2 from this repository's history. The builds stay in FOLDER for
-# the next run. Then the script updates a cluster of each release, node by node, to the program in build/release. If it
-# can't build the old releases, it prints the reason and exits with 0.
+# the next run. For each old release, the script then starts a cluster and updates it, node by node, to the program in
+# build/release. If the script can't build the old releases, it prints the reason and exits with 0.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 folder=${1:-${TMPDIR:-/tmp}/quorate-releases}

@@ -107,7 +107,7 @@ void CheckTopics(Cluster& cluster, const std::vector<std::string>& names) {
   }
 }
 
-// Installs the last release on a node, or the current program as its stand-in.
+// Installs the last release on a node. Without QUORATE_LAST_RELEASE, installs the current program as a stand-in.
 class LastRelease {
  public:
   [[nodiscard]] bool is_real() const { return program_ != nullptr; }
@@ -154,7 +154,7 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, no node halts, an
   const bool has_clients = HaveKafkaClients();
   CreateFirstTopics(cluster);
   // Node 1 must refuse a producer's records while quorate.version is at the old level. The stand-in can be checked now.
-  // The real last release has no Kafka listener, so the loop below runs the check after two updates.
+  // The real last release has no Kafka listener, so the loop below runs the check once nodes 1 and 2 are updated.
   if (has_clients && !last_release.is_real()) CheckRefusal(cluster);
   Load load(cluster);
   for (int id : kAll) {

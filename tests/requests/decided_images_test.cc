@@ -54,7 +54,7 @@ TEST_CASE("A cached image is reused only if the committed records match the cach
   Decisions d;
   SECTION("another leader wrote these offsets") { CHECK_FALSE(d.decided.Take(d.base, {Offset(5), Epoch(4)})); }
   SECTION("the commit ends inside a decision") { CHECK_FALSE(d.decided.Take(d.base, {Offset(3), Epoch(3)})); }
-  SECTION("a no-op record isn't cached and forces a replay of only the commit that contains it") {
+  SECTION("a commit with a no-op record is replayed, but the next commit reuses its cached image") {
     d.Decide({metadata::NoOpRecord{}});
     d.Decide({d.change});
     const MetadataImagePtr replayed = d.Replayed().image;

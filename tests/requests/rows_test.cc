@@ -11,7 +11,7 @@
 namespace quorate::requests {
 namespace {
 
-TEST_CASE("Each declared RPC method has one table row that lookups by name and by request type both find") {
+TEST_CASE("Each declared RPC method has one table row, which can be found by name and by request type") {
   std::set<std::string> served;
   for (const Row& row : Rows()) {
     CAPTURE(row.method);

@@ -13,7 +13,7 @@ namespace {
 
 using testing::SimDisk;
 
-constexpr LogPosition kWhole{Epoch(1), Offset(6)};  // the end of three batches with two records each
+constexpr LogPosition kWhole{Epoch(1), Offset(6)};  // the log end after three batches of two records each
 
 // Writes three batches. If `ends_with_sector` is set, the last batch ends exactly at a sector boundary.
 Written TwoAndALast(bool ends_with_sector) {

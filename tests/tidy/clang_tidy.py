@@ -2,8 +2,8 @@
 """Runs the checks that .clang-tidy lists over the translation units of a finished build.
 
 clang can't read gcc's precompiled headers, so this script drops them from each compile command. The plugin
-skip_system_headers.cc halves the time. The plugin needs libclang-14-dev and llvm-14-dev. Without those packages, the
-same checks run more slowly.
+skip_system_headers.cc halves clang-tidy's run time. The plugin needs libclang-14-dev and llvm-14-dev. Without those
+packages, the same checks run more slowly.
 """
 
 from __future__ import annotations

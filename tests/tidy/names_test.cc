@@ -17,7 +17,7 @@ namespace {
 // The folders that have no unity build.
 const std::set<std::string> kApart = {"tests/fuzz", "tests/install"};
 
-// Extracts the parameter types: "const std::string& name, int count = 1)…" gives "const std::string&,int".
+// Extracts the parameter types: "const std::string& name, int count = 1)…" gives "const std::string&,int,".
 std::string ParameterTypes(const std::string& from) {
   static const std::regex name(R"(^\s*(.*?[\w>&*\]])\s*\b\w+\s*(=.*)?$)");
   std::string types;

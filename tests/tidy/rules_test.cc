@@ -60,7 +60,7 @@ std::map<std::string, std::string> FirstUses(const std::vector<std::string>& fol
 
 struct Rule {
   std::string id;
-  std::vector<std::string> files;  // the file that enforces the rule, and its test
+  std::vector<std::string> files;  // the paths that the rule's line names
 };
 
 std::vector<Rule> RulesOf(const std::string& page) {
@@ -101,7 +101,7 @@ TEST_CASE("Public headers contain no rule ids", "[tidy]") {
   CHECK(FirstUses({"include"}) == none);
 }
 
-TEST_CASE("A line of docs/internals/rules.md names its rule, a file and a test", "[tidy]") {
+TEST_CASE("RulesOf extracts the rule id and the file paths from each table row", "[tidy]") {
   const std::vector<Rule> rules = RulesOf(
       "| id | rule | kept in | shown by |\n|---|---|---|---|\n"
       "| M-08 | Not as M-09. | `lib/a.cc` | `tests/a_test.cc` |\n| K-L41 | The newest `key` stays. | | |\nM-10 in "

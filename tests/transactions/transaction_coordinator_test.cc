@@ -277,7 +277,7 @@ TEST_CASE("A producer whose epoch is exhausted gets a new producer id", "[transa
   CHECK(shard.Add(next, 4) == wire::kNone);
 }
 
-TEST_CASE("A transactional id without an open transaction expires after id_expiration or to make room at ids_max",
+TEST_CASE("An idle transactional id is removed after id_expiration, or earlier if a new id would exceed ids_max",
           "[transactions]") {
   Shard shard({.id_expiration = absl::Milliseconds(500), .ids_max = 2});
   REQUIRE(shard.Add(ProducerOf(shard.Init())) == wire::kNone);

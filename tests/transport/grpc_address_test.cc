@@ -135,8 +135,8 @@ TEST_CASE("a peer with an outdated address is reached through a bootstrap connec
   REQUIRE(WaitFor([&] { return a.sink.connects == 2; }, kLong));
   a.transport->Send(Request(a.identity, two, 1));
   CHECK(WaitFor([&] { return b->sink.messages == 1; }, kLong));
-  // a's transport knows b both as node 2 and as bootstrap server -2, and reports each event under both ids. Stopping b
-  // therefore counts as two disconnects, and restarting b as two connects.
+  // The transport of `a` knows `b` both as node 2 and as bootstrap server -2, and reports each event under both ids.
+  // Stopping `b` therefore counts as two disconnects, and restarting `b` as two connects.
   b.reset();
   REQUIRE(WaitFor([&] { return a.sink.disconnects == 3; }, kLong));
   b = std::make_unique<Node>(2, port);

@@ -1,5 +1,5 @@
-// Tests gRPC over TLS. Each call must carry the caller's principal, and a refusal must name its cause. The file also
-// tests the limit on the size of HTTP/2 headers.
+// Tests gRPC over TLS. Each call must carry the caller's principal, and the error for a failed handshake must name its
+// cause. The file also tests the limit on the size of HTTP/2 headers.
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/security/credentials.h>

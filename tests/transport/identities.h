@@ -1,6 +1,6 @@
 // File: transport/identities.h
 //
-// Makes the identities of senders and receivers. It serves tests that inspect messages without sending them.
+// Builds sender and receiver identities for tests that inspect messages without sending them.
 #ifndef QUORATE_TESTS_TRANSPORT_IDENTITIES_H_
 #define QUORATE_TESTS_TRANSPORT_IDENTITIES_H_
 

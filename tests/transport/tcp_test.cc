@@ -364,7 +364,7 @@ TEST_CASE("a peer logs in, renews its login, and is cut off when its user is gon
 
 // ---- Calls -----------------------------------------------------------------------------------------
 
-TEST_CASE("calls over TCP", "[transport][tcp]") {
+TEST_CASE("a TCP call returns the handler's response or the appropriate error", "[transport][tcp]") {
   Port port;
   port.Start();
   const auto client = *NewTcpRpcClient({.connect_timeout = absl::Seconds(50)});

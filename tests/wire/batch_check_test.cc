@@ -222,7 +222,7 @@ TEST_CASE("a batch is recompressed if the topic specifies a different codec (K-L
 
 TEST_CASE("a batch is stored uncompressed if the topic's codec fails", "[wire][batch_check]") {
   const std::string sent = MakeBatch({{.timestamp = kNow, .key = "k", .value = "v"}});
-  // An invalid level makes zlib fail in the same call as a lack of memory does.
+  // The invalid level stands in for a lack of memory: both make the same zlib call fail.
   const Outcome outcome = Check(sent, {.compression = Compression::kGzip, .levels = {.gzip = 42}});
   REQUIRE(outcome.error.ok());
   CHECK(outcome.accepted.header.codec() == static_cast<int8_t>(Compression::kNone));

@@ -67,7 +67,7 @@ TEST_CASE("a reused decompressor isn't affected by earlier batches, valid or not
   }
 }
 
-TEST_CASE("a zstd frame with an oversized window is refused after a large batch too", "[wire][compression]") {
+TEST_CASE("a zstd frame with an oversized window is refused even after a large batch", "[wire][compression]") {
   // The frame has a content size of 1,000 bytes, and one block that repeats the letter x.
   const auto frame_with_window = [](int bits) {
     return absl::StrCat("\x28\xb5\x2f\xfd\x40", std::string(1, static_cast<char>((bits - 10) << 3)), "\xe8\x02",
@@ -79,14 +79,14 @@ TEST_CASE("a zstd frame with an oversized window is refused after a large batch 
   CHECK_FALSE(decompressor.Run(Compression::kZstd, frame_with_window(30), 5000).ok());
 }
 
-TEST_CASE("a zstd match beyond the declared window is refused after a frame with a larger window too",
+TEST_CASE("a zstd match beyond the declared window is refused even after a frame with a larger window",
           "[wire][compression]") {
   Xoshiro random(5);
   std::string repeated;
   while (repeated.size() < 50'000) repeated.push_back(static_cast<char>(random.Below(256)));
   const std::string bytes = repeated + std::string(850'000, 'x') + repeated;
   const std::string sized = Compress(Compression::kZstd, bytes);
-  // The new header declares a window instead of the content size.
+  // Returns `sized` with a different frame header, which declares a window size instead of the content size.
   const auto frame_with_window = [&](int bits) {
     return sized.substr(0, 4) + '\0' + static_cast<char>((bits - 10) << 3) + sized.substr(9);
   };

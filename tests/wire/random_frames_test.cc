@@ -90,7 +90,7 @@ TEST_CASE("a truncated frame, or a frame with false lengths, allocates memory on
   }
 }
 
-TEST_CASE("a well-formed message is refused for too many elements if its arrays exceed the memory limit", "[wire]") {
+TEST_CASE("decoding refuses a well-formed message whose arrays would exceed the memory limit", "[wire]") {
   // Metadata version 1 with 2^20 empty topic names, each of which takes two bytes in the frame.
   const std::string body = std::string("\x00\x10\x00\x00", 4) + std::string(size_t{2} << 20, '\0');
   CHECK_THAT(std::string(Decode<MetadataRequest>(body, 1).status().message()),

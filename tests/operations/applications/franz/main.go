@@ -1,4 +1,5 @@
-// Copies the topic "input" to "franz" in transactions, some of which it aborts. It ends only with a fatal error.
+// Copies the topic "input" to the topic "franz" in transactions, and aborts some of those transactions. The program
+// runs until a fatal error occurs.
 //
 //	franz HOST:PORT,… TRANSACTIONAL_ID
 package main
