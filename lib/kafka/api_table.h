@@ -1,7 +1,7 @@
 // File: kafka/api_table.h
 //
 // Maps each Kafka API that a node serves to its handler. ApiVersions offers only the APIs in the table. A request for
-// any other API closes the connection (K-B1). Example:
+// any other API closes the connection. Example:
 //
 //   ApiTable table;
 //   table.Serve<wire::MetadataRequest, wire::MetadataResponse>(

@@ -113,8 +113,8 @@ AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& clu
   for (const auto& [name, listener] : options.security.listeners) {
     if (!listener.sasl.has_value()) continue;
     // An unknown user gets a fake salt, so that a login attempt doesn't reveal which users exist. The fake salt is
-    // derived from the cluster id, so all nodes give the same salt. An attacker can't compute the fake salt, because a
-    // SASL listener reveals the cluster id only after a login.
+    // derived from the cluster id, so all nodes give the same salt. A SASL listener reveals that id only after a login.
+    // A client that knows the id from elsewhere can recognize a fake salt.
     accounts[name] = std::make_shared<security::SaslAccounts>(*listener.sasl, lookup, cluster.ToString());
   }
   return accounts;

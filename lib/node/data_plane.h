@@ -75,7 +75,7 @@ class DataPlane {
  public:
   // Blocks while the journal is read.
   static absl::StatusOr<std::unique_ptr<DataPlane>> Open(DataPlaneDependencies dependencies);
-  ~DataPlane();  // Call Stop first, unless nothing was served.
+  ~DataPlane();  // Stops at once. For a graceful shutdown, call Stop first.
 
   // Serves Kafka's protocol on `listener`. If the listener has no sockets, Kafka requests are carried inside RPCs.
   absl::Status Serve(NodeListener* listener, const std::string& name, bool is_controller);

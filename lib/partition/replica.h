@@ -218,7 +218,7 @@ class Replica {
   wire::ErrorCode closed_with_ = wire::kNone;
   LastRefusal refusal_;
   std::optional<int32_t> resigns_from_;   // the leader epoch in which this replica is resigning
-  std::optional<IsrProposal> inherited_;  // set by InheritProposal, for the next leader role
+  std::optional<IsrProposal> inherited_;  // a pending proposal that the next leader role takes over
   EpochEnd unstored_ = {};                // the leader epoch and log end at which a follower's append last failed
   std::variant<std::monostate, Leading, Following> role_;  // in the order of Role
 };

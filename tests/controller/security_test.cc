@@ -45,7 +45,7 @@ ErrorCodes ChangeUsers(Cluster& cluster, std::vector<metadata::ScramCredentialRe
   return codes;
 }
 
-TEST_CASE("Q28: each ACL of a request is validated separately, and creating an ACL twice is no error") {
+TEST_CASE("Each ACL of a request is validated separately, and creating an ACL twice is no error") {
   Cluster cluster;
   const auto with = [](auto member, auto value) {
     AclBinding acl = ReadAcl("t");
@@ -102,7 +102,7 @@ TEST_CASE("DeleteAcls is refused if it would match or scan too many ACLs") {
   CHECK(refusal(8001, {.principal = "User:none"}) == kPolicyViolation);
 }
 
-TEST_CASE("Q36: invalid changes to SCRAM users are refused with Kafka's error codes") {
+TEST_CASE("Invalid changes to SCRAM users are refused with Kafka's error codes") {
   Cluster cluster;
   metadata::ScramCredentialRecord unknown = SetUser("m"), short_key = SetUser("k");
   unknown.mechanism = static_cast<ScramMechanism>(3);
@@ -123,7 +123,7 @@ TEST_CASE("Q36: invalid changes to SCRAM users are refused with Kafka's error co
   CHECK(cluster.image()->state().scram().table()->size() == 0);
 }
 
-TEST_CASE("Q37: the users from `storage format` are written only once, so a deleted user stays deleted") {
+TEST_CASE("The users from `storage format` are written only once, so a deleted user stays deleted") {
   ControllerConfig config = TestConfig();
   config.bootstrap_users = {{"admin", ScramMechanism::kSha256, *SetUser("admin").credential}};
   Cluster cluster(config);
@@ -132,7 +132,7 @@ TEST_CASE("Q37: the users from `storage format` are written only once, so a dele
   CHECK(cluster.image()->state().scram().table()->size() == 0);
 }
 
-TEST_CASE("Q45: an entity's quotas change together or not at all") {
+TEST_CASE("An entity's quotas change together or not at all") {
   Cluster cluster;
   const ClientQuotaEntity user{QuotaName::Of("a")}, ip{.ip = QuotaName::Of("::1")};
   const std::vector<ClientQuotaChange> invalid = {

@@ -20,8 +20,7 @@ TEST_CASE("Without an authorizer the ACL APIs return SECURITY_DISABLED", "[kafka
   CHECK(cluster.Ask<wire::DeleteAclsResponse>(deletion, 2).filter_results.at(0).error_code == wire::kSecurityDisabled);
 }
 
-TEST_CASE("Q35: a SCRAM user is stored as derived keys, and describing the user returns the iteration count",
-          "[kafka]") {
+TEST_CASE("A SCRAM user is stored as derived keys, and describing the user returns the iteration count", "[kafka]") {
   testing::SmallCluster cluster({1});
   const std::string salted(32, 'p');
   wire::AlterUserScramCredentialsRequest change;

@@ -89,7 +89,7 @@ TEST_CASE("the metadata digest doesn't depend on a SCRAM credential's keys") {
   CHECK(digest == ApplySecurity(MetadataImage::Empty(), {UserWithKeys('b')}).image->digest());
 }
 
-TEST_CASE("Q40: adding and removing a user in one metadata update doesn't affect other users") {
+TEST_CASE("Adding and removing a user in one metadata update doesn't affect other users") {
   ScramCredentialRecord bob = UserWithKeys('b');
   bob.name = "bob";
   const MetadataImagePtr image =

@@ -2,7 +2,7 @@
 //
 // GuardedCluster has three nodes and the topics "open" and "secret". The user "node" is a super user. The other users
 // have only the ACLs that a test grants. Kafka's error codes 29, 30 and 31 mean that authorization failed for a topic,
-// a group and the cluster respectively. Prefixes such as W2 number the access checks (tests/operations/ways_in.py).
+// a group and the cluster respectively.
 #include <string>
 #include <vector>
 
@@ -71,7 +71,7 @@ TEST_CASE("A node serves the authorized items of a request, and refuses the unau
   CHECK(absl::StrContains(describe(), "7777777"));
 }
 
-TEST_CASE("W2: the controller authorizes the original client, and accepts a forwarded principal only from nodes",
+TEST_CASE("The controller authorizes the original client, and accepts a forwarded principal only from nodes",
           "[node]") {
   GuardedCluster cluster;
   const int controller = cluster.AwaitController();
@@ -107,7 +107,7 @@ TEST_CASE("W2: the controller authorizes the original client, and accepts a forw
   CHECK(forward("node", port, as_super_user) == 0);
 }
 
-TEST_CASE("W2: a request is forwarded with the client's rights, even by a node without an authorizer", "[node]") {
+TEST_CASE("A request is forwarded with the client's rights, even by a node without an authorizer", "[node]") {
   GuardedCluster cluster;
   const int open = Other(cluster.AwaitController());
   cluster.Crash(open);
@@ -119,7 +119,7 @@ TEST_CASE("W2: a request is forwarded with the client's rights, even by a node w
   CHECK(cluster.AskAs<wire::DeleteTopicsResponse>("eve", open, deletion).responses.at(0).error_code == 29);
 }
 
-TEST_CASE("W6: a node with an authorizer doesn't start if its network can't identify clients", "[node]") {
+TEST_CASE("A node with an authorizer doesn't start if its network can't identify clients", "[node]") {
   NodeCluster cluster(1);
   cluster.At(1).options.security.authorizer.enabled = true;
   CHECK(ReasonOf(cluster.Start(1)) == Reason::kInvalidArgument);
@@ -150,7 +150,7 @@ TEST_CASE("W7, W8: a client needs CLUSTER_ACTION to see past the high watermark 
   CHECK(cluster.AskAs<wire::ListOffsetsResponse>("peer", leader, end).topics.at(0).partitions.at(0).offset == 1);
 }
 
-TEST_CASE("W9: a fetch session belongs to its principal, and stops serving a topic once READ is denied", "[node]") {
+TEST_CASE("A fetch session belongs to its principal, and stops serving a topic once READ is denied", "[node]") {
   GuardedCluster cluster;
   for (const char* user : {"ann", "bob"}) cluster.Grant(user, AclOperation::kRead, kOnTopic, "open");
   const int leader = cluster.LeaderOf("open");
@@ -177,7 +177,7 @@ TEST_CASE("W9: a fetch session belongs to its principal, and stops serving a top
   CHECK(after.responses.at(0).partitions.at(0).records.empty());
 }
 
-TEST_CASE("W11: auto-creation uses the client's rights, and group APIs hide unauthorized topics", "[node]") {
+TEST_CASE("Auto-creation uses the client's rights, and group APIs hide unauthorized topics", "[node]") {
   GuardedCluster cluster;
   for (const char* topic : {"open", "new", "newer"}) cluster.Grant("ann", AclOperation::kRead, kOnTopic, topic);
   cluster.Grant("ann", AclOperation::kCreate, kOnTopic, "new");
@@ -241,7 +241,7 @@ TEST_CASE("W11: auto-creation uses the client's rights, and group APIs hide unau
   CHECK(hidden.members.empty());
 }
 
-TEST_CASE("W12: in-process clients have their node's rights on every broker, and ACLs survive a restart", "[node]") {
+TEST_CASE("In-process clients have their node's rights on every broker, and ACLs survive a restart", "[node]") {
   GuardedCluster cluster;
   cluster.Grant("*", AclOperation::kAll, kOnTopic, "*", AclPermission::kDeny);
   for (int node = 1; node <= 3; ++node) {

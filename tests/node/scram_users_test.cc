@@ -48,7 +48,7 @@ void ChangeUsersAt(NodeCluster& cluster, int id, const controller::AlterScramUse
   for (const auto& user : response->users) REQUIRE(user.status.ok());
 }
 
-TEST_CASE("Q44: nodes know their users before the log is applied, and a deleted user never comes back") {
+TEST_CASE("Nodes know their users before the log is applied, and a deleted user never comes back") {
   NodeCluster cluster(3, 1);
   for (int id = 1; id <= 4; ++id) FormatWithUsers(cluster.At(id), {UserCalled("admin"), UserCalled("first")});
   CHECK(KnowsAtStart(cluster.At(1), "first"));

@@ -205,7 +205,7 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
 
 
 def enter_without_certificate(nodes: Nodes) -> None:
-    """A TLS port refuses plaintext clients, and TLS clients without a certificate (access check W13 in ways_in.py)."""
+    """A TLS port refuses plaintext clients, and TLS clients without a certificate."""
     context = ssl.create_default_context(cafile=nodes.folder / "ca.crt")
     for port in (*nodes.broker_ports.values(), *nodes.controller_ports.values()):
         require(not serves_kafka(connect(port)), "a TLS port wrongly serves a plaintext Kafka client")
@@ -215,11 +215,11 @@ def enter_without_certificate(nodes: Nodes) -> None:
 
 
 def replace_a_node(nodes: Nodes) -> None:
-    """Runs the access checks W14 and W15 (ways_in.py explains the numbering).
+    """Runs two checks on node 3.
 
-    W14: node 3 is replaced by a server with an untrusted certificate. Nodes 1 and 2 must refuse that server, and must
+    First, node 3 is replaced by a server with an untrusted certificate. Nodes 1 and 2 must refuse that server, and must
     not fall back to plaintext.
-    W15: node 3 must refuse to start with an unsupported or misspelled security setting."""
+    Second, node 3 must refuse to start with an unsupported or misspelled security setting."""
     nodes.kill(3)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(nodes.folder / "stranger.crt", nodes.folder / "stranger.key")

@@ -2,12 +2,7 @@
 
     ways_in.py PROGRAM
 
-The project's access checks are numbered W1, W2 and so on. They are spread over these files:
-
-    W1, W3, W4, W6, W10    this file
-    W5                     tests/service/secured_member_test.cc
-    W13 to W15             secured.py
-    the rest               tests/node/access*_test.cc
+The other access checks are in secured.py, tests/node/access*_test.cc and tests/service/secured_member_test.cc.
 """
 
 import socket
@@ -56,7 +51,7 @@ def admin(nodes: Nodes, line: str) -> bool:
 
 
 def join_without_rights(nodes: Nodes) -> None:
-    """W4: a broker with a valid login but without the ClusterAction permission gets none of the metadata log."""
+    """A broker with a valid login but without the ClusterAction permission gets none of the metadata log."""
     (nodes.broker_ports[4],) = free_ports(1)
     nodes.programs[4] = nodes.program
     nodes.settings[4] = nodes.settings[1] | login("eve") | {"listeners": f"INNER://127.0.0.1:{nodes.broker_ports[4]}"}
@@ -99,7 +94,7 @@ class Fetcher:
 
 
 def pipeline_without_rights(port: int) -> None:
-    """W10: a client that poses as a broker can't cut a long poll short.
+    """A client that poses as a broker can't cut a long poll short.
 
     A real broker can: when it sends a second fetch, its first fetch returns at once. This client's first fetch must
     wait for the full 300 ms."""
@@ -121,14 +116,14 @@ def pipeline_without_rights(port: int) -> None:
 
 
 def is_throttled(port: int) -> bool:
-    """W10: using a broker's client id doesn't exempt a client from quotas."""
+    """Using a broker's client id doesn't exempt a client from quotas."""
     with socket.create_connection(("127.0.0.1", port), TIMEOUT_S) as connection:
         connection.sendall(struct.pack(">ihhih8si", 22, 3, 3, 0, 8, b"broker-2", -1))  # Metadata
         return struct.unpack(">iii", connection.recv(12, socket.MSG_WAITALL))[2] > 0
 
 
 def call_grpc_without_rights(nodes: Nodes, ports: dict[int, int]) -> None:
-    """W1, W3, W6: a plaintext client port serves gRPC admin calls, subject to ACLs, but no internal gRPC calls.
+    """A plaintext client port serves gRPC admin calls, subject to ACLs, but no internal gRPC calls.
 
     A SASL port serves no gRPC at all."""
     for node in IDS:

@@ -121,7 +121,7 @@ TEST_CASE("Members with and without gRPC form a quorum, and a member with the wr
   CHECK(members.tallies[2].TimesApplied("x") == 0);
 }
 
-TEST_CASE("W5: a proposer's principal survives forwarding") {
+TEST_CASE("A proposer's principal survives forwarding") {
   using Operation = ProposalAccess::Operation;
   // The clients connect to member 0, which isn't a voter. It accepts proposals from any client, and forwards them to
   // the leader. The leader accepts a proposal only if alice made it, and lets only members forward proposals.

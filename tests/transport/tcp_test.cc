@@ -327,7 +327,7 @@ TEST_CASE("F-N13: a TCP peer that doesn't read is cut off", "[transport][tcp]") 
   CHECK(WaitFor([&] { return a.sink.connects >= 2; }));
 }
 
-TEST_CASE("W4: an unauthorized peer is refused without details and a peer that loses authorization is cut off",
+TEST_CASE("An unauthorized peer is refused without details and a peer that loses authorization is cut off",
           "[transport][tcp]") {
   const Speaks speaks = GENERATE(Speaks::kTcp, Speaks::kGrpc);
   std::atomic<bool> allowed{true};

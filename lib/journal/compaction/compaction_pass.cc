@@ -104,7 +104,7 @@ bool KeyMap::IsNewest(absl::string_view key, int64_t offset) const {
 namespace {
 
 constexpr uint64_t kCompactionStepBytes = 1u << 20;
-constexpr uint64_t kGroupSpaceMin = 64u << 10;  // the most disk space that a pass reserves before copying a group
+constexpr uint64_t kGroupReservationMax = 64u << 10;  // the disk space that a pass reserves before copying a group
 
 }  // namespace
 
@@ -231,7 +231,7 @@ absl::Status CompactionPass::BeginGroup() {
   differs_ = segments_end_ - group_begin_ > 1;
   uint64_t bytes = 0;
   for (size_t i = group_begin_; i < segments_end_; ++i) bytes += job_.log[i].bytes;
-  if (!job_.borrow_space(std::min(bytes, kGroupSpaceMin))) return NoSpaceError();
+  if (!job_.borrow_space(std::min(bytes, kGroupReservationMax))) return NoSpaceError();
   is_out_of_space_ = false;
   LogWriter::Options options;
   options.files = job_.files;

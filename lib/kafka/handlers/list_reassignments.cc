@@ -68,7 +68,8 @@ void ServeListReassignments(const Backend& backend, ApiTable* table) {
       [requests = backend.requests](const Call& call, const ListPartitionReassignmentsRequest& request,
                                     Reply<ListPartitionReassignmentsResponse> reply) {
         // Use the latest metadata. Stale metadata might lack a new reassignment, and the client would then conclude
-        // that the reassignment is complete.
+        // that the reassignment is complete. Without a quorum, respond from this node's metadata anyway, because
+        // `topics --describe` sends this request and must keep working.
         requests->FreshImage(call.context, [requests, request, reply = std::move(reply)](
                                                const absl::StatusOr<requests::FreshImage>& fresh) mutable {
           const MetadataImagePtr image = fresh.ok() ? fresh->image : requests->Image();
