@@ -125,7 +125,7 @@ TEST_CASE("A node with an authorizer doesn't start if its network can't identify
   CHECK(ReasonOf(cluster.Start(1)) == Reason::kInvalidArgument);
 }
 
-TEST_CASE("W7, W8: a client needs CLUSTER_ACTION to see past the high watermark or to advance it", "[node]") {
+TEST_CASE("A client needs CLUSTER_ACTION to see past the high watermark or to advance it", "[node]") {
   GuardedCluster cluster;
   cluster.Grant("ann", AclOperation::kAll, kOnTopic, "open");
   cluster.Grant("peer", AclOperation::kClusterAction, AclResourceType::kCluster, "kafka-cluster");

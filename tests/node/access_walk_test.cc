@@ -204,7 +204,7 @@ std::map<absl::string_view, std::string> SamplePayloads(GuardedCluster& cluster)
   };
 }
 
-TEST_CASE("W1, W3, W6: every RPC method refuses a user without rights", "[node]") {
+TEST_CASE("Every RPC method refuses a user without rights", "[node]") {
   GuardedCluster cluster;
   std::map<absl::string_view, std::string> payloads = SamplePayloads(cluster);
   std::vector<absl::string_view> methods = {requests::kDescribeTopics};
