@@ -66,7 +66,6 @@ class TcpServer::Session final : public net::FrameReceiver, public std::enable_s
   TcpServedCalls::Caller caller_;  // constant, except that the I/O thread sets `principal` at login
   std::atomic<int64_t> deadline_;  // the time by which the next login must succeed
   std::atomic<bool> accepted_{false};
-  std::atomic<bool> got_frame_{false};  // a whole frame has arrived since the last tick
 
   // Only the I/O thread uses these.
   std::unique_ptr<security::SaslServer> exchange_;  // set during a login
@@ -81,7 +80,6 @@ class TcpServer::Session final : public net::FrameReceiver, public std::enable_s
 };
 
 bool TcpServer::Session::OnFrame(net::Frame frame, net::BudgetShare share) {
-  got_frame_.store(true, std::memory_order_relaxed);
   lane_.in_handler.store(true, std::memory_order_relaxed);
   const std::optional<FrameType> type = TakeFrameType(&frame.bytes);
   const absl::Status status = type.has_value() ? Handle(*type, std::move(frame), std::move(share)) : UnexpectedFrame();
@@ -193,10 +191,10 @@ void TcpServer::Session::Tick(Instant now) {
   silent_ticks_ = has_received || has_sent || is_held_up ? 0 : silent_ticks_ + 1;
   if (silent_ticks_ >= kSilentTicksUntilClose)
     return stream().Close(absl::DeadlineExceededError("the client has sent nothing for too long, not even a ping"));
-  // A client's ping may be waiting unread, because a slow handler is running or a large frame is still arriving. Send a
-  // pong without waiting for the ping, so that the client doesn't consider this node dead.
-  const bool got_frame = got_frame_.exchange(false, std::memory_order_relaxed);
-  if (unsent == 0 && (is_held_up || (has_received && !got_frame))) stream().Send(EncodeFrame(FrameType::kPong));
+  // A client's ping may be waiting unread, because a slow handler is running or earlier frames are still arriving. Send
+  // a pong without waiting for the ping, so that the client doesn't consider this node dead. A client never answers a
+  // pong, so one pong can't cause the next.
+  if (unsent == 0 && (is_held_up || has_received)) stream().Send(EncodeFrame(FrameType::kPong));
 }
 
 void TcpServer::Session::Refuse(const absl::Status& why) {

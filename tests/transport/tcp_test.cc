@@ -502,6 +502,25 @@ TEST_CASE("a secured port serves only callers that prove who they are", "[transp
   }
 }
 
+TEST_CASE("a TCP server sends pongs while requests arrive without pings, and stops when they stop",
+          "[transport][tcp]") {
+  Port port;
+  port.Start();
+  RawClient client(port.listener->port());
+  REQUIRE(client.Write(Flat(transport::Preamble(transport::TcpPurpose::kCalls)) + Flat(transport::EncodeOpen({}))));
+  const std::string pong = Flat(transport::EncodeFrame(transport::FrameType::kPong));
+  uint64_t id = 0;
+  int pongs = 0;
+  // The login alone can cause one pong.
+  CHECK(WaitFor([&] {
+    client.Write(Flat(transport::EncodeRequest(++id, absl::Seconds(50), "/t/Park", "")));
+    if (absl::StrContains(client.ReadToEnd(300), pong)) ++pongs;
+    return pongs >= 2;
+  }));
+  // A silent client gets no further pongs, because they would hide a broken path to the server.
+  CHECK(absl::EndsWith(client.ReadToEnd(2000), "<timeout>"));
+}
+
 TEST_CASE("a client gives up on a TCP server that falls silent", "[transport][tcp]") {
   const int listening = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address{};
