@@ -36,6 +36,8 @@ absl::Status PeerHub::Start(const TransportIdentity& identity, PeerHandler* hand
   if (started_) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the transport was started before");
   }
+  // Only the first Stop joins the dialer's thread, so no thread may start after it.
+  if (stopping_) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the transport was stopped before");
   if (!context_.options.problem.ok()) return context_.options.problem;
   for (StreamOpener* opener : {opener_, fallback_}) {
     if (opener == nullptr) continue;

@@ -303,6 +303,17 @@ TEST_CASE("a gRPC-only peer is reached over gRPC, and over TCP after it restarts
   CHECK(Text(*client, endpoint, "/t/Way") == "tcp");
 }
 
+TEST_CASE("a transport or a listener that was stopped before its start refuses to start", "[transport][tcp]") {
+  const Speaks speaks = GENERATE(Speaks::kTcp, Speaks::kGrpc);
+  Sink sink;
+  const Port port({.speaks = speaks});
+  const std::unique_ptr<Transport> transport = speaks == Speaks::kTcp ? NewTcpTransport({}) : NewGrpcTransport({});
+  transport->Stop();
+  CHECK(ReasonOf(transport->Start(Identity(1), &sink)) == Reason::kInvalidArgument);
+  port.listener->Stop(absl::ZeroDuration());
+  CHECK(ReasonOf(port.listener->Start()) == Reason::kInvalidArgument);
+}
+
 TEST_CASE("a node logs the reason when a TCP peer refuses its connection", "[transport][tcp]") {
   Peer a(1, {}, {}, nullptr, 501);
   Peer b(2);
