@@ -318,6 +318,9 @@ namespace {
 // Caps a connection's unsent responses. The server stops reading new requests while any response is unsent. That alone
 // isn't enough, because the calls that are already in flight keep adding responses.
 constexpr uint64_t kUnsentResponseBytesMax = 8 * limits::kRpcMessageBytesMax;
+// Errors, and responses up to this size, are sent even above the cap. Their memory is bounded, because each call in
+// flight adds only one, and a connection has at most kCallsPerConnectionMax calls.
+constexpr size_t kSmallResponseBytesMax = 1024;
 
 }  // namespace
 
@@ -384,11 +387,13 @@ void TcpServedCalls::Complete(const net::FrameStream* stream, uint64_t serial, a
                                     " can be sent"));
   }
   const Entry& entry = call.mapped();
-  if (entry.stream->unsent_bytes() > kUnsentResponseBytesMax) {
-    entry.stream->Close(absl::ResourceExhaustedError("the caller doesn't read its responses"));
-  } else {
-    entry.stream->Send(EncodeResponse(entry.id, std::move(result)));
+  if (result.ok() && result->size() > kSmallResponseBytesMax &&
+      entry.stream->unsent_bytes() > kUnsentResponseBytesMax) {
+    result = MakeError(Reason::kOverloaded, Outcome::kUnknown,
+                       absl::StrCat("the response was dropped, because more than ", kUnsentResponseBytesMax,
+                                    " bytes of earlier responses wait to be sent on this connection"));
   }
+  entry.stream->Send(EncodeResponse(entry.id, std::move(result)));
   const MutexLock lock(mutex_);
   if (--responding_ == 0 && calls_.empty()) idle_.NotifyAll();
 }

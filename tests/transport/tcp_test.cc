@@ -456,6 +456,51 @@ TEST_CASE("every concurrent TCP call completes exactly once even if the server a
   CHECK(answered == 600);
 }
 
+TEST_CASE("a burst of large responses fails only the calls whose responses don't fit", "[transport][tcp]") {
+  constexpr size_t kLargeCalls = 12;
+  Port port;
+  port.Start();
+  const auto client = ClientOf();
+  std::vector<std::future<Result>> large(kLargeCalls);
+  for (std::future<Result>& result : large) result = Begin(*client, port.endpoint(), "/t/Park");
+  std::future<Result> small = Begin(*client, port.endpoint(), "/t/Park");
+  std::future<Result> refused = Begin(*client, port.endpoint(), "/t/Park");
+  REQUIRE(Begin(*client, port.endpoint(), "/t/Echo").get().ok());  // the earlier calls are parked by now
+
+  // This callback occupies the client's thread, so the client reads nothing during the burst.
+  std::promise<void> burst_ended;
+  std::promise<void> paused;
+  std::future<void> is_paused = paused.get_future();
+  client->Call(port.endpoint(), "/t/Echo", "", absl::Seconds(50),
+               [paused = std::move(paused), ended = burst_ended.get_future()](const Result&) mutable {
+                 paused.set_value();
+                 ended.wait();
+               });
+  is_paused.wait();
+  {
+    const std::lock_guard<std::mutex> lock(port.mutex);
+    for (size_t i = 0; i < kLargeCalls; ++i) std::move(port.parked[i])(std::string(limits::kRpcMessageBytesMax, 'x'));
+    std::move(port.parked[kLargeCalls])("small");
+    std::move(port.parked[kLargeCalls + 1])(Port::Refusal());
+  }
+  burst_ended.set_value();
+
+  size_t answered = 0;
+  for (std::future<Result>& result : large) {
+    const absl::Status status = result.get().status();
+    if (status.ok()) {
+      ++answered;
+      continue;
+    }
+    CHECK(ReasonOf(status) == Reason::kOverloaded);
+    CHECK(OutcomeOf(status) == Outcome::kUnknown);
+  }
+  CHECK(answered >= 8);
+  CHECK(answered < kLargeCalls);
+  CHECK(small.get() == Result("small"));
+  CHECK(refused.get().status() == Port::Refusal());
+}
+
 TEST_CASE("a secured port serves only callers that prove who they are", "[transport][tcp]") {
   const auto refused = [](Port& port, DialSecurity security, absl::string_view cause) {
     const absl::Status status = Begin(*ClientOf(std::move(security), true), port.endpoint(), "/t/Who").get().status();
