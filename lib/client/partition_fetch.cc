@@ -171,10 +171,9 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
     return Fail(wire::kNotLeaderOrFollower, "the partition is being closed");
   }
   wire::FetchResponse::PartitionData& data = response.responses[0].partitions[0];
-  // If this node's replica is a follower, it may be lagging or may have lost records. Fetch from the leader before
-  // reporting that the offset doesn't exist.
-  const bool lacks_offset = data.error_code == wire::kOffsetOutOfRange || data.error_code == wire::kNotLeaderOrFollower;
-  if (lacks_offset && is_local_ && leader_ != node_->id()) return Attempt(true);
+  // If this node's replica is a follower, it may be lagging, damaged or offline. Fetch from the leader before reporting
+  // an error.
+  if (data.error_code != wire::kNone && is_local_ && leader_ != node_->id()) return Attempt(true);
   if (data.error_code == wire::kUnknownTopicId || data.error_code == wire::kInconsistentTopicId) {
     return Fail(wire::kUnknownTopicOrPartition, "its topic is being created or deleted");
   }

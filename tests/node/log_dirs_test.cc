@@ -275,6 +275,8 @@ TEST_CASE("a broker starts despite an unavailable directory, whose replicas stay
     CHECK((state.leader == kNoNode) == (is_held && replicas == 1));
     if (replicas > 1) CHECK(state.InIsr(NodeId(3)) == !is_held);
     if (state.leader != kNoNode) CHECK(cluster.Write(p, "during") == absl::OkStatus());
+    // A consumer on broker 3 reads from the leader if its own replica is offline.
+    if (replicas > 1) CHECK(cluster.ReadAll(*cluster.MakeConsumer(3), {"orders", p}).size() == 2);
   }
 
   cluster.RepairAndRestart();
