@@ -19,6 +19,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -59,7 +60,8 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
     Schedule();
   }
 
-  // Runs the remaining callbacks on this thread, and waits for any callback that is running on another thread.
+  // Runs the remaining callbacks on this thread. If another thread is running callbacks already, waits until that
+  // thread has run them all.
   void Drain() {
     Run();
     while (!application_.AwaitOthers(absl::Hours(1))) {
@@ -74,7 +76,9 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
     const auto name = [] { return std::string("a producer or consumer callback"); };
     const absl::Status status = application_.Run(name, [this] {
       absl::Status failed;
-      while (std::optional<Callback> callback = Next()) {
+      // A callback that destroys its producer or consumer calls Run again, on the same thread.
+      const bool is_nested = IsRunner();
+      while (std::optional<Callback> callback = Next(is_nested)) {
         // Catch each callback's exception separately, so that the remaining callbacks still run.
         failed.Update(quorum::Guarded("", [&] {
           std::move (*callback)();
@@ -86,12 +90,21 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
     if (!status.ok()) node_->ReportException(status);
   }
 
-  std::optional<Callback> Next() {
+  bool IsRunner() {
     const MutexLock lock(mutex_);
+    return runner_ == std::this_thread::get_id();
+  }
+
+  // Returns nullopt if the queue is empty, or if another thread is running the callbacks.
+  std::optional<Callback> Next(bool is_nested) {
+    const MutexLock lock(mutex_);
+    if (runner_.value_or(std::this_thread::get_id()) != std::this_thread::get_id()) return std::nullopt;
     if (due_.empty()) {
       scheduled_ = false;
+      if (!is_nested) runner_.reset();
       return std::nullopt;
     }
+    runner_ = std::this_thread::get_id();
     std::optional<Callback> next(std::move(due_.front()));
     due_.pop_front();
     return next;
@@ -102,6 +115,7 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
   Mutex mutex_;
   std::deque<Callback> due_ QUORATE_GUARDED_BY(mutex_);
   bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::optional<std::thread::id> runner_ QUORATE_GUARDED_BY(mutex_);  // the thread that is emptying the queue
 };
 
 }  // namespace quorate::client

@@ -161,6 +161,42 @@ TEST_CASE("A blocked callback makes the producer's buffer fill up, and SendOrWai
   for (size_t i = 0; i < sent; ++i) REQUIRE(values[i] == std::to_string(i));
 }
 
+TEST_CASE("Callbacks run one at a time and in order while another thread destroys their producer") {
+  const std::unique_ptr<TestCluster> cluster = Make();
+  REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
+  std::unique_ptr<Producer> producer = *Producer::Create(cluster->node(1), {});
+  std::promise<void> first_runs;
+  std::promise<void> go_on;
+  std::atomic<int> finished{0};
+  std::atomic<int> finished_before_second{-1};
+  producer->Send({.topic = "orders"}, [&, gate = go_on.get_future()](const absl::StatusOr<RecordPosition>&) {
+    first_runs.set_value();
+    gate.wait();
+    ++finished;
+  });
+  first_runs.get_future().wait();
+  producer->Send({.topic = "orders"},
+                 [&](const absl::StatusOr<RecordPosition>&) { finished_before_second = finished++; });
+  const std::future<void> destroyed = std::async(std::launch::async, [&] { producer.reset(); });
+  CHECK(destroyed.wait_for(std::chrono::milliseconds(100)) == std::future_status::timeout);
+  go_on.set_value();
+  destroyed.wait();
+  CHECK(finished_before_second == 1);
+}
+
+TEST_CASE("A pending record's callback still runs after any number of Flush calls have timed out") {
+  const std::unique_ptr<TestCluster> cluster = Make();
+  REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
+  std::unique_ptr<Producer> producer = *Producer::Create(cluster->node(1), {});
+  std::atomic<int> completed{0};
+  // The topic lacks this partition, so the record waits.
+  producer->Send({.topic = "orders", .partition = 7}, [&](const absl::StatusOr<RecordPosition>&) { ++completed; });
+  for (int i = 0; i < 300'000 && completed == 0; ++i) producer->Flush(absl::ZeroDuration()).IgnoreError();
+  SECTION("the producer is destroyed") { producer.reset(); }
+  SECTION("the record fails") { CHECK(producer->Flush(absl::Minutes(1)) == absl::OkStatus()); }
+  CHECK(completed == 1);
+}
+
 TEST_CASE("On every node, Assign resolves the end offset before it returns, and Wake interrupts a Poll") {
   const std::unique_ptr<TestCluster> cluster = Make({.nodes = 2});
   REQUIRE(cluster->CreateTopic({.name = "orders", .replication_factor = 1}).ok());
