@@ -208,8 +208,9 @@ class Consumer {
   virtual absl::Status Unsubscribe() { return Unimplemented(); }
   // The partitions that Poll reads, including paused ones, in ascending order.
   [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const { return {}; }
-  // Returns the generation and member id that this consumer had when Poll last returned records. To commit offsets in a
-  // transaction, put the result into TransactionOffsets::member (producer.h).
+  // Returns the generation and member id of this consumer's latest assignment. Any Poll may change them. To commit
+  // offsets in a transaction, call this method right after the Poll that returned the transaction's first input
+  // records, and put the result into TransactionOffsets::member (producer.h).
   [[nodiscard]] virtual GroupMembership CurrentMembership() const { return {}; }
 
   // Poll returns no records of a paused partition. Resume, Assign or a rebalance ends the pause. The partition keeps
