@@ -12,6 +12,19 @@ namespace {
 
 constexpr absl::Duration kBackoff = absl::Seconds(1);  // delays one partition after its fetch fails (K-R36)
 
+// Returns whether compaction explains why the leader lacks this log's last epochs, although they hold committed
+// records. A replica learns the epochs from the batches that it copies. So a leader that has copied a compacted log
+// doesn't know an epoch whose batches were all removed. `response` must have a diverging epoch.
+bool IsExplainedByCompaction(const ReplicaOptions& options, const PartitionInfo& assignment, const LogState& log,
+                             const Fetched& response) {
+  if (!options.compacted || MayHaveLostRecords(options, assignment, log.epochs().last_epoch())) return false;
+  // The controller may elect a member of the ISR or the ELR, so such a replica must keep its committed records.
+  if (Contains(assignment.isr, options.self) || Contains(assignment.elr, options.self)) return false;
+  // Compaction preserves offsets, and removes only committed records. So the leader's next epoch and its high watermark
+  // can't lie below this log's high watermark.
+  return std::min(response.diverging->end, response.high_watermark) >= log.high_watermark();
+}
+
 }  // namespace
 
 bool MayHaveLostRecords(const ReplicaOptions& options, const PartitionInfo& assignment, int32_t last_epoch) {
@@ -77,6 +90,14 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
     // (KIP-279).
     Offset common = std::min(ours.epoch < 0 ? response.diverging->end : ours.end, log_.end());
     if (ours.epoch == response.diverging->epoch) common = std::min(common, response.diverging->end);
+    if (common < log_.high_watermark() && IsExplainedByCompaction(options_, assignment_, log_, response)) {
+      // Copy the whole log again. A truncation could leave this log's end in a gap, where the leader has an epoch that
+      // this log lacks. The next fetch would then make the leader conclude that it has lost records, and resign.
+      history_matches_ = false;
+      repaired_ = {};
+      log_.Reset(std::max(response.start, Offset(0)), out);
+      return 0;
+    }
     Discard(now, common, response.start, out);
     return 0;
   }

@@ -320,5 +320,88 @@ TEST_CASE("a sole ISR member whose log fails repeatedly hands over to an ELR mem
   CHECK(t.replica.ProposeIsr(t.now, &t.effects).value().isr.empty());
 }
 
+// Broker 2 as the leader in epoch 7. Its log is a copy of a compacted log, and has no batch of epoch 3.
+struct CompactedLeader {
+  explicit CompactedLeader(std::vector<EpochStart> epochs) : replica({.self = NodeId(2)}) {
+    replica.SetKnowsLossyElections(true);
+    StoredLog log;
+    log.end = log.high_watermark = Offset(150);
+    log.epochs = EpochList(std::move(epochs));
+    replica.OnOpened(Instant(), std::move(log), &effects);
+  }
+  // Responds to the follower's next fetch, without records. Returns whether the two logs diverge.
+  bool Serve(Troubled& follower) {
+    replica.OnAssignment(follower.now, follower.info, {}, &effects);
+    const FetchPosition asked = follower.Position();
+    const FollowerFetch fetch{.replica = NodeId(1),
+                              .from = asked.from,
+                              .start = asked.start,
+                              .leader_epoch = asked.leader_epoch,
+                              .last_epoch = asked.last_epoch,
+                              .high_watermark = follower.replica.high_watermark()};
+    replica.OnFollowerFetch(follower.now, fetch, &effects);
+    const ReadPlan plan = replica.PlanFollowerRead(fetch);
+    REQUIRE(plan.error == wire::kNone);
+    follower.Answer({.diverging = plan.diverging, .high_watermark = plan.high_watermark, .start = plan.start});
+    return plan.diverging.has_value();
+  }
+
+  Replica replica;
+  Effects effects;
+};
+
+TEST_CASE("a follower copies its leader's log again if compaction has removed its last epoch", "[failures]") {
+  Troubled t;
+  t.replica.SetCompacted(true);
+  std::vector<EpochStart> leader_epochs = {{1, Offset(0)}, {6, Offset(100)}};
+  SECTION("both logs have the previous epoch") { t.Open({}, 0, {{3, Offset(60)}}); }
+  SECTION("the follower's log has a gap in place of the leader's previous epoch") {
+    t.Open({}, 0, {{3, Offset(60)}});
+    leader_epochs = {{1, Offset(0)}, {2, Offset(40)}, {6, Offset(100)}};
+  }
+  SECTION("the follower has just fetched its last epoch from an earlier leader") {
+    t.Open();
+    t.Assign(3, 3, {1, 3});
+    const std::vector<BatchInfo> batches = {{.base = Offset(100), .last_delta = 19, .leader_epoch = 3}};
+    t.Answer({.high_watermark = Offset(120), .start = Offset(0), .batches = batches});
+    t.replica.OnDurable(t.now, Offset(120), &t.effects);
+    leader_epochs = {{1, Offset(0)}, {6, Offset(130)}};
+  }
+  CompactedLeader leader(leader_epochs);
+  t.Assign(2, 7, {2});
+  REQUIRE(leader.Serve(t));
+  CHECK(t.effects.incidents.empty());
+  REQUIRE(t.Changed(ChangeKind::kReset, 0));
+  t.replica.OnDurable(t.now, Offset(0), &t.effects);
+  CHECK_FALSE(leader.Serve(t));
+  CHECK(leader.effects.incidents.empty());
+}
+
+TEST_CASE("a follower keeps a committed epoch unless compaction explains why its leader lacks it", "[failures]") {
+  Troubled t;
+  t.replica.SetCompacted(true);
+  t.Open({}, 0, {{3, Offset(60)}});
+  std::vector<int> isr = {2};
+  Fetched answer{.diverging = EpochEnd{1, Offset(100)}, .high_watermark = Offset(150), .start = Offset(0)};
+  SECTION("the topic isn't compacted") { t.replica.SetCompacted(false); }
+  SECTION("the follower is in the ISR") { isr = {1, 2}; }
+  SECTION("the follower is in the ELR") { t.info.elr = {NodeId(1)}; }
+  SECTION("the leader has reused a committed offset") { answer.diverging = EpochEnd{1, Offset(99)}; }
+  SECTION("the leader has committed less than the follower") { answer.high_watermark = Offset(99); }
+  t.Assign(2, 7, isr);
+  t.Answer(answer);
+  CHECK(t.effects.log.empty());
+  CHECK(t.Reported(Incident::Kind::kTruncationRefused));
+}
+
+TEST_CASE("a follower of a compacted topic only truncates an uncommitted epoch", "[failures]") {
+  Troubled t;
+  t.replica.SetCompacted(true);
+  t.Open({}, 0, {{3, Offset(100)}});
+  t.Assign(2, 7, {2});
+  t.Answer({.diverging = EpochEnd{1, Offset(110)}, .high_watermark = Offset(150), .start = Offset(0)});
+  CHECK(t.Changed(ChangeKind::kTruncate, 100));
+}
+
 }  // namespace
 }  // namespace quorate::partition
