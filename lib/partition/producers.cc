@@ -92,6 +92,22 @@ struct PreviousFields {
   int64_t base = 0;
 };
 
+Offset LastBaseOf(const auto& producer) {
+  return producer.batches == 0 ? kNoOffset : producer.sent[producer.batches - 1].base;
+}
+
+// Returns the offset from which a producer's last batch makes it one of the newest `count` producers. Returns kNoOffset
+// if there are no more than `count` producers.
+Offset StartOfNewest(const auto& producers, size_t count) {
+  if (producers.size() <= count) return kNoOffset;
+  std::vector<Offset> bases;
+  bases.reserve(producers.size());
+  for (const auto& [id, producer] : producers) bases.push_back(LastBaseOf(producer));
+  const auto first = bases.end() - static_cast<std::ptrdiff_t>(count);
+  std::nth_element(bases.begin(), first, bases.end());
+  return *first;
+}
+
 }  // namespace
 
 Producers::Verdict Producers::Check(const BatchInfo& batch, size_t producers_max) const {
@@ -256,7 +272,7 @@ void Producers::ForgetOldest() {
   by_age.reserve(producers_.size());
   for (const auto& [id, producer] : producers_) {
     if (producer.transaction != kNoOffset) continue;
-    by_age.emplace_back(producer.batches == 0 ? kNoOffset : producer.sent[producer.batches - 1].base, id);
+    by_age.emplace_back(LastBaseOf(producer), id);
   }
   const size_t excess = std::min(by_age.size(), producers_.size() - kProducersMax);
   std::nth_element(by_age.begin(), by_age.begin() + static_cast<std::ptrdiff_t>(excess), by_age.end());
@@ -327,8 +343,13 @@ std::string Producers::Encode(size_t bytes_max) const {
   // If the snapshot is still too large, keep only each producer's last batch. A retry of an earlier batch still can't
   // create a duplicate: the leader refuses the retry as out of order, as Kafka does.
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, 1);
-  if (bytes.size() <= bytes_max || aborted_.empty()) return bytes;
+  if (bytes.size() <= bytes_max) return bytes;
+  // Clients choose the timestamps, which may therefore be far apart. The deltas of this replica's own times are
+  // shorter.
   Producers smaller = *this;
+  for (auto& [id, producer] : smaller.producers_) producer.timestamp_ms = producer.last_seen_ms;
+  bytes = smaller.EncodeAs(true, 1);
+  if (bytes.size() <= bytes_max || aborted_.empty()) return bytes;
   smaller.ForgetAborted(aborted_.size(), INT64_MAX);
   return smaller.EncodeAs(true, 1);
 }
@@ -343,15 +364,21 @@ std::string Producers::EncodeAs(bool varints, size_t batches_max) const {
   AppendLittleEndian(is_partial ? kPartialMagic : varints ? kVarintMagic : kFixedMagic, &bytes);
   SnapshotFieldWriter out(varints || is_partial, &bytes);
   PreviousFields previous;
+  // A snapshot has one time per producer. If that were always last_seen_ms, the idle producers of a copied log would
+  // look active after a reload, and could fill the table. So the older producers of a crowded table store their
+  // timestamps, which Expire uses for such a table anyway. The newest producers keep last_seen_ms, because a leader
+  // whose table isn't crowded may still know them. So does a producer whose open transaction takes its age from it.
+  const Offset newest_from = StartOfNewest(producers_, kProducersMax / 2);
   out.Put(static_cast<uint32_t>(by_id.size()));
   for (const auto& [id, producer] : by_id) {
     const size_t batches = std::min<size_t>(producer->batches, batches_max);
     const bool may_skip = producer->gaps != gaps_;
+    const bool is_old = LastBaseOf(*producer) < newest_from && producer->transaction == kNoOffset;
     out.Put(id, &previous.id);
     out.Put(producer->epoch);
     out.Put(static_cast<uint8_t>(batches));
     out.Put(may_skip ? MirrorEpoch(producer->coordinator_epoch) : producer->coordinator_epoch);
-    out.Put(producer->last_seen_ms, &previous.time);
+    out.Put(is_old ? producer->timestamp_ms : producer->last_seen_ms, &previous.time);
     out.Put(producer->transaction.value());
     for (size_t i = producer->batches - batches; i < producer->batches; ++i) {
       out.Put(producer->sent[i].first_sequence);

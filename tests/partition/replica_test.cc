@@ -1,6 +1,7 @@
 // Tests how a single replica handles stale updates, and which mistakes its invariants catch.
 #include "partition/replica.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -129,6 +130,54 @@ TEST_CASE("an invariant check catches an append that would lose records", "[repl
   };
   CHECK(Says(append(lost), "end <= log_.end()"));
   CHECK(Says(append(Batch(0, 0)), "batch.last_delta >= 0"));
+}
+
+constexpr int64_t kDayMs = 86'400'000;
+constexpr int64_t kCopiedAtMs = 20'000 * kDayMs;
+constexpr auto kFullTable = static_cast<int64_t>(Producers::kProducersMax);
+
+// The only batch of producer `id`. Its offset is `id` too.
+BatchInfo OnlyBatchOf(int64_t id, int64_t timestamp_ms = kCopiedAtMs - 7 * kDayMs) {
+  return {
+      .base = Offset(id), .producer_id = id, .producer_epoch = 0, .first_sequence = 0, .max_timestamp = timestamp_ms};
+}
+
+Producers Reloaded(const Producers& table) { return Producers::Decode(table.Encode(size_t{1} << 20)).value(); }
+
+TEST_CASE("a snapshot doesn't make the idle producers of a copied log look active", "[replica]") {
+  Producers table;
+  BatchInfo transactional = OnlyBatchOf(0);
+  transactional.transactional = true;
+  table.Observe(transactional, kCopiedAtMs);
+  table.Observe(OnlyBatchOf(1, kCopiedAtMs - kDayMs / 2), kCopiedAtMs);
+  for (int64_t id = 2; id < kFullTable + 6000; ++id) table.Observe(OnlyBatchOf(id), kCopiedAtMs);
+  table = Reloaded(table);
+  table.Expire(kCopiedAtMs + 1, kDayMs);
+  CHECK(table.Check(OnlyBatchOf(2 * kFullTable), Producers::kProducersMax).error == wire::kNone);
+  CHECK(table.EpochOf(1).has_value());
+  CHECK(table.OldestOpenSinceMs() == kCopiedAtMs);
+}
+
+TEST_CASE("a snapshot keeps the newest producers active even if their timestamps are old", "[replica]") {
+  const int64_t count = GENERATE(int64_t{10}, kFullTable / 2, kFullTable);
+  Producers table;
+  for (int64_t id = 0; id < count; ++id) table.Observe(OnlyBatchOf(id), kCopiedAtMs);
+  table = Reloaded(table);
+  table.Expire(kCopiedAtMs + kDayMs - 1, kDayMs);
+  for (const int64_t id : {std::max<int64_t>(count - kFullTable / 2, 0), count - 1}) {
+    CHECK(table.Check(OnlyBatchOf(id), Producers::kProducersMax).duplicate_of == Offset(id));
+  }
+}
+
+TEST_CASE("scattered timestamps don't make a snapshot too large", "[replica]") {
+  Producers even;
+  Producers scattered;
+  for (int64_t id = 0; id < kFullTable; ++id) {
+    even.Observe(OnlyBatchOf(id, kCopiedAtMs), kCopiedAtMs);
+    scattered.Observe(OnlyBatchOf(id, id % 2 * kCopiedAtMs), kCopiedAtMs);
+  }
+  const size_t bytes_max = even.Encode(0).size();
+  CHECK(scattered.Encode(bytes_max).size() <= bytes_max);
 }
 
 }  // namespace
