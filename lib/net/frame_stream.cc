@@ -532,8 +532,8 @@ bool StreamImpl::HasBudget() {
   // memory.
   if (HasReservedFrame()) return true;
   // Read small input despite the full budget, so that probes, heartbeats and followers' fetches don't wait behind large
-  // requests.
-  if (!reader_.in_frame() && UnreadBytes() <= kSmallReadBytes) return true;
+  // requests. A small frame may be partly read already, for example because the accept loop has read its first bytes.
+  if (reader_.frame_bytes() <= kSmallReadBytes && UnreadBytes() <= kSmallReadBytes) return true;
   auto again = [weak = weak_from_this()] {
     const std::shared_ptr<FrameStream> self = weak.lock();
     if (self == nullptr) return;

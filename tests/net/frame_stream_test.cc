@@ -263,6 +263,36 @@ TEST_CASE("A stalled frame doesn't block other streams' small frames, and eventu
   }
 }
 
+TEST_CASE("A small frame that arrives in pieces is read even when the byte budget is full", "[net]") {
+  const auto threads = *IoThreads::Start(1);
+  ByteBudget budget(1000);
+  const BudgetShare others(&budget, 1000);
+  // Another reader has the only right to exceed the budget.
+  REQUIRE(budget.EnterOrWait(&others, true, [] {}));
+  FrameStreamOptions options;
+  options.budget = &budget;
+  options.stall_timeout = options.slow_after = absl::Hours(1);
+  const size_t cut = GENERATE(2, 24);
+  const std::string small = Framed(std::string(100, 'x'));
+  End end(threads->Next(), options, small.substr(0, cut));
+  SECTION("nothing follows the frame") {
+    end.Write(small.substr(cut));
+    CHECK(end.Gets(1));
+  }
+  SECTION("a large frame can't get in behind the small one") {
+    end.Write(small.substr(cut) + Framed(std::string(20'000, 'y')));
+    CHECK_FALSE(WaitUntil([&] { return end.recorder->count() > 1; }, absl::Milliseconds(30)));
+  }
+  SECTION("a large frame can't get in as small pieces") {
+    end.Write(small.substr(cut));
+    const std::string large = Framed(std::string(6000, 'y'));
+    end.Write(large.substr(0, 3000));
+    REQUIRE(WaitUntil([&] { return budget.used() == 7000; }, absl::Seconds(10)));
+    end.Write(large.substr(3000));
+    CHECK_FALSE(WaitUntil([&] { return end.recorder->count() > 1; }, absl::Milliseconds(30)));
+  }
+}
+
 TEST_CASE("Slow senders reserve whole frames, but leave a part of the byte budget to a fast sender", "[net]") {
   const auto threads = *IoThreads::Start(1);
   ByteBudget budget(2'000'000);
