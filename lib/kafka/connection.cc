@@ -128,6 +128,12 @@ void Connection::Mute(absl::Duration time) {
   });
 }
 
+void Connection::UseBrokerBudget() {
+  const MutexLock lock(mutex_);
+  uses_broker_budget_ = true;
+  stream_->SetInputBudget(&state_->broker_budget);
+}
+
 bool Connection::OnInputEnded() {
   {
     const MutexLock lock(mutex_);
@@ -205,6 +211,12 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
   {
     const MutexLock lock(mutex_);
     if (finishing_) return false;
+    // A producer inside a broker's process has that broker's client id. Its requests wait for followers too, so they
+    // must not fill the followers' budget. Such a producer never shares a connection with a follower.
+    if (uses_broker_budget_ && decoded.ok() && request->call.header.api->key == wire::ApiKey::kProduce) {
+      uses_broker_budget_ = false;
+      stream_->SetInputBudget(&state_->budget);
+    }
     if (!decoded.ok()) {
       // Close only after the responses to earlier requests.
       request->end = End::kClose;

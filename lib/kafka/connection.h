@@ -80,11 +80,18 @@ class RequestMetrics {
 // State shared by all connections of a server.
 struct ServerState {
   ServerState(ApiTable table, ServerOptions options)
-      : table(std::move(table)), options(std::move(options)), budget(this->options.queued_request_bytes_max) {}
+      : table(std::move(table)),
+        options(std::move(options)),
+        budget(this->options.queued_request_bytes_max),
+        broker_budget(this->options.queued_request_bytes_max / 8) {}
 
   const ApiTable table;
   const ServerOptions options;
   net::ByteBudget budget;
+  // Other brokers' requests have a budget of their own. A Produce with acks=all holds its part of `budget` until the
+  // followers have fetched its records, so their fetches must not wait for `budget`. They still need a limit, because a
+  // client can claim to be a broker.
+  net::ByteBudget broker_budget;
   net::LogThrottle throttle{absl::Seconds(10)};
   std::atomic<uint64_t> requests{0};
   std::atomic<uint64_t> refused_requests{0};
@@ -118,6 +125,8 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   void CloseNow();
   // Throttles the client: no request begins for `time`, but responses are still sent.
   void Mute(absl::Duration time);
+  // Charges later requests to ServerState::broker_budget, until the peer sends a Produce. Call it from on_identified.
+  void UseBrokerBudget();
 
  private:
   class Request;
@@ -172,6 +181,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   // reads nothing more until this request begins.
   std::shared_ptr<Request> held_ QUORATE_GUARDED_BY(mutex_);
   bool may_be_node_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool uses_broker_budget_ QUORATE_GUARDED_BY(mutex_) = false;
   Executor::TimerId mute_timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;  // set while throttled
   Instant muted_until_ QUORATE_GUARDED_BY(mutex_);
   bool is_send_scheduled_ QUORATE_GUARDED_BY(mutex_) = false;  // a call of OnEnded is about to follow

@@ -275,7 +275,11 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
     // When unsent responses use too much memory, the response budget closes connections. Followers are exempt from the
     // budget, so that slow consumers can't cause a follower's connection to close. The exemption is safe, because a
     // follower's fetch size already limits its responses.
-    if (!is_broker || slot != Slot::kCluster) stream->SetResponseBudget(state_->options.response_budget);
+    if (is_broker && slot == Slot::kCluster) {
+      raw->UseBrokerBudget();
+    } else {
+      stream->SetResponseBudget(state_->options.response_budget);
+    }
     return slot != Slot::kNone;
   };
   events.on_closed = [this, raw = connection.get()] { Forget(raw); };

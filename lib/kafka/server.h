@@ -43,7 +43,7 @@ namespace quorate::kafka {
 struct ServerOptions {
   NodeFacts facts;
   size_t request_bytes_max = 100u << 20;         // socket.request.max.bytes
-  size_t queued_request_bytes_max = 256u << 20;  // queued.max.request.bytes, for all connections together
+  size_t queued_request_bytes_max = 256u << 20;  // queued.max.request.bytes, for all clients; brokers get 1/8 extra
   absl::Duration idle_max = absl::Minutes(10);   // connections.max.idle.ms
   // Sets a minimum speed for sending a request. The client must send at least 64 KiB per `frame_period` until the
   // request is complete. Otherwise the server closes the connection.
@@ -70,10 +70,11 @@ struct ServerOptions {
   absl::Duration failed_login_delay = absl::Milliseconds(100);
   size_t login_frame_bytes_max = 512u << 10;
   // Returns true if a connection's listener and principal show that the peer could be another node. A null function
-  // counts as true for every peer. If the result is true, the connection can get two privileges:
+  // counts as true for every peer. If the result is true, the connection can get these privileges:
   // - If it has a broker's client id or is on a controller listener, it counts against the cluster's reserve instead of
   //   `connections_max`.
   // - If it has a broker's client id, its fetches and other inter-broker requests are pipelined.
+  // - If it has a registered broker's client id, its requests don't wait for the memory that clients' requests hold.
   std::function<bool(const CallContext&)> may_be_node = {};
   // Applies the connection rate limits. Returns the delay before the first request, or nullopt to refuse the
   // connection.

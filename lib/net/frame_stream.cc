@@ -54,6 +54,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
         options_(options),
         tls_(std::move(connection.tls)),
         reader_(options.frame_bytes_max),
+        budget_(options.budget),
         backlog_(std::move(connection.first_bytes)),
         frame_bytes_max_(options.frame_bytes_max) {
     std::error_code error;
@@ -82,6 +83,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
     return output_.bytes();
   }
   uint64_t received_bytes() const override { return bytes_.load(std::memory_order_relaxed); }
+  void SetInputBudget(ByteBudget* budget) override { budget_ = budget; }
   void SetResponseBudget(std::shared_ptr<ResponseBudget> budget) override {
     const MutexLock lock(mutex_);
     charge_.MoveTo(std::move(budget));
@@ -125,9 +127,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   bool Deliver();
   bool OutputBlocksInput();
   [[nodiscard]] Sender sender() const { return waited_ > options_.slow_after ? Sender::kSlow : Sender::kFast; }
-  [[nodiscard]] bool IsMemoryShort() const {
-    return options_.budget != nullptr && !options_.budget->HasRoomFor(Sender::kSlow);
-  }
+  [[nodiscard]] bool IsMemoryShort() const { return budget_ != nullptr && !budget_->HasRoomFor(Sender::kSlow); }
   [[nodiscard]] bool HasReservedFrame() const {
     return sender() == Sender::kSlow && partial_.bytes() > 0 && partial_.bytes() == reader_.frame_bytes();
   }
@@ -160,6 +160,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   // Only the I/O thread uses these.
   std::shared_ptr<FrameReceiver> receiver_;
   FrameReader reader_;
+  ByteBudget* budget_;      // the input budget, or null
   BudgetShare partial_;     // the part of the memory budget that the partly received frame holds
   absl::string_view rest_;  // unparsed bytes, in the thread's scratch memory or in backlog_
   std::string backlog_;
@@ -356,7 +357,7 @@ void StreamImpl::Finish(absl::Status why) {
   thread_->Cancel(idle_timer_);
   thread_->Cancel(frame_timer_);
   StopWatchingOutput();
-  if (options_.budget != nullptr) options_.budget->Leave(this);
+  if (budget_ != nullptr) budget_->Leave(this);
   partial_ = BudgetShare();
   if (receiver_ != nullptr) {
     std::exchange(receiver_, nullptr)->OnClosed(std::move(why));
@@ -463,7 +464,7 @@ bool StreamImpl::Deliver() {
     // Any new frame may turn out to arrive slowly. If every new frame got a full-length buffer, slow frames could fill
     // the budget before the streams recognize them as slow. So buffers start small once the budget is half full, or if
     // this peer's previous frame was slow.
-    const bool is_half_full = options_.budget != nullptr && options_.budget->IsHalfFull();
+    const bool is_half_full = budget_ != nullptr && budget_->IsHalfFull();
     reader_.set_memory_is_short(is_half_full || last_sender_ == Sender::kSlow);
     absl::StatusOr<std::optional<Frame>> frame = reader_.Next(&rest_);
     if (!frame.ok()) {
@@ -474,9 +475,8 @@ bool StreamImpl::Deliver() {
     ++frames_;
     last_sender_ = sender();
     waited_ = absl::ZeroDuration();
-    BudgetShare share =
-        partial_.bytes() > 0 ? std::move(partial_) : BudgetShare(options_.budget, (*frame)->bytes.size());
-    if (options_.budget != nullptr) options_.budget->EndFrame(this, &share);
+    BudgetShare share = partial_.bytes() > 0 ? std::move(partial_) : BudgetShare(budget_, (*frame)->bytes.size());
+    if (budget_ != nullptr) budget_->EndFrame(this, &share);
     if (!receiver_->OnFrame(*std::move(*frame), std::move(share))) StopReading(Stop::kReceiver);
     const MutexLock lock(mutex_);
     if (closing_) return false;
@@ -493,15 +493,15 @@ bool StreamImpl::Deliver() {
 void StreamImpl::ChargePartialFrame() {
   const size_t whole = reader_.frame_bytes();
   const bool may_reserve =
-      sender() == Sender::kSlow && options_.budget != nullptr && whole <= kReservedPerBuffered * reader_.memory();
+      sender() == Sender::kSlow && budget_ != nullptr && whole <= kReservedPerBuffered * reader_.memory();
   const size_t in_slow_share = partial_.sender() == Sender::kSlow ? partial_.bytes() : 0;
-  const bool reserves = HasReservedFrame() || (may_reserve && options_.budget->FitsSlowShare(whole - in_slow_share));
+  const bool reserves = HasReservedFrame() || (may_reserve && budget_->FitsSlowShare(whole - in_slow_share));
   const size_t bytes = reserves ? whole : reader_.memory();
   // While the slow senders' share is full, a frame whose sender has become slow stays charged to the fast senders'
   // share. Moving the charge would make room for new frames. Their senders could become slow as well, so memory use
   // would grow without limit.
   const bool changes_share = sender() != partial_.sender() && !IsMemoryShort();
-  if (bytes != partial_.bytes() || changes_share) partial_ = BudgetShare(options_.budget, bytes, sender());
+  if (bytes != partial_.bytes() || changes_share) partial_ = BudgetShare(budget_, bytes, sender());
 }
 
 void StreamImpl::StopReading(Stop why) {
@@ -527,7 +527,7 @@ size_t StreamImpl::UnreadBytes() {
 }
 
 bool StreamImpl::HasBudget() {
-  if (options_.budget == nullptr || options_.budget->HasRoomFor(sender())) return true;
+  if (budget_ == nullptr || budget_->HasRoomFor(sender())) return true;
   // This frame has already reserved all the memory that it needs. Pausing the read would only delay the release of that
   // memory.
   if (HasReservedFrame()) return true;
@@ -540,7 +540,7 @@ bool StreamImpl::HasBudget() {
     auto* const stream = static_cast<StreamImpl*>(self.get());
     stream->PostUnlessClosed([stream = stream->Self()] { stream->Continue(Stop::kBudget); });
   };
-  if (options_.budget->EnterOrWait(this, reader_.in_frame(), std::move(again), sender())) return true;
+  if (budget_->EnterOrWait(this, reader_.in_frame(), std::move(again), sender())) return true;
   stopped_ = Stop::kBudget;
   if (reader_.in_frame()) WatchFrame();
   return false;

@@ -91,6 +91,9 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Closes after all output is written.
   virtual void CloseWhenSent(absl::Status why) = 0;
 
+  // Replaces the input budget for all later frames. Call this method on the I/O thread and between two frames: either
+  // from OnFrame, or after OnFrame has paused delivery. `budget` must outlive the stream.
+  virtual void SetInputBudget(ByteBudget* budget) = 0;
   // Sets the output budget, which limits the memory for unsent output. Call this method on the I/O thread, before the
   // first Send. The stream closes with ResourceExhausted in two cases:
   // * The budget evicts the stream to free memory.

@@ -202,6 +202,69 @@ void SendAs(TestClient* client, const std::string& client_id, const Request& req
   client->Write(wire::Join(wire::EncodeRequestFrame({&wire::ApiOf(Request::kKey), version, 1, client_id}, request)));
 }
 
+// Returns the frame of `request`, with `bytes` bytes of padding after it.
+template <typename Request>
+std::string PaddedAs(const std::string& client_id, const Request& request, size_t bytes) {
+  std::string frame = wire::Join(wire::EncodeRequestFrame({&wire::ApiOf(Request::kKey), 9, 1, client_id}, request));
+  frame.append(bytes, 'x');
+  const auto length = static_cast<uint32_t>(frame.size() - 4);
+  for (size_t i = 0; i < 4; ++i) frame[i] = static_cast<char>(length >> (24 - 8 * i));
+  return frame;
+}
+
+void IdentifyAs(TestClient* client, const std::string& client_id) {
+  SendAs(client, client_id, MetadataRequest(), 9);
+  client->Receive<MetadataResponse>(9, 1);
+}
+
+TEST_CASE("A follower's large request is read while producers that wait for it fill the byte budget", "[kafka]") {
+  Keeper keeper;
+  ServerOptions options = WithSecondBroker();
+  options.queued_request_bytes_max = 200'000;
+  TestPort port(keeper.Table(), options);
+  // A producer that runs inside a broker's process has that broker's client id.
+  const std::string producer_id = GENERATE("client", "broker-2");
+  TestClient producer(port.port());
+  IdentifyAs(&producer, producer_id);
+  producer.Write(PaddedAs(producer_id, ProduceRequest(), 10'000));
+  producer.Write(PaddedAs(producer_id, ProduceRequest(), 300'000));
+  REQUIRE(WaitUntil([&] { return keeper.seen == 2; }, absl::Seconds(10)));
+
+  TestClient follower(port.port());
+  IdentifyAs(&follower, "broker-2");
+  for (const size_t bytes : {10'000, 100'000, 10'000}) {
+    follower.Write(PaddedAs("broker-2", MetadataRequest(), bytes));
+    follower.Receive<MetadataResponse>(9, 1);
+  }
+  TestClient stranger(port.port());
+  IdentifyAs(&stranger, "broker-3");
+  stranger.Write(PaddedAs("broker-3", MetadataRequest(), 10'000));
+  CHECK(stranger.IsSilentFor(absl::Milliseconds(30)));
+  keeper.AnswerAll();
+  stranger.Receive<MetadataResponse>(9, 1);
+}
+
+TEST_CASE("The requests of clients that claim to be brokers use bounded memory", "[kafka]") {
+  constexpr int kClients = 20;
+  Keeper keeper;
+  ServerOptions options = WithSecondBroker();
+  options.queued_request_bytes_max = 40'000;
+  TestPort port(keeper.Table(), options);
+  std::vector<std::unique_ptr<TestClient>> clients;
+  for (int i = 0; i < kClients; ++i)
+    IdentifyAs(clients.emplace_back(std::make_unique<TestClient>(port.port())).get(), "broker-2");
+  for (const auto& client : clients) client->Write(PaddedAs("broker-2", ProduceRequest(), 20'000));
+  REQUIRE(WaitUntil([&] { return keeper.seen >= 1; }, absl::Seconds(10)));
+  CHECK_FALSE(WaitUntil([&] { return keeper.seen > 5; }, absl::Milliseconds(50)));
+  CHECK(WaitUntil(
+      [&] {
+        keeper.AnswerAll();
+        return keeper.seen == kClients;
+      },
+      absl::Seconds(20)));
+  keeper.AnswerAll();
+}
+
 TEST_CASE("A per-listener max.connections limits that listener's clients, but not followers", "[kafka]") {
   Keeper keeper;
   ServerOptions options = WithSecondBroker();
