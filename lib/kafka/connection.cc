@@ -116,6 +116,9 @@ void Connection::Mute(absl::Duration time) {
   const MutexLock lock(mutex_);
   if (closed_ || until <= muted_until_) return;
   muted_until_ = until;
+  // The next request stays in the socket, because in held_ it would take memory from other clients for the whole time.
+  // A delay that is set before Start doesn't pause reading, because the first request must identify the peer.
+  if (stream_ != nullptr) stream_->PauseUntil(until);
   thread_->Cancel(mute_timer_);
   mute_timer_ = thread_->PostAt(until, [weak = weak_from_this(), until] {
     const std::shared_ptr<Connection> self = weak.lock();

@@ -123,7 +123,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   // Stops accepting requests. The connection closes once the requests in flight have their responses.
   void Finish();
   void CloseNow();
-  // Throttles the client: no request begins for `time`, but responses are still sent.
+  // Throttles the client: no request is read or begins for `time`, but responses are still sent.
   void Mute(absl::Duration time);
   // Charges later requests to ServerState::broker_budget, until the peer sends a Produce. Call it from on_identified.
   void UseBrokerBudget();

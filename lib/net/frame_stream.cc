@@ -76,6 +76,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   void Resume() override {
     PostUnlessClosed([self = Self()] { self->Continue(Stop::kReceiver); });
   }
+  void PauseUntil(Instant until) override { paused_until_ = until.nanos(); }
   void Close(absl::Status why) override;
   void CloseWhenSent(absl::Status why) override;
   uint64_t unsent_bytes() const override {
@@ -93,7 +94,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
 
  private:
   // The reason why reading is paused.
-  enum class Stop : uint8_t { kNone, kReceiver, kOutput, kBudget, kForGood };
+  enum class Stop : uint8_t { kNone, kReceiver, kOutput, kBudget, kPause, kForGood };
   // Tracks how fast a partly received frame grows. It holds two readings of received_bytes(): one from the start of the
   // current FrameStreamOptions::frame_period, and one from the last check.
   struct FrameProgress {
@@ -126,6 +127,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   // Delivers the complete frames. Returns false if reading must stop for now.
   bool Deliver();
   bool OutputBlocksInput();
+  bool PauseBlocksInput();
   [[nodiscard]] Sender sender() const { return waited_ > options_.slow_after ? Sender::kSlow : Sender::kFast; }
   [[nodiscard]] bool IsMemoryShort() const { return budget_ != nullptr && !budget_->HasRoomFor(Sender::kSlow); }
   [[nodiscard]] bool HasReservedFrame() const {
@@ -170,6 +172,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   Sender last_sender_ = Sender::kFast;  // how fast the previous frame arrived
   Executor::TimerId idle_timer_ = Executor::kNoTimer;
   Executor::TimerId frame_timer_ = Executor::kNoTimer;
+  Executor::TimerId pause_timer_ = Executor::kNoTimer;
   Executor::TimerId output_timer_ = Executor::kNoTimer;  // runs while the socket's send buffer is full
   absl::Status not_watched_;
   std::optional<absl::Status> ended_early_;  // why the stream closed, if that happened before Start
@@ -178,6 +181,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::atomic<uint64_t> bytes_{0};
   std::atomic<int64_t> last_activity_{0};
   std::atomic<int64_t> last_write_{0};
+  std::atomic<int64_t> paused_until_{0};  // 0 if there is no pause
 
   mutable Mutex mutex_;
   // The socket must not outlive its I/O thread. A pending response may keep this stream alive for longer than the
@@ -356,6 +360,7 @@ void StreamImpl::Finish(absl::Status why) {
   stopped_ = Stop::kForGood;
   thread_->Cancel(idle_timer_);
   thread_->Cancel(frame_timer_);
+  thread_->Cancel(pause_timer_);
   StopWatchingOutput();
   if (budget_ != nullptr) budget_->Leave(this);
   partial_ = BudgetShare();
@@ -407,7 +412,7 @@ void StreamImpl::WaitReadable() {
 void StreamImpl::ReadTurn() {
   if (stopped_ != Stop::kNone) return;
   for (int i = 0; i < kReadsPerTurn; ++i) {
-    if (OutputBlocksInput() || !HasBudget()) return;
+    if (OutputBlocksInput() || PauseBlocksInput() || !HasBudget()) return;
     if (!ReadOnce()) return;
     // Yield between frames, even if more has arrived, so that other connections aren't starved.
     if (reader_.memory() == 0) break;
@@ -460,6 +465,7 @@ bool StreamImpl::ReadOnce() {
 bool StreamImpl::Deliver() {
   while (true) {
     if (stopped_ != Stop::kNone || OutputBlocksInput()) return false;
+    if (!rest_.empty() && PauseBlocksInput()) return false;
     reader_.set_frame_bytes_max(frame_bytes_max_.load(std::memory_order_relaxed));
     // Any new frame may turn out to arrive slowly. If every new frame got a full-length buffer, slow frames could fill
     // the budget before the streams recognize them as slow. So buffers start small once the budget is half full, or if
@@ -518,6 +524,24 @@ bool StreamImpl::OutputBlocksInput() {
   const MutexLock lock(mutex_);
   if (output_.bytes() == 0 && !closing_) return false;
   StopReading(Stop::kOutput);
+  return true;
+}
+
+bool StreamImpl::PauseBlocksInput() {
+  int64_t nanos = paused_until_.load(std::memory_order_relaxed);
+  if (nanos == 0 || reader_.in_frame()) return false;
+  const Instant until = Instant::FromNanos(nanos);
+  if (MonotonicNow() >= until) {
+    // Another thread may just have set a new pause, which must stay.
+    paused_until_.compare_exchange_strong(nanos, 0);
+    return false;
+  }
+  // A readable socket without bytes means that the peer has hung up. Reading on lets the stream close at once.
+  if (rest_.empty() && UnreadBytes() == 0) return false;
+  StopReading(Stop::kPause);
+  pause_timer_ = thread_->PostAt(until, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) static_cast<StreamImpl*>(self.get())->Continue(Stop::kPause);
+  });
   return true;
 }
 

@@ -12,6 +12,7 @@
 #include "kafka/test_port.h"
 #include "metadata/image_builder.h"
 #include "net/descriptor_budget.h"
+#include "quorate/status.h"
 #include "support/catch.h"
 #include "support/wait.h"
 #include "transport/harness.h"
@@ -263,6 +264,31 @@ TEST_CASE("The requests of clients that claim to be brokers use bounded memory",
       },
       absl::Seconds(20)));
   keeper.AnswerAll();
+}
+
+TEST_CASE("A throttled client's next request takes no memory from other clients", "[kafka]") {
+  ApiTable table;
+  table.Serve<ProduceRequest, ProduceResponse>(
+      {.pipelined = true}, [](const Call&, ProduceRequest, Reply<ProduceResponse> reply) {
+        const StatusDetail over{.retry_after = absl::Minutes(5), .kafka_error = wire::kThrottlingQuotaExceeded};
+        std::move(reply)(ProduceResponse(), MakeError(over, "over the quota"));
+      });
+  table.Serve<MetadataRequest, MetadataResponse>(
+      {}, [](const Call&, MetadataRequest, Reply<MetadataResponse> reply) { std::move(reply)({}); });
+  ServerOptions options;
+  options.queued_request_bytes_max = 10'000;
+  TestPort port(std::move(table), options);
+  TestClient throttled(port.port());
+  const bool is_pipelined = GENERATE(false, true);
+  throttled.Write(ProduceOf(0, 1) + (is_pipelined ? ProduceOf(20'000, 2) : ""));
+  REQUIRE(throttled.Receive<ProduceResponse>(9, 1).throttle_time_ms > 0);
+  if (!is_pipelined) throttled.Write(ProduceOf(20'000, 2));
+  REQUIRE(throttled.IsSilentFor(absl::Milliseconds(30)));
+
+  TestClient other(port.port());
+  IdentifyAs(&other, "client");
+  other.Write(PaddedAs("client", MetadataRequest(), 5000));
+  other.Receive<MetadataResponse>(9, 1);
 }
 
 TEST_CASE("A per-listener max.connections limits that listener's clients, but not followers", "[kafka]") {

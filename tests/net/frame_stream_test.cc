@@ -15,6 +15,7 @@
 
 #include "cli/temp_dir.h"
 #include "net/bytes.h"
+#include "net/monotonic.h"
 #include "quorate/system.h"
 #include "support/catch.h"
 #include "support/wait.h"
@@ -290,6 +291,36 @@ TEST_CASE("A small frame that arrives in pieces is read even when the byte budge
     REQUIRE(WaitUntil([&] { return budget.used() == 7000; }, absl::Seconds(10)));
     end.Write(large.substr(3000));
     CHECK_FALSE(WaitUntil([&] { return end.recorder->count() > 1; }, absl::Milliseconds(30)));
+  }
+}
+
+TEST_CASE("PauseUntil keeps a stream from beginning new frames", "[net]") {
+  const auto threads = *IoThreads::Start(1);
+  ByteBudget budget(100'000);
+  FrameStreamOptions options;
+  options.budget = &budget;
+  End end(threads->Next(), options);
+  const std::string frame = Framed(std::string(5000, 'x'));
+  SECTION("reading resumes on time") {
+    const Instant until = MonotonicNow() + absl::Milliseconds(30);
+    end.stream->PauseUntil(until);
+    end.Write(frame + frame);
+    CHECK(end.Gets(2));
+    CHECK(MonotonicNow() >= until);
+  }
+  SECTION("a partly received frame is completed, and the next one takes no memory") {
+    end.Write(frame.substr(0, 100));
+    REQUIRE(WaitUntil([&] { return budget.used() == 5000; }, absl::Seconds(10)));
+    end.stream->PauseUntil(MonotonicNow() + absl::Hours(1));
+    end.Write(frame.substr(100) + frame.substr(0, 100));
+    REQUIRE(end.Gets(1));
+    REQUIRE(WaitUntil([&] { return budget.used() == 0; }, absl::Seconds(10)));
+    CHECK_FALSE(WaitUntil([&] { return budget.used() > 0; }, absl::Milliseconds(30)));
+  }
+  SECTION("the stream closes when the peer hangs up") {
+    end.stream->PauseUntil(MonotonicNow() + absl::Hours(1));
+    end.HangUp();
+    CHECK(WaitUntil([&] { return end.recorder->is_closed(); }, absl::Seconds(10)));
   }
 }
 
