@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <deque>
 #include <functional>
 #include <list>
 #include <map>
@@ -126,7 +127,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
     std::string listener;
     Listeners kind;
   };
-  std::vector<Waiting> waiting_ QUORATE_GUARDED_BY(mutex_);  // connections that wait for Open
+  std::deque<Waiting> waiting_ QUORATE_GUARDED_BY(mutex_);  // connections that wait for Open, oldest first
   bool open_ QUORATE_GUARDED_BY(mutex_);
   uint64_t taken_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t refused_ QUORATE_GUARDED_BY(mutex_) = 0;
@@ -204,7 +205,7 @@ absl::Status ServerImpl::Listen() {
 }
 
 void ServerImpl::Open() {
-  std::vector<Waiting> waiting;
+  std::deque<Waiting> waiting;
   {
     const MutexLock lock(mutex_);
     open_ = true;
@@ -216,9 +217,14 @@ void ServerImpl::Open() {
 void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& listener, Listeners kind) {
   {
     const MutexLock lock(mutex_);
-    const bool waits = !open_ && !stopping_ && kind == kBrokerListeners;
-    if (waits && static_cast<int>(waiting_.size()) < clients_.total_max()) {
+    if (!open_ && !stopping_ && kind == kBrokerListeners) {
       waiting_.push_back({std::move(accepted), listener, kind});
+      // If too many connections wait, close the oldest. Its client is the most likely to have given up already.
+      if (static_cast<int>(waiting_.size()) > clients_.total_max()) {
+        ::close(waiting_.front().accepted.fd);
+        waiting_.pop_front();
+        ++refused_;
+      }
       return;
     }
   }

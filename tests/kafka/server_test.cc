@@ -391,6 +391,27 @@ TEST_CASE("A starting broker serves no connection before Open, so that no client
   }
 }
 
+TEST_CASE("If too many connections wait for Open, the oldest is closed and none is served early", "[kafka]") {
+  Parked parked;
+  ServerOptions options;
+  options.waits_for_open = true;
+  options.connections_max = options.connections_per_address_max = 2;
+  TestPort port(parked.Table(), options);
+  REQUIRE(port.server->Listen().ok());
+  std::vector<std::unique_ptr<TestClient>> clients;
+  for (uint64_t i = 1; i <= 3; ++i) {
+    clients.emplace_back(std::make_unique<TestClient>(port.port()))->Send(MetadataRequest(), 9, 1);
+    REQUIRE(WaitUntil([&] { return port.loop->counters().handed_over == i; }, absl::Seconds(10)));
+  }
+  REQUIRE(clients[2]->IsSilentFor(absl::Milliseconds(50)));
+  CHECK(clients[0]->IsClosed());
+  CHECK(port.server->counters().requests == 0);
+  CHECK(port.server->counters().refused_connections == 1);
+  port.server->Open();
+  clients[1]->Receive<MetadataResponse>(9, 1);
+  clients[2]->Receive<MetadataResponse>(9, 1);
+}
+
 TEST_CASE("The server serves hundreds of connections at once", "[kafka]") {
   Parked parked;
   TestPort port(parked.Table());
