@@ -5,6 +5,7 @@
 #include "base/xoshiro.h"
 #include "journal/compaction/compaction_pass.h"
 #include "journal/fixtures.h"
+#include "journal/held_far_lanes.h"
 #include "wire/records.h"
 
 namespace quorate::journal {
@@ -151,6 +152,81 @@ TEST_CASE("Compaction loses no records when it merges segments that rolled becau
   const std::map<int64_t, Record> left = log.Records();
   CHECK(left.size() == kBatches + 1);  // the newest record is in the active segment, which isn't compacted
   CHECK(TableOf(left).size() == kBatches);
+}
+
+// A log whose reads all go to the disk, and that a test can change in the middle of a read.
+struct InterruptedReads {
+  InterruptedReads() {
+    log.machine.Stop();
+    log.machine.options.executors = &lanes;
+    log.machine.options.tail_bytes = 0;
+    log.machine.options.scrub_bytes_per_second = 0;
+    REQUIRE(log.machine.Start() == absl::OkStatus());
+  }
+  ~InterruptedReads() { log.machine.Stop(); }
+
+  // Calls `change` while the read scans its first segment. Returns the offset of the first batch read, or -1 if the
+  // read returns nothing.
+  int64_t FirstOffsetFrom(int64_t from, absl::FunctionRef<void()> change) {
+    bool is_changed = false;
+    log.machine.files.SetHook([&](const testing::FileCallInfo& call) {
+      const bool reads_segment = call.call == testing::FileCall::kRead && call.path.ends_with(".log");
+      if (reads_segment && !std::exchange(is_changed, true)) change();
+      return absl::OkStatus();
+    });
+    std::optional<absl::StatusOr<std::vector<BufferSlice>>> read;
+    log.machine.journal->Read(Key(0), Offset(from), 1, [&](auto slices) { read = std::move(slices); });
+    lanes.held.RunUntilIdle();
+    log.machine.files.SetHook(nullptr);
+    REQUIRE(is_changed);
+    REQUIRE(read.value().status() == absl::OkStatus());
+    const std::string bytes = Join(**read);
+    return bytes.empty() ? -1 : wire::ReadBatchHeader(bytes.data()).base_offset;
+  }
+
+  Compacted log;
+  HeldFarLanes lanes{&log.machine};
+};
+
+TEST_CASE("A read from a gap at a segment's end skips nothing if compaction merges the segment meanwhile",
+          "[journal]") {
+  InterruptedReads reads;
+  Compacted& log = reads.log;
+  log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 5000});
+  for (const char* key : {"a", "replaced", "b", "replaced"}) log.Append({}, {{kNow, key, std::string(2000, 'v')}});
+  log.Roll();
+  log.Compact();
+  log.Roll();
+  const std::string second_segment = "/data/orders-0/00000000000000000002.log";
+  REQUIRE(log.machine.files.Exists(second_segment).value());
+  log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 100'000});
+  CHECK(reads.FirstOffsetFrom(1, [&] { log.Compact(); }) == 2);
+  CHECK_FALSE(log.machine.files.Exists(second_segment).value());
+}
+
+// A follower of a compacted partition appends batches with gaps between them.
+TEST_CASE("A read from a gap after the last segment skips nothing if the log changes meanwhile", "[journal]") {
+  InterruptedReads reads;
+  Machine& machine = reads.log.machine;
+  const auto append = [&](int64_t offset) { REQUIRE(machine.Append(Key(0), MakeBatch(offset, 1, 1, 100)).ok()); };
+  append(0);
+  machine.Settle();
+  append(10);
+  SECTION("the next batch moves into the segment") {
+    const auto settle = [&] {
+      machine.Settle();
+      append(11);
+    };
+    CHECK(reads.FirstOffsetFrom(5, settle) == 10);
+  }
+  SECTION("the log is truncated inside the gap, and grows again") {
+    const auto replace = [&] {
+      REQUIRE(machine.Truncate(Key(0), 7).value() == Offset(7));
+      append(7);
+      append(10);
+    };
+    CHECK(reads.FirstOffsetFrom(5, replace) == 7);
+  }
 }
 
 TEST_CASE("Replaying the log gives the same key-value table after any number of compactions", "[journal]") {

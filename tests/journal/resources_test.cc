@@ -12,6 +12,7 @@
 #include "base/file_errors.h"
 #include "journal/file_names.h"
 #include "journal/fixtures.h"
+#include "journal/held_far_lanes.h"
 #include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {
@@ -36,24 +37,6 @@ TEST_CASE("A journal that is limited to one file keeps accepting batches of any 
   }
   CHECK(machine.ReadAll(Key(0), 0).value() == all);
 }
-
-// The journal uses separate executors, the "far lanes", for readers that lag far behind. This factory holds the tasks
-// of those executors until the test runs them.
-class HeldFarLanes final : public ExecutorFactory {
- public:
-  explicit HeldFarLanes(Machine* machine) : held(&machine->clock), others_(&machine->executors) {}
-  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
-    const bool is_far = name == "quorate-read" && std::exchange(has_near_lane_, true);
-    return is_far ? far_.MakeSerial(name) : others_->MakeSerial(name);
-  }
-
-  testing::ManualExecutor held;
-
- private:
-  testing::ManualExecutorFactory far_{&held};
-  ExecutorFactory* const others_;
-  bool has_near_lane_ = false;
-};
 
 TEST_CASE("A lagging reader delays neither the opening of a partition nor a read near the log end", "[journal]") {
   Machine machine;

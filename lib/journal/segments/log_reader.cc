@@ -194,24 +194,14 @@ absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(size_t lane, const Part
     for (const Run& run : source->runs) run_bytes += run.bytes;
     ReleaseSparseBuffers(run_bytes, &**slices);
     if (!(*slices)->empty()) return **std::move(slices);
-    // Every batch in `source` ends before `from`, so continue with the first batch after `source`.
-    const Offset behind = source->kind == Source::Kind::kSegment ? AfterSegment(key, source->bounds.segment, from)
-                                                                 : source->runs.back().last + 1;
+    // Every batch in `source` ends before `from`. Look again if a truncation may have put new batches into that gap.
+    if (!StillThere(key, *source)) continue;
+    // Continue where `source` ends. The segment may have grown since then, but this read hasn't seen its new batches.
+    const Offset behind = source->kind == Source::Kind::kSegment ? source->bounds.end : source->runs.back().last + 1;
     from = std::min(behind, source->readable_end);
   }
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                    "the batches were repeatedly moved to other files during the read; try again");
-}
-
-Offset LogReader::AfterSegment(const PartitionKey& key, const LogSegment& segment, Offset from) const {
-  return catalog_->With([&](const Catalog& catalog) {
-    const PartitionLog* log = catalog.Find(key);
-    if (log == nullptr) return from;
-    for (size_t i = 0; i < log->segments.size(); ++i) {
-      if (log->segments[i].base == segment.base) return std::max(from, log->SegmentEnd(i));
-    }
-    return from;
-  });
 }
 
 absl::StatusOr<std::optional<absl::string_view>> LogReader::ReadRun(const Run& run, std::string* frame,

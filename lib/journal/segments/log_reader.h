@@ -171,8 +171,6 @@ class LogReader {
                                                              Offset offset) const;
   // Returns null if the partition's segments have changed since `source` was looked up.
   absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> OpenSegment(const PartitionKey& key, const Source& source) const;
-  // Returns the segment's end offset or `from`, whichever is greater.
-  [[nodiscard]] Offset AfterSegment(const PartitionKey& key, const LogSegment& segment, Offset from) const;
 
   FileSystem* const files_;
   Clock* const clock_;
