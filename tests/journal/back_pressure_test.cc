@@ -3,11 +3,13 @@
 // settler, the journal must slow them down smoothly, without long stalls. All times are virtual.
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "journal/file_names.h"
 #include "journal/fixtures.h"
 
 namespace quorate::journal {
@@ -38,6 +40,7 @@ class SlowSettler final : public ExecutorFactory {
       if (!executor_.RunOne()) break;
     }
   }
+  void RunOne() { executor_.RunOne(); }
 
  private:
   Machine* const machine_;
@@ -107,6 +110,79 @@ TEST_CASE("A full journal frees space without waiting for another append", "[jou
     CHECK(has_free_space);
     CHECK(machine.journal->HasQueueSpace());
   }
+}
+
+TEST_CASE("A stray partition is set aside while another partition gets an append during every sync", "[journal]") {
+  Machine machine;
+  SlowSettler settler(&machine, 1e9);
+  REQUIRE(machine.Start() == absl::OkStatus());
+  for (int p = 0; p < 2; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
+  const std::string stray = MakeBatch(0, 1, 1, 100);
+  REQUIRE(machine.Append(Key(0), stray) == absl::OkStatus());
+  std::string busy;
+  int64_t end = 0;
+  const auto append = [&] {
+    const std::string batch = MakeBatch(end++, 1, 1, 100);
+    busy += batch;
+    REQUIRE(machine.Append(Key(1), batch) == absl::OkStatus());
+  };
+  append();
+  const Instant began = machine.clock.Now();
+  const Instant appends_until = began + absl::Seconds(20);
+  std::optional<absl::Status> set_aside;
+  machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    const bool writes_segment = call.call == testing::FileCall::kWrite && call.path.ends_with(".log");
+    const bool syncs = call.call == testing::FileCall::kSyncAll;
+    if (syncs) machine.clock.Advance(absl::Milliseconds(250));
+    if ((writes_segment || syncs) && machine.clock.Now() < appends_until) append();
+    return absl::OkStatus();
+  });
+  machine.journal->SetAside({Key(0)}, [&](absl::Status status) { set_aside = std::move(status); });
+  while (!set_aside.has_value() && machine.clock.Now() < appends_until) {
+    settler.RunOne();
+    machine.RunFor(absl::Milliseconds(1));
+  }
+  machine.files.SetHook(nullptr);
+  CHECK(machine.clock.Now() - began < absl::Seconds(6));
+  REQUIRE(set_aside == absl::OkStatus());
+  const std::string directory = JoinPath(kPath, StrayDirectoryName("orders", Key(0), 0));
+  CHECK(machine.files.Contents(JoinPath(directory, "00000000000000000000.log")) == stray);
+  CHECK(machine.ReadAll(Key(1), 0).value() == busy);
+}
+
+TEST_CASE("Write-back of a backlog stops at its time limit, and the next call continues it", "[journal]") {
+  constexpr int kPartitions = 12;
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  const std::string batch = MakeBatch(0, 1, 1, 100);
+  for (int p = 0; p < kPartitions; ++p) {
+    REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
+    REQUIRE(machine.Append(Key(p), batch) == absl::OkStatus());
+  }
+  machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    if (call.call == testing::FileCall::kWrite && call.path.ends_with(".log")) machine.clock.Advance(absl::Seconds(1));
+    return absl::OkStatus();
+  });
+  const auto within_limit = [&](auto call) {
+    const Instant began = machine.clock.Now();
+    std::optional<absl::Status> result;
+    call([&](absl::Status status) { result = std::move(status); });
+    REQUIRE(machine.executor.RunUntilTrue([&] { return result.has_value(); }, absl::Minutes(1)));
+    CHECK(machine.clock.Now() - began < absl::Seconds(6));
+    return *result;
+  };
+  SECTION("at shutdown") {
+    CHECK(within_limit([&](auto done) { machine.journal->Settle(absl::Seconds(5), std::move(done)); }).ok());
+    machine.Stop();
+    REQUIRE(machine.Start() == absl::OkStatus());
+    for (int p = 0; p < kPartitions; ++p) CHECK(machine.ReadAll(Key(p), 0).value() == batch);
+  }
+  SECTION("for a stray partition at the end of the backlog") {
+    const auto set_aside = [&](auto done) { machine.journal->SetAside({Key(kPartitions - 1)}, std::move(done)); };
+    for (int i = 0; i < 2; ++i) CHECK(ReasonOf(within_limit(set_aside)) == Reason::kOverloaded);
+    CHECK(within_limit(set_aside) == absl::OkStatus());
+  }
+  machine.files.SetHook(nullptr);
 }
 
 // 600 partitions with one batch each. The write-back starts once the batches are old enough, and the constructor

@@ -347,7 +347,7 @@ void Settler::OnError(absl::Status error) {
     round_.UseFewerFiles();
   }
   SetStalled(error);
-  if (hurry_until_.has_value() && options_.clock->Now() >= *hurry_until_) FinishAll(std::move(error));
+  if (IsOutOfTime()) FinishAll(std::move(error));
   Schedule(kTick);
 }
 
@@ -360,6 +360,11 @@ absl::Status Settler::Work() {
   if (absl::Status status = round_.RemoveDirectories(); !status.ok()) return status;
   while (step_bytes_ < SettlerRound::kStepBytes && round_.sweep_time() < kSlowSweep) {
     if (!round_.visiting()) {
+      // End the round when SettleAll's time is up. Under steady appends, the queue never becomes empty.
+      if (IsOutOfTime()) {
+        if (absl::Status status = FinishRound(); !status.ok()) return status;
+        break;
+      }
       if (round_.IsFull() && MayRest()) {
         rests_after_ = round_.size();
         if (absl::Status status = FinishRound(); !status.ok()) return status;
@@ -396,7 +401,7 @@ absl::Status Settler::Work() {
     catalogs_wanted_ = std::max(0, catalogs_wanted_ - 1);
   }
   if (!hurry_until_.has_value() || !round_.empty()) return absl::OkStatus();
-  const bool finished = catalogs_wanted_ == 0 || options_.clock->Now() >= *hurry_until_;
+  const bool finished = catalogs_wanted_ == 0 || IsOutOfTime();
   if (!finished) return absl::OkStatus();
   absl::Status status = WriteKafkaCheckpoints(options_.files, options_.path, *catalog_);
   if (is_last_) status.Update(unusable_.CheckAll());
@@ -600,6 +605,8 @@ void Settler::SettleAll(absl::Duration limit, Journal::Done done, bool is_last) 
     Step();
   });
 }
+
+bool Settler::IsOutOfTime() const { return hurry_until_.has_value() && options_.clock->Now() >= *hurry_until_; }
 
 void Settler::FinishAll(absl::Status status) {
   hurry_until_.reset();

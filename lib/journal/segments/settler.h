@@ -180,6 +180,7 @@ class Settler {
   [[nodiscard]] bool MustFree() const;
   [[nodiscard]] bool CatalogIsDue(bool is_wanted);
   absl::Status WriteNewCatalog();
+  [[nodiscard]] bool IsOutOfTime() const;  // whether SettleAll is running and has reached its time limit
   void FinishAll(absl::Status status);
 
   const JournalOptions& options_;
