@@ -1,5 +1,6 @@
 // Tests appends, reads and restarts of the journal, the write-ahead log that a data directory's partitions share.
 #include "journal/fixtures.h"
+#include "journal/wal/tail.h"
 
 namespace quorate::journal {
 namespace {
@@ -68,6 +69,40 @@ TEST_CASE("Appended batches are read from memory at once, and from the disk afte
   CHECK(state.high_watermark == Offset(3));
   CHECK(state.end == Offset(5));
   CHECK(state.epochs == std::vector<EpochStart>{{Epoch(1), Offset(0)}, {Epoch(2), Offset(3)}});
+}
+
+TEST_CASE("The tail cache keeps room for a partition's batches only while the partition is busy", "[journal]") {
+  const size_t cached = GENERATE(as<size_t>{}, 1000, 1024, 1025);
+  Tail tail(cached);
+  const BufferSlice one_byte = ToPiece("x");
+  uint64_t call = 0;
+  const auto append = [&](const PartitionKey& key) {
+    Tail::Partition* partition = tail.Find(key);
+    tail.Append(key, partition, {partition->end, partition->end, ++call, one_byte});
+    tail.SetDurable(call);
+  };
+  Tail::Partition* const busy = tail.Add(Key(0), Offset(0), Offset(0));
+  for (size_t i = 0; i < 3 * cached; ++i) append(Key(0));
+  // A steady load doesn't reallocate.
+  const size_t capacity = busy->entries.capacity();
+  size_t changes = 0;
+  for (size_t i = 0; i < 5 * cached; ++i) {
+    append(Key(0));
+    if (busy->entries.capacity() != capacity) ++changes;
+  }
+  CHECK(changes == 0);
+  Offset first_kept = busy->end - 3;
+  SECTION("another partition becomes busy") {
+    tail.Add(Key(1), Offset(0), Offset(0));
+    for (size_t i = 0; i < cached - 3; ++i) append(Key(1));
+  }
+  SECTION("the log start offset advances") { tail.Forget(busy, first_kept); }
+  SECTION("the log is truncated") {
+    first_kept = busy->known_from;
+    tail.Truncate(busy, first_kept + 3);
+  }
+  CHECK(busy->entries.capacity() < 100);
+  CHECK(Join(tail.Read(*busy, first_kept, 100).value()) == "xxx");
 }
 
 TEST_CASE("Batches move from the journal into Kafka segments, and the journal's space is reused", "[journal]") {

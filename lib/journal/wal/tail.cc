@@ -1,12 +1,36 @@
 #include "journal/wal/tail.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/invariant.h"
 #include "wire/record_batch.h"
 
 namespace quorate::journal {
+namespace {
+
+// A partition keeps room for this many entries, so that a quiet partition doesn't allocate for each append.
+constexpr size_t kTailEntriesKept = 64;
+// `entries` shrinks once its capacity exceeds its size by this factor. A steady load reaches a factor of 4: half of the
+// entries may be evicted ones, and the vector grows by doubling.
+constexpr size_t kTailSlackMax = 8;
+
+// Erases the evicted entries once they are at least half of all entries, and frees the memory of a mostly empty vector.
+void TrimEntries(Tail::Partition* partition) {
+  std::vector<Tail::Entry>& entries = partition->entries;
+  if (partition->begin * 2 >= entries.size()) {
+    entries.erase(entries.begin(), entries.begin() + static_cast<ptrdiff_t>(partition->begin));
+    partition->begin = 0;
+  }
+  if (entries.capacity() <= std::max(kTailEntriesKept, kTailSlackMax * entries.size())) return;
+  std::vector<Tail::Entry> smaller;
+  smaller.reserve(std::max(kTailEntriesKept, 2 * entries.size()));
+  std::ranges::move(entries, std::back_inserter(smaller));
+  entries = std::move(smaller);
+}
+
+}  // namespace
 
 Tail::Partition* Tail::Find(const PartitionKey& key) {
   const auto found = partitions_.find(key);
@@ -54,6 +78,7 @@ void Tail::Truncate(Partition* partition, Offset end) {
   }
   partition->end = end;
   partition->known_from = std::min(partition->known_from, end);
+  TrimEntries(partition);
 }
 
 void Tail::Forget(Partition* partition, Offset start) {
@@ -61,6 +86,7 @@ void Tail::Forget(Partition* partition, Offset start) {
   size_t& begin = partition->begin;
   while (begin < entries.size() && entries[begin].last < start) entries[begin++].slice = BufferSlice();
   partition->known_from = std::max(partition->known_from, start);
+  TrimEntries(partition);
 }
 
 void Tail::SetDurable(uint64_t call) {
@@ -77,9 +103,7 @@ void Tail::SetDurable(uint64_t call) {
       partition->known_from = entries[begin].last + 1;
       entries[begin].slice = BufferSlice();
     }
-    if (begin * 2 < entries.size()) continue;
-    entries.erase(entries.begin(), entries.begin() + static_cast<ptrdiff_t>(begin));
-    begin = 0;
+    TrimEntries(partition);
   }
 }
 
