@@ -47,7 +47,8 @@ bool MayRepeat(const absl::Status& error, Effect effect) {
   using enum RetryCondition;
   if (IsSecurityFailure(error)) return false;
   if (ReasonOf(error) == Reason::kRefused) {
-    // Brokers and coordinators return these codes before they change anything, so a retry is safe.
+    // These codes usually mean that the request went to the wrong broker, or came too early. But a broker that loses
+    // its leadership gives them to half-finished changes too. A caller must check first if a repeat could do harm.
     const int16_t code = KafkaErrorOf(error);
     const RetryCondition condition = RetryConditionOfKafkaError(code);
     return condition == kOtherNode || condition == kPendingOperation || code == wire::kNotController;

@@ -33,7 +33,7 @@ namespace quorate::client {
 // The effect of a request, which determines when it can be retried safely.
 enum class Effect : uint8_t {
   kNone,        // read-only
-  kOnce,        // a change; retried only if it was certainly not applied
+  kOnce,        // a change; retried only if it was certainly not applied, or after an error like NOT_COORDINATOR
   kIdempotent,  // a change that is safe to apply twice
 };
 

@@ -18,8 +18,10 @@
 #include "wire/messages/cluster.h"
 #include "wire/messages/configs.h"
 #include "wire/messages/groups.h"
+#include "wire/messages/log_offsets.h"
 #include "wire/messages/metadata.h"
 #include "wire/messages/topics.h"
+#include "wire/messages/transactions.h"
 
 namespace quorate::client::admin_protocol {
 namespace {
@@ -46,6 +48,10 @@ class ScriptedBroker {
             response.brokers.push_back({2, "127.0.0.1", second_port, std::nullopt});
             response.topics.emplace_back().partitions.emplace_back().leader_id = 1;
           }
+          if (leads_mail) {
+            response.topics.emplace_back().name = "mail";
+            response.topics.back().partitions.emplace_back().leader_id = 1;
+          }
           if (leader_epoch >= 0) response.topics.emplace_back().partitions.emplace_back().leader_epoch = leader_epoch;
           std::move(reply)(std::move(response));
         });
@@ -58,6 +64,8 @@ class ScriptedBroker {
   std::atomic<int32_t> leader_epoch = -1;
   // If this is set, the Metadata response also lists broker 2 on this port, and one partition whose leader is broker 1.
   std::atomic<int32_t> second_port = 0;
+  // If this is set, the Metadata response lists this broker as the leader of partition 0 of "mail".
+  std::atomic<bool> leads_mail = false;
 
  private:
   kafka::ApiTable table_;
@@ -272,6 +280,70 @@ TEST_CASE("ListGroups starts over if a coordinator moves while the client querie
     return response;
   });
   CHECK(broker.Start()->ListGroups().value_or(std::vector<GroupListing>()).size() == 1);
+}
+
+TEST_CASE("A repeated deletion of all records spares the records that arrived after the first attempt", "[client]") {
+  const wire::ErrorCode error = GENERATE(wire::kNotLeaderOrFollower, wire::kKafkaStorageError);
+  // A new leader's high watermark may lag at first.
+  const bool lags = GENERATE(false, true);
+  std::atomic<int64_t> high_watermark = 5;
+  std::atomic<int> deletions = 0;
+  ScriptedBroker broker;
+  broker.leads_mail = true;
+  broker.Serve<wire::ListOffsetsRequest, wire::ListOffsetsResponse>([&](const wire::ListOffsetsRequest&) {
+    const bool is_behind = high_watermark < 5;
+    if (is_behind) high_watermark = 9;
+    wire::ListOffsetsResponse response;
+    response.topics.push_back({"mail", {{0, is_behind ? wire::kOffsetNotAvailable : wire::kNone, -1, high_watermark}}});
+    return response;
+  });
+  broker.Serve<wire::DeleteRecordsRequest, wire::DeleteRecordsResponse>([&](const wire::DeleteRecordsRequest& request) {
+    const int64_t offset = request.topics.at(0).partitions.at(0).offset;
+    wire::DeleteRecordsResponse response;
+    response.topics.push_back({"mail", {{0, offset == -1 ? high_watermark.load() : offset, wire::kNone}}});
+    if (offset > high_watermark) response.topics[0].partitions[0].error_code = wire::kOffsetOutOfRange;
+    if (++deletions == 1) {
+      response.topics[0].partitions[0].error_code = error;
+      high_watermark = lags ? 3 : 9;
+    }
+    return response;
+  });
+  const auto results = broker.Start()->DeleteRecords({{{"mail", 0}, -1}});
+  REQUIRE(results.status() == absl::OkStatus());
+  CHECK(results->at(0).status == absl::OkStatus());
+  CHECK(results->at(0).offset == 5);
+}
+
+TEST_CASE("An abort is repeated only while the same transaction is open", "[client]") {
+  const wire::ErrorCode error =
+      GENERATE(wire::kNotLeaderOrFollower, wire::kKafkaStorageError, wire::kNotEnoughReplicasAfterAppend);
+  const int64_t given_start = GENERATE(4, -1);
+  const int64_t later_start = GENERATE(4, 8, -1);
+  const bool may_read = GENERATE(true, false);
+  CAPTURE(error, given_start, later_start, may_read);
+  std::atomic<int> markers = 0;
+  ScriptedBroker broker;
+  broker.leads_mail = true;
+  broker.Serve<wire::DescribeProducersRequest, wire::DescribeProducersResponse>([&](const auto&) {
+    wire::DescribeProducersResponse response;
+    response.topics.push_back({"mail", {{0, may_read ? wire::kNone : wire::kTopicAuthorizationFailed, {}, {}}}});
+    response.topics[0].partitions[0].active_producers = {
+        {.producer_id = 6, .current_txn_start_offset = 2},
+        {.producer_id = 7, .current_txn_start_offset = markers == 0 ? 4 : later_start}};
+    return response;
+  });
+  broker.Serve<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse>([&](const auto&) {
+    wire::WriteTxnMarkersResponse response;
+    response.markers.push_back({7, {{"mail", {{0, ++markers == 1 ? error : wire::kNone}}}}});
+    return response;
+  });
+  const absl::Status status = broker.Start()->AbortTransaction(
+      {"mail", 0}, {.producer_id = 7, .producer_epoch = 0, .transaction_start = given_start});
+  INFO(status);
+  const bool repeats = may_read && later_start == 4;
+  CHECK(markers == (repeats ? 2 : 1));
+  CHECK(status.ok() == repeats);
+  if (!repeats) CHECK(OutcomeOf(status) == Outcome::kUnknown);
 }
 
 }  // namespace

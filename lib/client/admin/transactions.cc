@@ -6,10 +6,30 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/retry.h"
 #include "client/admin/calls.h"
 #include "client/errors.h"
 
 namespace quorate::client {
+namespace {
+
+// Returns the first offset of the producer's open transaction, or -1 if it has none. Needs the permission READ.
+absl::StatusOr<int64_t> FetchTransactionStart(ClusterClient& cluster, const Server& leader,
+                                              const TopicPartition& partition, int64_t producer_id) {
+  wire::DescribeProducersRequest request;
+  request.topics.push_back({partition.topic, {partition.partition}});
+  const auto response = cluster.connections().Exchange<wire::DescribeProducersResponse>(leader, std::move(request));
+  if (!response.ok()) return response.status();
+  if (response->topics.empty() || response->topics[0].partitions.empty()) return MismatchedResponse();
+  const auto& result = response->topics[0].partitions[0];
+  if (result.error_code != wire::kNone) return StatusOf(result);
+  for (const auto& producer : result.active_producers) {
+    if (producer.producer_id == producer_id) return producer.current_txn_start_offset;
+  }
+  return -1;
+}
+
+}  // namespace
 
 Results<TransactionListing> ListTransactions(ClusterClient& cluster, const TransactionFilter& filter) {
   wire::ListTransactionsRequest request;
@@ -125,9 +145,26 @@ absl::Status AbortTransaction(ClusterClient& cluster, const TopicPartition& part
                              false,
                              {{partition.topic, {partition.partition}}},
                              std::max(producer.coordinator_epoch, 0)});
-  // Use Effect::kOnce, so that the request isn't retried after an unknown outcome. If the first attempt did succeed, a
-  // retry could abort the producer's next transaction.
+  // A second marker could abort the producer's next transaction. Effect::kOnce prevents a retry after a lost response.
+  // But an error such as NOT_LEADER_OR_FOLLOWER causes a retry, although the marker may have been written. So a retry
+  // first checks that the same transaction is still open.
+  int64_t start = producer.transaction_start;
+  bool was_sent = false;
   return cluster.Retry(Route::Leader(partition), Effect::kOnce, cluster.NewDeadline(), [&](const Server& leader) {
+    if (was_sent || start < 0) {
+      const absl::StatusOr<int64_t> open = FetchTransactionStart(cluster, leader, partition, producer.producer_id);
+      // The first marker needs no check, so a caller without the permission READ may still send it.
+      if (!open.ok() && (was_sent || KafkaErrorOf(open.status()) != wire::kTopicAuthorizationFailed)) {
+        const Outcome outcome = was_sent && !WasNotReached(open.status()) ? Outcome::kUnknown : Outcome::kNotApplied;
+        return WithOutcome(WithContext("the client can't check the transaction", open.status()), outcome);
+      }
+      if (was_sent && *open != start) {
+        return MakeError(Reason::kRefused, Outcome::kUnknown,
+                         "the transaction is no longer open; an unconfirmed attempt has probably aborted it");
+      }
+      start = open.value_or(start);
+    }
+    was_sent = true;
     const auto response = cluster.connections().Exchange<wire::WriteTxnMarkersResponse>(leader, request);
     if (!response.ok()) return response.status();
     const auto& markers = response->markers;
