@@ -61,6 +61,25 @@ bool MayRepeat(const absl::Status& error, Effect effect) {
   return effect == Effect::kIdempotent && RetryConditionOf(error) == kLongerTimeout;
 }
 
+// Returns whether a change may have taken effect although it failed with `error`. Kafka's error codes carry no outcome.
+// A leader that resigns or loses its disk returns the codes below for the changes that it hasn't finished replicating.
+bool MayHaveApplied(const absl::Status& error) {
+  if (OutcomeOf(error) != Outcome::kNotApplied) return true;
+  if (ReasonOf(error) != Reason::kRefused) return false;
+  switch (KafkaErrorOf(error)) {
+    case wire::kNotLeaderOrFollower:
+    case wire::kKafkaStorageError:
+    case wire::kNotEnoughReplicasAfterAppend:
+    case wire::kNetworkException:
+    case wire::kNotCoordinator:
+    case wire::kCoordinatorNotAvailable:
+    case wire::kNotController:
+      return true;
+    default:
+      return false;
+  }
+}
+
 absl::Status Explain(const Endpoint& server, const absl::Status& error) {
   if (!WasNotReached(error)) return WithContext(server.Address(), error);
   const char* const hint = IsHandshakeFailure(error)
@@ -200,6 +219,18 @@ absl::StatusOr<Server> ClusterClient::Probe(const Endpoint& endpoint, const Rout
 
 absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadline& deadline,
                                   absl::FunctionRef<absl::Status(const Server&)> attempt) {
+  bool may_have_applied = false;
+  const absl::Status last = TryServers(route, effect, deadline, [&](const Server& server) {
+    absl::Status status = attempt(server);
+    may_have_applied |= effect != Effect::kNone && !status.ok() && MayHaveApplied(status);
+    return status;
+  });
+  // A later attempt's error says nothing about the effect of an earlier attempt.
+  return !last.ok() && may_have_applied ? WithOutcome(last, Outcome::kUnknown) : last;
+}
+
+absl::Status ClusterClient::TryServers(const Route& route, Effect effect, const Deadline& deadline,
+                                       absl::FunctionRef<absl::Status(const Server&)> attempt) {
   const bool bootstraps = route.servers.empty();
   const std::vector<Endpoint>& endpoints = bootstraps ? servers_ : route.servers;
   const size_t first = bootstraps ? first_server_.load() : 0;
@@ -260,10 +291,12 @@ absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::v
                                                                     Locate locate, SendBatch<Key> send) {
   const Deadline deadline = NewDeadline();
   const Instant leader_deadline = SystemClock()->Now() + kLeaderWaitMax;
+  const bool is_change = effect != Effect::kNone;
   // Treat a read as an idempotent change, so that MayRepeat retries it after a timeout.
   if (effect == Effect::kNone) effect = Effect::kIdempotent;
   Statuses<Key> statuses;
   std::set<Key> pending(keys.begin(), keys.end());
+  std::set<Key> may_have_applied;
   const auto send_batch = [&](Server server, const std::vector<Key>& batch) {
     // Give each broker at most a third of the timeout, so that a hung broker leaves time for the other brokers.
     if (effect != Effect::kOnce) server.deadline = std::min(deadline.at, SystemClock()->Now() + deadline.timeout / 3);
@@ -276,6 +309,7 @@ absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::v
       // its leader. The error only means that the leader's metadata lags.
       const bool is_new = KafkaErrorOf(status) == wire::kUnknownTopicOrPartition;
       if (status.ok() || !(is_new || MayRepeat(status, effect))) pending.erase(key);
+      if (is_change && !status.ok() && MayHaveApplied(status)) may_have_applied.insert(key);
       statuses[key] = status;
     }
   };
@@ -306,6 +340,9 @@ absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::v
   if (pending.empty()) return statuses;
   const absl::Status status = Retry(Route::AnyBroker(), Effect::kNone, deadline, attempt);
   if (!status.ok() && statuses.empty()) return status;
+  for (const Key& key : may_have_applied) {
+    if (!statuses[key].ok()) statuses[key] = WithOutcome(statuses[key], Outcome::kUnknown);
+  }
   return statuses;
 }
 

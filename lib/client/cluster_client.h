@@ -9,6 +9,8 @@
 // responded most recently, and each retry asks the next server in the list. The client caches no metadata, so a retry
 // notices when a leader has moved.
 //
+// If any attempt of a change may have taken effect, the final error has Outcome::kUnknown.
+//
 // Thread-safe. The methods block.
 #ifndef QUORATE_CLIENT_CLUSTER_CLIENT_H_
 #define QUORATE_CLIENT_CLUSTER_CLIENT_H_
@@ -148,6 +150,9 @@ class ClusterClient {
   template <typename Key>
   using Locations = std::map<Key, absl::StatusOr<Server>>;
 
+  // The loop of Retry(). The outcome of its error covers only one attempt.
+  absl::Status TryServers(const Route& route, Effect effect, const Deadline& deadline,
+                          absl::FunctionRef<absl::Status(const Server&)> attempt);
   // Fails with kUnreachable if the server hasn't responded within `probe_timeout`, or by the deadline.
   absl::StatusOr<Server> Probe(const Endpoint& endpoint, const Route& route, const Deadline& deadline,
                                absl::Duration probe_timeout);

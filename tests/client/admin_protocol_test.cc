@@ -17,9 +17,11 @@
 #include "support/catch.h"
 #include "wire/messages/cluster.h"
 #include "wire/messages/configs.h"
+#include "wire/messages/find_coordinator.h"
 #include "wire/messages/groups.h"
 #include "wire/messages/log_offsets.h"
 #include "wire/messages/metadata.h"
+#include "wire/messages/quorum.h"
 #include "wire/messages/topics.h"
 #include "wire/messages/transactions.h"
 
@@ -344,6 +346,53 @@ TEST_CASE("An abort is repeated only while the same transaction is open", "[clie
   CHECK(markers == (repeats ? 2 : 1));
   CHECK(status.ok() == repeats);
   if (!repeats) CHECK(OutcomeOf(status) == Outcome::kUnknown);
+}
+
+TEST_CASE("A change's outcome stays unknown if a later attempt is refused", "[client]") {
+  const Outcome first = GENERATE(Outcome::kNotApplied, Outcome::kUnknown);
+  // The client retries the first of these errors until the timeout, and returns the second at once.
+  const Reason later = GENERATE(Reason::kNoLeader, Reason::kInvalidArgument);
+  const bool validate_only = GENERATE(false, true);
+  std::atomic<int> requests = 0;
+  ScriptedBroker broker;
+  broker.table().Serve<wire::UpdateFeaturesRequest, wire::UpdateFeaturesResponse>(
+      {.listeners = kafka::kAllListeners},
+      [&](const kafka::Call&, const wire::UpdateFeaturesRequest&, kafka::Reply<wire::UpdateFeaturesResponse> reply) {
+        std::move(reply)(wire::UpdateFeaturesResponse(), ++requests == 1
+                                                             ? MakeError(Reason::kLeadershipLost, first, "deposed")
+                                                             : MakeError(later, Outcome::kNotApplied, "refused"));
+      });
+  const absl::Status status = broker.Start(absl::Seconds(2))->UpdateFeatures({{"a", 1}}, validate_only);
+  INFO(status);
+  CHECK(ReasonOf(status) == later);
+  CHECK(OutcomeOf(status) == (validate_only ? Outcome::kNotApplied : first));
+}
+
+TEST_CASE("A group's outcome stays unknown if its coordinator resigned during the deletion", "[client]") {
+  std::atomic<int> requests = 0;
+  ScriptedBroker broker;
+  std::atomic<int32_t> port = 0;
+  broker.Serve<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>([&](const auto& request) {
+    wire::FindCoordinatorResponse response;
+    for (const std::string& key : request.coordinator_keys) {
+      response.coordinators.push_back({key, 1, "127.0.0.1", port, wire::kNone, std::nullopt});
+    }
+    return response;
+  });
+  broker.Serve<wire::DeleteGroupsRequest, wire::DeleteGroupsResponse>([&](const auto&) {
+    const bool is_first = ++requests == 1;
+    wire::DeleteGroupsResponse response;
+    response.results = {{"deleted", is_first ? wire::kNotCoordinator : wire::kGroupIdNotFound, std::nullopt},
+                        {"missing", is_first ? wire::kCoordinatorLoadInProgress : wire::kGroupIdNotFound, {}}};
+    return response;
+  });
+  const auto admin = broker.Start();
+  port = broker.endpoint().port;
+  const auto results = admin->DeleteGroups({"deleted", "missing"});
+  REQUIRE(results.status() == absl::OkStatus());
+  CHECK(KafkaErrorOf(results->at(0).status) == wire::kGroupIdNotFound);
+  CHECK(OutcomeOf(results->at(0).status) == Outcome::kUnknown);
+  CHECK(OutcomeOf(results->at(1).status) == Outcome::kNotApplied);
 }
 
 }  // namespace

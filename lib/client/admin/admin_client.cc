@@ -104,9 +104,10 @@ class KafkaAdminClient final : public AdminClient {
       request.feature_updates.push_back(
           {change.name, change.level, change.allow_downgrade, change.allow_downgrade ? kSafeDowngrade : kUpgrade});
     }
+    const Effect effect = validate_only ? Effect::kNone : Effect::kIdempotent;
     // Require version 1, because version 0 has no validate_only.
     const auto response =
-        cluster_.Send<wire::UpdateFeaturesResponse>(request, Route::Controller(), Effect::kIdempotent, {.oldest = 1});
+        cluster_.Send<wire::UpdateFeaturesResponse>(request, Route::Controller(), effect, {.oldest = 1});
     if (!response.ok()) return response.status();
     absl::Status status;
     for (const auto& result : response->results) status.Update(StatusOf(result));

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/retry.h"
 #include "client/admin/calls.h"
 #include "client/errors.h"
 
@@ -155,8 +154,7 @@ absl::Status AbortTransaction(ClusterClient& cluster, const TopicPartition& part
       const absl::StatusOr<int64_t> open = FetchTransactionStart(cluster, leader, partition, producer.producer_id);
       // The first marker needs no check, so a caller without the permission READ may still send it.
       if (!open.ok() && (was_sent || KafkaErrorOf(open.status()) != wire::kTopicAuthorizationFailed)) {
-        const Outcome outcome = was_sent && !WasNotReached(open.status()) ? Outcome::kUnknown : Outcome::kNotApplied;
-        return WithOutcome(WithContext("the client can't check the transaction", open.status()), outcome);
+        return WithOutcome(WithContext("the client can't check the transaction", open.status()), Outcome::kNotApplied);
       }
       if (was_sent && *open != start) {
         return MakeError(Reason::kRefused, Outcome::kUnknown,
