@@ -31,6 +31,9 @@ constexpr absl::Duration kConnectTimeoutMax = absl::Seconds(4);
 // in time, the client doubles the limit and probes them all again. A slow connection continues to open in the
 // background, so the next probe doesn't start from scratch.
 constexpr absl::Duration kFirstProbeMax = absl::Seconds(1);
+// If there are several bootstrap servers, the client probes a server again after this much silence. A change that went
+// to a frozen server would have an unknown outcome. A busy client gets responses more often, so it sends no probes.
+constexpr absl::Duration kProbeAfterSilence = absl::Milliseconds(100);
 constexpr absl::Duration kRetryBackoffMin = absl::Milliseconds(20);
 constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // Kafka's default retry.backoff.ms
 constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // caps the backoff that a server suggests
@@ -133,6 +136,11 @@ Server ServerAt(int32_t id, const std::string& host, int32_t port, Instant deadl
   return {.endpoint = {"", host, static_cast<uint16_t>(port)}, .id = NodeId(id), .deadline = deadline};
 }
 
+Server WithPatience(Server server, absl::Duration patience) {
+  server.patience = patience;
+  return server;
+}
+
 std::map<NodeId, Server> BrokersOf(const wire::MetadataResponse& metadata, Instant deadline) {
   std::map<NodeId, Server> brokers;
   for (const wire::MetadataResponse::Broker& broker : metadata.brokers) {
@@ -210,7 +218,9 @@ absl::StatusOr<Server> ClusterClient::Probe(const Endpoint& endpoint, const Rout
                                             absl::Duration probe_timeout) {
   const Instant now = SystemClock()->Now();
   const Instant until = probe_timeout < deadline.at - now ? now + probe_timeout : deadline.at;
-  absl::StatusOr<Server> server = connections_.Probe(endpoint, until, route.accepts_rpc);
+  const bool has_alternatives = (route.servers.empty() ? servers_ : route.servers).size() > 1;
+  absl::StatusOr<Server> server = connections_.Probe(endpoint, until, route.accepts_rpc,
+                                                     has_alternatives ? kProbeAfterSilence : absl::InfiniteDuration());
   if (server.ok()) server->deadline = deadline.at;
   if (ReasonOf(server.status()) != Reason::kDeadlineExceeded) return server;
   return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
@@ -238,6 +248,7 @@ absl::Status ClusterClient::TryServers(const Route& route, Effect effect, const 
   absl::Duration probe_timeout = endpoints.size() == 1
                                      ? absl::InfiniteDuration()
                                      : std::min(kFirstProbeMax, deadline.timeout / (std::ssize(endpoints) + 1));
+  absl::Duration patience = probe_timeout;
   Backoff backoff(kRetryBackoffMin, kRetryBackoffMax);
   for (bool failed_before = false;;) {
     absl::Duration delay = backoff.Next();
@@ -264,7 +275,10 @@ absl::Status ClusterClient::TryServers(const Route& route, Effect effect, const 
         continue;
       }
       any_responded |= server.ok();
-      if (server.ok()) server = Resolve(route, *server);
+      const Instant began = SystemClock()->Now();
+      if (server.ok()) server = Resolve(route, WithPatience(*server, patience));
+      // A change that can't be repeated gains nothing from giving up early.
+      if (server.ok()) server->patience = effect == Effect::kOnce ? absl::InfiniteDuration() : patience;
       const absl::Status status = server.ok() ? attempt(*server) : WithOutcome(server.status(), Outcome::kNotApplied);
       const bool timed_out = ReasonOf(status) == Reason::kDeadlineExceeded;
       if (bootstraps) first_server_ = timed_out || WasNotReached(status) ? (i + 1) % endpoints.size() : i;
@@ -275,6 +289,8 @@ absl::Status ClusterClient::TryServers(const Route& route, Effect effect, const 
       if (const std::optional<StatusDetail> detail = DetailOf(status); detail.has_value()) {
         delay = std::clamp(detail->retry_after, delay, kSuggestedBackoffMax);
       }
+      // The server may have been merely slow, so give the next one more time.
+      if (WasNotReached(status) && SystemClock()->Now() - began >= patience) patience *= 2;
       errors[i] = Explain(endpoints[i], status);
       failed_before = true;
     }

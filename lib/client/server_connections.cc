@@ -30,6 +30,12 @@ absl::Duration TimeLeft(const Server& server) {
   return std::max(server.deadline - SystemClock()->Now(), absl::Milliseconds(1));
 }
 
+// Returns when a waiting request's server is to be pinged. There is no ping if too little time would remain for a
+// retry.
+Instant NextPing(const Server& server) {
+  return 3 * server.patience < TimeLeft(server) ? SystemClock()->Now() + server.patience : Instant::Infinite();
+}
+
 // The state of one call to a method of admin.proto. It is shared with the call's callbacks, which may run after
 // CallMethod has returned.
 struct MethodCall {
@@ -67,16 +73,18 @@ absl::StatusOr<wire::ApiVersionsResponse> ServerConnections::ApiVersions(const S
   return Exchange<wire::ApiVersionsResponse>(server, std::move(request));
 }
 
-absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instant deadline, bool accepts_rpc) {
+absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instant deadline, bool accepts_rpc,
+                                                absl::Duration silence_max) {
   if (accepts_rpc && has_application_rpc_)
     return Server{.endpoint = endpoint, .deadline = deadline, .is_quorate = true};
   {
     const MutexLock lock(mutex_);
     const auto known = probed_.find(endpoint.Address());
-    if (known != probed_.end() && (accepts_rpc || known->second.speaks_kafka)) {
-      Server server = known->second;
+    if (known != probed_.end()) {
+      Server server = known->second.server;
       server.deadline = deadline;
-      return server;
+      const bool is_recent = SystemClock()->Now() - known->second.last_response <= silence_max;
+      if (server.speaks_kafka ? is_recent : accepts_rpc) return server;
     }
   }
   absl::StatusOr<Server> server = Server{.endpoint = endpoint, .deadline = deadline, .speaks_kafka = true};
@@ -100,7 +108,7 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
   }
   if (!server.ok()) return WithOutcome(server.status(), Outcome::kNotApplied);
   const MutexLock lock(mutex_);
-  probed_.insert_or_assign(endpoint.Address(), *server);
+  probed_.insert_or_assign(endpoint.Address(), Probed{*server, SystemClock()->Now()});
   return server;
 }
 
@@ -148,15 +156,30 @@ absl::StatusOr<std::shared_ptr<ClientConnection>> ServerConnections::TakeConnect
   return all_.emplace_back(ClientConnection::Make(thread_.get(), std::move(options)));
 }
 
-void ServerConnections::Start(const Server& server, ClientCall call) {
+std::shared_ptr<ServerConnections::Flight> ServerConnections::Start(const Server& server, ClientCall call) {
+  auto flight = std::make_shared<Flight>();
   const absl::StatusOr<std::shared_ptr<ClientConnection>> connection = TakeConnection(server.endpoint);
-  if (!connection.ok()) return std::move(call.done)(connection.status());
+  if (!connection.ok()) {
+    std::move(call.done)(connection.status());
+    return flight;
+  }
+  flight->connection = *connection;
+  flight->next_ping = NextPing(server);
   call.timeout = TimeLeft(server);
-  call.done = [this, endpoint = server.endpoint, connection = *connection,
+  call.done = [this, endpoint = server.endpoint, flight,
                done = std::move(call.done)](absl::StatusOr<ClientCall::Response> response) mutable {
     {
       const MutexLock lock(mutex_);
-      idle_.emplace(endpoint.Address(), std::move(connection));
+      const std::string address = endpoint.Address();
+      if (flight->connection != nullptr) {
+        idle_.emplace(address, std::exchange(flight->connection, nullptr));
+      } else if (!response.ok()) {
+        response = MakeError(Reason::kUnreachable, OutcomeOf(response.status()), "the server has stopped responding");
+      }
+      if (const auto known = probed_.find(address); known != probed_.end() && response.ok()) {
+        known->second.last_response = SystemClock()->Now();
+      }
+      flight->ended.NotifyOne();
     }
     ForgetIfGone(endpoint, response.status());
     if (WasNotReached(response.status()) && !absl::StrContains(response.status().message(), endpoint.Address())) {
@@ -165,6 +188,31 @@ void ServerConnections::Start(const Server& server, ClientCall call) {
     std::move(done)(std::move(response));
   };
   (*connection)->Call(std::move(call));
+  return flight;
+}
+
+bool ServerConnections::EndsBeforePing(Flight& flight) {
+  const MutexLock lock(mutex_);
+  while (flight.connection != nullptr && flight.ended.WaitFor(mutex_, flight.next_ping - SystemClock()->Now())) {
+  }
+  return flight.connection == nullptr;
+}
+
+void ServerConnections::AbandonIfFrozen(const Server& server, Flight& flight) {
+  if (SystemClock()->Now() < flight.next_ping) return;
+  const Server pinged{.endpoint = server.endpoint,
+                      .deadline = std::min(server.deadline, SystemClock()->Now() + server.patience)};
+  // Only silence counts. A server that refuses the ping may have reached its connection limit.
+  const bool is_silent = ReasonOf(ApiVersions(pinged).status()) == Reason::kDeadlineExceeded;
+  flight.next_ping = NextPing(server);
+  if (!is_silent) return;
+  std::shared_ptr<ClientConnection> connection;
+  {
+    const MutexLock lock(mutex_);
+    connection.swap(flight.connection);
+    std::erase(all_, connection);
+  }
+  if (connection != nullptr) connection->Stop();
 }
 
 absl::StatusOr<ClientCall::Response> ServerConnections::ExchangeBytes(const Server& server, wire::ApiKey key,
@@ -177,7 +225,8 @@ absl::StatusOr<ClientCall::Response> ServerConnections::ExchangeBytes(const Serv
     // `encode` is only a reference. It stays valid, because this function blocks until the call has completed.
     call.encode = encode;
     call.done = std::move(done);
-    Start(server, std::move(call));
+    const std::shared_ptr<Flight> flight = Start(server, std::move(call));
+    while (!EndsBeforePing(*flight)) AbandonIfFrozen(server, *flight);
   });
 }
 
@@ -192,14 +241,17 @@ RpcClient* ServerConnections::Rpc() {
   return rpc_.get();
 }
 
-void ServerConnections::StartMethod(const Server& server, const char* method, const std::string& payload,
-                                    MethodDone done) {
+std::shared_ptr<ServerConnections::Flight> ServerConnections::StartMethod(const Server& server, const char* method,
+                                                                          const std::string& payload, MethodDone done) {
   if (!server.has_quorate_admin && credentials_.login != nullptr) {
-    return std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                                     "this server accepts the call only over gRPC, which has no SASL login"));
+    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                              "this server accepts the call only over gRPC, which has no SASL login"));
+    return nullptr;
   }
-  if (!server.has_quorate_admin)
-    return Rpc()->Call(server.endpoint, method, payload, TimeLeft(server), std::move(done));
+  if (!server.has_quorate_admin) {
+    Rpc()->Call(server.endpoint, method, payload, TimeLeft(server), std::move(done));
+    return nullptr;
+  }
   // Give the server all the remaining time. The server itself subtracts a margin, so that its response arrives in time.
   const int64_t timeout_ms = std::min<int64_t>(absl::ToInt64Milliseconds(TimeLeft(server)), INT32_MAX);
   ClientCall call;
@@ -214,22 +266,22 @@ void ServerConnections::StartMethod(const Server& server, const char* method, co
     if (response->error_code != wire::kNone) return std::move(done)(StatusOf(*response));
     std::move(done)(std::move(response->payload));
   };
-  Start(server, std::move(call));
+  return Start(server, std::move(call));
 }
 
 absl::StatusOr<std::string> ServerConnections::CallMethod(const Server& server, const char* method,
                                                           const std::string& payload, const OnProgress& on_progress) {
   const auto call = std::make_shared<MethodCall>();
-  StartMethod(server, method, payload, [call](absl::StatusOr<std::string> response) {
+  const auto flight = StartMethod(server, method, payload, [call](absl::StatusOr<std::string> response) {
     const MutexLock lock(call->mutex);
     call->response = std::move(response);
     call->responded.NotifyOne();
   });
   RelockableLock lock(call->mutex);
   while (!call->response.has_value()) {
-    if (call->responded.WaitFor(call->mutex, kProgressInterval) || !on_progress) continue;
+    if (call->responded.WaitFor(call->mutex, kProgressInterval)) continue;
     const std::optional<PendingVoterChange> progress = std::exchange(call->progress, std::nullopt);
-    const bool request_progress = !std::exchange(call->progress_in_flight, true);
+    const bool request_progress = on_progress && !std::exchange(call->progress_in_flight, true);
     lock.Unlock();  // the callbacks below may run on this thread
     if (progress.has_value()) on_progress(*progress);
     if (request_progress) {
@@ -242,6 +294,7 @@ absl::StatusOr<std::string> ServerConnections::CallMethod(const Server& server, 
         if (quorum.ok()) call->progress = std::move(quorum->voter_change);
       });
     }
+    if (flight != nullptr) AbandonIfFrozen(server, *flight);
     lock.Lock();
   }
   absl::StatusOr<std::string> response = *std::move(call->response);

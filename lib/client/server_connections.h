@@ -39,6 +39,9 @@ struct Server {
   Endpoint endpoint = {};
   NodeId id = kNoNode;  // set only if the server was looked up in the metadata
   Instant deadline = {};
+  // If a request has waited this long, the client pings the server on another connection. If the ping gets no response
+  // in the same time, the request fails with kUnreachable. Otherwise the request keeps waiting. gRPC calls ignore this.
+  absl::Duration patience = absl::InfiniteDuration();
   bool speaks_kafka = false;
   bool is_broker = false;  // the port belongs to a broker, not to a controller
   bool is_quorate = false;
@@ -65,8 +68,10 @@ class ServerConnections {
 
   // Finds out what the server supports, and caches the result until the server becomes unreachable. If `accepts_rpc` is
   // false, the probe fails on a server that speaks only gRPC. The probe also fails while a broker is starting, or has
-  // reached its connection limit.
-  absl::StatusOr<Server> Probe(const Endpoint& endpoint, Instant deadline, bool accepts_rpc);
+  // reached its connection limit. A server that speaks Kafka's protocol is probed again if its last response is older
+  // than `silence_max`.
+  absl::StatusOr<Server> Probe(const Endpoint& endpoint, Instant deadline, bool accepts_rpc,
+                               absl::Duration silence_max);
 
   // Sends a request once, and fills in its timeout_ms field first. If the response has a top-level error_code, that
   // error is returned instead of the response.
@@ -95,14 +100,32 @@ class ServerConnections {
   using MethodDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
   using Encode = absl::FunctionRef<std::vector<BufferSlice>(const wire::RequestHeader&)>;
 
+  struct Probed {
+    Server server;
+    Instant last_response;
+  };
+  // A request in Kafka's protocol that has been started.
+  struct Flight {
+    // Null once the request has ended or was abandoned. Guarded by `mutex_`.
+    std::shared_ptr<ClientConnection> connection;
+    CondVar ended;
+    Instant next_ping;  // used only by the thread that waits for the response
+  };
+
   // Returns the value for a request's timeout_ms field. It is slightly less than the client's remaining time, so that
   // the server's timeout error arrives before the client gives up.
   static int32_t ServerTimeoutMs(const Server& server);
   absl::StatusOr<ClientCall::Response> ExchangeBytes(const Server& server, wire::ApiKey key, Versions versions,
                                                      Encode encode);
   absl::StatusOr<Server> ProbeRpc(Server server, const absl::Status& handshake);
-  void Start(const Server& server, ClientCall call);
-  void StartMethod(const Server& server, const char* method, const std::string& payload, MethodDone done);
+  std::shared_ptr<Flight> Start(const Server& server, ClientCall call);
+  // Returns null unless the call uses Kafka's protocol.
+  std::shared_ptr<Flight> StartMethod(const Server& server, const char* method, const std::string& payload,
+                                      MethodDone done);
+  // Returns whether the request has ended by the time that its next ping is due.
+  bool EndsBeforePing(Flight& flight);
+  // Pings the server if a ping is due, and fails the request if the server doesn't respond. See Server::patience.
+  void AbandonIfFrozen(const Server& server, Flight& flight);
   absl::StatusOr<std::shared_ptr<ClientConnection>> TakeConnection(const Endpoint& endpoint);
   RpcClient* Rpc();
   void ForgetIfGone(const Endpoint& endpoint, const absl::Status& status);
@@ -112,7 +135,7 @@ class ServerConnections {
   const Credentials credentials_;
 
   Mutex mutex_;
-  std::map<std::string, Server> probed_ QUORATE_GUARDED_BY(mutex_);  // by address
+  std::map<std::string, Probed> probed_ QUORATE_GUARDED_BY(mutex_);  // by address
   // `thread_` and `rpc_` are created when they are first needed.
   std::unique_ptr<net::IoThread> thread_ QUORATE_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<ClientConnection>> all_ QUORATE_GUARDED_BY(mutex_);

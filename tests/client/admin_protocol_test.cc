@@ -5,15 +5,20 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <future>
+#include <latch>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/server_connections.h"
 #include "kafka/test_port.h"
 #include "quorate/admin_client.h"
+#include "quorate/blocking.h"
 #include "quorate/status.h"
+#include "quorate/system.h"
 #include "support/catch.h"
 #include "wire/messages/cluster.h"
 #include "wire/messages/configs.h"
@@ -38,6 +43,7 @@ class ScriptedBroker {
                                               kafka::Reply<Response> reply) { std::move(reply)(respond(request)); });
   }
   kafka::ApiTable& table() { return table_; }
+  net::IoThreads& threads() { return *port_->threads; }
   [[nodiscard]] Endpoint endpoint() const { return {"", "127.0.0.1", port_->port()}; }
 
   std::unique_ptr<AdminClient> Start(absl::Duration timeout = absl::Seconds(60),
@@ -393,6 +399,80 @@ TEST_CASE("A group's outcome stays unknown if its coordinator resigned during th
   CHECK(KafkaErrorOf(results->at(0).status) == wire::kGroupIdNotFound);
   CHECK(OutcomeOf(results->at(0).status) == Outcome::kUnknown);
   CHECK(OutcomeOf(results->at(1).status) == Outcome::kNotApplied);
+}
+
+// Blocks a server's threads for as long as this object exists. The server's connections stay open.
+class Freeze {
+ public:
+  explicit Freeze(net::IoThreads& threads) {
+    const auto blocked = std::make_shared<std::latch>(threads.size());
+    const std::shared_future<void> thawed = thaw_.get_future().share();
+    for (size_t i = 0; i < threads.size(); ++i) {
+      threads.Next()->Post([blocked, thawed] {
+        blocked->count_down();
+        thawed.wait();
+      });
+    }
+    blocked->wait();
+  }
+  ~Freeze() { thaw_.set_value(); }
+
+ private:
+  std::promise<void> thaw_;
+};
+
+TEST_CASE("A call moves on if the server that responded last has frozen", "[client]") {
+  ScriptedBroker first, second;
+  for (ScriptedBroker* broker : {&first, &second}) {
+    broker->Serve<wire::DeleteTopicsRequest, wire::DeleteTopicsResponse>([](const auto&) {
+      wire::DeleteTopicsResponse response;
+      response.responses.push_back({"mail", Uuid(), wire::kNone, std::nullopt});
+      return response;
+    });
+    broker->Start();
+  }
+  const auto admin =
+      *AdminClient::Create({.servers = {first.endpoint(), second.endpoint()}, .timeout = absl::Seconds(12)});
+  REQUIRE(admin->ListTopics().status() == absl::OkStatus());
+  const Freeze freeze(first.threads());
+  SECTION("A busy client repeats a read at the next server") {
+    CHECK(admin->ListTopics().status() == absl::OkStatus());
+  }
+  SECTION("A client that has been idle doesn't send a change to the frozen server") {
+    Await<bool>([&](auto done) {
+      second.threads().Next()->PostAt(SystemClock()->Now() + absl::Milliseconds(200), [done] { done(true); });
+    });
+    CHECK(admin->DeleteTopics({"mail"}).status() == absl::OkStatus());
+  }
+}
+
+TEST_CASE("A call of an admin.proto method gives up on a frozen server before its deadline", "[client]") {
+  const SilentPort frozen;
+  ServerConnections connections(nullptr, absl::Hours(1), {});
+  const Server server{.endpoint = frozen.endpoint,
+                      .deadline = SystemClock()->Now() + absl::Seconds(30),
+                      .patience = absl::Milliseconds(100),
+                      .has_quorate_admin = true};
+  const absl::Status status = connections.CallMethod(server, "/quorate.v1.Admin/DescribeQuorum", "").status();
+  CHECK(ReasonOf(status) == Reason::kUnreachable);
+  CHECK(OutcomeOf(status) == Outcome::kNotApplied);
+}
+
+TEST_CASE("A slow request isn't repeated while its server is alive", "[client]") {
+  std::atomic<int> requests = 0;
+  ScriptedBroker broker;
+  broker.table().Serve<wire::UpdateFeaturesRequest, wire::UpdateFeaturesResponse>(
+      {},
+      [&](const kafka::Call&, const wire::UpdateFeaturesRequest&, kafka::Reply<wire::UpdateFeaturesResponse> reply) {
+        ++requests;
+        broker.threads().Next()->PostAt(SystemClock()->Now() + absl::Seconds(3), [reply = std::move(reply)]() mutable {
+          std::move(reply)(wire::UpdateFeaturesResponse());
+        });
+      });
+  broker.Start();
+  const auto admin = *AdminClient::Create({.servers = {broker.endpoint(), broker.endpoint()}});
+  CHECK(admin->UpdateFeatures({{"a", 1}}, false) == absl::OkStatus());
+  CHECK(requests == 1);
 }
 
 }  // namespace
