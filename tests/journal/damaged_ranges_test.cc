@@ -482,5 +482,70 @@ TEST_CASE("Records that compaction has removed aren't served from memory", "[jou
   CHECK(log.machine.ReadAll(Key(0), 30).value() == SettledLog::Batches(40, 50));
 }
 
+// Adds partition 1 to a SettledLog. It has three segments too, and each of them holds the same ten keys.
+struct KeyedLog {
+  KeyedLog() {
+    REQUIRE(machine.Create(Key(1)) == absl::OkStatus());
+    machine.journal->SetSegmentLimits(Key(1), {.segment_bytes = Batches(0, 10).size()});
+    for (int i = 0; i < 30; ++i) REQUIRE(machine.Append(Key(1), Batches(i, i + 1), i + 1) == absl::OkStatus());
+    machine.Settle();
+    machine.journal->SetSegmentLimits(Key(1), {});  // compaction merges the segments
+  }
+
+  static std::string Batches(int begin, int end, int32_t epoch = 1) {
+    const std::string value(2000, 'v');
+    std::string all;
+    for (int i = begin; i < end; ++i) {
+      wire::BatchBuilder builder({.base_offset = i, .leader_epoch = epoch});
+      const std::string key = absl::StrCat(i % 10);
+      builder.Add({.timestamp = 1'600'000'000'000, .key = key, .value = value});
+      all += builder.Build();
+    }
+    return all;
+  }
+  // Compacts partition 1. Calls `change` after the compactor has chosen the segments, but before the pass begins.
+  void CompactDespite(absl::FunctionRef<void()> change) {
+    // A cancelled pass comes first. It waits for the catalog files, so the next pass can begin at once.
+    machine.journal->Compact(Key(1), {.last_stable = Offset(30), .permitted = [] { return false; }},
+                             [](const absl::Status& /*status*/) {});
+    machine.RunFor(absl::Seconds(30));
+    std::optional<absl::Status> result;
+    machine.journal->Compact(Key(1), {.last_stable = Offset(30)}, [&](const absl::Status& status) { result = status; });
+    // Partition 0 has nothing to compact, so its request completes at just that point.
+    machine.journal->Compact(Key(0), {}, [&](const absl::Status& /*status*/) { change(); });
+    machine.RunFor(absl::Seconds(30));
+    CHECK(result == absl::OkStatus());
+  }
+
+  SettledLog log;
+  Machine& machine = log.machine;
+};
+
+TEST_CASE("A truncation just before a compaction pass begins isn't undone by the pass", "[journal]") {
+  KeyedLog log;
+  log.CompactDespite([&] {
+    REQUIRE(log.machine.Truncate(Key(1), 14).value() == Offset(14));
+    REQUIRE(log.machine.Append(Key(1), KeyedLog::Batches(14, 22, 2)) == absl::OkStatus());
+  });
+  log.machine.Settle();
+  // Offsets 4 to 9 hold the newest committed records of their keys, now that offsets 14 to 19 are truncated.
+  const bool is_intact =
+      log.machine.ReadAll(Key(1), 4).value_or("") == KeyedLog::Batches(4, 14) + KeyedLog::Batches(14, 22, 2);
+  CHECK(is_intact);
+  CHECK(log.machine.journal->DamagedRanges(Key(1)).empty());
+}
+
+TEST_CASE("Compaction skips no segment for damage that is deleted just before the pass begins", "[journal]") {
+  KeyedLog log;
+  Machine& machine = log.machine;
+  machine.files.FlipBit("/data/orders-1/00000000000000000000.log", 800);
+  REQUIRE(ReasonOf(machine.Read(Key(1), 0, 1).status()) == Reason::kCorruption);
+  log.CompactDespite([&] {
+    REQUIRE(
+        machine.Call([&](auto done) { machine.journal->AdvanceLogStart(Key(1), Offset(5), std::move(done)); }).ok());
+  });
+  CHECK(wire::ReadBatchHeader(machine.ReadAll(Key(1), 5).value().data()).base_offset == 10);
+}
+
 }  // namespace
 }  // namespace quorate::journal

@@ -116,6 +116,8 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
     found.job.limits = limits;
     found.job.merges = !is_disk_full;
     found.job.now_ms = now_ms;
+    found.generation = log->generation;
+    found.damaged = log->damaged;
     return found;
   });
 }
@@ -163,11 +165,7 @@ void Compactor::Begin() {
     if (waits) Schedule(kRetry);
     return;
   }
-  number_ = catalog_->With([&](Catalog& catalog) {
-    PartitionLog* log = catalog.Find(key_);
-    if (log != nullptr) log->pass = catalog.applied;
-    return catalog.applied;
-  });
+  if (!Claim(*best)) return Schedule(absl::ZeroDuration());
   permitted_ = best->job.limits.permitted;
   best->job.files = options_.files;
   best->job.bad_blocks = hooks_.bad_blocks;
@@ -179,6 +177,17 @@ void Compactor::Begin() {
   best->job.borrow_space = [this, floor = space.floor](uint64_t bytes) { return hooks_.borrow_space(bytes, floor); };
   best->job.give_space_back = hooks_.give_space_back;
   pass_ = std::make_unique<CompactionPass>(std::move(best->job));
+}
+
+// Records the new pass in the catalog, so that a change to the log can cancel the pass. Returns false if such a change
+// has already happened since Examine released the catalog's lock.
+bool Compactor::Claim(const Candidate& candidate) {
+  return catalog_->With([&](Catalog& catalog) {
+    PartitionLog* log = catalog.Find(key_);
+    if (log == nullptr || log->generation != candidate.generation || log->damaged != candidate.damaged) return false;
+    number_ = log->pass = catalog.applied;
+    return true;
+  });
 }
 
 // Returns false if the pass was cancelled. A truncation cancels it, and so does the deletion of the oldest segments.

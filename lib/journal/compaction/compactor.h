@@ -69,6 +69,9 @@ class Compactor {
     CompactionPass::Job job;
     double dirty = 0;    // the fraction of the job's bytes that isn't compacted yet
     bool known = false;  // both catalog files on disk list the job's dirty segments
+    // The job is valid only while the PartitionLog still has these two values.
+    uint64_t generation = 0;
+    std::vector<OffsetRange> damaged;
   };
 
   // A partition whose last pass ran out of space and replaced nothing. Without more space, a new pass would fail in the
@@ -82,6 +85,7 @@ class Compactor {
   void Schedule(absl::Duration delay);
   void Step();
   void Begin();
+  [[nodiscard]] bool Claim(const Candidate& candidate);
   void CloseLastSegment(const PartitionKey& key);
   [[nodiscard]] std::optional<Candidate> Examine(const PartitionKey& key, const CompactionLimits& limits,
                                                  bool is_disk_full) const;
