@@ -10,6 +10,7 @@
 
 #include "absl/strings/match.h"
 #include "base/file_errors.h"
+#include "journal/compaction/compaction_pass.h"
 #include "journal/file_names.h"
 #include "journal/fixtures.h"
 #include "journal/segments/bad_blocks.h"
@@ -545,6 +546,60 @@ TEST_CASE("Compaction skips no segment for damage that is deleted just before th
         machine.Call([&](auto done) { machine.journal->AdvanceLogStart(Key(1), Offset(5), std::move(done)); }).ok());
   });
   CHECK(wire::ReadBatchHeader(machine.ReadAll(Key(1), 5).value().data()).base_offset == 10);
+}
+
+// ---- Delete horizons ----
+
+constexpr int64_t kCleanedAt = 1'700'000'000'000;
+
+std::string TombstoneAt(int64_t timestamp) {
+  wire::BatchBuilder builder({});
+  builder.Add({.timestamp = timestamp, .key = "deleted"});
+  return builder.Build();
+}
+
+// Returns what one pass leaves of `bytes`, which it treats as a marker if `is_marker` is set.
+std::string AfterCleaning(const std::string& bytes, bool is_marker, const CleaningTimes& times) {
+  absl::string_view rest = bytes;
+  const wire::Batch batch = wire::TakeBatch(&rest).value();
+  const auto is_newest = [](absl::string_view /*key*/, int64_t /*offset*/) { return true; };
+  std::string changed;
+  const BatchFate fate =
+      is_marker ? CleanMarker(batch, false, times, &changed) : CleanBatch(batch, is_newest, false, times, &changed);
+  return fate == BatchFate::kAsItIs ? bytes : changed;
+}
+
+TEST_CASE("Tombstones and markers stay while the delete retention time is unlimited", "[journal]") {
+  const bool is_marker = GENERATE(false, true);
+  const CleaningTimes unlimited{kCleanedAt, GENERATE(as<int64_t>(), INT64_MAX, INT64_MAX - 1000)};
+  std::string bytes = TombstoneAt(kCleanedAt);
+  for (int pass = 0; pass < 3; ++pass) {
+    bytes = AfterCleaning(bytes, is_marker, unlimited);
+    REQUIRE_FALSE(bytes.empty());
+  }
+  bytes = AfterCleaning(bytes, is_marker, {kCleanedAt, 1000});
+  CHECK(AfterCleaning(bytes, is_marker, {kCleanedAt + 1000, 1000}).empty());
+}
+
+TEST_CASE("A delete horizon that has overflowed never passes", "[journal]") {
+  std::string bytes = TombstoneAt(INT64_MIN + kCleanedAt);
+  wire::BatchHeader header = wire::ReadBatchHeader(bytes.data());
+  header.attributes |= wire::kDeleteHorizonBit;
+  wire::WriteBatchHeader(header, bytes.data());
+  const bool is_marker = GENERATE(false, true);
+  CHECK_FALSE(AfterCleaning(bytes, is_marker, {kCleanedAt, INT64_MAX}).empty());
+}
+
+TEST_CASE("A record keeps its timestamp, however far away its batch's delete horizon is", "[journal]") {
+  const int64_t timestamp = GENERATE(as<int64_t>(), INT64_MIN, -1, kCleanedAt, INT64_MAX);
+  const int64_t retention = GENERATE(as<int64_t>(), 1000, INT64_MAX - kCleanedAt - 1);
+  const std::string bytes = AfterCleaning(TombstoneAt(timestamp), false, {kCleanedAt, retention});
+  absl::string_view rest = bytes;
+  const wire::Batch batch = wire::TakeBatch(&rest).value();
+  CHECK(batch.header.base_timestamp == kCleanedAt + retention);
+  const int64_t delta = wire::RecordReader(batch.records()).Next().value().timestamp_delta;
+  CHECK(static_cast<uint64_t>(batch.header.base_timestamp) + static_cast<uint64_t>(delta) ==
+        static_cast<uint64_t>(timestamp));
 }
 
 }  // namespace

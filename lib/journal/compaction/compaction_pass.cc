@@ -366,7 +366,7 @@ std::string Assemble(wire::BatchHeader header, absl::string_view records) {
 // base timestamp (K-L42).
 std::string Rebuild(wire::BatchHeader header, const std::vector<wire::RecordView>& records,
                     std::optional<int64_t> horizon) {
-  const int64_t old_base = header.base_timestamp;
+  const auto old_base = static_cast<uint64_t>(header.base_timestamp);
   if (horizon.has_value()) {
     header.base_timestamp = *horizon;
     header.attributes |= wire::kDeleteHorizonBit;
@@ -374,17 +374,26 @@ std::string Rebuild(wire::BatchHeader header, const std::vector<wire::RecordView
   int64_t newest = -1;
   wire::Writer out;
   for (const wire::RecordView& record : records) {
-    const int64_t timestamp = old_base + record.timestamp_delta;
-    newest = std::max(newest, timestamp);
-    WriteRecord(record, timestamp - header.base_timestamp, &out);
+    // A producer may choose any timestamp, so the sum and the difference wrap around, as they do in Kafka.
+    const uint64_t timestamp = old_base + static_cast<uint64_t>(record.timestamp_delta);
+    newest = std::max(newest, static_cast<int64_t>(timestamp));
+    WriteRecord(record, static_cast<int64_t>(timestamp - static_cast<uint64_t>(header.base_timestamp)), &out);
   }
   if (!header.is_log_append_time()) header.max_timestamp = newest;
   header.records_count = static_cast<int32_t>(records.size());
   return Assemble(header, out.own());
 }
 
+// Returns nullopt if the retention time never ends. The batch then gets no horizon, so a later pass can still apply a
+// shorter retention time.
+std::optional<int64_t> NewDeleteHorizon(const CleaningTimes& times) {
+  if (times.now_ms >= INT64_MAX - times.delete_retention_ms) return std::nullopt;
+  return times.now_ms + times.delete_retention_ms;
+}
+
+// A negative horizon on disk is an unlimited retention time that has overflowed, so it never passes.
 bool IsPast(const wire::BatchHeader& header, const CleaningTimes& times) {
-  return header.has_delete_horizon() && header.base_timestamp <= times.now_ms;
+  return header.has_delete_horizon() && header.base_timestamp >= 0 && header.base_timestamp <= times.now_ms;
 }
 
 }  // namespace
@@ -423,7 +432,7 @@ BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::stri
   const bool has_tombstone = std::any_of(records->begin(), records->end(),
                                          [](const wire::RecordView& record) { return !record.value.has_value(); });
   std::optional<int64_t> horizon;
-  if (has_tombstone && !batch.header.has_delete_horizon()) horizon = times.now_ms + times.delete_retention_ms;
+  if (has_tombstone && !batch.header.has_delete_horizon()) horizon = NewDeleteHorizon(times);
   const bool is_portable = wire::IsPortable(static_cast<wire::Compression>(batch.header.codec()), batch.records());
   if (dropped == 0 && !horizon.has_value() && is_portable) return BatchFate::kAsItIs;
   *out = Rebuild(batch.header, *records, horizon);
@@ -434,8 +443,9 @@ BatchFate CleanMarker(const wire::Batch& marker, bool keep, const CleaningTimes&
   if (marker.header.has_delete_horizon())
     return keep || !IsPast(marker.header, times) ? BatchFate::kAsItIs : BatchFate::kGone;
   const std::optional<std::vector<wire::RecordView>> records = ReadRecords(marker.records());
-  if (!records.has_value()) return BatchFate::kAsItIs;
-  *out = Rebuild(marker.header, *records, times.now_ms + times.delete_retention_ms);
+  const std::optional<int64_t> horizon = NewDeleteHorizon(times);
+  if (!records.has_value() || !horizon.has_value()) return BatchFate::kAsItIs;
+  *out = Rebuild(marker.header, *records, horizon);
   return BatchFate::kChanged;
 }
 

@@ -49,7 +49,7 @@ enum class BatchFate { kAsItIs, kChanged, kGone };
 
 struct CleaningTimes {
   int64_t now_ms = 0;
-  int64_t delete_retention_ms = 0;  // how long a tombstone stays after the first pass that sees it
+  int64_t delete_retention_ms = 0;  // how long a tombstone stays after the first pass that sees it; never negative
 };
 
 // Calls `visit` with each record and its offset. Returns false if the records can't be read.
