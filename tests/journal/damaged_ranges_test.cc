@@ -251,6 +251,32 @@ TEST_CASE("A data directory that is removed as a whole goes offline", "[journal]
   CHECK(is_offline);
 }
 
+TEST_CASE("Compaction marks a missing segment as damaged, unless the whole data directory is gone", "[journal]") {
+  SettledLog log;
+  bool is_offline = false;
+  log.machine.options.on_offline = [&](const absl::Status& /*status*/) { is_offline = true; };
+  log.Restart();
+  const bool is_all_gone = GENERATE(false, true);
+  bool has_begun = false;
+  CompactionLimits limits{.last_stable = Offset(30)};
+  limits.permitted = [&] {
+    if (std::exchange(has_begun, true)) return true;
+    log.RemoveFolder();
+    if (!is_all_gone) return true;
+    const std::vector<std::string> names = log.machine.files.List(kPath).value();
+    for (const std::string& name : names) REQUIRE(log.machine.files.Remove(JoinPath(kPath, name)).ok());
+    return true;
+  };
+  std::optional<Ranges> damaged;
+  log.machine.journal->Compact(Key(0), limits, [&](const absl::Status& status) {
+    CHECK_FALSE(status.ok());
+    damaged = log.Damaged();
+  });
+  log.machine.RunFor(absl::Seconds(30));
+  CHECK(damaged.value() == (is_all_gone ? Ranges() : OneRange(0, 10)));
+  CHECK(is_offline == is_all_gone);
+}
+
 TEST_CASE("Startup detects a removed directory, and opening a partition detects a removed segment", "[journal]") {
   SettledLog log;
   REQUIRE(log.machine.Call([&](auto done) { log.machine.journal->SetBrokerEpoch(7, std::move(done)); }).ok());

@@ -124,7 +124,8 @@ absl::Status CompactionPass::OpenNext() {
       OpenSegmentFile(job_.files, job_.directory, bounds.segment, kLogSuffix, &path_);
   if (IsMissingFile(file.status())) {
     damaged_ = {bounds.segment.base, bounds.end};
-    return CorruptionError(path_, "the file is gone");
+    // The message keeps the errno, which makes DamageTracker::Mark check whether the whole data directory is gone.
+    return CorruptionError(path_, absl::StrCat("the file is gone (errno ", ErrnoOf(file.status()), ")"));
   }
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
