@@ -392,6 +392,7 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
       to_update_.insert(to_update_.end(), removed_.begin(), removed_.end());
     }
     std::vector<TopicId> deleted = delta.topics_transient;
+    if (delta.everything) FindStoredLeftBehind(*before, &deleted);
     // Drop deleted topics from names_ at once, because a new topic may already use the same name.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
       // The deleted topic's logs must be removed. The table normally finds them through this broker's assignments in
@@ -418,6 +419,35 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
   }
   // Destroy the old map of names in the background: it may have a million entries.
   if (!former_names.empty()) context_->executor->Post([names = std::move(former_names)] {});
+}
+
+// Finds the stored partitions that a snapshot has taken from this broker, even if they are dormant. A snapshot comes
+// without a list of changes, so the function compares image_ with `before`. It queues the reassigned partitions, and
+// adds the deleted topics to `deleted`.
+//
+// A missing topic doesn't prove a deletion: a recovered or reformatted metadata log may never have had the topic. So
+// both images must show the same registration of this process. They then share their history up to that registration,
+// and every stored topic is older than it. Without this proof the logs stay, and the next search for strays finds them.
+void PartitionTable::FindStoredLeftBehind(const MetadataImage& before, std::vector<TopicId>* deleted) {
+  const NodeId self = context_->options.self;
+  const BrokerInfo* was = before.FindBroker(self);
+  const BrokerInfo* is = image_->FindBroker(self);
+  if (!registered_ || was == nullptr || is == nullptr || was->epoch != is->epoch) return;
+  const auto is_assigned = [self](const MetadataImage& image, const PartitionId& id) {
+    const std::optional<PartitionInfo> info = image.FindPartition(id.topic, id.partition);
+    return info.has_value() && info->HasReplica(self);
+  };
+  for (const auto& [topic, indexes] : stored_topics_) {
+    if (!image_->FindTopic(topic).has_value()) {
+      if (before.FindTopic(topic).has_value()) deleted->push_back(topic);
+      continue;
+    }
+    for (const int32_t index : indexes) {
+      if (!is_assigned(*image_, {topic, index}) && is_assigned(before, {topic, index})) {
+        to_update_.push_back({topic, index});
+      }
+    }
+  }
 }
 
 // Takes a list of deleted topics, and queues their stored partitions for removal.

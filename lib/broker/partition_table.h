@@ -202,6 +202,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   bool MustWaitForStrays(const PartitionId& id, absl::string_view name) QUORATE_REQUIRES(mutex_);
   void CheckRegistration() QUORATE_REQUIRES(mutex_);
   void UpdateAll() QUORATE_REQUIRES(mutex_);
+  void FindStoredLeftBehind(const MetadataImage& before, std::vector<TopicId>* deleted) QUORATE_REQUIRES(mutex_);
   void RemoveStoredOf(const std::vector<TopicId>& transient) QUORATE_REQUIRES(mutex_);
   void Schedule() QUORATE_REQUIRES(mutex_);
 

@@ -556,5 +556,81 @@ TEST_CASE("a topic that is re-created under the same name has none of the old to
   CHECK(metadata.find(made.value().ToString()) != std::string::npos);
 }
 
+// Gives the running broker a snapshot with one topic, whose only replica is on broker `owner`. `epoch` is the epoch of
+// broker 1's registration.
+void LoadSnapshot(Table& table, TopicId topic, int owner, BrokerEpoch epoch = BrokerEpoch(1)) {
+  metadata::ImageBuilder builder(MetadataImage::Empty());
+  const auto replay = [&](const metadata::Record& record) { REQUIRE(builder.Replay(record) == absl::OkStatus()); };
+  replay(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionMax});
+  for (const int id : {1, 2}) {
+    BrokerInfo broker;
+    broker.id = NodeId(id);
+    broker.epoch = id == 1 ? epoch : BrokerEpoch(2);
+    broker.fenced = false;
+    replay(metadata::RegisterBrokerRecord{broker});
+  }
+  PartitionInfo info;
+  info.replicas = info.isr = ReplicaList{NodeId(owner)};
+  info.leader = NodeId(owner);
+  replay(metadata::TopicRecord{topic, kTopicName});
+  replay(metadata::PartitionRecord{{topic, 0}, info});
+  const MetadataImagePtr image = std::move(builder).Build({Offset(1000), Epoch(1)}).image;
+  MetadataDelta delta;
+  delta.everything = true;
+  table.broker.replicas->OnMetadata(image, delta);
+}
+
+TEST_CASE("a snapshot removes the log of a partition that is unused since the restart", "[housekeeping]") {
+  Table table;
+  const TopicId old = table.broker.CreateTopic(kTopicName);
+  const TopicId made(Uuid(8, 1));
+  table.Fill(30);
+  table.broker.machine.Settle();  // the old log occupies the partition's directory
+  const uint64_t before = table.Bytes();
+  table.broker.Crash();
+  table.broker.Start();
+  table.Wait(absl::Seconds(20));  // the search for strays ends
+  SECTION("the topic is re-created under the same name") {
+    LoadSnapshot(table, made, 1);
+    REQUIRE(table.Put("key", "new") == 0);
+    table.Wait(absl::Minutes(15));
+    CHECK(table.Put("key", "newer") == 0);
+    CHECK(table.broker.machine.journal->Partitions().size() == 1);
+    CHECK(Values(table.broker.ReadNow(kTopicName, 0).records).at(0) == "new");
+  }
+  SECTION("the partition has moved to another broker") {
+    LoadSnapshot(table, old, 2);
+    table.Wait(absl::Seconds(5));
+    CHECK(table.Bytes() == before);  // a removed replica's log is kept for a while
+    table.Wait(absl::Minutes(1));
+    CHECK(table.Bytes() == 0);
+  }
+  SECTION("the log stays if the partition does") {
+    LoadSnapshot(table, old, 1);
+    table.Wait(absl::Minutes(1));
+    CHECK(table.Bytes() == before);
+  }
+  SECTION("the log stays if the snapshot may come from another metadata log") {
+    table.broker.replicas->SetBrokerEpoch(BrokerEpoch(9));
+    LoadSnapshot(table, made, 2, BrokerEpoch(9));
+    table.Wait(absl::Minutes(1));
+    CHECK(table.Bytes() == before);
+  }
+}
+
+TEST_CASE("a log becomes a stray if a snapshot drops its topic before the broker has registered", "[housekeeping]") {
+  Table table;
+  table.broker.CreateTopic(kTopicName);
+  table.Fill(30);
+  const uint64_t before = table.Bytes();
+  table.broker.Crash();
+  table.broker.epoch = BrokerEpoch(9);
+  table.broker.Start();
+  LoadSnapshot(table, TopicId(Uuid(8, 1)), 1, BrokerEpoch(9));
+  table.Wait(absl::Minutes(1));
+  CHECK(StrayBytes(table) == before);
+  CHECK(table.Put("key", "new") == 0);
+}
+
 }  // namespace
 }  // namespace quorate::broker
