@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "broker/partitions_fixture.h"
+#include "broker/replication/wakeups.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 #include "wire/messages/fetch.h"
@@ -398,6 +399,47 @@ TEST_CASE("A follower stops fetching a closed partition") {
   f.all.at(1)->Close(wire::kUnknownTopicId, false);
   f.Answer(std::move(next), {});
   CHECK(f.NothingWithin(absl::Seconds(5)));
+}
+
+TEST_CASE("A closed replica doesn't stop the fetches of its successor") {
+  FetchersFixture f;
+  f.Assign(0, 2, 4);
+  f.Answer(f.Next(), {FetchersFixture::Error(0, wire::kOffsetOutOfRange)});
+  REQUIRE(f.leaders.offsets.size() == 1);
+  const std::shared_ptr<Partition> old = std::exchange(f.all.at(0), nullptr);
+  SECTION("the replica closes at once") {
+    old->Close(wire::kNotLeaderOrFollower, false);
+    f.Assign(0, 2, 5);
+  }
+  SECTION("the replica is busy until its successor has started") {
+    old->Notify([&](partition::Replica& /*replica*/, partition::Effects* out) {
+      old->Close(wire::kNotLeaderOrFollower, false);
+      f.Assign(0, 2, 5);
+      out->fetch = true;
+    });
+  }
+  for (auto& asked : std::exchange(f.leaders.offsets, {})) std::move(asked.done)(absl::UnavailableError("too late"));
+  f.Answer(f.Next(), {});
+  f.Answer(f.Next(absl::Seconds(1)), {FetchersFixture::Data(0, 0, journal::MakeBatch(0, 5, 1, 10))});
+  CHECK(f.End(0) == 1);
+}
+
+TEST_CASE("A closed leader's pending wake-up doesn't suppress the wake-ups of its successor") {
+  FetchersFixture f;
+  const auto wakeups = std::make_shared<Wakeups>(f.context, &f.leaders);
+  f.context->hooks.on_followers = [&](const std::shared_ptr<Partition>& host, const partition::Replica& replica) {
+    wakeups->OnChange(host, replica);
+  };
+  wakeups->Start();
+  f.Assign(0, 1, 4);
+  REQUIRE(f.leaders.offsets.size() == 2);
+  std::exchange(f.all.at(0), nullptr)->Close(wire::kNotLeaderOrFollower, false);
+  f.Assign(0, 1, 6);
+  for (auto& asked : std::exchange(f.leaders.offsets, {})) std::move(asked.done)(absl::UnavailableError("too late"));
+  f.machine.RunFor(absl::Milliseconds(100));
+  CHECK(f.leaders.offsets.size() == 2);
+  f.context->hooks.on_followers = nullptr;
+  wakeups->Stop();
 }
 
 }  // namespace

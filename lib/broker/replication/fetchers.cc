@@ -279,6 +279,7 @@ void Fetchers::OnChange(const std::shared_ptr<Partition>& partition, const Repli
   NodeId former_leader;
   NodeId leader;
   bool is_lost = false;
+  std::shared_ptr<Partition> displaced;
   {
     const MutexLock lock(mutex_);
     if (stopped_) return;
@@ -290,6 +291,14 @@ void Fetchers::OnChange(const std::shared_ptr<Partition>& partition, const Repli
     }
     Follower& follower = found->second;
     former_leader = leader = follower.leader;
+    // A reassignment may remove this broker's replica and add it again. The old Partition then outlives the start of
+    // its successor for a moment, and must not erase the successor's entry.
+    if (follower.partition != partition) {
+      if (!follows) return;
+      Leave(follower, partition->id());
+      displaced = std::exchange(follower, Follower()).partition;
+      follower.partition = partition;
+    }
     if (!follows || leader != replica.assignment().leader) Leave(follower, partition->id());
     if (follows) {
       leader = replica.assignment().leader;
@@ -299,6 +308,8 @@ void Fetchers::OnChange(const std::shared_ptr<Partition>& partition, const Repli
       followers_.erase(found);
     }
   }
+  // If the displaced Partition is the successor, it takes its entry back. The old Partition closes instead.
+  if (displaced != nullptr) displaced->ResumeFetching();
   if (is_lost) RequestOffsets(leader);
   SendDue(leader);
   // Requests to a leader are held back while any replica is still storing records fetched from that leader. This

@@ -22,7 +22,7 @@ void Wakeups::OnChange(const std::shared_ptr<Partition>& partition, const partit
       const MutexLock lock(mutex_);
       if (stopped_) return;
       Follower& follower = followers_[id];
-      if (!follower.called.insert(partition->id()).second) continue;
+      if (!follower.called.insert(partition.get()).second) continue;
       follower.due.push_back({partition});
     }
     SendDue(id);
@@ -104,7 +104,7 @@ void Wakeups::RepeatIfSilent(NodeId id, Call call, const partition::Replica& rep
     if (stopped_) return;
     Follower& follower = followers_[id];
     if (!partition::Contains(replica.FollowersToWake(), id)) {
-      follower.called.erase(call.partition->id());
+      follower.called.erase(call.partition.get());
       return;
     }
     ++call.tries;

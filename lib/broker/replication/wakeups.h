@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
+#include "absl/container/flat_hash_set.h"
 #include "base/mutex.h"
 #include "broker/partition.h"
 #include "broker/replication/replica_channel.h"
@@ -47,8 +47,10 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
   };
   struct Follower {
     std::deque<Call> due;
-    absl::btree_set<PartitionId> called;  // the partitions whose wake-up is queued, in flight, or in backoff
-    bool busy = false;                    // a request is in flight
+    // The partitions whose wake-up is queued, in flight, or in backoff. The key isn't the partition's id, because a
+    // closed Partition and its successor share that id.
+    absl::flat_hash_set<const Partition*> called;
+    bool busy = false;  // a request is in flight
   };
 
   void SendDue(NodeId id);
