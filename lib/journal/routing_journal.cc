@@ -79,7 +79,7 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
   if (common.files == nullptr) common.files = PosixFileSystem();
   if (common.executors == nullptr) common.executors = ThreadExecutorFactory();
   if (common.log_sink == nullptr) common.log_sink = NullLogSink();
-  std::unique_ptr<RoutingJournal> routing(new RoutingJournal(common.quorate_version));
+  std::unique_ptr<RoutingJournal> routing(new RoutingJournal(common.quorate_version, common.tail_bytes));
   routing->unavailable_ = std::move(options.unavailable);
   for (const JournalOptions& directory : directories) {
     absl::StatusOr<std::unique_ptr<DiskJournal>> opened = DiskJournal::Open(directory);
@@ -133,6 +133,7 @@ absl::Status RoutingJournal::FindRoutes() {
   for (size_t i = 0; i < journals_.size(); ++i) {
     const std::vector<KnownPartition> partitions = journals_[i]->Partitions();
     counts_.push_back(partitions.size());
+    debts_.push_back(0);
     for (const KnownPartition& known : partitions) {
       if (known.end == Offset(0)) {
         unused.emplace_back(known.key, i);
@@ -236,8 +237,31 @@ DiskJournal* RoutingJournal::Of(const PartitionKey& key) const {
 
 size_t RoutingJournal::CountPlaces() const { return quorate_version_ < kQuorateVersionJournal ? 1 : journals_.size(); }
 
+// A directory is quiet if it gets less than half of an even share of the appended bytes. Every append raises the debt
+// of all directories, and each directory pays with its own appends. A debt of one tail is tolerated, so that bursts
+// don't count. The debt is capped, so that a directory stops being quiet soon after it becomes busy.
+bool RoutingJournal::CountAppend(size_t index, uint64_t bytes) {
+  for (uint64_t& debt : debts_) debt = std::min(debt + bytes, 2 * tail_bytes_);
+  debts_[index] -= std::min<uint64_t>(debts_[index], 2 * debts_.size() * bytes);
+  return debts_[index] > tail_bytes_;
+}
+
 void RoutingJournal::Append(std::vector<PartitionAppend> appends, Done done) {
-  DiskJournal* journal = Of(appends.empty() ? PartitionKey() : appends.front().key);
+  const PartitionKey key = appends.empty() ? PartitionKey() : appends.front().key;
+  uint64_t bytes = 0;
+  for (const PartitionAppend& append : appends) bytes += SizeOf(append.batches);
+  RelockableLock lock(mutex_);
+  const auto route = routes_.find(key);
+  DiskJournal* journal = route == routes_.end() ? nullptr : journals_[route->second].get();
+  const bool is_quiet = journal != nullptr && CountAppend(route->second, bytes);
+  lock.Unlock();
+  if (journal == nullptr) journal = Of(key);
+  // A batch keeps its whole network frame in memory, with the batches for other directories. A quiet directory's
+  // batches stay in its tail for a long time, and would pin far more than the tail's size. So that directory gets
+  // copies.
+  for (size_t i = 0; is_quiet && i < appends.size(); ++i) {
+    for (BufferSlice& batch : appends[i].batches) batch = CopyToSlice(batch.memory);
+  }
   // The first partition's journal refuses the whole call if any other partition is in another directory.
   journal->Append(std::move(appends), std::move(done));
 }

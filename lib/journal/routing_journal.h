@@ -132,7 +132,8 @@ class RoutingJournal final : public Journal {
   void Settle(absl::Duration limit, Done done) override;
 
  private:
-  explicit RoutingJournal(int16_t quorate_version) : quorate_version_(quorate_version) {}
+  RoutingJournal(int16_t quorate_version, uint64_t tail_bytes)
+      : tail_bytes_(tail_bytes), quorate_version_(quorate_version) {}
 
   struct AbsentPartition {
     size_t directory = 0;  // index into unavailable_
@@ -151,6 +152,8 @@ class RoutingJournal final : public Journal {
   [[nodiscard]] DiskJournal* Of(const PartitionKey& key) const;
   // Returns how many journals may take new partitions. These journals come first in journals_.
   [[nodiscard]] size_t CountPlaces() const;
+  // Counts an append of `bytes` to journals_[index], and returns whether that directory is quiet.
+  bool CountAppend(size_t index, uint64_t bytes) QUORATE_REQUIRES(mutex_);
   void ForgetIfRemoved(const PartitionKey& key);
   // Calls SweepStrays on one directory at a time, so that `is_due` never runs concurrently.
   void SweepFrom(size_t index, const StrayVisitor& is_due, absl::Status status, Done done);
@@ -162,12 +165,14 @@ class RoutingJournal final : public Journal {
   std::map<PartitionKey, AbsentPartition> absent_;  // the partitions in the unavailable directories
   std::unique_ptr<PlacementFile> placement_;        // may be null
 
+  const uint64_t tail_bytes_;
   std::atomic<int16_t> quorate_version_;
 
   // Lock this mutex before the mutex of a journal or of the placement file.
   mutable Mutex mutex_;
   absl::flat_hash_map<PartitionKey, size_t> routes_ QUORATE_GUARDED_BY(mutex_);
-  std::vector<size_t> counts_ QUORATE_GUARDED_BY(mutex_);  // number of partitions in each journal
+  std::vector<size_t> counts_ QUORATE_GUARDED_BY(mutex_);   // number of partitions in each journal
+  std::vector<uint64_t> debts_ QUORATE_GUARDED_BY(mutex_);  // of each journal; see CountAppend
 };
 
 }  // namespace quorate::journal

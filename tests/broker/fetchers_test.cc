@@ -442,5 +442,31 @@ TEST_CASE("A closed leader's pending wake-up doesn't suppress the wake-ups of it
   wakeups->Stop();
 }
 
+TEST_CASE("A follower doesn't keep many responses in memory for the sake of a few small batches") {
+  FetchersFixture f;
+  f.Assign(0, 2, 4);
+  f.Assign(1, 2, 4);
+  f.Answer(f.Next(), {});
+  // Partition 1 rejects the large batch because of its leader epoch. Partition 2 isn't on this broker.
+  const int32_t refuser = GENERATE(1, 2);
+  const std::string large = journal::MakeBatch(0, 5, 1, 1 << 20);
+  std::vector<std::weak_ptr<const void>> frames;
+  for (int i = 0; i < 40; ++i) {
+    const std::string small = journal::MakeBatch(i, 4, 1, 100);
+    const BufferSlice frame = journal::ToPiece(small + large);
+    frames.push_back(frame.owner);
+    std::vector<PartitionData> data = {FetchersFixture::Data(0), FetchersFixture::Data(refuser)};
+    data[0].records = {{frame.owner, frame.memory.substr(0, small.size())}};
+    data[1].records = {{frame.owner, frame.memory.substr(small.size())}};
+    f.machine.RunFor(absl::Milliseconds(200));  // ends the backoff of partition 1
+    while (f.leaders.open.size() > 1) f.Answer(f.Next(), {});
+    f.Answer(f.Next(), std::move(data));
+  }
+  REQUIRE(f.End(0) == 40);
+  const auto kept = std::ranges::count_if(frames, [](const auto& frame) { return !frame.expired(); });
+  CHECK(kept > 0);
+  CHECK(kept <= 10);
+}
+
 }  // namespace
 }  // namespace quorate::broker

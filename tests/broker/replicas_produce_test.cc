@@ -1,4 +1,5 @@
 // Tests which responses producers get, and how their batches are stored.
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -393,6 +394,42 @@ TEST_CASE("a broker returns a non-retriable error only if it is certain that it 
     const Sent ahead{.producer = 9, .producer_epoch = 1, .sequence = 7};
     CHECK(broker.SendNow("orders", ahead.Build()).error_code == wire::kNotLeaderOrFollower);
   }
+}
+
+TEST_CASE("a broker doesn't keep many mostly refused requests in memory", "[replicas]") {
+  OneBroker broker;
+  broker.settings["small"].max_message_bytes = 200;
+  for (const char* topic : {"orders", "small"}) broker.CreateTopic(topic, 16);
+  broker.CreateTopic("followed", 1, {NodeId(2), NodeId(1)});
+  // Sends the batches in one frame, to consecutive partitions, and returns the frame.
+  const auto send = [&](const std::vector<std::pair<std::string, std::string>>& batches) {
+    const auto frame = std::make_shared<std::vector<std::pair<std::string, std::string>>>(batches);
+    wire::ProduceRequest request;
+    request.acks = 1;
+    request.timeout_ms = 1000;
+    int32_t index = 0;
+    for (const auto& [topic, batch] : *frame) {
+      request.topic_data.push_back({topic, Uuid(), {{index++, absl::string_view(batch)}}});
+    }
+    const auto response = broker.Ask<wire::ProduceResponse>(
+        [&](auto done) { broker.replicas->Produce(broker.context, 12, std::move(request), frame, std::move(done)); });
+    REQUIRE(broker.machine.executor.RunUntilTrue([&] { return response->has_value(); }, absl::Seconds(5)));
+    REQUIRE(response->value().responses.back().partition_responses.at(0).error_code == wire::kNone);
+    return std::weak_ptr<const void>(frame);
+  };
+  const std::vector<std::pair<std::string, std::string>> accepted(16, {"orders", Sent{}.Build()});
+  CHECK_FALSE(send(accepted).expired());  // the batches aren't copied
+
+  const std::string refuser = GENERATE("unknown", "small", "followed");
+  const std::string large = Sent{.values = {std::string(1'000'000, 'x')}}.Build();
+  std::vector<std::weak_ptr<const void>> frames(40);
+  for (auto& frame : frames) frame = send({{refuser, large}, {"orders", Sent{}.Build()}});
+  CHECK(std::ranges::count_if(frames, [](const auto& frame) { return !frame.expired(); }) <= 10);
+
+  // The copying ends when the requests are accepted again.
+  const std::string medium = Sent{.values = {std::string(10'000, 'x')}}.Build();
+  for (int i = 0; i < 4; ++i) send({16, {"orders", medium}});
+  CHECK_FALSE(send(accepted).expired());
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // Tests a broker with several data directories. Each directory holds its own partitions and fails independently.
 #include "journal/routing_journal.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -293,6 +294,37 @@ TEST_CASE("While several directories close, one directory's callback may call in
   });
   two.machine.Stop();
   CHECK(ReasonOf(last.value()) == Reason::kShuttingDown);
+}
+
+TEST_CASE("a quiet directory doesn't keep the frames that it shares with a busy directory in memory", "[journal]") {
+  TwoDirectories two;
+  REQUIRE(two.Start() == absl::OkStatus());
+  two.Fill(0, 2);
+  int64_t offset = 1;
+  // Appends one batch to each directory. Both batches are in the same frame, which the function returns.
+  const auto append = [&](int first_size, int second_size) {
+    const std::string first = MakeBatch(offset, 1, 1, first_size);
+    const BufferSlice frame = ToPiece(first + MakeBatch(offset, 1, 1, second_size));
+    ++offset;
+    for (const int p : {0, 1}) {
+      const absl::string_view batch = p == 0 ? frame.memory.substr(0, first.size()) : frame.memory.substr(first.size());
+      const std::vector<PartitionAppend> appends = {{Key(p), {{frame.owner, batch}}, Offset(0)}};
+      REQUIRE(two.machine.Call([&](auto done) { two.machine.journal->Append(appends, std::move(done)); }).ok());
+    }
+    return std::weak_ptr<const void>(frame.owner);
+  };
+  const int quiet = GENERATE(0, 1);
+  std::vector<std::weak_ptr<const void>> frames(50);
+  for (auto& frame : frames) frame = quiet == 0 ? append(100, 10'000) : append(10'000, 100);
+  CHECK(std::ranges::count_if(frames, [](const auto& frame) { return !frame.expired(); }) <= 16);
+  CHECK(two.machine.journal->ReadTail(Key(quiet), Offset(1), 1 << 20).value().size() == 50);
+
+  // Equally busy directories copy nothing.
+  for (int i = 0; i < 5; ++i) append(10'000, 10'000);
+  const std::shared_ptr<const void> frame = append(10'000, 10'000).lock();
+  for (const int p : {0, 1}) {
+    CHECK(two.machine.journal->ReadTail(Key(p), Offset(offset - 1), 1 << 20).value().at(0).owner == frame);
+  }
 }
 
 }  // namespace

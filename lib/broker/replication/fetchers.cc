@@ -85,6 +85,14 @@ bool HasBytes(const wire::Records& records) {
   return std::any_of(records.begin(), records.end(), [](const BufferSlice& slice) { return slice.size() > 0; });
 }
 
+uint64_t RecordBytesOf(const wire::FetchResponse& response) {
+  uint64_t bytes = 0;
+  for (const wire::FetchResponse::FetchableTopicResponse& topic : response.responses) {
+    for (const wire::FetchResponse::PartitionData& data : topic.partitions) bytes += SizeOf(data.records);
+  }
+  return bytes;
+}
+
 // The batches that a leader has sent for one partition. `infos` holds the header fields that the replica needs. `bytes`
 // points into the response's buffer, so the batches aren't copied.
 struct FetchedBatches {
@@ -554,6 +562,7 @@ void Fetchers::OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wi
   const InvariantWatch watch(context_.get(), "fetchers");
   std::vector<Delivery> deliveries;
   absl::Status problem = reply.status();
+  uint64_t bytes = 0;
   {
     const MutexLock lock(mutex_);
     Leader& leader = LeaderOf(id);
@@ -570,7 +579,6 @@ void Fetchers::OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wi
     } else {
       leader.session.OnLost(number);
     }
-    uint64_t bytes = 0;
     for (const Delivery& delivery : deliveries) bytes += SizeOf(delivery.data->records);
     leader.expects_repeats = leader.in_flight > 0 && (leader.expects_repeats || bytes > kRepeatedBytesMax);
     if (verdict == Verdict::kGood) leader.failures = 0;
@@ -585,7 +593,10 @@ void Fetchers::OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wi
         LogLevel::kWarning, "broker",
         absl::StrCat("event=fetch_failed leader=", id.value(), " cause=\"", ShownStatus(problem), "\""));
   }
-  for (Delivery& delivery : deliveries) Deliver(std::move(delivery));
+  const bool copies = pinned_.must_copy();
+  // The delivered records also pin the records that Sort has dropped.
+  if (bytes > 0 && !copies) pinned_.Count(RecordBytesOf(*reply->response) - bytes, 0);
+  for (Delivery& delivery : deliveries) Deliver(std::move(delivery), copies);
   SendDue(id);
 }
 
@@ -616,7 +627,7 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
   return deliveries;
 }
 
-void Fetchers::Deliver(Delivery delivery) {
+void Fetchers::Deliver(Delivery delivery, bool copies) {
   const wire::FetchResponse::PartitionData& data = *delivery.data;
   FetchedBatches batches = ReadFetched(data.records);
   partition::Fetched response;
@@ -627,13 +638,18 @@ void Fetchers::Deliver(Delivery delivery) {
   response.high_watermark = Offset(data.high_watermark);
   response.start = Offset(data.log_start_offset);
   Partition& partition = *delivery.partition;
-  partition.Notify([context = context_, &partition, requested = delivery.requested, backoff = delivery.backoff,
-                    response = std::move(response),
+  partition.Notify([self = shared_from_this(), &partition, requested = delivery.requested, backoff = delivery.backoff,
+                    copies, pinned = copies ? 0 : SizeOf(data.records), response = std::move(response),
                     batches = std::move(batches)](Replica& replica, Effects* out) mutable {
-    const Instant now = context->clock->Now();
+    const Instant now = self->context_->clock->Now();
     response.batches = batches.infos;
-    const size_t taken = replica.OnFetched(now, requested, response, context->WallMs(), out);
-    if (taken > 0) partition.Store(batches.First(taken), replica.end());
+    const size_t taken = replica.OnFetched(now, requested, response, self->context_->WallMs(), out);
+    std::vector<BufferSlice> stored = batches.First(taken);
+    self->pinned_.Count(pinned, SizeOf(stored));
+    if (copies) {
+      for (BufferSlice& slice : stored) slice = CopyToSlice(slice.memory);
+    }
+    if (taken > 0) partition.Store(std::move(stored), replica.end());
     if (out->repair.has_value()) partition.Repair(requested, *out->repair, std::move(batches.bytes));
     // Back off if the replica has rejected all batches. Otherwise the leader would send the same batches again at once.
     const bool in_vain = taken == 0 && !batches.infos.empty() && replica.NextFetch(now) == requested;

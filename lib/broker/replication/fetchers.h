@@ -41,6 +41,7 @@
 #include "base/mutex.h"
 #include "broker/partition.h"
 #include "broker/replication/fetch_session_client.h"
+#include "broker/replication/pinned_frames.h"
 #include "broker/replication/replica_channel.h"
 #include "broker/replication/throttle.h"
 #include "quorate/environment.h"
@@ -129,11 +130,13 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   void GrantTurns();
   void SendDue(NodeId id);
   void OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> reply);
-  void Deliver(Delivery delivery);
+  // If `copies` is set, the stored batches don't keep the response in memory.
+  void Deliver(Delivery delivery, bool copies);
   void RequestOffsets(NodeId id);
 
   const std::shared_ptr<BrokerContext> context_;
   ReplicaChannel* const channel_;
+  PinnedFrames pinned_;
 
   Mutex mutex_;
   absl::btree_map<PartitionId, Follower> followers_ QUORATE_GUARDED_BY(mutex_);

@@ -83,13 +83,15 @@ wire::BatchError TooEarly(const MetadataImage& image) {
   return {wire::kUnsupportedVersion, std::string(early.message()), {}};
 }
 
-// Prepares the batch for storage. Its bytes stay in the request's frame, unless the topic requires another codec.
-NewBatch ToStore(const wire::Batch& batch, const wire::AcceptedBatch& accepted, std::shared_ptr<const void> frame) {
+// Prepares the batch for storage. Its bytes stay in the request's frame, unless `copies` is set or the topic
+// requires another codec.
+NewBatch ToStore(const wire::Batch& batch, const wire::AcceptedBatch& accepted, std::shared_ptr<const void> frame,
+                 bool copies) {
   NewBatch out;
   out.info = ToInfo(accepted.header);
-  if (accepted.repacked != nullptr) {
-    auto bytes = std::make_shared<std::string>(wire::kBatchHeaderBytes, '\0');
-    bytes->append(*accepted.repacked);
+  if (accepted.repacked != nullptr || copies) {
+    auto bytes = std::make_shared<std::string>(batch.bytes.substr(0, wire::kBatchHeaderBytes));
+    bytes->append(accepted.records.data(), accepted.records.size());
     out.bytes = bytes->data();
     out.size = bytes->size();
     out.owner = std::move(bytes);
@@ -176,6 +178,10 @@ struct ProduceHandler::Pending {
   BrokerContext* context = nullptr;  // `table` keeps the context alive
   std::string listener;
   ResponseCallback<ProduceResponse> respond;
+  std::shared_ptr<PinnedFrames> pinned;  // null if the request has only one batch, which fills its frame
+  uint64_t frame_bytes = 0;              // the size of all batches, as sent
+  bool copies = false;                   // the batches are copied out of the frame
+  bool pins_frame = false;               // a partition has got a batch that is still in the frame
 
   void Done() {
     const int left = expected.fetch_sub(1, std::memory_order_acq_rel) - 1;
@@ -202,6 +208,7 @@ struct ProduceHandler::Pending {
     }
     context->metrics->produced_records.Add(records);
     context->metrics->produced_bytes.Add(bytes);
+    if (pinned != nullptr) pinned->Count(pins_frame ? frame_bytes : 0, bytes);
   }
 };
 
@@ -301,6 +308,10 @@ void ProduceHandler::Take(Call call) {
   size_t count = 0;
   for (const ProduceRequest::TopicProduceData& topic : call.request.topic_data) count += topic.partition_data.size();
   pending->parts.resize(count);  // Sized once, so that pointers to the parts stay valid.
+  if (count > 1) {
+    pending->pinned = pinned_;
+    pending->copies = pinned_->must_copy();
+  }
   Part* part = pending->parts.data();
   for (size_t t = 0; t < call.request.topic_data.size(); ++t) {
     ProduceRequest::TopicProduceData& topic = call.request.topic_data[t];
@@ -326,6 +337,7 @@ void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>&
                                const ProduceRequest::TopicProduceData& topic,
                                std::optional<absl::string_view> records) {
   Slot* slot = part->slot;
+  pending->frame_bytes += records.value_or("").size();
   const auto place = [&] { return absl::HashOf(topic.name, topic.topic_id, slot->index); };
   const auto refuse_for_now = [&](wire::ErrorCode error) {
     wire::Batch batch;
@@ -358,7 +370,8 @@ void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>&
   NewBatch to_store;
   if (error.ok()) {
     if (rules.batch.log_append_time) slot->log_append_time_ms = write.wall_ms;
-    to_store = ToStore(sent, accepted, call.frame);
+    to_store = ToStore(sent, accepted, call.frame, pending->copies);
+    if (to_store.bytes == sent.bytes.data()) pending->pins_frame = true;
     part->records = static_cast<uint64_t>(accepted.header.records_count);
     part->bytes = to_store.size;
     if (call.is_overdue && !context_->journal->HasQueueSpaceFor(part->found.partition->key())) {

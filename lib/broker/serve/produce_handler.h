@@ -2,7 +2,8 @@
 //
 // Handles Produce requests: validates each batch, and passes it to its partition. The calling thread validates a batch
 // before handing it to the partition's serial executor. So the producers of one partition don't wait for each other's
-// CRC checks. A batch isn't copied out of the request's frame; its offset and leader epoch are set in place.
+// CRC checks. A batch normally isn't copied out of the request's frame (pinned_frames.h). Its offset and leader epoch
+// are set in place.
 //
 // Batches are written through the journal, the write-ahead log that partitions share. While the disk can't keep up, the
 // journal's write queue is full, and requests wait here, in order. The number of waiting requests is bounded, because
@@ -25,6 +26,7 @@
 #include "base/mutex.h"
 #include "broker/partition_table.h"
 #include "broker/replicas.h"
+#include "broker/replication/pinned_frames.h"
 #include "quorate/environment.h"
 #include "wire/messages/produce.h"
 #include "wire/record_batch.h"
@@ -105,6 +107,7 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
   const std::shared_ptr<PartitionTable> table_;
   const std::shared_ptr<TransactionVerifier> verifier_;
   RefusedBatches refused_;
+  const std::shared_ptr<PinnedFrames> pinned_ = std::make_shared<PinnedFrames>();
 
   std::atomic<bool> holds_{false};  // held_ isn't empty, or is being drained; written with the lock held
   Mutex mutex_;
