@@ -9,6 +9,7 @@
 #include "broker/partitions_fixture.h"
 #include "broker/replication/wakeups.h"
 #include "quorate/status.h"
+#include "support/hanging_executors.h"
 #include "wire/errors.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/log_offsets.h"
@@ -466,6 +467,51 @@ TEST_CASE("A follower doesn't keep many responses in memory for the sake of a fe
   const auto kept = std::ranges::count_if(frames, [](const auto& frame) { return !frame.expired(); });
   CHECK(kept > 0);
   CHECK(kept <= 10);
+}
+
+TEST_CASE("A follower keeps fetching into a healthy directory while another directory hangs") {
+  std::optional<testing::HangingExecutors> disk;
+  FetchersFixture f;
+  f.machine.Stop();
+  REQUIRE(f.machine.files.CreateDirectories("/more").ok());
+  f.machine.options.queue_bytes = 4096;
+  std::vector<journal::JournalOptions> directories(2, f.machine.options);
+  directories[0].executors = &disk.emplace(&f.machine.executor, "quorate-journal");
+  directories[1].path = "/more";
+  directories[1].directory_id = DirectoryId(Uuid(5, 6));
+  f.machine.journal = journal::Journal::OpenAll(directories).value();
+  f.context->journal = f.machine.journal.get();
+  for (const int32_t partition : {0, 1, 2}) f.Assign(partition, 2, 4);  // only partition 1 is in /more
+  f.Answer(f.Next(), {});
+  // Responds to at most 10 requests with the first batch of partitions 1 and 2. Returns the number of requests.
+  const auto serve = [&] {
+    int requests = 0;
+    for (; requests < 10 && !f.NothingWithin(absl::Seconds(10)); ++requests) {
+      const std::string batch = journal::MakeBatch(0, 4, 1, 10);
+      f.Answer(f.Next(), {FetchersFixture::Data(1, 0, batch), FetchersFixture::Data(2, 0, batch)});
+    }
+    return requests;
+  };
+
+  disk->hangs = true;
+  const int size = GENERATE(10, 5000);  // the larger batch fills the queue
+  SECTION("the follower's own write hangs") {
+    f.Answer(f.Next(), {FetchersFixture::Data(0, 0, journal::MakeBatch(0, 4, 1, size))});
+  }
+  SECTION("another write hangs") {
+    f.machine.journal->Append({{f.all.at(0)->key(), {journal::ToPiece(journal::MakeBatch(0, 4, 1, size))}, Offset(0)}},
+                              [](const absl::Status& /*status*/) {});
+    f.Answer(f.Next(), {});
+  }
+  const bool is_held = f.leaders.open.empty();
+  CHECK(serve() > 0);
+  CHECK(f.End(1) == 1);
+  if (is_held) CHECK(f.End(2) == 0);  // the hung directory's queue doesn't grow
+
+  disk->Resume();
+  f.machine.RunFor(absl::Seconds(1));
+  serve();
+  CHECK(f.End(2) == 1);
 }
 
 }  // namespace

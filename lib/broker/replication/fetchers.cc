@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "base/buffer_slice.h"
 #include "base/text.h"
@@ -60,6 +61,8 @@ constexpr uint64_t kRepeatedBytesMax = 16u << 10;
 constexpr absl::Duration kBackoffPerPartition = absl::Microseconds(2);
 // While a replica is being repaired, a request without a session waits at the leader for at most this long.
 constexpr int32_t kRepairWaitMs = 20;
+// While requests wait for the disk, the follower looks for stuck directories at this interval.
+constexpr absl::Duration kStuckCheckInterval = absl::Milliseconds(250);
 
 // The throttle learns the size of a fetch only from the response. If it counted no bytes until then, all waiting
 // replicas would get a turn before the first response arrives. So the throttle counts some bytes in advance, called a
@@ -349,7 +352,8 @@ void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& 
   // is still at the leader's log end offset. A fetch would therefore bring the unusable replica back into the ISR.
   const bool is_offline =
       !replica.assignment().InIsr(context_->options.self) && context_->journal->IsOffline(follower.partition->key());
-  const std::optional<Position> next = is_offline ? std::nullopt : replica.NextFetch(now);
+  const bool is_unusable = is_offline || follower.is_stuck;
+  const std::optional<Position> next = is_unusable ? std::nullopt : replica.NextFetch(now);
   follower.leader = replica.assignment().leader;
   Leader& leader = LeaderOf(follower.leader);
   if (follower.leader_epoch != replica.assignment().leader_epoch) {
@@ -360,9 +364,9 @@ void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& 
     leader.failures = 0;
   }
   leader.lost.erase(id);
-  const bool writing = !is_offline && !next.has_value() && replica.open() && replica.durable() != replica.end();
+  const bool writing = !is_unusable && !next.has_value() && replica.open() && replica.durable() != replica.end();
   SetWriting(follower, writing);
-  const bool is_paused = is_offline || !replica.open() || replica.backoff_until() > now;
+  const bool is_paused = is_unusable || !replica.open() || replica.backoff_until() > now;
   if (next.has_value() || is_paused) follower.repairs = next.has_value() && next->last_epoch == partition::kRepairEpoch;
   if (next.has_value() && AwaitsTurn(follower, id, replica)) {
     leader.session.Remove(id);
@@ -468,8 +472,9 @@ void Fetchers::SendDue(NodeId id) {
       Leader& leader = LeaderOf(id);
       const Instant now = context_->clock->Now();
       const Instant when = NextRequestAt(leader);
+      if (leader.writing > 0) CheckDirectoriesLater();
       if (when > now) return ArmTimer(id, leader, when);
-      if (!context_->journal->HasQueueSpace()) return WaitForSpace();
+      if (!HasSpace()) return WaitForSpace();
       QUORATE_INVARIANT(!leader.sending && leader.in_flight < kInFlightMax, "in_flight=", leader.in_flight);
       FetchSessionClient::Limits limits = LimitsOf(context_->options);
       // A repair needs many fetches in a row. Without a session, a new request can't supersede the parked request. Each
@@ -512,21 +517,6 @@ void Fetchers::ArmTimer(NodeId id, Leader& leader, Instant when) {
   });
 }
 
-void Fetchers::WaitForSpace() {
-  waiting_for_space_ = true;
-  context_->journal->WhenQueueSpace([weak = weak_from_this()] {
-    const std::shared_ptr<Fetchers> self = weak.lock();
-    if (self == nullptr) return;
-    std::vector<NodeId> leaders;
-    {
-      const MutexLock lock(self->mutex_);
-      self->waiting_for_space_ = false;
-      for (const auto& [id, leader] : self->leaders_) leaders.push_back(id);
-    }
-    for (const NodeId id : leaders) self->SendDue(id);
-  });
-}
-
 void Fetchers::RequestOffsets(NodeId id) {
   std::vector<LeaderRangeLookup::Entry> entries;
   {
@@ -554,6 +544,89 @@ void Fetchers::RequestOffsets(NodeId id) {
     self->RequestOffsets(id);
   };
   std::make_shared<LeaderRangeLookup>(context_, channel_, id, std::move(entries))->Begin(std::move(hooks));
+}
+
+// ---- Waiting for the disk ----
+
+bool Fetchers::HasSpace() const {
+  if (!unstuck_.has_value()) return context_->journal->HasQueueSpace();
+  return std::ranges::all_of(*unstuck_, [this](const auto& key) { return context_->journal->HasQueueSpaceFor(key); });
+}
+
+void Fetchers::WaitForSpace() {
+  waiting_for_space_ = true;
+  CheckDirectoriesLater();  // a stuck directory never runs the callback
+  if (space_wanted_at_ != Instant::Infinite()) return;
+  space_wanted_at_ = context_->clock->Now();
+  context_->journal->WhenQueueSpace([weak = weak_from_this()] {
+    const std::shared_ptr<Fetchers> self = weak.lock();
+    if (self == nullptr) return;
+    {
+      const MutexLock lock(self->mutex_);
+      self->space_wanted_at_ = Instant::Infinite();
+    }
+    self->StopWaitingForSpace();
+  });
+}
+
+void Fetchers::StopWaitingForSpace() {
+  std::vector<NodeId> leaders;
+  {
+    const MutexLock lock(mutex_);
+    waiting_for_space_ = false;
+    for (const auto& [id, leader] : leaders_) leaders.push_back(id);
+  }
+  for (const NodeId id : leaders) SendDue(id);
+}
+
+void Fetchers::CheckDirectoriesLater() {
+  if (stopped_ || std::exchange(checks_directories_, true)) return;
+  context_->executor->PostAt(context_->clock->Now() + kStuckCheckInterval, [weak = weak_from_this()] {
+    if (const std::shared_ptr<Fetchers> self = weak.lock()) self->CheckDirectories();
+  });
+}
+
+void Fetchers::CheckDirectories() {
+  bool is_overdue = false;
+  bool may_be_stuck = false;
+  {
+    const MutexLock lock(mutex_);
+    checks_directories_ = false;
+    if (stopped_) return;
+    is_overdue =
+        space_wanted_at_ != Instant::Infinite() && context_->clock->Now() - space_wanted_at_ > journal::kHungAfter;
+    may_be_stuck = is_overdue || unstuck_.has_value() || context_->journal->WriteAge() > journal::kHungAfter;
+  }
+  if (may_be_stuck) MarkStuck(context_->journal->Directories(), is_overdue);
+  StopWaitingForSpace();  // A leader that still has to wait arms the timer again.
+}
+
+// `is_overdue` means that the wait for queue space has lasted too long. A full queue then counts as stuck.
+void Fetchers::MarkStuck(const std::vector<journal::DirectoryState>& directories, bool is_overdue) {
+  absl::flat_hash_set<journal::PartitionKey> stuck;
+  std::vector<journal::PartitionKey> unstuck;
+  for (const journal::DirectoryState& directory : directories) {
+    if (directory.partitions.empty()) continue;
+    const journal::PartitionKey key = directory.partitions.front().key;
+    // An offline directory isn't stuck, because it refuses calls at once.
+    const bool hangs = !directory.status.ok() && !context_->journal->IsOffline(key);
+    if (hangs || (is_overdue && !context_->journal->HasQueueSpaceFor(key))) {
+      for (const journal::KnownPartition& known : directory.partitions) stuck.insert(known.key);
+    } else {
+      unstuck.push_back(key);
+    }
+  }
+  std::vector<std::shared_ptr<Partition>> changed;
+  {
+    const MutexLock lock(mutex_);
+    for (auto& [id, follower] : followers_) {
+      const bool is_stuck = stuck.contains(follower.partition->key());
+      if (std::exchange(follower.is_stuck, is_stuck) != is_stuck) changed.push_back(follower.partition);
+    }
+    unstuck_ = stuck.empty() ? std::nullopt : std::optional(std::move(unstuck));
+    if (unstuck_.has_value()) CheckDirectoriesLater();
+  }
+  for (const std::shared_ptr<Partition>& partition : changed) partition->ResumeFetching();
 }
 
 // ---- Responses ----

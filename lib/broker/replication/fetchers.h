@@ -19,6 +19,9 @@
 // A request's cost depends on how many partitions have changed since the previous request. Responses are bounded in
 // bytes, and nothing is fetched while the journal's write queue is full.
 //
+// A data directory is stuck if a write to it hangs, or if its queue stays full for as long as journal::kHungAfter. Its
+// replicas then leave their sessions until it recovers, so that fetching continues for the other directories.
+//
 // After an error, only the affected partition backs off. The backoff doubles from 2 ms up to replica.fetch.backoff.ms
 // (K-R36). The first delay is short, because the error often comes from a new leader that is about to learn of its
 // election. If a leader is unreachable, the whole session backs off in the same way. The session's backoff ends early
@@ -35,6 +38,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -69,8 +73,9 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   struct Follower {
     std::shared_ptr<Partition> partition;
     NodeId leader = kNoNode;
-    bool writing = false;  // the fetched records are being written to disk
-    bool repairs = false;  // the replica is replacing its corrupt records with the leader's
+    bool writing = false;   // the fetched records are being written to disk
+    bool repairs = false;   // the replica is replacing its corrupt records with the leader's
+    bool is_stuck = false;  // the replica's directory is stuck
     int32_t leader_epoch = -1;
     Offset responded_from = kNoOffset;  // the fetch offset that the last response answered
     // Determines the backoff. Counts the consecutive responses for `responded_from` that carried an error code, a
@@ -121,13 +126,19 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   // When the next request may be sent; infinite while none is needed.
   [[nodiscard]] Instant NextRequestAt(const Leader& leader) const QUORATE_REQUIRES(mutex_);
   void ArmTimer(NodeId id, Leader& leader, Instant when) QUORATE_REQUIRES(mutex_);
+  // Whether all directories that aren't stuck have space in their queues.
+  [[nodiscard]] bool HasSpace() const QUORATE_REQUIRES(mutex_);
   void WaitForSpace() QUORATE_REQUIRES(mutex_);
+  void CheckDirectoriesLater() QUORATE_REQUIRES(mutex_);
   // Splits a response into one delivery per partition.
   std::vector<Delivery> Sort(NodeId id, Leader& leader, uint64_t number, const wire::FetchResponse& response)
       QUORATE_REQUIRES(mutex_);
 
   // ---- Without mutex_ ----
   void GrantTurns();
+  void CheckDirectories();
+  void MarkStuck(const std::vector<journal::DirectoryState>& directories, bool is_overdue);
+  void StopWaitingForSpace();
   void SendDue(NodeId id);
   void OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wire::FetchResponse>> reply);
   // If `copies` is set, the stored batches don't keep the response in memory.
@@ -146,6 +157,11 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   std::deque<PartitionId> awaiting_turn_ QUORATE_GUARDED_BY(mutex_);
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   bool waiting_for_space_ QUORATE_GUARDED_BY(mutex_) = false;
+  // The time of the pending call to Journal::WhenQueueSpace; infinite if there is none.
+  Instant space_wanted_at_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
+  // Set while a directory is stuck. Holds one partition of each of the other directories.
+  std::optional<std::vector<journal::PartitionKey>> unstuck_ QUORATE_GUARDED_BY(mutex_);
+  bool checks_directories_ QUORATE_GUARDED_BY(mutex_) = false;  // the timer for CheckDirectories is armed
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
