@@ -1,5 +1,8 @@
 // Tests offset lookups by time and by leader epoch, DeleteRecords, retention and compaction.
+#include <algorithm>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/replicas_fixture.h"
@@ -57,6 +60,39 @@ TEST_CASE("ListOffsets returns the log end offset to followers, and the high wat
   broker.machine.Run();
   CHECK(broker.OffsetNow("orders", -1).offset == 0);
   CHECK(broker.OffsetNow("orders", -1, 11, 2).offset == 2);
+}
+
+// Makes broker 2 fetch from `offset`, which commits the records below `offset`.
+void CommitBelow(OneBroker& broker, int64_t offset) {
+  wire::FetchRequest request = OneBroker::From("orders", offset);
+  request.replica_id = 2;
+  request.max_wait_ms = 0;
+  REQUIRE(broker.FetchNow(std::move(request)).responses.at(0).partitions.at(0).error_code == 0);
+}
+
+TEST_CASE("a new leader refuses the timestamp lookups that depend on records above its high watermark", "[replicas]") {
+  OneBroker broker;
+  const TopicId id = broker.CreateTopic("orders", 1, {NodeId(1), NodeId(2)});
+  for (const int64_t time : {kNow, kNow + 100}) broker.SendNow("orders", Sent{.timestamp = time}.Build(), /*acks=*/1);
+  CommitBelow(broker, 1);
+  metadata::PartitionChangeRecord elected;
+  elected.id = {id, 0};
+  elected.leader = NodeId(1);
+  broker.Apply({elected});
+  broker.machine.Run();
+  REQUIRE(broker.OffsetNow("orders", -1).error_code == wire::kOffsetNotAvailable);
+
+  CHECK(broker.OffsetNow("orders", kNow + 100).error_code == wire::kOffsetNotAvailable);
+  CHECK(broker.OffsetNow("orders", kNow + 100, 4).error_code == wire::kLeaderNotAvailable);
+  CHECK(broker.OffsetNow("orders", -3).error_code == wire::kOffsetNotAvailable);
+  CHECK(broker.OffsetNow("orders", kNow).error_code == 0);
+  CHECK(broker.OffsetNow("orders", kNow).offset == 0);
+  CHECK(broker.OffsetNow("orders", kNow + 100, 11, /*replica=*/2).error_code == 0);
+
+  CommitBelow(broker, 2);
+  CHECK(broker.OffsetNow("orders", kNow + 100).offset == 1);
+  CHECK(broker.OffsetNow("orders", -3).offset == 1);
+  CHECK(broker.OffsetNow("orders", kNow + 101).error_code == 0);
 }
 
 TEST_CASE("a leader epoch ends where the next one begins", "[replicas]") {

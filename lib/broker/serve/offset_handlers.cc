@@ -203,6 +203,13 @@ struct OffsetQuery {
   int32_t leader_epoch = -1;
 };
 
+// Returns the retriable error for a consumer whose answer depends on the latest offset, if a new leader doesn't know
+// that offset yet (KIP-207). Otherwise returns kNone.
+wire::ErrorCode CheckKnowsLatest(const OffsetQuery& request, const Replica& replica) {
+  if (request.from_replica || replica.KnowsLatest()) return wire::kNone;
+  return request.version >= kVersionWithUnavailable ? wire::kOffsetNotAvailable : wire::kLeaderNotAvailable;
+}
+
 // Returns true if the replica's in-memory state was enough to fill `slot`. Returns false if the caller must search the
 // log up to `*limit`.
 bool FillFromState(const OffsetQuery& request, const Replica& replica, OffsetSlot* slot, Offset* limit) {
@@ -218,10 +225,13 @@ bool FillFromState(const OffsetQuery& request, const Replica& replica, OffsetSlo
     case wire::kLatestTimestamp:
       // A follower gets the log end offset, committed or not (K-R32).
       if (request.from_replica) return response(replica.end(), replica.epochs().last_epoch());
-      if (replica.KnowsLatest()) return response(*limit, replica.epochs().last_epoch());
-      slot->error_code =
-          request.version >= kVersionWithUnavailable ? wire::kOffsetNotAvailable : wire::kLeaderNotAvailable;
-      return true;
+      slot->error_code = CheckKnowsLatest(request, replica);
+      if (slot->error_code != wire::kNone) return true;
+      return response(*limit, replica.epochs().last_epoch());
+    case kOfLargestTime:
+      // Any committed record above the high watermark may have the largest timestamp.
+      slot->error_code = CheckKnowsLatest(request, replica);
+      return slot->error_code != wire::kNone;
     case wire::kEarliestTimestamp:
     case kEarliestLocal:
       return response(replica.start(), EpochAt(replica.epochs(), replica.start()));
@@ -287,9 +297,11 @@ void HandleListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
                 query.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(query.timestamp);
             // A sole replica can't repair damaged records from another copy. Skip those records, as Fetch does.
             const bool is_sole = replica.assignment().replicas.size() == 1;
+            const wire::ErrorCode if_missing = CheckKnowsLatest(query, replica);
             SearchOffset(journal, key, replica.start(), limit, time, is_sole,
-                         [pending, slot](absl::StatusOr<FoundOffset> found) {
+                         [pending, slot, if_missing](absl::StatusOr<FoundOffset> found) {
                            if (found.ok()) {
+                             if (found->offset == kNoOffset) slot->error_code = if_missing;
                              slot->offset = found->offset.value();
                              slot->timestamp = found->timestamp;
                              slot->leader_epoch = found->leader_epoch;
