@@ -95,6 +95,51 @@ TEST_CASE("a new leader refuses the timestamp lookups that depend on records abo
   CHECK(broker.OffsetNow("orders", kNow + 101).error_code == 0);
 }
 
+TEST_CASE("MAX_TIMESTAMP reads little of a log whose newest records are uncommitted", "[replicas]") {
+  const int64_t segment_bytes = GENERATE(1 << 20, 1 << 30);
+  CAPTURE(segment_bytes);
+  OneBroker broker;
+  broker.settings["orders"].segment_bytes = segment_bytes;
+  broker.CreateTopic("orders", 1, {NodeId(1), NodeId(2)});
+  for (int i = 0; i < 400; ++i) {
+    const Sent sent{.values = {std::string(30'000, 'x')}, .timestamp = kNow + i};
+    const auto answer = broker.Send("orders", sent.Build(), /*acks=*/1);
+    REQUIRE(broker.machine.executor.RunUntilTrue([&] { return answer->has_value(); }, absl::Seconds(5)));
+    if (i < 399) CommitBelow(broker, i + 1);
+  }
+  broker.machine.Settle();
+  const auto bytes = std::make_shared<uint64_t>(0);
+  broker.machine.files.SetHook([bytes](const testing::FileCallInfo& info) {
+    if (info.call == testing::FileCall::kRead) *bytes += info.length;
+    return absl::OkStatus();
+  });
+  CHECK(broker.OffsetNow("orders", -3).offset == 398);
+  CHECK(*bytes < 3'000'000);
+}
+
+TEST_CASE("MAX_TIMESTAMP finds the first of the newest records, wherever the log starts and ends", "[replicas]") {
+  const std::vector<int64_t> times = {9, 1, 5, 2, 5, 3, 4, 5, 1, 7, 2, 7, 8};
+  const int64_t start = GENERATE(0, 1, 3, 5);
+  const int64_t segment_bytes = GENERATE(4096, 1 << 30);
+  OneBroker broker;
+  broker.settings["orders"].segment_bytes = segment_bytes;
+  broker.CreateTopic("orders", 1, {NodeId(1), NodeId(2)});
+  for (const int64_t time : times) {
+    broker.SendNow("orders", Sent{.values = {std::string(1200, 'x')}, .timestamp = kNow + time}.Build(), /*acks=*/1);
+  }
+  broker.machine.Settle();
+  CommitBelow(broker, start);
+  broker.Delete("orders", start);
+  for (int64_t limit = start; limit <= std::ssize(times); ++limit) {
+    CAPTURE(segment_bytes, start, limit);
+    CommitBelow(broker, limit);
+    const int64_t newest = std::max_element(times.begin() + start, times.begin() + limit) - times.begin();
+    const Offsets found = broker.OffsetNow("orders", -3);
+    CHECK(found.error_code == 0);
+    CHECK(found.offset == (limit == start ? -1 : newest));
+  }
+}
+
 TEST_CASE("a leader epoch ends where the next one begins", "[replicas]") {
   OneBroker broker;
   const TopicId id = broker.CreateTopic("orders");

@@ -63,7 +63,6 @@ struct Search {
   journal::Journal* journal;
   journal::PartitionKey key;
   Offset start;
-  Offset limit;
   int64_t time;
   OnSkip on_skip;
   Done done;
@@ -72,14 +71,18 @@ struct Search {
   FoundOffset found = {};
 };
 
-// Returns the parts of the log that overlap [`start`, `limit`). The records that aren't on disk yet form one more part,
+// Returns the parts of the log, cut to [`start`, `limit`). The records that aren't on disk yet form one more part,
 // which may hold any timestamp.
 std::vector<journal::LogPart> PartsBetween(const journal::Journal& journal, const journal::PartitionKey& key,
                                            Offset start, Offset limit) {
   std::vector<journal::LogPart> parts = journal.Parts(key);
   const Offset known = parts.empty() ? start : parts.back().end;
   if (known < limit) parts.push_back({.begin = known, .end = limit});
-  std::erase_if(parts, [&](const journal::LogPart& part) { return part.end <= start || part.begin >= limit; });
+  for (journal::LogPart& part : parts) {
+    part.begin = std::max(part.begin, start);
+    part.end = std::min(part.end, limit);
+  }
+  std::erase_if(parts, [](const journal::LogPart& part) { return part.begin >= part.end; });
   return parts;
 }
 
@@ -88,8 +91,8 @@ void SearchNextPart(std::shared_ptr<Search> search) {
   while (search->next < search->parts.size() && !may_have(search->parts[search->next])) ++search->next;
   if (search->next == search->parts.size()) return std::move(search->done)(search->found);
   const journal::LogPart& part = search->parts[search->next++];
-  const Offset end = std::min(part.end, search->limit);
-  const Offset from = std::max(part.begin, search->start);
+  const Offset end = part.end;
+  const Offset from = part.begin;
   journal::Journal* journal = search->journal;
   journal->SeekTime(search->key, from, search->time, [search, end](const absl::StatusOr<Offset>& from) mutable {
     if (!from.ok()) return std::move(search->done)(from.status());
@@ -114,29 +117,71 @@ void SearchNextPart(std::shared_ptr<Search> search) {
 
 void SearchTime(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit, int64_t time,
                 const OnSkip& on_skip, Done done) {
-  auto search = std::make_shared<Search>(Search{journal, key, start, limit, time, on_skip, std::move(done)});
+  auto search = std::make_shared<Search>(Search{journal, key, start, time, on_skip, std::move(done)});
   search->parts = PartsBetween(*journal, key, start, limit);
   SearchNextPart(std::move(search));
 }
 
-// Finds the largest timestamp by reading every batch header. This slow path is needed in two cases:
-// * The journal doesn't know the newest timestamp of some part of the log.
-// * The journal's newest timestamp belongs to a record outside [`start`, `limit`), such as a deleted record.
-void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit,
+// Finds the first record with the largest timestamp by reading batch headers. `at_least` is -1, or the timestamp of a
+// record in [`start`, `limit`). The time index lets the walk skip the records that are older than `at_least`.
+void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit, int64_t at_least,
                      const OnSkip& on_skip, Done done) {
-  auto largest = std::make_shared<int64_t>(-1);
-  WalkLog(
-      journal, key, start, limit,
-      [largest](const wire::BatchHeader& header, const BatchWalk& /*walk*/) {
-        *largest = std::max(*largest, header.max_timestamp);
-        return true;
-      },
-      [=, done = std::move(done)](const absl::Status& status) mutable {
-        if (!status.ok()) return std::move(done)(status);
-        if (*largest < 0) return std::move(done)(FoundOffset());
-        SearchTime(journal, key, start, limit, *largest, on_skip, std::move(done));
-      },
-      on_skip);
+  journal->SeekTime(key, start, at_least, [=, done = std::move(done)](const absl::StatusOr<Offset>& from) mutable {
+    if (!from.ok()) return std::move(done)(from.status());
+    auto largest = std::make_shared<int64_t>(at_least);
+    WalkLog(
+        journal, key, *from, limit,
+        [largest](const wire::BatchHeader& header, const BatchWalk& /*walk*/) {
+          *largest = std::max(*largest, header.max_timestamp);
+          return true;
+        },
+        [=, done = std::move(done)](const absl::Status& status) mutable {
+          if (!status.ok()) return std::move(done)(status);
+          if (*largest < 0) return std::move(done)(FoundOffset());
+          SearchTime(journal, key, start, limit, *largest, on_skip, std::move(done));
+        },
+        on_skip);
+  });
+}
+
+// Finds the first record with the largest timestamp in `part`. The part's newest_ms is only an upper bound, because it
+// may belong to a deleted or uncommitted record.
+void SearchLargestIn(journal::Journal* journal, journal::PartitionKey key, journal::LogPart part, const OnSkip& on_skip,
+                     Done done) {
+  if (part.newest_ms == INT64_MAX) {
+    return ReadLargestTime(journal, key, part.begin, part.end, -1, on_skip, std::move(done));
+  }
+  SearchTime(journal, key, part.begin, part.end, part.newest_ms, on_skip,
+             [=, done = std::move(done)](absl::StatusOr<FoundOffset> found) mutable {
+               if (!found.ok() || found->offset != kNoOffset) return std::move(done)(std::move(found));
+               // Timestamps usually rise, so the last record's timestamp lets the walk skip most of the part.
+               SearchTime(journal, key, part.end - 1, part.end, 0, on_skip,
+                          [=, done = std::move(done)](const absl::StatusOr<FoundOffset>& last) mutable {
+                            if (!last.ok()) return std::move(done)(last.status());
+                            ReadLargestTime(journal, key, part.begin, part.end, last->timestamp, on_skip,
+                                            std::move(done));
+                          });
+             });
+}
+
+// Whether MAX_TIMESTAMP prefers a record with `timestamp` and `offset` to `best`.
+bool Outranks(int64_t timestamp, Offset offset, const FoundOffset& best) {
+  return timestamp > best.timestamp || (timestamp == best.timestamp && offset < best.offset);
+}
+
+// Searches `parts`, newest first, until none of the remaining parts can hold a better record than `best`.
+void SearchLargest(journal::Journal* journal, journal::PartitionKey key, std::vector<journal::LogPart> parts,
+                   FoundOffset best, const OnSkip& on_skip, Done done) {
+  const auto newest = std::ranges::max_element(parts, {}, &journal::LogPart::newest_ms);
+  if (newest == parts.end() || !Outranks(newest->newest_ms, newest->begin, best)) return std::move(done)(best);
+  const journal::LogPart part = *newest;
+  parts.erase(newest);
+  SearchLargestIn(journal, key, part, on_skip,
+                  [=, parts = std::move(parts), done = std::move(done)](absl::StatusOr<FoundOffset> found) mutable {
+                    if (!found.ok()) return std::move(done)(std::move(found));
+                    if (Outranks(found->timestamp, found->offset, best)) best = *found;
+                    SearchLargest(journal, key, std::move(parts), best, on_skip, std::move(done));
+                  });
 }
 
 // Finds the first record in [`start`, `limit`) whose timestamp is `time` or later (K-O2). Without a `time`, finds the
@@ -146,18 +191,7 @@ void SearchOffset(journal::Journal* journal, journal::PartitionKey key, Offset s
                   std::optional<int64_t> time, bool skips_damage, Done done) {
   const OnSkip on_skip = skips_damage ? OnSkip([](journal::OffsetRange /*range*/) {}) : nullptr;
   if (time.has_value()) return SearchTime(journal, key, start, limit, *time, on_skip, std::move(done));
-  int64_t largest = -1;
-  for (const journal::LogPart& part : PartsBetween(*journal, key, start, limit)) {
-    largest = std::max(largest, part.newest_ms);
-  }
-  if (largest == INT64_MAX) return ReadLargestTime(journal, key, start, limit, on_skip, std::move(done));
-  if (largest < 0) return std::move(done)(FoundOffset());
-  SearchTime(journal, key, start, limit, largest, on_skip,
-             [=, done = std::move(done)](absl::StatusOr<FoundOffset> found) mutable {
-               const bool is_there = !found.ok() || found->offset != kNoOffset;
-               if (is_there) return std::move(done)(std::move(found));
-               ReadLargestTime(journal, key, start, limit, on_skip, std::move(done));
-             });
+  SearchLargest(journal, key, PartsBetween(*journal, key, start, limit), FoundOffset(), on_skip, std::move(done));
 }
 
 using partition::Replica;
