@@ -140,6 +140,36 @@ TEST_CASE("MAX_TIMESTAMP finds the first of the newest records, wherever the log
   }
 }
 
+TEST_CASE("MAX_TIMESTAMP ignores the deleted records of a batch", "[replicas]") {
+  OneBroker broker;
+  broker.CreateTopic("orders");
+  wire::BatchBuilder batch({.compression = GENERATE(wire::Compression::kNone, wire::Compression::kLz4)});
+  for (const int64_t time : {300, 100, 200}) batch.Add({.timestamp = kNow + time, .value = "v"});
+  REQUIRE(broker.SendNow("orders", batch.Build()).error_code == 0);
+  broker.Delete("orders", 1);
+  broker.machine.Run();
+  const Offsets found = broker.OffsetNow("orders", -3);
+  CHECK(found.offset == 2);
+  CHECK(found.timestamp == kNow + 200);
+}
+
+TEST_CASE("MAX_TIMESTAMP ignores a batch that compaction has emptied", "[replicas]") {
+  OneBroker broker;
+  broker.settings["table"].compact = true;
+  broker.settings["table"].delete_old = false;
+  broker.settings["table"].segment_bytes = 4096;
+  broker.CreateTopic("table");
+  // Compaction keeps the header of a producer's last batch.
+  REQUIRE(broker.SendNow("table", Sent{.timestamp = kNow + 300, .producer = 7, .key = "a"}.Build()).error_code == 0);
+  broker.SendNow("table", Sent{.timestamp = kNow + 200, .key = "b"}.Build());
+  for (int i = 0; i < 60; ++i) {
+    broker.SendNow("table", Sent{.values = {std::string(300, 'x')}, .key = "a"}.Build());
+    broker.machine.RunFor(absl::Seconds(3));
+  }
+  broker.machine.RunFor(absl::Minutes(2));
+  CHECK(broker.OffsetNow("table", -3).offset == 1);
+}
+
 TEST_CASE("a leader epoch ends where the next one begins", "[replicas]") {
   OneBroker broker;
   const TopicId id = broker.CreateTopic("orders");

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "broker/batch_walk.h"
 #include "broker/replicas.h"
@@ -40,21 +41,34 @@ struct FoundOffset {
 using Done = absl::AnyInvocable<void(absl::StatusOr<FoundOffset>) &&>;
 using OnSkip = std::function<void(journal::OffsetRange)>;
 
-// Returns the batch's first record with an offset of at least `start` and a timestamp of at least `time`. The search is
-// linear, because the timestamps within a batch aren't ordered.
-std::optional<FoundOffset> SearchBatch(const wire::BatchHeader& header, absl::string_view batch, Offset start,
-                                       int64_t time) {
+// Calls `visit` for each record of the walk's current batch that has an offset of at least `start`, until `visit`
+// returns false. An unreadable batch counts as empty.
+void VisitRecordsFrom(const wire::BatchHeader& header, const BatchWalk& walk, Offset start,
+                      absl::FunctionRef<bool(const FoundOffset&)> visit) {
+  std::string batch;
+  if (!walk.ReadBatch(&batch).ok()) return;
   std::string memory;
   const absl::StatusOr<absl::string_view> records = wire::DecompressRecords({header, batch}, &memory);
-  if (!records.ok()) return std::nullopt;
+  if (!records.ok()) return;
   wire::RecordReader reader(*records);
   while (const std::optional<wire::RecordView> record = reader.Next()) {
     const int64_t timestamp =
         header.is_log_append_time() ? header.max_timestamp : header.base_timestamp + record->timestamp_delta;
     const Offset offset(header.base_offset + record->offset_delta);
-    if (offset >= start && timestamp >= time) return FoundOffset{offset, timestamp, header.partition_leader_epoch};
+    if (offset >= start && !visit({offset, timestamp, header.partition_leader_epoch})) return;
   }
-  return std::nullopt;
+}
+
+// Returns the largest timestamp of the current batch's records from `start` on, or -1. The header's max_timestamp may
+// belong to a deleted record: one below `start`, or one that compaction removed when it emptied the batch.
+int64_t LargestTimeFrom(const wire::BatchHeader& header, const BatchWalk& walk, Offset start) {
+  if (header.records_count > 0 && Offset(header.base_offset) >= start) return header.max_timestamp;
+  int64_t largest = -1;
+  VisitRecordsFrom(header, walk, start, [&](const FoundOffset& record) {
+    largest = std::max(largest, record.timestamp);
+    return true;
+  });
+  return largest;
 }
 
 // The state of one search by timestamp. The journal divides a log into parts, which are offset ranges, and knows the
@@ -100,11 +114,12 @@ void SearchNextPart(std::shared_ptr<Search> search) {
         search->journal, search->key, *from, end,
         [search](const wire::BatchHeader& header, const BatchWalk& walk) {
           if (header.max_timestamp < search->time) return true;
-          std::string batch;
-          if (!walk.ReadBatch(&batch).ok()) return true;
-          const std::optional<FoundOffset> here = SearchBatch(header, batch, search->start, search->time);
-          if (here.has_value()) search->found = *here;
-          return !here.has_value();
+          // The search is linear, because the timestamps within a batch aren't ordered.
+          VisitRecordsFrom(header, walk, search->start, [&](const FoundOffset& record) {
+            if (record.timestamp >= search->time) search->found = record;
+            return search->found.offset == kNoOffset;
+          });
+          return search->found.offset == kNoOffset;
         },
         [search](const absl::Status& status) mutable {
           if (!status.ok()) return std::move(search->done)(status);
@@ -131,8 +146,8 @@ void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offse
     auto largest = std::make_shared<int64_t>(at_least);
     WalkLog(
         journal, key, *from, limit,
-        [largest](const wire::BatchHeader& header, const BatchWalk& /*walk*/) {
-          *largest = std::max(*largest, header.max_timestamp);
+        [largest, start](const wire::BatchHeader& header, const BatchWalk& walk) {
+          *largest = std::max(*largest, LargestTimeFrom(header, walk, start));
           return true;
         },
         [=, done = std::move(done)](const absl::Status& status) mutable {
