@@ -1,4 +1,5 @@
 // Tests the fetches of consumers and followers: which records they return, when they complete, and how sessions work.
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -292,6 +293,59 @@ void RestartWithoutCache(OneBroker& broker, FileSystem* files) {
   broker.machine.options.tail_bytes = 0;
   broker.machine.options.files = files;
   broker.Start();
+}
+
+// Gives the journal's readers a separate executor, so that a disk read stays queued until the test runs `reads`.
+struct QueuedReads final : ExecutorFactory {
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+    return name == "quorate-read" ? readers.MakeSerial(name) : others->MakeSerial(name);
+  }
+
+  testing::ManualClock clock;
+  testing::ManualExecutor reads{&clock};
+  testing::ManualExecutorFactory readers{&reads};
+  ExecutorFactory* others = nullptr;
+};
+
+TEST_CASE("a queued disk read fails with OFFSET_OUT_OF_RANGE only if the broker still leads", "[replicas]") {
+  QueuedReads queued;  // outlives the broker's executors
+  OneBroker broker;
+  const TopicId id = broker.CreateTopic("orders");
+  for (int i = 0; i < 3; ++i) broker.SendNow("orders", Sent{}.Build());
+  queued.others = &broker.machine.executors;
+  broker.machine.options.executors = &queued;
+  RestartWithoutCache(broker, &broker.machine.files);
+  const auto run_all = [&] {
+    broker.machine.Run();
+    while (queued.reads.RunUntilIdle() > 0) broker.machine.Run();
+  };
+  broker.Fetch(OneBroker::From("orders", 1));  // opens the log
+  run_all();
+  const auto fetched = broker.Fetch(OneBroker::From("orders", 1));
+  broker.machine.Run();
+  REQUIRE_FALSE(fetched->has_value());
+  const auto error = [&] {
+    run_all();
+    return fetched->value().responses.at(0).partitions.at(0).error_code;
+  };
+
+  SECTION("the records are deleted") {
+    broker.Delete("orders", 2);
+    CHECK(error() == wire::kOffsetOutOfRange);
+  }
+  SECTION("the topic is deleted") {
+    broker.Apply({metadata::RemoveTopicRecord{id}});
+    CHECK(error() == wire::kUnknownTopicOrPartition);
+  }
+  SECTION("the replica moves to another broker") {
+    metadata::PartitionChangeRecord moved;
+    moved.id = {id, 0};
+    moved.replicas = moved.isr = ReplicaList{NodeId(2)};
+    moved.leader = NodeId(2);
+    broker.Apply({moved});
+    broker.machine.journal->Remove({id.value(), 0}, [](const absl::Status& /*status*/) {});
+    CHECK(error() == wire::kNotLeaderOrFollower);
+  }
 }
 
 TEST_CASE("a fetch reads a range of a segment file once, however many batches the range has", "[replicas]") {

@@ -32,7 +32,7 @@ PartitionData Failure(int32_t partition, wire::ErrorCode error) {
 
 wire::ErrorCode ErrorOf(const absl::Status& status) {
   if (ReasonOf(status) == Reason::kCorruption) return wire::kCorruptMessage;
-  // kInvalidArgument means that retention has deleted the requested records since the replica planned the read.
+  // kInvalidArgument means that the requested records have left the log since the replica planned the read.
   if (status.code() == absl::StatusCode::kInvalidArgument) return wire::kOffsetOutOfRange;
   return wire::kKafkaStorageError;
 }
@@ -343,8 +343,7 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
        is_follower = owner->params().follower != kNoNode](absl::StatusOr<std::vector<BufferSlice>> slices) {
         if (!slices.ok()) {
           if (self->ReportReadError(slices.status())) return self->Read(owner, budget);
-          self->result_ = Failure(self->requested_.partition, ErrorOf(slices.status()));
-          return owner->OnEntryRead();
+          return self->FailRead(owner, ErrorOf(slices.status()));
         }
         const uint64_t read_bytes = SizeOf(*slices);
         is_follower ? TruncateAt(limit, &*slices) : TruncateForConsumer(limit, &*slices);
@@ -360,6 +359,20 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
         self->nothing_below_ = limit;
         self->Read(owner, budget);
       });
+}
+
+void FetchPartition::FailRead(const OwnerPtr& owner, wire::ErrorCode error) {
+  if (error != wire::kOffsetOutOfRange) {
+    result_ = Failure(requested_.partition, error);
+    return owner->OnEntryRead();
+  }
+  // The records also leave the log if the replica is removed, or is truncated as a follower. OFFSET_OUT_OF_RANGE makes
+  // a consumer reset its position, so only a replica that still leads may return it.
+  place_->partition->Notify([self = shared_from_this(), owner](partition::Replica& replica, partition::Effects*) {
+    const wire::ErrorCode refusal = replica.CheckLeader(self->requested_.current_leader_epoch);
+    self->result_ = Failure(self->requested_.partition, refusal != wire::kNone ? refusal : wire::kOffsetOutOfRange);
+    owner->OnEntryRead();
+  });
 }
 
 void FetchPartition::NoteDiscarded(uint64_t bytes) {

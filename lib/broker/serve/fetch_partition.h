@@ -132,6 +132,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // Reports a failed read to the Partition. Returns true if the read hit a damaged range. The caller should then plan
   // the read again.
   bool ReportReadError(const absl::Status& error);
+  // Completes the entry after a disk read has failed with `error`.
+  void FailRead(const OwnerPtr& owner, wire::ErrorCode error);
 
   const std::string topic_;
   const TopicId topic_id_;
