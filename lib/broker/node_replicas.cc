@@ -373,7 +373,8 @@ void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/
       const PartitionTable::LookupResult found = table_->Find(absl::string_view(topic.name), slot->partition_index);
       slot->error_code = found.error;
       if (slot->error_code == wire::kNone && found.rules->internal) slot->error_code = wire::kInvalidTopicException;
-      if (slot->error_code == wire::kNone && !found.rules->settings.delete_old)
+      // As in Kafka, an empty cleanup.policy allows the request.
+      if (slot->error_code == wire::kNone && found.rules->settings.compact && !found.rules->settings.delete_old)
         slot->error_code = wire::kPolicyViolation;
       if (slot->error_code == wire::kNone && found.partition == nullptr) slot->error_code = wire::kNotLeaderOrFollower;
       if (slot->error_code != wire::kNone) continue;

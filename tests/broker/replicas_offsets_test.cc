@@ -199,6 +199,7 @@ TEST_CASE("a leader epoch ends where the next one begins", "[replicas]") {
 
 TEST_CASE("deleted records don't come back", "[replicas]") {
   OneBroker broker;
+  broker.settings["compacted"].compact = true;
   broker.settings["compacted"].delete_old = false;
   broker.CreateTopic("orders");
   broker.CreateTopic("compacted");

@@ -432,5 +432,17 @@ TEST_CASE("a broker doesn't keep many mostly refused requests in memory", "[repl
   CHECK_FALSE(send(accepted).expired());
 }
 
+TEST_CASE("DeleteRecords is refused only if the cleanup policy is compact alone", "[replicas]") {
+  OneBroker broker;
+  const bool compacts = broker.settings["orders"].compact = GENERATE(false, true);
+  const bool deletes = broker.settings["orders"].delete_old = GENERATE(false, true);
+  broker.CreateTopic("orders");
+  REQUIRE(broker.SendNow("orders", Sent{.key = absl::string_view("key")}.Build()).error_code == wire::kNone);
+  const auto response = broker.Delete("orders", 1);
+  broker.machine.Run();
+  const wire::ErrorCode expected = compacts && !deletes ? wire::kPolicyViolation : wire::kNone;
+  CHECK(response->value().topics.at(0).partitions.at(0).error_code == expected);
+}
+
 }  // namespace
 }  // namespace quorate::broker
