@@ -227,7 +227,7 @@ class AbortedTransactions {
 
 absl::Time TimeOf(const wire::BatchHeader& header, const wire::RecordView& record) {
   if (header.is_log_append_time()) return absl::FromUnixMillis(header.max_timestamp);
-  const int64_t time = header.base_timestamp + record.timestamp_delta;
+  const int64_t time = wire::CreateTimeOf(header, record);
   return time < 0 ? absl::InfinitePast() : absl::FromUnixMillis(time);
 }
 

@@ -91,8 +91,7 @@ BatchError CheckRecords(const BatchHeader& header, absl::string_view records, co
     if (record->offset_delta != count) {
       return Error(kInvalidRecord, absl::StrCat("record ", count, " has offset ", record->offset_delta));
     }
-    const auto timestamp = static_cast<int64_t>(static_cast<uint64_t>(header.base_timestamp) +
-                                                static_cast<uint64_t>(record->timestamp_delta));
+    const int64_t timestamp = CreateTimeOf(header, *record);
     findings->max_timestamp = std::max(findings->max_timestamp, timestamp);
     CheckRecord(*record, timestamp, rules, now_ms, findings);
   }

@@ -32,6 +32,13 @@ struct RecordView {
   absl::string_view headers;  // still encoded; read them with HeaderReader
 };
 
+// Returns the timestamp that the producer gave the record. A producer may choose any value, so the sum wraps around, as
+// it does in Kafka.
+inline int64_t CreateTimeOf(const BatchHeader& header, const RecordView& record) {
+  return static_cast<int64_t>(static_cast<uint64_t>(header.base_timestamp) +
+                              static_cast<uint64_t>(record.timestamp_delta));
+}
+
 class RecordReader {
  public:
   explicit RecordReader(absl::string_view records) : in_(records) {}

@@ -52,8 +52,7 @@ void VisitRecordsFrom(const wire::BatchHeader& header, const BatchWalk& walk, Of
   if (!records.ok()) return;
   wire::RecordReader reader(*records);
   while (const std::optional<wire::RecordView> record = reader.Next()) {
-    const int64_t timestamp =
-        header.is_log_append_time() ? header.max_timestamp : header.base_timestamp + record->timestamp_delta;
+    const int64_t timestamp = header.is_log_append_time() ? header.max_timestamp : wire::CreateTimeOf(header, *record);
     const Offset offset(header.base_offset + record->offset_delta);
     if (offset >= start && !visit({offset, timestamp, header.partition_leader_epoch})) return;
   }

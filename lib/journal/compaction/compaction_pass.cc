@@ -367,7 +367,7 @@ std::string Assemble(wire::BatchHeader header, absl::string_view records) {
 // base timestamp (K-L42).
 std::string Rebuild(wire::BatchHeader header, const std::vector<wire::RecordView>& records,
                     std::optional<int64_t> horizon) {
-  const auto old_base = static_cast<uint64_t>(header.base_timestamp);
+  const wire::BatchHeader old_header = header;
   if (horizon.has_value()) {
     header.base_timestamp = *horizon;
     header.attributes |= wire::kDeleteHorizonBit;
@@ -375,10 +375,11 @@ std::string Rebuild(wire::BatchHeader header, const std::vector<wire::RecordView
   int64_t newest = -1;
   wire::Writer out;
   for (const wire::RecordView& record : records) {
-    // A producer may choose any timestamp, so the sum and the difference wrap around, as they do in Kafka.
-    const uint64_t timestamp = old_base + static_cast<uint64_t>(record.timestamp_delta);
-    newest = std::max(newest, static_cast<int64_t>(timestamp));
-    WriteRecord(record, static_cast<int64_t>(timestamp - static_cast<uint64_t>(header.base_timestamp)), &out);
+    const int64_t timestamp = wire::CreateTimeOf(old_header, record);
+    newest = std::max(newest, timestamp);
+    // The difference wraps around, like the sum in CreateTimeOf.
+    const uint64_t delta = static_cast<uint64_t>(timestamp) - static_cast<uint64_t>(header.base_timestamp);
+    WriteRecord(record, static_cast<int64_t>(delta), &out);
   }
   if (!header.is_log_append_time()) header.max_timestamp = newest;
   header.records_count = static_cast<int32_t>(records.size());
