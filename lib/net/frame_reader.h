@@ -52,9 +52,10 @@ class FrameReader {
   absl::Span<char> Space();
   // Reports that the caller has read `n` bytes into Space().
   void Fill(size_t n) { arrived_ += n; }
-  // Returns the next whole frame. If the current frame is still incomplete, Next consumes the missing part from the
-  // front of `bytes`. Returns nullopt if `bytes` runs out first. Fails with InvalidArgument if the length is negative
-  // or above the limit, and with ResourceExhausted if there is no memory. The stream is unusable after either error.
+  // Returns the next whole frame. `*bytes` is input that the caller has read from the socket, and that isn't parsed
+  // yet. Next consumes as much of it as the frame needs, and returns nullopt if the input runs out first. Fails with
+  // InvalidArgument if the length is negative or above the limit, and with ResourceExhausted if there is no memory. The
+  // stream is unusable after either error.
   absl::StatusOr<std::optional<Frame>> Next(absl::string_view* bytes);
 
   // Whether a frame is partly read, and how much memory it holds.

@@ -137,7 +137,7 @@ TEST_CASE("Partitions with a new leader are returned first, and fencing a broker
   CHECK(node.All(100).count({Topic(1), 7}) == 1);
 }
 
-TEST_CASE("A partition that no client has used is affected only if a broker can rejoin its ISR") {
+TEST_CASE("Unfencing a broker affects an unused partition only if that broker can rejoin the ISR") {
   Node node;
   node.Apply({metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kDormancyLevel}});
   node.Apply(TwoTopics());

@@ -154,7 +154,7 @@ TEST_CASE("Compaction loses no records when it merges segments that rolled becau
   CHECK(TableOf(left).size() == kBatches);
 }
 
-// A log whose reads all go to the disk, and that a test can change in the middle of a read.
+// Lets a test change a log in the middle of a read. All reads go to the disk.
 struct InterruptedReads {
   InterruptedReads() {
     log.machine.Stop();
@@ -188,7 +188,7 @@ struct InterruptedReads {
   HeldFarLanes lanes{&log.machine};
 };
 
-TEST_CASE("A read from a gap at a segment's end skips nothing if compaction merges the segment meanwhile",
+TEST_CASE("A read that starts at a compacted-away offset skips no record if segments are merged meanwhile",
           "[journal]") {
   InterruptedReads reads;
   Compacted& log = reads.log;

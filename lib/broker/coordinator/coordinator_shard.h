@@ -16,10 +16,11 @@
 //
 // Requests that arrive during loading wait briefly.
 //
-// While the ISR is below min.insync.replicas, the shard rejects requests that only write, such as OffsetCommit. The
-// coordinator may still produce records, for example during a rebalance. The shard appends these records, because the
-// coordinator has already changed its state in memory, and refusing the append would force a reload. The records are
-// committed once enough replicas are in sync again. The requests that wait for them may time out before then.
+// While the ISR is below min.insync.replicas, the shard rejects requests whose sole purpose is to store something, such
+// as OffsetCommit. Other requests may still produce records, for example during a rebalance. The shard appends these
+// records, because the coordinator has already changed its state in memory, and refusing the append would force a
+// reload. The records are committed once enough replicas are in sync again. The requests that wait for them may time
+// out before then.
 //
 // Thread-safe. Response callbacks run on the strand, and may send further requests.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARD_H_

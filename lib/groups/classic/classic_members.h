@@ -81,8 +81,8 @@ class ClassicMembers {
   void ChooseLeader();
   [[nodiscard]] std::string ChooseProtocol() const;
   [[nodiscard]] absl::Duration RebalanceTimeout() const;
-  // Returns true if `protocols` contains a protocol that all other members support. `known` is the member that sent
-  // `protocols`, and is left out of the check. It is null for a new member.
+  // Returns true if `protocols` contains a protocol that all other members support. If an existing member has sent
+  // `protocols`, pass that member as `known`, so that the check skips it. For a new member, pass null.
   [[nodiscard]] bool OthersKnowOneOf(const ClassicMember::Protocols& protocols, const ClassicMember* known) const;
 
   // ---- Looking up ----

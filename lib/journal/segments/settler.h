@@ -43,8 +43,8 @@
 
 namespace quorate::journal {
 
-// Whether the error concerns a file name or a resource rather than the disk's health. The settler can retry after such
-// an error, because the batches are safe in the journal.
+// Returns true for errors that don't indicate a failing disk, such as a missing file, a denied permission or a full
+// disk. The settler can retry after such an error, because the batches are safe in the journal.
 bool IsWorthRetrying(const absl::Status& error);
 
 // Tracks the partitions that can't settle because of a problem with their own directory, such as wrong permissions. The
@@ -58,8 +58,9 @@ class UnusableDirectories {
   // `options` and `catalog` must outlive this object.
   UnusableDirectories(const JournalOptions& options, SharedCatalog* catalog) : options_(options), catalog_(catalog) {}
 
-  // Records that the partition failed to settle. The caller must have requeued the partition. After its first failure,
-  // the partition stays queued: its directory may just be missing, and the next attempt recreates a missing directory.
+  // Records that the partition failed to settle. The caller must have requeued the partition. Only a repeated failure
+  // takes the partition out of the queue. The first failure may just mean a missing directory, which the next attempt
+  // recreates.
   void OnFailure(const PartitionKey& key, const absl::Status& cause);
   // Forgets the partitions that have settled or are gone. Returns true if appends to any of them were being refused.
   bool ForgetSettled();
@@ -129,8 +130,8 @@ class Settler {
   // Deletes a partition's directory before the journal records the removal. Use this method when the disk is too full
   // for the journal to write.
   void RemoveEarly(const PartitionKey& key);
-  // Whether the last step failed for a transient reason, such as a full disk, or CheckPinned has reported an error. The
-  // settler retries by itself.
+  // Returns true in two cases. Either the last step failed for a transient reason, such as a full disk. Or partitions
+  // with unusable directories occupy more than half of the journal. In both cases, the settler retries by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
   // Returns the settler's recent throughput, or 0 if it is unknown. The measured time excludes deliberate delays.
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_; }
