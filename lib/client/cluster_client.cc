@@ -277,8 +277,9 @@ absl::Status ClusterClient::TryServers(const Route& route, Effect effect, const 
       any_responded |= server.ok();
       const Instant began = SystemClock()->Now();
       if (server.ok()) server = Resolve(route, WithPatience(*server, patience));
-      // A change that can't be repeated gains nothing from giving up early.
-      if (server.ok()) server->patience = effect == Effect::kOnce ? absl::InfiniteDuration() : patience;
+      // Only a read leaves a frozen server early. The server could apply an abandoned change when it wakes up, and so
+      // undo a later change.
+      if (server.ok()) server->patience = effect == Effect::kNone ? patience : absl::InfiniteDuration();
       const absl::Status status = server.ok() ? attempt(*server) : WithOutcome(server.status(), Outcome::kNotApplied);
       const bool timed_out = ReasonOf(status) == Reason::kDeadlineExceeded;
       if (bootstraps) first_server_ = timed_out || WasNotReached(status) ? (i + 1) % endpoints.size() : i;

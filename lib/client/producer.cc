@@ -40,9 +40,9 @@ constexpr absl::Duration kSpaceCheckInterval = absl::Milliseconds(10);
 // Send() first waits for up to kRefusalDelay. The wait limits the memory that the callbacks use.
 constexpr size_t kQueuedRefusalsMax = 4096;
 constexpr absl::Duration kRefusalDelay = absl::Milliseconds(1);
-// Each Flush wraps the pending callbacks once more, even if it then times out. This limit on unfinished flushes bounds
-// the wrappers' memory, and the stack that running them needs.
-constexpr size_t kUnfinishedFlushesMax = 16;
+// Each Flush wraps the pending callbacks once more. If the Flush times out, its wrappers stay until the callbacks have
+// run. This limit on such abandoned flushes bounds the wrappers' memory, and the stack that running them needs.
+constexpr size_t kAbandonedFlushesMax = 16;
 // Topic::held groups the held records by partition index. This special index is for records whose topic isn't known
 // yet.
 constexpr int32_t kWholeTopic = -1;
@@ -130,6 +130,16 @@ std::optional<absl::string_view> Borrowed(const std::optional<std::string>& byte
   return bytes.has_value() ? std::make_optional<absl::string_view>(*bytes) : std::nullopt;
 }
 
+// One call to Flush. The call and its pending callbacks own this state together.
+struct FlushState {
+  std::promise<void> done;
+  std::shared_ptr<BufferBudget> charged_to;  // set if the call has timed out
+
+  ~FlushState() {
+    if (charged_to != nullptr) charged_to->Release(1);
+  }
+};
+
 class ProducerCore final : public LocalNode::Client, public std::enable_shared_from_this<ProducerCore> {
  public:
   ProducerCore(std::shared_ptr<LocalNode> node, const ProducerOptions& options)
@@ -208,8 +218,8 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   const std::shared_ptr<TransactionManager> transactions_;  // null without a transactional id
   const absl::Status full_;                    // the "buffer is full" error, built once to save allocations
   BufferBudget refusals_{kQueuedRefusalsMax};  // counts the queued callbacks of refused records
-  // Counts the unfinished flushes. It is shared, because a flush can finish after a callback has destroyed this core.
-  const std::shared_ptr<BufferBudget> flushes_ = std::make_shared<BufferBudget>(kUnfinishedFlushesMax);
+  // Counts the abandoned flushes. It is shared, because a flush can finish after a callback has destroyed this core.
+  const std::shared_ptr<BufferBudget> abandoned_ = std::make_shared<BufferBudget>(kAbandonedFlushesMax);
 
   Mutex mutex_;                                     // lock it before the BatchSender's mutex
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the producer is closed
@@ -447,21 +457,17 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
     return MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
                      absl::StrCat("records are still in flight after ", absl::FormatDuration(timeout)));
   };
-  // Waiting for earlier flushes costs nothing, because this flush needs their records too.
-  while (!flushes_->Fits(1)) {
+  // This flush needs the records of the abandoned flushes too, so it can wait for those flushes first.
+  while (!abandoned_->Fits(1)) {
     const absl::Duration left = until - SystemClock()->Now();
     if (left <= absl::ZeroDuration()) return timed_out();
-    flushes_->AwaitSpace(1, left);
+    abandoned_->AwaitSpace(1, left);
   }
-  flushes_->Charge(1);
   // Attach a reference to `token` to every pending callback. Once all these callbacks have run, the token is destroyed,
   // and its deleter wakes this thread.
-  auto flushed = std::make_shared<std::promise<void>>();
-  std::future<void> future = flushed->get_future();
-  std::shared_ptr<void> token(nullptr, [flushed, flushes = flushes_](void*) {
-    flushes->Release(1);
-    flushed->set_value();
-  });
+  auto flushed = std::make_shared<FlushState>();
+  std::future<void> future = flushed->done.get_future();
+  std::shared_ptr<void> token(nullptr, [flushed](void*) { flushed->done.set_value(); });
   const auto attach_token = [&token](Producer::Done* done) {
     *done = [token, done = std::move(*done)](absl::StatusOr<RecordPosition> result) mutable {
       if (done) std::move(done)(std::move(result));
@@ -482,7 +488,10 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
   callbacks_->Add(Delivery{std::move(marker), RecordPosition()});  // also wait for callbacks that are already queued
   token.reset();
   const std::future_status waited = future.wait_for(absl::ToChronoNanoseconds(until - SystemClock()->Now()));
-  return waited == std::future_status::ready ? absl::OkStatus() : timed_out();
+  if (waited == std::future_status::ready) return absl::OkStatus();
+  abandoned_->Charge(1);
+  flushed->charged_to = abandoned_;
+  return timed_out();
 }
 
 void ProducerCore::Close(const absl::Status& cause) {

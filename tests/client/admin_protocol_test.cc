@@ -458,7 +458,7 @@ TEST_CASE("A call of an admin.proto method gives up on a frozen server before it
   CHECK(OutcomeOf(status) == Outcome::kNotApplied);
 }
 
-TEST_CASE("A slow request isn't repeated while its server is alive", "[client]") {
+TEST_CASE("A slow read isn't repeated while its server is alive", "[client]") {
   std::atomic<int> requests = 0;
   ScriptedBroker broker;
   broker.table().Serve<wire::UpdateFeaturesRequest, wire::UpdateFeaturesResponse>(
@@ -471,7 +471,7 @@ TEST_CASE("A slow request isn't repeated while its server is alive", "[client]")
       });
   broker.Start();
   const auto admin = *AdminClient::Create({.servers = {broker.endpoint(), broker.endpoint()}});
-  CHECK(admin->UpdateFeatures({{"a", 1}}, false) == absl::OkStatus());
+  CHECK(admin->UpdateFeatures({{"a", 1}}, /*validate_only=*/true) == absl::OkStatus());
   CHECK(requests == 1);
 }
 

@@ -162,8 +162,8 @@ absl::Status AbortTransaction(ClusterClient& cluster, const TopicPartition& part
       }
       start = open.value_or(start);
     }
-    was_sent = true;
     const auto response = cluster.connections().Exchange<wire::WriteTxnMarkersResponse>(leader, request);
+    was_sent |= response.ok() || OutcomeOf(response.status()) != Outcome::kNotApplied;
     if (!response.ok()) return response.status();
     const auto& markers = response->markers;
     if (markers.empty() || markers[0].topics.empty() || markers[0].topics[0].partitions.empty())
