@@ -561,10 +561,14 @@ void Fetchers::WaitForSpace() {
   context_->journal->WhenQueueSpace([weak = weak_from_this()] {
     const std::shared_ptr<Fetchers> self = weak.lock();
     if (self == nullptr) return;
+    bool was_stuck = false;
     {
       const MutexLock lock(self->mutex_);
       self->space_wanted_at_ = Instant::Infinite();
+      was_stuck = self->unstuck_.has_value();
     }
+    // Resume the stuck replicas now. By the next periodic check, producers may have filled the queue again.
+    if (was_stuck) self->MarkStuck(self->context_->journal->Directories(), /*is_overdue=*/false);
     self->StopWaitingForSpace();
   });
 }
