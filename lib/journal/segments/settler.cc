@@ -403,7 +403,11 @@ absl::Status Settler::Work() {
   if (!hurry_until_.has_value() || !round_.empty()) return absl::OkStatus();
   const bool finished = catalogs_wanted_ == 0 || IsOutOfTime();
   if (!finished) return absl::OkStatus();
-  absl::Status status = WriteKafkaCheckpoints(options_.files, options_.path, *catalog_);
+  // The checkpoints take one file per partition. Don't start on them late if the segments are incomplete anyway.
+  const bool is_cut_short =
+      IsOutOfTime() && catalog_->With([](const Catalog& catalog) { return !catalog.unsettled.empty(); });
+  absl::Status status =
+      is_cut_short ? absl::OkStatus() : WriteKafkaCheckpoints(options_.files, options_.path, *catalog_);
   if (is_last_) status.Update(unusable_.CheckAll());
   FinishAll(std::move(status));
   return absl::OkStatus();
