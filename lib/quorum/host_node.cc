@@ -54,6 +54,13 @@ absl::Status StatusOf(const absl::StatusOr<T>& result) {
   return result.status();
 }
 
+// Stops applying at once, and halts the engine with the first cause. The strand can't be left to set `halted`: it may
+// be busy or shut down, and the queued chunks would then be applied to a state that the failure has left half changed.
+void StopApplyingAndHalt(std::atomic<bool>* halted, Engine* engine, const absl::Status& cause) {
+  if (halted->exchange(true)) return;
+  engine->RunOnStrand([engine, cause] { engine->Halt(cause); });
+}
+
 }  // namespace
 
 HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies)
@@ -312,8 +319,7 @@ void HostNode::ApplyChunk(CommittedChunk& chunk) {
 
 void HostNode::FailProposals(CommittedChunk& chunk, size_t first, const absl::Status& why) {
   for (size_t i = first; i < chunk.proposals.size(); ++i) chunk.proposals[i]->Complete(why);
-  if (halted_ || ReasonOf(why) == Reason::kShuttingDown) return;
-  engine_->RunOnStrand([this, why] { engine_->Halt(why); });
+  if (ReasonOf(why) != Reason::kShuttingDown) StopApplyingAndHalt(&halted_, engine_.get(), why);
 }
 
 // Every member asks for the results, because any of them may have to answer a repetition.
@@ -399,10 +405,7 @@ void HostNode::LoadNow(SnapshotToLoad& snapshot) {
         // Half a state must not pass for a whole one, whatever the state machine made of the error.
         return status.ok() ? snapshot.records->status() : status;
       });
-  if (!loaded.ok()) {
-    engine_->RunOnStrand([this, loaded] { engine_->Halt(loaded); });
-    return;
-  }
+  if (!loaded.ok()) return StopApplyingAndHalt(&halted_, engine_.get(), loaded);
   applied_ = snapshot.position;
   append_time_ms_ = snapshot.append_time_ms;
   engine_->RunOnStrand([this, position = snapshot.position] { engine_->Loaded(position); });
@@ -425,7 +428,7 @@ void HostNode::CallHost(absl::string_view what, absl::FunctionRef<void()> call) 
                                           call();
                                           return absl::OkStatus();
                                         });
-  if (!called.ok()) engine_->RunOnStrand([this, called] { engine_->Halt(called); });
+  if (!called.ok()) StopApplyingAndHalt(&halted_, engine_.get(), called);
 }
 
 // ---- Completions ----------------------------------------------------------------------------------------------------

@@ -8,10 +8,12 @@
 #include <stdexcept>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "quorate/quorum_node.h"
+#include "quorate/raft/observer.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/system.h"
@@ -185,6 +187,58 @@ TEST_CASE("a node still shuts down cleanly after its fault callback throws", "[q
   told.get_future().get();
   CHECK_FALSE(host.node->Describe().fault.ok());
   CHECK(host.node->Shutdown(absl::Seconds(5)).ok());
+}
+
+// Runs `during_turn` once, at the start of the strand's first turn after `armed` is set.
+struct BusyStrand final : raft::Observer {
+  void OnStep(const raft::Core&, const raft::Effects&) override {}
+  void OnTurn(bool begins) override {
+    if (begins && armed.exchange(false)) during_turn();
+  }
+  std::function<void()> during_turn;
+  std::atomic<bool> armed{false};
+};
+
+TEST_CASE("F-H01: nothing is applied after a failure, even while the strand is busy", "[quorum][host]") {
+  BusyStrand strand;
+  std::promise<void> open;
+  std::promise<void> drained;
+  std::vector<absl::Status> results;
+  Host host;
+  host.dependencies.observer = &strand;
+  host.Lead();
+  const auto fail = [opened = open.get_future().share()] {
+    opened.wait();
+    throw std::runtime_error("the first cause");
+  };
+  const auto commit = [&] {
+    const Offset before = host.node->Describe().high_watermark;
+    host.node->Propose({.records = {"y"}, .timeout = kPatience}, [&](const auto& r) { results.push_back(r.status()); });
+    CHECK(testing::WaitUntil([&] { return host.node->Describe().high_watermark > before; }, kPatience));
+  };
+  SECTION("Apply fails") {
+    host.machine.on_apply = [&] {
+      host.machine.on_apply = nullptr;
+      fail();
+    };
+  }
+  SECTION("a callback fails") {
+    host.node->ReadStale([&](LogPosition) { fail(); });
+  }
+  for (int i = 0; i < 3; ++i) commit();
+  host.node->ReadStale([](LogPosition) { throw std::runtime_error("a later cause"); });
+  host.node->ReadStale([&](LogPosition) { drained.set_value(); });
+  strand.during_turn = [&] {
+    open.set_value();
+    drained.get_future().wait();
+  };
+  strand.armed = true;
+  CHECK(testing::WaitUntil([&] { return !host.node->Describe().fault.ok(); }, kPatience));
+  CHECK(absl::StrContains(host.node->Describe().fault.message(), "the first cause"));
+  CHECK(host.node->Shutdown(kPatience).ok());
+  CHECK(host.machine.applied == 1);  // the record of Lead
+  CHECK(results.size() == 3);
+  for (const absl::Status& result : results) CHECK(ReasonOf(result) == Reason::kHalted);
 }
 
 TEST_CASE("after a callback destroys its node, the node stops and no longer calls the state machine",

@@ -188,6 +188,26 @@ TEST_CASE("a state machine that fails or throws stops its node, not the process 
   }
 }
 
+TEST_CASE("a node that shuts down applies nothing after a record that fails (F-H01)", "[quorum][node]") {
+  QuorumCluster cluster(3);
+  cluster.StartAll();
+  const int leader = cluster.AwaitLeader();
+  REQUIRE(leader != 0);
+  QuorumCluster::Member& follower = cluster.At(leader % 3 + 1);
+  cluster.executor().RunFor(absl::Seconds(1));
+  follower.machine->fails_at = "13";
+  follower.threads.Keep("quorate-apply");
+  for (const char* record : {"13", "1"}) {
+    CHECK(cluster.Propose(leader, {record}).ok());
+    cluster.executor().RunFor(absl::Seconds(1));
+  }
+  follower.node->ShutdownAsync(absl::Seconds(5), nullptr);
+  cluster.executor().RunFor(absl::Seconds(1));
+  follower.threads.LetGo();
+  cluster.executor().RunUntilIdle();
+  CHECK(follower.machine->applied.empty());
+}
+
 TEST_CASE("a completion or a watcher that throws stops its node, not the process (F-H01)", "[quorum][node]") {
   for (const char* what : {"proposal", "read", "watcher"}) {
     INFO(what);
