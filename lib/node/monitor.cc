@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -214,8 +215,12 @@ void Monitor::AddSurvey(absl::Duration wait_max, http::Snapshot* snapshot) {
   if (stopped_ || !has_sockets_ || snapshot->own_quorum.leader == kNoNode) return;
   Clock& clock = *dependencies_.clock;
   if (!surveying_ && (!survey_at_.has_value() || clock.Now() - *survey_at_ >= kSurveyWait)) {
+    try {
+      if (surveyor_ == nullptr) surveyor_ = dependencies_.executors->MakeSerial("quorate-survey");
+    } catch (const std::system_error&) {
+      return;  // The system refuses the thread, so this snapshot has no survey. The next one tries again.
+    }
     surveying_ = true;
-    if (surveyor_ == nullptr) surveyor_ = dependencies_.executors->MakeSerial("quorate-survey");
     surveyor_->Post([this] { Survey(); });
     while (surveying_ && !stopped_ && surveyed_.WaitFor(mutex_, kSurveyWait)) {
     }

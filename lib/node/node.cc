@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -258,8 +259,13 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
                      absl::StrCat(options.metadata_dir(), " was formatted with SCRAM users, which need level ",
                                   kQuorateVersionSecurity, " of quorate.version: raise quorate.version.max"));
   }
-  return std::make_unique<NodeHandle>(std::make_unique<node::NodeImpl>(std::move(options), std::move(dependencies),
-                                                                       *std::move(quorum), *std::move(users)));
+  try {
+    return std::make_unique<NodeHandle>(std::make_unique<node::NodeImpl>(std::move(options), std::move(dependencies),
+                                                                         *std::move(quorum), *std::move(users)));
+  } catch (const std::system_error& error) {
+    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                     absl::StrCat("the system gives this process no thread (", error.what(), "); see ulimit -u"));
+  }
 }
 
 }  // namespace quorate

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <future>
 #include <optional>
+#include <system_error>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -135,11 +136,15 @@ absl::Status NodeImpl::Start() {
     }
     started_ = true;
   }
-  if (absl::Status started = StartParts(); !started.ok()) {
-    Dismantle(absl::ZeroDuration());
-    return started;
+  absl::Status started;
+  try {
+    started = StartParts();
+  } catch (const std::system_error& error) {
+    started = MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                        absl::StrCat("the system gives this process no thread (", error.what(), "); see ulimit -u"));
   }
-  return absl::OkStatus();
+  if (!started.ok()) Dismantle(absl::ZeroDuration());
+  return started;
 }
 
 absl::Status NodeImpl::StartParts() {

@@ -1,5 +1,6 @@
 #include "node/record_access.h"
 
+#include <system_error>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -9,6 +10,7 @@
 #include "client/errors.h"
 #include "metadata/version_gate.h"
 #include "quorate/node.h"
+#include "quorate/status.h"
 #include "quorate/system.h"
 #include "wire/coordinator_key.h"
 
@@ -79,14 +81,19 @@ void RecordAccess::Close(const absl::Status& cause) {
 absl::Status RecordAccess::Register(const std::shared_ptr<Client>& client) {
   const MutexLock lock(mutex_);
   if (!close_cause_.ok()) return close_cause_;
-  std::erase_if(clients_, [](const std::weak_ptr<Client>& other) { return other.expired(); });
-  clients_.push_back(client);
   // Start the worker thread only when the first client registers. A node without in-process clients doesn't need the
   // thread.
   if (worker_ == nullptr) {
-    worker_ = parts_.executors->MakeSerial("quorate-records");
+    try {
+      worker_ = parts_.executors->MakeSerial("quorate-records");
+    } catch (const std::system_error& error) {
+      return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                       absl::StrCat("the system gives this process no thread (", error.what(), "); see ulimit -u"));
+    }
     running_.worker = worker_.get();
   }
+  std::erase_if(clients_, [](const std::weak_ptr<Client>& other) { return other.expired(); });
+  clients_.push_back(client);
   return absl::OkStatus();
 }
 

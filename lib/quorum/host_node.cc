@@ -2,6 +2,7 @@
 
 #include <condition_variable>
 #include <mutex>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -449,7 +450,13 @@ void Completions::ApplyStalled(bool stalled) {
   if (std::exchange(stalled_, stalled) == stalled) return;
   by_deadline_.clear();
   if (!stalled) return;
-  if (relief_ == nullptr) relief_ = executors_->MakeSerial("quorate-relief");
+  try {
+    if (relief_ == nullptr) relief_ = executors_->MakeSerial("quorate-relief");
+  } catch (const std::system_error&) {
+    // The system refuses the thread, so completions wait for the apply thread. The next stall tries again.
+    stalled_ = false;
+    return;
+  }
   for (size_t i = 0; i < queue_.size(); ++i) Index(first_ + i);
   ArmRelief();
 }

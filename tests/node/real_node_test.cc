@@ -7,13 +7,16 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "quorate/admin_client.h"
+#include "quorate/consumer.h"
 #include "quorate/node.h"
+#include "quorate/producer.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "support/catch.h"
@@ -49,8 +52,8 @@ struct Host {
     std::filesystem::remove_all(directory);
   }
 
-  void Start() {
-    absl::StatusOr<std::unique_ptr<Node>> made = Node::Create(options, {});
+  void Start(NodeDependencies dependencies = {}) {
+    absl::StatusOr<std::unique_ptr<Node>> made = Node::Create(options, std::move(dependencies));
     INFO(made.status().ToString());
     REQUIRE(made.ok());
     node = *std::move(made);
@@ -260,6 +263,71 @@ TEST_CASE("The admin client says which server it can't reach, within its timeout
   INFO(names.status().ToString());
   CHECK(absl::StrContains(names.status().message(), "can't connect to 127.0.0.1:1"));
   CHECK(absl::StrContains(names.status().message(), "is the node running?"));
+}
+
+// ---- A process that may start no more threads ---------------------------------------------------------------
+
+// Makes `left` more executors, and then throws as std::thread does.
+struct ScarceThreads final : ExecutorFactory {
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+    if (left-- > 0) return ThreadExecutorFactory()->MakeSerial(name);
+    throw std::system_error(std::make_error_code(std::errc::resource_unavailable_try_again));
+  }
+  std::atomic<int> left{1000};
+};
+
+// The monitor starts its thread only for a sink that is enabled.
+struct EnabledSink final : LogSink {
+  [[nodiscard]] bool Enabled(LogLevel) const override { return true; }
+  void Write(LogLevel, absl::string_view, absl::string_view) override {}
+};
+
+TEST_CASE("Create or Start returns an error, whichever thread the system refuses", "[no-threads]") {
+  ScarceThreads threads;
+  const Host spare;  // lends its path to a second data directory, which needs threads of its own
+  std::filesystem::remove_all(spare.directory);
+  const DirectoryIdentity second{ClusterId(Uuid(21, 22)), NodeId(1), DirectoryId(Uuid(25, 26))};
+  REQUIRE(FormatDirectory(PosixFileSystem(), spare.directory.string(), second).ok());
+  Host host;
+  host.options.log_dirs.push_back(spare.directory.string());
+  host.options.http_listener = "127.0.0.1:0";
+  for (int allowed = 0;; ++allowed) {
+    CAPTURE(allowed);
+    threads.left = allowed;
+    absl::Status status;
+    CHECK_NOTHROW([&] {
+      const auto node =
+          Node::Create(host.options, {.executors = &threads, .log_sink = std::make_shared<EnabledSink>()});
+      status = node.ok() ? (*node)->Start() : node.status();
+    }());
+    INFO(status);
+    if (threads.left >= 0) {
+      CHECK(status.ok());
+      break;
+    }
+    CHECK(ReasonOf(status) == Reason::kOverloaded);
+  }
+  host.Start();
+}
+
+TEST_CASE("A running node that gets no more threads fails only the calls that need one", "[no-threads]") {
+  ScarceThreads threads;
+  Host host;
+  host.Start({.executors = &threads});
+  threads.left = 0;
+  SECTION("a producer or a consumer is refused") {
+    CHECK(ReasonOf(Producer::Create(host.node.get(), {}).status()) == Reason::kOverloaded);
+    CHECK(ReasonOf(Consumer::Create(host.node.get(), {}).status()) == Reason::kOverloaded);
+    threads.left = 1;
+    CHECK(Producer::Create(host.node.get(), {}).ok());
+  }
+  SECTION("metrics come without a survey") {
+    CHECK_FALSE(host.node->CollectMetrics().empty());
+    threads.left = 1;
+    CHECK_FALSE(host.node->CollectMetrics().empty());
+  }
+  CHECK(threads.left == 0);  // the later call has started the thread
+  CHECK(host.node->status().fault.ok());
 }
 
 // ---- A host that throws, stops and lets go where it shouldn't (F-H01) ---------------------------------------

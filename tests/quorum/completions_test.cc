@@ -1,3 +1,5 @@
+#include <memory>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -72,6 +74,25 @@ TEST_CASE("F-H02: beside a stuck apply thread runs what is overdue, and nothing 
   CHECK(threads.late == std::vector<int>{2, 4, 1});
   threads.apply.RunUntilIdle();
   CHECK(threads.ran == std::vector<int>{3, 5});
+}
+
+TEST_CASE("F-H02: if the relief gets no thread, completions wait for the apply thread", "[quorum][completions]") {
+  struct NoThreads final : ExecutorFactory {
+    std::unique_ptr<Executor> MakeSerial(absl::string_view) override {
+      throw std::system_error(std::make_error_code(std::errc::resource_unavailable_try_again));
+    }
+  } factory;
+  testing::ManualClock clock;
+  testing::ManualExecutor apply(&clock);
+  Completions completions(&apply, &factory, &clock);
+  std::vector<bool> late;
+  completions.Post(clock.Now(), [&](bool is_late) { late.push_back(is_late); });
+  REQUIRE_NOTHROW(completions.ApplyStalled(true));
+  completions.Post(clock.Now(), [&](bool is_late) { late.push_back(is_late); });
+  CHECK(late.empty());
+  apply.RunUntilIdle();
+  completions.ApplyStalled(false);
+  CHECK(late == std::vector<bool>{false, false});
 }
 
 TEST_CASE("F-H02: a thousand calls that ended beside a stuck thread don't disturb those that wait",
