@@ -26,6 +26,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "quorate/status.h"
 
 namespace quorate {
 
@@ -54,6 +55,12 @@ std::thread StartThread(absl::string_view name, Run run) {
   // The kernel keeps 15 characters of a thread's name.
   pthread_setname_np(thread.native_handle(), std::string(name.substr(0, 15)).c_str());
   return thread;
+}
+
+// The error that a public call returns if it has caught `error` from starting a thread.
+inline absl::Status NoThreadError(const std::system_error& error) {
+  return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                   absl::StrCat("the system gives this process no thread (", error.what(), "); see ulimit -u"));
 }
 
 // Like StartThread, but returns ResourceExhausted if the thread can't be created.

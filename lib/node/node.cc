@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/host_handle.h"
 #include "base/random_uuid.h"
+#include "base/threads.h"
 #include "base/voter_check.h"
 #include "node/node_impl.h"
 #include "quorate/cluster_name.h"
@@ -263,8 +264,7 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
     return std::make_unique<NodeHandle>(std::make_unique<node::NodeImpl>(std::move(options), std::move(dependencies),
                                                                          *std::move(quorum), *std::move(users)));
   } catch (const std::system_error& error) {
-    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                     absl::StrCat("the system gives this process no thread (", error.what(), "); see ulimit -u"));
+    return NoThreadError(error);
   }
 }
 

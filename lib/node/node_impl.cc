@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "base/threads.h"
 #include "broker/coordinator/coordinators.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
@@ -140,8 +141,7 @@ absl::Status NodeImpl::Start() {
   try {
     started = StartParts();
   } catch (const std::system_error& error) {
-    started = MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                        absl::StrCat("the system gives this process no thread (", error.what(), "); see ulimit -u"));
+    started = NoThreadError(error);
   }
   if (!started.ok()) Dismantle(absl::ZeroDuration());
   return started;

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "base/threads.h"
 #include "broker/coordinator/coordinators.h"
 #include "client/errors.h"
 #include "metadata/version_gate.h"
@@ -87,8 +88,7 @@ absl::Status RecordAccess::Register(const std::shared_ptr<Client>& client) {
     try {
       worker_ = parts_.executors->MakeSerial("quorate-records");
     } catch (const std::system_error& error) {
-      return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                       absl::StrCat("the system gives this process no thread (", error.what(), "); see ulimit -u"));
+      return NoThreadError(error);
     }
     running_.worker = worker_.get();
   }

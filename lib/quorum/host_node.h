@@ -176,7 +176,7 @@ class HostNode final : public QuorumNode, private CommitSink {
   std::atomic<bool> abandoned_{false};                // the state machine may be gone
   std::atomic<size_t> stale_reads_{0};                // that wait
   std::atomic<int64_t> stop_applying_at_{INT64_MAX};  // on the clock, in nanoseconds
-  std::atomic<bool> halted_{false};                   // set on the strand; the apply thread then stops applying
+  std::atomic<bool> halted_{false};                   // once set, the apply thread stops applying
   std::unique_ptr<Executor> apply_thread_;            // before engine_: outlives its callbacks
   Executor* const apply_;                             // the same, still valid for what the destructor waits for
   Completions completions_;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/host_handle.h"
+#include "base/threads.h"
 #include "base/voter_check.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -247,8 +248,7 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> QuorumNode::Create(QuorumOptions opt
     auto node = std::make_unique<quorum::HostNode>(std::move(options), std::move(dependencies));
     return std::make_unique<quorum::Handle>(std::move(node));
   } catch (const std::system_error& error) {
-    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                     absl::StrCat("the system gives this process no thread (", error.what(), "); see ulimit -u"));
+    return NoThreadError(error);
   }
 }
 

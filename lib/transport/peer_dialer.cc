@@ -51,11 +51,13 @@ bool IsRefusal(const absl::Status& status) {
 
 }  // namespace
 
-void PeerDialer::Start() {
+absl::Status PeerDialer::Start() {
   const std::lock_guard<std::mutex> lock(mutex_);
   const Instant now = net::MonotonicNow();
   for (auto& [id, link] : links_) link.next_attempt = now;
-  thread_ = StartThread("quorate-dial", [this] { DialLoop(); });
+  absl::StatusOr<std::thread> thread = TryStartThread("quorate-dial", [this] { DialLoop(); });
+  if (thread.ok()) thread_ = *std::move(thread);
+  return thread.status();
 }
 
 void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {

@@ -115,7 +115,7 @@ class PeerDialer {
   PeerDialer(HubContext* context, net::Names* names, bool has_fallback, MakeStream make_stream)
       : context_(*context), names_(names), has_fallback_(has_fallback), make_stream_(std::move(make_stream)) {}
 
-  void Start();
+  absl::Status Start();
   void SetPeer(NodeId peer, const Endpoint& endpoint);
   void ForgetPeer(NodeId peer);
   // Call it when the peer has connected to this node. If the link to that peer is backing off, it retries at once.

@@ -46,8 +46,7 @@ absl::Status PeerHub::Start(const TransportIdentity& identity, PeerHandler* hand
   context_.identity = identity;
   context_.handler = handler;
   started_ = true;
-  dialer_.Start();
-  return absl::OkStatus();
+  return dialer_.Start();
 }
 
 void PeerHub::Send(Message message) {
