@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "controller/cluster.h"
 #include "controller/errors.h"
 #include "quorate/limits.h"
@@ -91,6 +92,31 @@ TEST_CASE("KIP-339: settings are set and deleted, and list items are appended an
 
   REQUIRE(Alter(cluster, kTopic, {{"segment.ms", "8"}}, true).ok());  // the non-incremental API deletes other keys
   CHECK(configs() == ConfigMap{{"segment.ms", "8"}});
+}
+
+TEST_CASE("APPEND and SUBTRACT keep a list's order and duplicates and can handle a million items") {
+  Cluster cluster;
+  cluster.Start({1});
+  REQUIRE(cluster.Create({"t", 1, 1}).status.ok());
+  const auto after = [&](ConfigOperation operation, const std::string& items) -> std::string {
+    REQUIRE(Alter(cluster, kTopic, {{"cleanup.policy", items, operation}}).ok());
+    return cluster.image()->TopicConfigs("t").at("cleanup.policy");
+  };
+  CHECK(after(ConfigOperation::kSet, "delete,delete") == "delete,delete");
+  CHECK(after(ConfigOperation::kAppend, "compact,delete,compact") == "delete,delete,compact");
+  CHECK(after(ConfigOperation::kSet, "delete,compact,delete,delete") == "delete,compact,delete,delete");
+  CHECK(after(ConfigOperation::kSubtract, "delete,other,delete") == "compact,delete");
+
+  // Searching the list once for each of these items would take many minutes.
+  std::string many = "0";
+  for (int item = 1; item < 1'000'000; ++item) absl::StrAppend(&many, ",", item);
+  const std::string repeating = absl::StrCat(many, ",7,delete");
+  const absl::Status refused = Alter(cluster, kTopic, {{"cleanup.policy", repeating, ConfigOperation::kAppend}});
+  const size_t bytes = std::string("compact,delete,").size() + many.size();
+  const std::string expected = absl::StrCat("The value of cleanup.policy has ", bytes, " bytes; at most ",
+                                            limits::kConfigValueBytesMax, " are allowed.");
+  CHECK(std::string(refused.message()) == expected);
+  CHECK(after(ConfigOperation::kSubtract, repeating) == "compact");
 }
 
 TEST_CASE("invalid config changes are refused with Kafka's errors") {

@@ -82,6 +82,26 @@ TEST_CASE("A preferred replica that is out of sync or fenced isn't made leader")
   CHECK(cluster.At(gone).leader == NodeId(2));
 }
 
+TEST_CASE("A preferred replica in a failed directory isn't made leader") {
+  Cluster cluster(Config(absl::Seconds(60)));
+  cluster.Start({1});
+  const PartitionId id = cluster.CreateOn("t", {1});
+  const ReportLogsRequest offline{NodeId(1), cluster.Beat(1).epoch, {{id, cluster.At(id).leader_epoch, {}, true}}};
+  const auto reported = cluster.controller().ReportLogs(offline, cluster.ctx());
+  REQUIRE(reported.ok());
+  // A sole replica stays in the ISR. Cluster::Commit knows nothing of failed directories and would demand a leader, so
+  // only the controller gets these records.
+  REQUIRE(cluster.controller().Replay(reported->records, cluster.end(), cluster.epoch()).ok());
+  REQUIRE(cluster.controller().uncommitted()->leaderless_count() == 1);
+
+  cluster.Pass(absl::Seconds(60));
+  RequestContext later = cluster.ctx();
+  later.next_offset = cluster.controller().uncommitted()->provenance().end;
+  const auto balanced = cluster.controller().Tick(later);
+  REQUIRE(balanced.ok());
+  CHECK(balanced->records.empty());
+}
+
 // Creates three topics of 800 partitions. Broker 2 leads all partitions, although broker 1 is their preferred leader.
 void CreateMoved(Cluster& cluster) {
   std::vector<PartitionId> all;

@@ -87,6 +87,21 @@ TEST_CASE("a reassignment can replace a fenced broker while it keeps a replica o
   CHECK(c.now_is().replicas == Nodes({1, 4, 3}));
 }
 
+TEST_CASE("a leaderless partition that moves to a live broker gets a leader only if unclean elections are enabled") {
+  const bool unclean = GENERATE(false, true);
+  Reassigning c({1});
+  REQUIRE(c.Set({metadata::ConfigResourceType::kTopic, "t"}, "unclean.leader.election.enable",
+                unclean ? "true" : "false") == 0);
+  c.Fence(1);
+  c.PartitionSweeper();
+  REQUIRE(c.now_is().leader == kNoNode);
+  REQUIRE(c.MoveTo({2}) == 0);
+  c.PartitionSweeper();
+  const NodeId expected = unclean ? NodeId(2) : kNoNode;
+  CHECK(c.now_is().leader == expected);
+  CHECK(c.now_is().HasReplica(NodeId(1)) != unclean);
+}
+
 TEST_CASE("a second reassignment replaces one that is in progress") {
   Reassigning c({1, 2});
   CHECK(c.Cancel() == kNoReassignmentInProgress);

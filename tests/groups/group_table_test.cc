@@ -88,6 +88,15 @@ TEST_CASE("a coordinator at its member limit lets a static member rejoin, but re
   }
 }
 
+TEST_CASE("a coordinator at its member limit lets a known dynamic member rejoin with epoch 0", "[groups]") {
+  Options options;
+  options.total_members_max = 1;
+  Desk desk(options);
+  Beat(&desk, "a", 0);
+  CHECK(Beat(&desk, "a", 0) > 0);
+  CHECK(desk.Ask<wire::ConsumerGroupHeartbeatResponse>(Heartbeat("b", 0)).error_code == wire::kGroupMaxSizeReached);
+}
+
 TEST_CASE("a consumer group without offsets expires only after it has lost its members", "[groups]") {
   Desk desk;
   int32_t epoch = Beat(&desk, "a", 0);
@@ -172,6 +181,35 @@ TEST_CASE("an empty group takes the protocol of the next member that joins", "[g
   CHECK(again.Heartbeat() == 0);
   CHECK(again.Committed() == 7);
   CHECK(desk.Compacted().size() == 2);
+}
+
+TEST_CASE("an unfinished classic join doesn't shorten the retention of an empty consumer group's offsets", "[groups]") {
+  Options options;
+  options.initial_rebalance_delay = absl::ZeroDuration();
+  options.offsets_retention = absl::Hours(1);
+  Desk desk(options);
+  REQUIRE(CommitAlone(&desk, "g", 0) == 0);
+  int32_t epoch = Beat(&desk, "a", 0);
+  for (int i = 0; i < 140; ++i) {  // the commit becomes older than the retention period
+    desk.Pass(absl::Seconds(30));
+    epoch = Beat(&desk, "a", epoch);
+  }
+  Beat(&desk, "a", -1);
+
+  Member classic(&desk);
+  SECTION("the join is refused") {
+    const auto refused = desk.Ask<wire::JoinGroupResponse>(JoinRequest({.session_ms = 1}));
+    CHECK(refused.error_code == wire::kInvalidSessionTimeout);
+  }
+  SECTION("the coordinator changes before SyncGroup") {
+    classic.Join();
+    desk.Restart();
+  }
+  desk.Pass(absl::Minutes(45));
+  CHECK(classic.Committed() == 5);
+  desk.Pass(absl::Minutes(45));
+  CHECK(classic.Committed() == -1);
+  CHECK(desk.Compacted().empty());
 }
 
 }  // namespace
