@@ -8,6 +8,8 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -78,6 +80,31 @@ std::vector<std::string> SplitList(absl::string_view list) {
   return items;
 }
 
+// Appends each item that the list doesn't have yet. A request can hold very many items, so a hash set finds them.
+std::vector<std::string> ListWith(std::vector<std::string> items, const std::vector<std::string>& added) {
+  absl::flat_hash_set<std::string> known(items.begin(), items.end());
+  for (const std::string& item : added) {
+    if (known.insert(item).second) items.push_back(item);
+  }
+  return items;
+}
+
+// Each entry of `removed` removes only the first remaining occurrence of that item, as in Kafka.
+std::vector<std::string> ListWithout(const std::vector<std::string>& items, const std::vector<std::string>& removed) {
+  absl::flat_hash_map<absl::string_view, size_t> removals;
+  for (const std::string& item : removed) ++removals[item];
+  std::vector<std::string> kept;
+  for (const std::string& item : items) {
+    size_t& left = removals[item];
+    if (left == 0) {
+      kept.push_back(item);
+    } else {
+      --left;
+    }
+  }
+  return kept;
+}
+
 // Applies APPEND or SUBTRACT. If the list isn't set, the change starts from the key's default (KIP-339).
 absl::Status ChangeList(const Change& change, config::Resource kind, ConfigMap& values) {
   const bool append = change.operation == ConfigOperation::kAppend;
@@ -87,12 +114,9 @@ absl::Status ChangeList(const Change& change, config::Resource kind, ConfigMap& 
                                       " because its type is not LIST."));
   }
   const auto present = values.find(change.key);
-  std::vector<std::string> items = SplitList(present == values.end() ? key->value.value_or("") : present->second);
-  for (std::string& item : SplitList(*change.value)) {
-    const auto found = std::find(items.begin(), items.end(), item);
-    if (append && found == items.end()) items.push_back(std::move(item));
-    if (!append && found != items.end()) items.erase(found);
-  }
+  const std::vector<std::string> old = SplitList(present == values.end() ? key->value.value_or("") : present->second);
+  const std::vector<std::string> named = SplitList(*change.value);
+  const std::vector<std::string> items = append ? ListWith(old, named) : ListWithout(old, named);
   values.insert_or_assign(change.key, absl::StrJoin(items, ","));
   return absl::OkStatus();
 }
