@@ -49,6 +49,22 @@ absl::Status CheckBrokerEpoch(const metadata::Record& record, Offset offset, con
                    registration->broker.epoch.value(), " and its registration is at offset ", offset.value(), "."));
 }
 
+// Whether the records change the replicas of a leaderless partition that allows unclean elections. A new replica may
+// then be able to lead, although no broker has changed its state. `image` must include the records.
+bool MayEnableUncleanElection(absl::Span<const metadata::Record> records, const ControllerConfig& config,
+                              const MetadataImage& image) {
+  if (image.leaderless_count() == 0) return false;
+  UncleanElections unclean(config, image);
+  for (const metadata::Record& record : records) {
+    const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record);
+    if (change == nullptr || !change->replicas.has_value()) continue;
+    const std::optional<PartitionInfo> partition = image.FindPartition(change->id.topic, change->id.partition);
+    if (!partition.has_value() || partition->leader != kNoNode) continue;
+    if (unclean.ModeOf(change->id.topic) == ElectionMode::kUnclean) return true;
+  }
+  return false;
+}
+
 // ---- Unreachable brokers --------------------------------------------------------------------------------------------
 //
 // BrokerGone acts on a report that a broker can't be reached (docs/internals/failure-detection.md). A single report
@@ -436,6 +452,7 @@ absl::Status Controller::Replay(absl::Span<const metadata::Record> records, Offs
   }
   uncommitted_ = std::move(builder).Build({offset, epoch}).image;
   for (const metadata::Record& record : records) Note(record);
+  if (MayEnableUncleanElection(records, config_, *uncommitted_)) sweeper_.OnRulesChanged(*uncommitted_);
   sweeper_.Advance(*uncommitted_);
   NoteShutdowns();
   NoteDefaults();
