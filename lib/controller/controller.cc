@@ -415,7 +415,7 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
         AddOffsetsReplicas(config_, draft);
         PublishMinIsr(config_, draft);
       }
-      if (draft.size() == 0) balance_.OnTime(ctx.now, suspicions_, draft);
+      if (draft.size() == 0) balance_.OnTime(ctx.now, suspicions_, reports_, draft);
       return response;
     }
     if (absl::Status status = draft.Settle(); !status.ok()) return status;

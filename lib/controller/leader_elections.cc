@@ -148,7 +148,7 @@ void LeaderBalance::Begin(Instant now) {
   at_.reset();
 }
 
-void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, Draft& draft) {
+void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, const LogReports& reports, Draft& draft) {
   if (now < due_) return;
   if (!at_.has_value()) {
     due_ = now + interval_;
@@ -172,6 +172,8 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, Draft& dra
     for (int32_t p = 0; p < state.partition_count; ++p) {
       const metadata::PartitionState& partition = topics.partitions[state.SlotOf(p)];
       if (!MayLead(image, partition)) continue;
+      // A partition's only replica stays in the ISR when its directory fails, but it can't lead.
+      if (reports.IsOffline(image, {topic.id, p}, partition.replica(0))) continue;
       const BrokerInfo& preferred = *image.FindBroker(partition.replica(0));
       if (suspicions.IsPenalized(preferred, now) || suspicions.IsSuspect(preferred, now)) {
         changed_ = true;  // try again in a later pass

@@ -51,7 +51,7 @@ class LeaderBalance {
   [[nodiscard]] Instant next_deadline() const { return due_; }
   // Runs one step of a pass if next_deadline() has been reached. If the pass isn't complete, the next step is due at
   // once.
-  void OnTime(Instant now, const Suspicions& suspicions, Draft& draft);
+  void OnTime(Instant now, const Suspicions& suspicions, const LogReports& reports, Draft& draft);
 
  private:
   const absl::Duration interval_;
