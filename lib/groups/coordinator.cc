@@ -17,6 +17,7 @@
 #include "base/overloaded.h"
 #include "base/simulation.h"
 #include "groups/classic/classic_group.h"
+#include "groups/classic/classic_protocol.h"
 #include "groups/committed_offsets.h"
 #include "groups/consumer/consumer_group.h"
 #include "groups/consumer/consumer_heartbeat.h"
@@ -82,6 +83,20 @@ bool IsExpiredGroup(const Event& event, const Group& group) {
   const int64_t empty_since = group.UnusedSince("", 0).value_or(INT64_MAX);
   const absl::Duration least = std::min(kEmptyMin, event.options.offsets_check_interval);
   return empty_since <= event.now.wall_ms - absl::ToInt64Milliseconds(least);
+}
+
+// Gives the new group `classic` a record that says when its predecessor, the KIP-848 group `old`, became empty. The
+// offsets' retention period starts at that time. The group would otherwise have no record until its first assignment,
+// so a refused join or a failover would make the period start at each offset's commit.
+void InheritEmptySince(Event* event, const Group& old, Group* classic) {
+  GroupValue group;
+  group.protocol_type = std::string(kConsumerProtocolType);
+  group.state_ms = old.UnusedSince("", 0).value_or(event->now.wall_ms);
+  std::string key = EncodeGroupKey(old.id());
+  std::string value = EncodeGroupValue(group);
+  const absl::Status loaded = classic->Replay(key, absl::string_view(value));
+  QUORATE_INVARIANT(loaded.ok(), "group=", old.id());
+  event->Append(std::move(key), std::move(value));
 }
 
 // Implements Coordinator (groups/coordinator.h). GroupTable routes requests to the groups, schedules their timers, and
@@ -384,7 +399,9 @@ void GroupTable::SwitchKindOnJoin(Event* event, const Request& request, Entry* e
   }
   std::unique_ptr<Group> other = MakeGroup(kind, entry->group->id());
   if (other == nullptr) return;
+  const bool was_logged = entry->group->logged();
   entry->group->Delete(event);
+  if (was_logged && kind == GroupKind::kClassic) InheritEmptySince(event, *entry->group, other.get());
   entry->group = std::move(other);
 }
 
