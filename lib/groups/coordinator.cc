@@ -85,6 +85,14 @@ bool IsExpiredGroup(const Event& event, const Group& group) {
   return empty_since <= event.now.wall_ms - absl::ToInt64Milliseconds(least);
 }
 
+// Whether `group` is a KIP-848 group with this member. Such a group fails an offset fetch with UNKNOWN_MEMBER_ID
+// exactly if it lacks the member.
+bool HasConsumerMember(const Group& group, const std::string& member_id) {
+  wire::OffsetFetchRequest::Group fetch;
+  fetch.member_id = member_id;
+  return group.kind() == GroupKind::kConsumer && group.CheckFetch(fetch) != wire::kUnknownMemberId;
+}
+
 // Gives the new group `classic` a record that says when its predecessor, the KIP-848 group `old`, became empty. The
 // offsets' retention period starts at that time. The group would otherwise have no record until its first assignment,
 // so a refused join or a failover would make the period start at each offset's commit.
@@ -328,9 +336,12 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
   const auto* heartbeat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
   const bool joins =
       (join != nullptr && join->member_id.empty()) || (heartbeat != nullptr && heartbeat->member_epoch == 0);
-  // A static member that rejoins after a restart is exempt from the member limit, because it only replaces itself.
-  const bool may_return = joins && known != nullptr &&
-                          known->group->HasInstance(join != nullptr ? join->group_instance_id : heartbeat->instance_id);
+  // A member that rejoins is exempt from the member limit, because it only replaces itself. A static member rejoins
+  // after a restart. A KIP-848 member also rejoins after it was fenced, or if it missed the response to its join.
+  const bool may_return =
+      joins && known != nullptr &&
+      (known->group->HasInstance(join != nullptr ? join->group_instance_id : heartbeat->instance_id) ||
+       (heartbeat != nullptr && HasConsumerMember(*known->group, heartbeat->member_id)));
   const bool commits = std::holds_alternative<wire::OffsetCommitRequest>(request) ||
                        std::holds_alternative<wire::TxnOffsetCommitRequest>(request);
   const bool adds_group = known == nullptr && (joins || commits);
