@@ -236,6 +236,32 @@ TEST_CASE("a completion or a watcher that throws stops its node, not the process
   }
 }
 
+TEST_CASE("a watcher learns of a leader's return that the state machine never missed", "[quorum][node]") {
+  std::vector<Leadership> seen;
+  QuorumCluster cluster(3);
+  cluster.StartAll();
+  const int leader = cluster.AwaitLeader();
+  REQUIRE(leader != 0);
+  cluster.executor().RunFor(absl::Seconds(1));
+  QuorumCluster::Member& follower = cluster.At(Other(leader));
+  const size_t reports = follower.machine->leaderships.size();
+  // The watcher's first call is queued before the suspicion is reported, so only the watcher sees the leader go. The
+  // apply thread then stalls until the leader is back.
+  const uint64_t watch = follower.node->WatchLeadership([&](const Leadership& leadership) {
+    if (seen.empty()) follower.threads.Keep("quorate-apply");
+    seen.push_back(leadership);
+  });
+  follower.node->SuspectLeader(NodeId(leader));
+  CHECK(cluster.Await([&] { return !seen.empty() && follower.node->Describe().leader == NodeId(leader); }));
+  follower.threads.LetGo();
+  cluster.executor().RunFor(absl::Seconds(1));
+  follower.node->Unwatch(watch);
+  REQUIRE_FALSE(seen.empty());
+  CHECK(seen.front().leader == kNoNode);
+  CHECK(seen.back().leader == NodeId(leader));
+  CHECK(follower.machine->leaderships.size() == reports);
+}
+
 TEST_CASE("a disk that fails stops its node and acknowledges nothing (F-D08, F-D09)", "[quorum][node]") {
   for (testing::FileCall call : {testing::FileCall::kSync, testing::FileCall::kWrite}) {
     QuorumCluster cluster(3);

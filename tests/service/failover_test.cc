@@ -1,11 +1,17 @@
 // Leaders that go while proposals are on their way: each is answered once, and what the answer says is true.
 #include <atomic>
+#include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
+#include "quorate/testing/manual_executor.h"
 #include "service/proposal_cluster.h"
+#include "service/proposal_codec.h"
+#include "service/proposal_link.h"
 #include "support/catch.h"
 #include "support/wait.h"
 
@@ -233,6 +239,120 @@ TEST_CASE("A client is closed with calls under way, and answers them all before 
     CHECK(OutcomeOf(all.back().status()) == Outcome::kNotApplied);
     client->Close();
   }
+}
+
+// A real proposal service, in front of a node that fails every proposal with `error`. The service's leader_endpoint
+// appends to the listener's name, so a hint shows how often it was translated.
+class FailingMember final : public QuorumNode {
+ public:
+  explicit FailingMember(absl::Status error, Leadership leadership = {})
+      : error_(std::move(error)), leadership_(std::move(leadership)) {
+    listener_ = GrpcListener::Create({.bind = {"", "127.0.0.1", 0}}).value();
+    ProposalServiceOptions options;
+    options.node = this;
+    options.listener = listener_.get();
+    options.leader_endpoint = [](const LeaderHint& leader) {
+      return Endpoint{absl::StrCat(leader.endpoint.listener, "+CLIENTS"), leader.endpoint.host, leader.endpoint.port};
+    };
+    service_ = ProposalService::Create(std::move(options)).value();
+    REQUIRE(listener_->Start().ok());
+  }
+  ~FailingMember() override {
+    listener_->Stop(absl::ZeroDuration());
+    service_->Stop(absl::ZeroDuration());
+  }
+
+  [[nodiscard]] Endpoint endpoint() const { return {"", "127.0.0.1", listener_->port()}; }
+
+  void Propose(Proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override {
+    std::move(done)(error_);
+  }
+  uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override {
+    watcher(leadership_);
+    return 1;
+  }
+  void Unwatch(uint64_t) override {}
+  [[nodiscard]] QuorumDescription Describe() const override { return QuorumDescription(); }
+  absl::Status Start() override { return absl::OkStatus(); }
+  void ReadBarrier(absl::Duration, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&>) override {}
+  void ReadStale(absl::AnyInvocable<void(LogPosition) &&>) override {}
+  void AddVoter(Voter, VoterChangeOptions, absl::AnyInvocable<void(absl::Status) &&>) override {}
+  void RemoveVoter(ReplicaKey, VoterChangeOptions, absl::AnyInvocable<void(absl::Status) &&>) override {}
+  void TransferLeadership(std::optional<NodeId>, absl::Duration, absl::AnyInvocable<void(absl::Status) &&>) override {}
+  void SuspectLeader(NodeId) override {}
+  void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&>) override {}
+  absl::Status Shutdown(absl::Duration) override { return absl::OkStatus(); }
+  void ShutdownAsync(absl::Duration, absl::AnyInvocable<void(absl::Status) &&>) override {}
+
+ private:
+  const absl::Status error_;
+  const Leadership leadership_;
+  std::unique_ptr<GrpcListener> listener_;
+  std::unique_ptr<ProposalService> service_;
+};
+
+// Makes one unary call. A ProposalClient would retry, and follow the hint.
+absl::Status ProposeOnceAt(const Endpoint& server) {
+  Answers<std::string> answers;
+  const std::unique_ptr<RpcClient> rpc = NewGrpcRpcClient(GrpcRpcClientOptions());
+  const std::vector<absl::string_view> records(1, "x");
+  rpc->Call(server, service::MethodOf("", "Propose"),
+            service::EncodePropose(service::WireProposal(), records, /*no_forwarding=*/false), absl::Seconds(30),
+            answers.Next());
+  const auto all = answers.Wait();
+  REQUIRE(all.size() == 1);
+  return all[0].status();
+}
+
+TEST_CASE("Every leader hint passes through leader_endpoint exactly once") {
+  for (const Reason reason : {Reason::kNotLeader, Reason::kLeadershipLost}) {
+    StatusDetail detail;
+    detail.reason = reason;
+    detail.leader = LeaderHint{NodeId(2), Epoch(4), {"PEERS", "node-2", 9093}};
+    FailingMember deposed(MakeError(detail, "node 2 leads now"));
+    FailingMember follower(absl::InternalError("not forwarded"), Leadership{Epoch(3), NodeId(1), deposed.endpoint()});
+    for (const bool forwarded : {false, true}) {
+      const absl::Status error = ProposeOnceAt(forwarded ? follower.endpoint() : deposed.endpoint());
+      INFO("forwarded: " << forwarded << ", " << error.ToString());
+      CHECK(ReasonOf(error) == reason);
+      const std::optional<LeaderHint> hint = LeaderHintFrom(error);
+      REQUIRE(hint.has_value());
+      CHECK(hint->endpoint.listener == "PEERS+CLIENTS");
+    }
+  }
+}
+
+TEST_CASE("A retry that falls due during Close isn't sent") {
+  const auto listener = GrpcListener::Create({.bind = {"", "127.0.0.1", 0}}).value();
+  listener->Handle(service::MethodOf("", "Propose"), [](RpcRequest, RpcReply reply) {
+    std::move(reply)(MakeError(Reason::kOverloaded, Outcome::kNotApplied, "the queue is full"));
+  });
+  REQUIRE(listener->Start().ok());
+  testing::ManualClock clock;
+  testing::ManualExecutor executor(&clock);
+  testing::ManualExecutorFactory executors(&executor);
+  Answers<Proposed> answers;
+  ProposalClientOptions options;
+  options.servers.push_back(Endpoint{"", "127.0.0.1", listener->port()});
+  options.mode = ProposalMode::kUnary;
+  options.clock = &clock;
+  options.executors = &executors;
+  const auto client = ProposalClient::Create(std::move(options)).value();
+  ProposeOptions patient;
+  patient.timeout = absl::Seconds(60);
+  // Close answers the calls in order. The second call's backoff ends while the first call's callback runs.
+  client->Propose("first", patient,
+                  [&executor](const absl::StatusOr<Proposed>&) { executor.RunFor(absl::Seconds(1)); });
+  client->Propose("second", patient, answers.Next());
+  // The timers are the client's sweep and the two retries.
+  REQUIRE(testing::WaitUntil([&] { return executor.pending() == 3; }, absl::Seconds(60)));
+  client->Close();
+  const auto all = answers.Wait();
+  REQUIRE(all.size() == 1);
+  CHECK(ReasonOf(all[0].status()) == Reason::kShuttingDown);
+  CHECK(OutcomeOf(all[0].status()) == Outcome::kNotApplied);
+  CHECK(client->counters().sent == 2);
+  listener->Stop(absl::ZeroDuration());
 }
 
 TEST_CASE("Nobody is there: calls wait for a server until their deadline, and one that comes up late is found") {
