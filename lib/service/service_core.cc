@@ -95,11 +95,11 @@ ServiceCore::Call ServiceCore::Take(uint64_t id) {
   return call;
 }
 
-void ServiceCore::Finish(uint64_t id, absl::StatusOr<Proposed> result) {
+void ServiceCore::Finish(uint64_t id, absl::StatusOr<Proposed> result, bool forwarded) {
   Call call = Take(id);
   if (!call.proposed) return;
   tally.answered.fetch_add(call.proposals, std::memory_order_relaxed);
-  if (!result.ok()) result = Translate(result.status());
+  if (!result.ok() && !forwarded) result = Translate(result.status());
   std::move(call.proposed)(std::move(result));
 }
 
@@ -125,8 +125,7 @@ Endpoint ServiceCore::ServiceOf(const LeaderHint& leader) const {
 absl::Status ServiceCore::Translate(const absl::Status& status) const {
   if (!options_.leader_endpoint) return status;
   std::optional<StatusDetail> detail = DetailOf(status);
-  // Who passed it on to us, or answered in the leader's place, translated it already.
-  if (!detail.has_value() || !detail->leader.has_value() || detail->reason != Reason::kNotLeader) return status;
+  if (!detail.has_value() || !detail->leader.has_value()) return status;
   detail->leader->endpoint = options_.leader_endpoint(*detail->leader);
   return MakeError(*detail, status.message());
 }
@@ -215,7 +214,7 @@ void ServiceCore::Forward(uint64_t id, Submission submission, absl::string_view 
   Watch(id, submission.timeout);
   tally.forwarded.fetch_add(submission.proposals, std::memory_order_relaxed);
   ProposedDone done = [self = shared_from_this(), id](absl::StatusOr<Proposed> result) {
-    self->Finish(id, std::move(result));
+    self->Finish(id, std::move(result), /*forwarded=*/true);
   };
   // On a plain connection this member is anonymous itself, and the leader may be of an earlier release.
   if (!options_.tls.has_value()) proposer = {};

@@ -82,7 +82,8 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   absl::StatusOr<uint64_t> Admit(Call* call, std::optional<Leadership>* leadership);
   // Takes it out again; empty if somebody else did.
   Call Take(uint64_t id);
-  void Finish(uint64_t id, absl::StatusOr<Proposed> result);
+  // The result of a forwarded proposal isn't translated: its leader hint names the leader's service already.
+  void Finish(uint64_t id, absl::StatusOr<Proposed> result, bool forwarded = false);
   void FinishRead(uint64_t id, absl::StatusOr<ReadAnswer> result);
   void Abandon(uint64_t id);
   void AnswerQuery(uint64_t id, std::string query, absl::StatusOr<Offset> barrier);
