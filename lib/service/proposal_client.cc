@@ -300,7 +300,9 @@ void ProposalClientImpl::Attempt(const CallPtr& call) {
   bool open = false;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    open = call->under_way = !call->done;
+    // Close has fixed the outcome of every open call, and may be about to report this one as not applied.
+    open = !closed_ && !call->done;
+    if (open) call->under_way = true;
     generation = generation_;
     if (rpc_ != nullptr) target = target_;
   }
