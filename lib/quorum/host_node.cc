@@ -415,11 +415,13 @@ void HostNode::LoadNow(SnapshotToLoad& snapshot) {
 void HostNode::ReportLeadership() {
   if (abandoned_) return;
   const Leadership newest = watchers_.Get();
-  if (newest == reported_) return;  // several changes were posted, and the newest was told with the first
-  reported_ = newest;
-  CallHost("the state machine's OnLeadership", [&] {
-    if (!abandoned_) state_machine_->OnLeadership(newest);
-  });
+  if (newest != reported_) {
+    reported_ = newest;
+    CallHost("the state machine's OnLeadership", [&] {
+      if (!abandoned_) state_machine_->OnLeadership(newest);
+    });
+  }
+  // A watcher may have seen a value that the state machine missed, so it can be behind even if nothing was reported.
   watchers_.Deliver();
 }
 
