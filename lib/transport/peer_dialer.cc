@@ -56,8 +56,9 @@ absl::Status PeerDialer::Start() {
   const Instant now = net::MonotonicNow();
   for (auto& [id, link] : links_) link.next_attempt = now;
   absl::StatusOr<std::thread> thread = TryStartThread("quorate-dial", [this] { DialLoop(); });
-  if (thread.ok()) thread_ = *std::move(thread);
-  return thread.status();
+  if (!thread.ok()) return thread.status();
+  thread_ = *std::move(thread);
+  return absl::OkStatus();
 }
 
 void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
