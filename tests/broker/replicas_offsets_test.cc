@@ -67,7 +67,7 @@ void CommitBelow(OneBroker& broker, int64_t offset) {
   wire::FetchRequest request = OneBroker::From("orders", offset);
   request.replica_id = 2;
   request.max_wait_ms = 0;
-  REQUIRE(broker.FetchNow(std::move(request)).responses.at(0).partitions.at(0).error_code == 0);
+  REQUIRE(broker.FetchNow(request).responses.at(0).partitions.at(0).error_code == 0);
 }
 
 TEST_CASE("a new leader refuses the timestamp lookups that depend on records above its high watermark", "[replicas]") {
