@@ -1,4 +1,4 @@
-// File: broker/replication/pinned_frames.h
+// File: broker/pinned_frames.h
 //
 // Limits the memory that stored batches pin. A batch normally stays in the frame that brought it: a Produce request or
 // a Fetch response. The journal's cache counts only the batch's size, but the batch keeps its whole frame in memory. So
@@ -9,8 +9,8 @@
 // While the debt is too high, the caller copies batches out of their frames.
 //
 // Thread-safe. Takes no lock, and writes nothing while there is no debt.
-#ifndef QUORATE_BROKER_REPLICATION_PINNED_FRAMES_H_
-#define QUORATE_BROKER_REPLICATION_PINNED_FRAMES_H_
+#ifndef QUORATE_BROKER_PINNED_FRAMES_H_
+#define QUORATE_BROKER_PINNED_FRAMES_H_
 
 #include <algorithm>
 #include <atomic>
@@ -41,4 +41,4 @@ class PinnedFrames {
 
 }  // namespace quorate::broker
 
-#endif  // QUORATE_BROKER_REPLICATION_PINNED_FRAMES_H_
+#endif  // QUORATE_BROKER_PINNED_FRAMES_H_
