@@ -424,6 +424,23 @@ TEST_CASE("A partition is compacted even while it receives appends all the time"
   CHECK(largest < 1'000'000);            // 3 MB were written
 }
 
+TEST_CASE("Frequent compaction requests don't postpone the compaction of a busy partition", "[journal]") {
+  Compacted log;
+  log.limits.min_dirty_ratio = 0.5;
+  const int appends_per_request = GENERATE(1, 3, 7);
+  uint64_t largest = 0;
+  for (int i = 0; i < 1500; ++i) {
+    log.Append({}, {{kNow, absl::StrCat("key ", i % 3), std::string(1900, 'x')}});
+    log.machine.RunFor(absl::Milliseconds(100));
+    largest = std::max(largest, log.machine.journal->Partitions().at(0).bytes);
+    if (i % appends_per_request != 0) continue;
+    log.limits.last_stable = Offset(log.end);
+    log.machine.journal->Compact(Key(0), log.limits, [](const absl::Status& status) { CHECK(status.ok()); });
+  }
+  log.machine.RunFor(absl::Seconds(20));  // lets the last compaction finish
+  CHECK(largest < 1'000'000);             // 3 MB were written
+}
+
 TEST_CASE("Compaction waits until the disk has space for the new segments beside the old ones", "[journal]") {
   Compacted log;
   for (int i = 0; i < 10; ++i) log.Append({}, {{kNow, "a", std::string(2000, 'x')}});

@@ -70,15 +70,16 @@ void Compactor::Step() {
 }
 
 // Returns the range of the partition that can be compacted, or nullopt if compacting it isn't worthwhile.
-std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, const CompactionLimits& limits,
+std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, const Request& request,
                                                        bool is_disk_full) const {
+  const CompactionLimits& limits = request.limits;
   const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
   const uint64_t catalogs = hooks_.catalogs_written();
   return catalog_->With([&](const Catalog& catalog) -> std::optional<Candidate> {
     const PartitionLog* log = catalog.Find(key);
     // No compaction is running at this point, so a nonzero `pass` means that a repair of damaged records is running.
     if (log == nullptr || log->pass != 0) return std::nullopt;
-    const Offset end = std::min(log->high_watermark, limits.last_stable);
+    const Offset end = std::min({log->high_watermark, limits.last_stable, request.end});
     Candidate found;
     found.known = true;
     uint64_t bytes = 0;
@@ -147,13 +148,17 @@ void Compactor::Begin() {
   std::optional<Candidate> best;
   bool waits = false;
   std::vector<PartitionKey> clean;
-  for (const auto& [key, request] : requests_) {
-    if (is_disk_full) CloseLastSegment(key);
-    std::optional<Candidate> candidate = Examine(key, request.limits, is_disk_full);
+  for (auto& [key, request] : requests_) {
+    if (is_disk_full) {
+      CloseLastSegment(key);
+      request.end = Offset(INT64_MAX);  // no append can extend the wait now
+    }
+    std::optional<Candidate> candidate = Examine(key, request, is_disk_full);
     if (!candidate.has_value()) {
       clean.push_back(key);
     } else if (!candidate->known) {
       waits = true;
+      request.end = candidate->job.end;
     } else if (!best.has_value() || candidate->dirty > best->dirty) {
       best = std::move(candidate);
       key_ = key;

@@ -64,6 +64,9 @@ class Compactor {
   struct Request {
     CompactionLimits limits;
     std::vector<Journal::Done> done;
+    // The pass ends here at the latest. This limit is set when the request begins to wait for catalog files. Without
+    // it, newly closed segments would extend the wait for as long as appends continue.
+    Offset end = Offset(INT64_MAX);
   };
   struct Candidate {
     CompactionPass::Job job;
@@ -87,7 +90,7 @@ class Compactor {
   void Begin();
   [[nodiscard]] bool Claim(const Candidate& candidate);
   void CloseLastSegment(const PartitionKey& key);
-  [[nodiscard]] std::optional<Candidate> Examine(const PartitionKey& key, const CompactionLimits& limits,
+  [[nodiscard]] std::optional<Candidate> Examine(const PartitionKey& key, const Request& request,
                                                  bool is_disk_full) const;
   void WriteChange();
   void OnWritten(const absl::Status& status);
