@@ -13,8 +13,8 @@ namespace {
 constexpr absl::Duration kBackoff = absl::Seconds(1);  // delays one partition after its fetch fails (K-R36)
 
 // Returns whether compaction explains why the leader lacks this log's last epochs, although they hold committed
-// records. A replica learns the epochs from the batches that it copies. So a leader that has copied a compacted log
-// doesn't know an epoch whose batches were all removed. `response` must have a diverging epoch.
+// records. A replica learns the epochs from the batches that it copies, and the compaction of release 0.2 can remove
+// all batches of an epoch. `response` must have a diverging epoch.
 bool IsExplainedByCompaction(const ReplicaOptions& options, const PartitionInfo& assignment, const LogState& log,
                              const Fetched& response) {
   if (!options.compacted || MayHaveLostRecords(options, assignment, log.epochs().last_epoch())) return false;

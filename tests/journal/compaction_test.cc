@@ -66,7 +66,7 @@ class Compacted {
 
   void Append(wire::BatchBuilder::Options options, const std::vector<Record>& records) {
     options.base_offset = end;
-    options.leader_epoch = 1;
+    options.leader_epoch = leader_epoch;
     wire::BatchBuilder builder(options);
     for (const Record& record : records) {
       builder.Add({.timestamp = record.timestamp, .key = record.key, .value = record.value});
@@ -97,6 +97,7 @@ class Compacted {
   Machine machine;
   CompactionLimits limits;
   int64_t end = 0;
+  int32_t leader_epoch = 1;
 };
 
 TEST_CASE("The background scrubber reports no damage when compaction replaces segments during the check", "[journal]") {
@@ -375,6 +376,41 @@ TEST_CASE("Compaction keeps the last batch of an active producer as an empty bat
   log.Roll();
   log.Compact();
   CHECK(wire::ReadBatchHeader(log.Bytes().data()).producer_id == -1);
+}
+
+TEST_CASE("A compacted log still shows where each leader epoch begins", "[journal]") {
+  Compacted log;
+  log.limits.delete_retention = absl::Minutes(1);
+  log.limits.producer_expiration = absl::Minutes(1);
+  const auto append_marker = [&](int64_t producer) {
+    std::string marker = wire::EndTransactionMarker(false, producer, 0, 0, kNow);
+    wire::SetLeaderEpoch(log.leader_epoch, marker.data());
+    log.Append(std::move(marker));
+  };
+  for (int i = 0; i < 3; ++i) log.Append({}, {{kNow, "a", "replaced"}});
+  log.leader_epoch = 2;
+  log.Append({.producer_id = 1, .producer_epoch = 0, .transactional = true}, {{kNow, "a", "aborted"}});
+  log.leader_epoch = 4;
+  append_marker(1);
+  log.leader_epoch = 5;
+  log.Append({.compression = wire::Compression::kLz4}, {{kNow, "b", std::nullopt}});
+  log.Append({}, {{kNow, "a", "newest"}});
+  for (int pass = 0; pass < 3; ++pass) {
+    log.machine.RunFor(absl::Minutes(2));
+    log.Roll();
+    log.Compact();
+  }
+  std::map<int32_t, int64_t> starts;
+  const std::string bytes = log.Bytes();
+  for (absl::string_view rest = bytes; const auto batch = wire::TakeBatch(&rest);) {
+    const wire::BatchHeader& header = batch->header;
+    const bool is_first = starts.emplace(header.partition_leader_epoch, header.base_offset).second;
+    CHECK((header.records_count == 0) == is_first);
+    CHECK(header.producer_id == -1);
+    CHECK_FALSE((header.is_transactional() || header.is_control()));
+  }
+  CHECK(starts == std::map<int32_t, int64_t>{{1, 0}, {2, 3}, {4, 4}, {5, 5}});
+  CHECK(log.Records().begin()->second.value == "newest");
 }
 
 TEST_CASE("Compaction skips records from the last stable offset on, and records that are too young", "[journal]") {

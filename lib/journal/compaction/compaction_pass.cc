@@ -275,9 +275,23 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   return fate;
 }
 
+// Returns whether this is its leader epoch's first batch in the log. Call it for each batch, in order. Epoch 0 doesn't
+// count, because no replica can hold records of an earlier epoch.
+bool CompactionPass::BeginsEpoch(const wire::BatchHeader& header) {
+  if (Offset(header.next_offset()) <= job_.log_start || header.partition_leader_epoch <= newest_epoch_) return false;
+  newest_epoch_ = header.partition_leader_epoch;
+  return true;
+}
+
 absl::Status CompactionPass::Copy(const wire::Batch& batch) {
   std::string changed;
-  const BatchFate fate = FateOf(batch, &changed);
+  BatchFate fate = FateOf(batch, &changed);
+  // A new replica learns where each epoch begins from the batches that it copies. As the leader, it needs these offsets
+  // to tell a returning replica where to truncate. So an epoch's first batch stays, even if it loses all its records.
+  if (BeginsEpoch(batch.header) && fate == BatchFate::kGone) {
+    changed = EpochPlaceholder(batch);
+    fate = changed == batch.bytes ? BatchFate::kAsItIs : BatchFate::kChanged;
+  }
   if (fate != BatchFate::kAsItIs) differs_ = true;
   if (fate != BatchFate::kGone && !is_out_of_space_) is_out_of_space_ = !job_.borrow_space(batch.bytes.size());
   if (is_out_of_space_ && differs_) return NoSpaceError();
@@ -457,6 +471,16 @@ std::string EmptyBatch(const wire::Batch& batch) {
   header.base_timestamp = -1;
   header.records_count = 0;
   return Assemble(header, {});
+}
+
+std::string EpochPlaceholder(const wire::Batch& batch) {
+  wire::Batch anonymous = batch;
+  wire::BatchHeader& header = anonymous.header;
+  header.attributes = static_cast<int16_t>(header.attributes & ~(wire::kTransactionalBit | wire::kControlBit));
+  header.producer_id = -1;
+  header.producer_epoch = -1;
+  header.base_sequence = -1;
+  return EmptyBatch(anonymous);
 }
 
 }  // namespace quorate::journal

@@ -65,6 +65,8 @@ BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::stri
 BatchFate CleanMarker(const wire::Batch& marker, bool keep, const CleaningTimes& times, std::string* out);
 // Returns a copy of the batch without its records.
 std::string EmptyBatch(const wire::Batch& batch);
+// Returns an empty batch that has the offsets and the leader epoch of `batch`, but belongs to no producer.
+std::string EpochPlaceholder(const wire::Batch& batch);
 
 // ---- Compaction pass ------------------------------------------------------------------------------------------------
 
@@ -173,6 +175,7 @@ class CompactionPass {
   void TakeKeys(const wire::Batch& batch);
   absl::Status Copy(const wire::Batch& batch);
   [[nodiscard]] BatchFate FateOf(const wire::Batch& batch, std::string* changed);
+  [[nodiscard]] bool BeginsEpoch(const wire::BatchHeader& header);
   [[nodiscard]] Offset EndOf(size_t index) const;
   [[nodiscard]] size_t GroupEnd(size_t begin) const;  // returns the end of the next group of segments to merge
   absl::Status BeginGroup();
@@ -202,6 +205,7 @@ class CompactionPass {
   // changed or dropped.
   bool differs_ = false;
   absl::flat_hash_set<int64_t> open_data_;  // producers with retained records in their current transaction
+  int32_t newest_epoch_ = 0;                // the highest leader epoch that the copy phase has read
   Change change_;
 };
 
