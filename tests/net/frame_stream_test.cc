@@ -324,6 +324,17 @@ TEST_CASE("PauseUntil keeps a stream from beginning new frames", "[net]") {
   }
 }
 
+// A pause can last for days, and a paused stream with unread bytes doesn't notice that its peer has gone.
+TEST_CASE("A pause doesn't keep an idle stream open", "[net]") {
+  const auto threads = *IoThreads::Start(1);
+  FrameStreamOptions options;
+  options.idle_max = absl::Milliseconds(200);
+  End end(threads->Next(), options);
+  end.stream->PauseUntil(MonotonicNow() + absl::Hours(1));
+  REQUIRE(WaitUntil([&] { return end.recorder->is_closed(); }, absl::Seconds(20)));
+  CHECK(absl::IsDeadlineExceeded(end.recorder->reason));
+}
+
 TEST_CASE("Slow senders reserve whole frames, but leave a part of the byte budget to a fast sender", "[net]") {
   const auto threads = *IoThreads::Start(1);
   ByteBudget budget(2'000'000);
