@@ -295,6 +295,7 @@ void Partition::AppendNow(NewBatch batch, partition::Write write, Finish finish,
   if (write.refused == wire::kKafkaStorageError) replica_.HandOver(context_->clock->Now(), out);
   replica_.SetIsolated(context_->contact->isolated());
   const partition::Admission admission = replica_.Append(context_->clock->Now(), batch.info, write, out);
+  if (batch.is_stored != nullptr) *batch.is_stored = admission.append;
   // A group or transaction coordinator must get the results of its appends in order. ConfirmError is asynchronous and
   // could reorder the results, so a coordinator's appends skip it.
   if (FollowsFromProducerState(admission.error) && !write.coordinator_of_epoch.has_value()) {

@@ -47,6 +47,7 @@ struct NewBatch {
   char* bytes = nullptr;
   size_t size = 0;
   partition::BatchInfo info;
+  bool* is_stored = nullptr;  // if not null, receives whether the log takes the batch, before the append finishes
 };
 
 class Partition : public std::enable_shared_from_this<Partition> {

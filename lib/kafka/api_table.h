@@ -56,6 +56,7 @@ struct Call {
   std::shared_ptr<const void> frame;  // the memory that the request's records point into
   absl::string_view body;
   Listeners listener = kBrokerListeners;  // the kind of port that received the request
+  size_t frame_bytes = 0;                 // the size of the header and the body together
 
   [[nodiscard]] int16_t version() const { return header.api_version; }
 };

@@ -199,6 +199,7 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
     call.header = std::move(decoded->header);
     call.body = decoded->body;
     call.frame = std::move(frame.owner);
+    call.frame_bytes = frame.bytes.size();
     request->arrived = state_->options.clock->Now();
     call.context.deadline = request->arrived + state_->options.call_timeout;
     call.context.listener = where_.listener;

@@ -420,8 +420,10 @@ TEST_CASE("a broker doesn't keep many mostly refused requests in memory", "[repl
   const std::vector<std::pair<std::string, std::string>> accepted(16, {"orders", Sent{}.Build()});
   CHECK_FALSE(send(accepted).expired());  // the batches aren't copied
 
-  const std::string refuser = GENERATE("unknown", "small", "followed");
-  const std::string large = Sent{.values = {std::string(1'000'000, 'x')}}.Build();
+  // The topic "repeated" takes the large batch once, and finds that all others are duplicates.
+  broker.CreateTopic("repeated", 1);
+  const std::string refuser = GENERATE("unknown", "small", "followed", "repeated");
+  const std::string large = Sent{.values = {std::string(1'000'000, 'x')}, .producer = 7}.Build();
   std::vector<std::weak_ptr<const void>> frames(40);
   for (auto& frame : frames) frame = send({{refuser, large}, {"orders", Sent{}.Build()}});
   CHECK(std::ranges::count_if(frames, [](const auto& frame) { return !frame.expired(); }) <= 10);

@@ -5,6 +5,8 @@
 #include "broker/replicas.h"
 #include "kafka/ask.h"
 #include "kafka/handlers/backend.h"
+#include "kafka/test_client.h"
+#include "kafka/test_port.h"
 #include "support/catch.h"
 #include "wire/errors.h"
 #include "wire/messages/fetch.h"
@@ -31,6 +33,8 @@ class EchoingReplicas final : public broker::Replicas {
         result.error_code = error;
       }
     }
+    last_request = std::move(request);
+    last_frame = std::move(frame);
     std::move(answer)(std::move(response));
   }
   void Fetch(const CallContext&, int16_t, wire::FetchRequest request,
@@ -62,6 +66,8 @@ class EchoingReplicas final : public broker::Replicas {
   void Stop(absl::AnyInvocable<void()> done) override { done(); }
 
   wire::ErrorCode error = wire::kNone;
+  wire::ProduceRequest last_request;
+  std::shared_ptr<const void> last_frame;
 };
 
 wire::ProduceRequest OneRecord(int16_t acks) {
@@ -89,6 +95,32 @@ TEST_CASE("acks=0 gets no response, and an error closes the connection (K-P1)", 
   const testing::Asked closed = testing::Ask(table, OneRecord(0), 9);
   CHECK(closed.exchange->ends == 1);
   CHECK(closed.exchange->closed.has_value());
+}
+
+TEST_CASE("batches leave their frame only if the frame mostly holds other bytes", "[kafka]") {
+  EchoingReplicas replicas;
+  Backend backend;
+  backend.replicas = &replicas;
+  ApiTable table;
+  ServeRecords(backend, &table);
+  const std::string first(1000, 'a');
+  const std::string second(500, 'b');
+  wire::ProduceRequest request = OneRecord(1);
+  request.topic_data[0].partition_data = {{0, first}, {1, std::nullopt}, {2, second}};
+  const bool is_padded = GENERATE(false, true);
+  if (is_padded) request.transactional_id = std::string(30'000, 'p');
+  {
+    const testing::TestPort port(std::move(table));
+    testing::TestClient(port.port()).Ask<wire::ProduceResponse>(request, 9);
+  }
+  const auto& received = replicas.last_request.topic_data.at(0).partition_data;
+  REQUIRE(received.size() == 3);
+  REQUIRE(received[0].records == first);
+  CHECK_FALSE(received[1].records.has_value());
+  REQUIRE(received[2].records == second);
+  // In the frame, other fields lie between two batches.
+  const bool is_copied = received[0].records->end() == received[2].records->begin();
+  CHECK(is_copied == is_padded);
 }
 
 TEST_CASE("the handlers pass Fetch and the other non-Produce record requests to the replicas", "[kafka]") {

@@ -164,6 +164,7 @@ struct ProduceHandler::Part {
   PartitionTable::LookupResult found;
   uint64_t records = 0;  // the batch's record count; 0 if it is invalid
   uint64_t bytes = 0;
+  bool is_stored = false;  // false for a duplicate, although a duplicate succeeds
 
   void Finish(wire::ErrorCode error, Offset base);
 };
@@ -194,6 +195,7 @@ struct ProduceHandler::Pending {
   void Count() const {
     uint64_t records = 0;
     uint64_t bytes = 0;
+    uint64_t stored_bytes = 0;
     const Part* part = parts.data();
     for (const ProduceResponse::TopicProduceResponse& topic : response.responses) {
       for (const Slot& slot : topic.partition_responses) {
@@ -203,12 +205,13 @@ struct ProduceHandler::Pending {
         } else {
           ReportRefusal(*context, *table, topic, slot);
         }
+        if (part->is_stored) stored_bytes += part->bytes;
         ++part;
       }
     }
     context->metrics->produced_records.Add(records);
     context->metrics->produced_bytes.Add(bytes);
-    if (pinned != nullptr) pinned->Count(pins_frame ? frame_bytes : 0, bytes);
+    if (pinned != nullptr) pinned->Count(pins_frame ? frame_bytes : 0, stored_bytes);
   }
 };
 
@@ -374,6 +377,7 @@ void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>&
     if (to_store.bytes == sent.bytes.data()) pending->pins_frame = true;
     part->records = static_cast<uint64_t>(accepted.header.records_count);
     part->bytes = to_store.size;
+    to_store.is_stored = &part->is_stored;
     if (call.is_overdue && !context_->journal->HasQueueSpaceFor(part->found.partition->key())) {
       write.refused = wire::kKafkaStorageError;
     }

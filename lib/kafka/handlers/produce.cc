@@ -3,6 +3,8 @@
 #include "wire/messages/produce.h"
 
 #include <algorithm>
+#include <memory>
+#include <string>
 #include <utility>
 
 #include "broker/replicas.h"
@@ -14,6 +16,29 @@ namespace {
 
 using wire::ProduceRequest;
 using wire::ProduceResponse;
+
+constexpr size_t kUsualOverheadBytes = 256;  // of a request's header, topic names and other fields
+
+// Returns the owner of the request's batches. The broker's cache counts only a batch's size, but keeps its owner alive.
+// So the batches move to a buffer of their own if most of the frame is something else, such as unknown tagged fields.
+std::shared_ptr<const void> CopyIfPadded(const Call& call, ProduceRequest* request) {
+  size_t bytes = 0;
+  for (const auto& topic : request->topic_data) {
+    for (const auto& partition : topic.partition_data) bytes += partition.records.value_or("").size();
+  }
+  if (call.frame_bytes <= 2 * bytes + kUsualOverheadBytes) return call.frame;
+  auto buffer = std::make_shared<std::string>(bytes, '\0');
+  char* next = buffer->data();
+  for (auto& topic : request->topic_data) {
+    for (auto& partition : topic.partition_data) {
+      if (!partition.records.has_value()) continue;
+      const size_t size = partition.records->copy(next, partition.records->size());
+      partition.records = absl::string_view(next, size);
+      next += size;
+    }
+  }
+  return buffer;
+}
 
 bool HasError(const ProduceResponse& response) {
   return std::any_of(response.responses.begin(), response.responses.end(), [](const auto& topic) {
@@ -43,7 +68,8 @@ void ServeProduce(const Backend& backend, ApiTable* table) {
       {.pipelined = true},
       [replicas = backend.replicas](const Call& call, ProduceRequest request, Reply<ProduceResponse> reply) {
         const bool wants_response = request.acks != 0;
-        replicas->Produce(call.context, call.version(), std::move(request), call.frame,
+        std::shared_ptr<const void> owner = CopyIfPadded(call, &request);
+        replicas->Produce(call.context, call.version(), std::move(request), std::move(owner),
                           wants_response ? broker::ResponseCallback<ProduceResponse>(std::move(reply))
                                          : WithoutResponse(std::move(reply)));
       });
