@@ -105,6 +105,27 @@ TEST_CASE("Metadata lists a missing topic with its error (K-M2)", "[kafka]") {
   CHECK(cluster.Ask<MetadataResponse>(by_id, 10).topics[0].error_code == wire::kInvalidRequest);
 }
 
+// The Java admin client describes a topic by id with an empty name, not a null one.
+TEST_CASE("Metadata finds a topic by its id even if the request has a name too", "[kafka]") {
+  SmallCluster cluster({1});
+  const PartitionId orders = cluster.CreateOn("orders", {1});
+  const PartitionId payments = cluster.CreateOn("payments", {1});
+  MetadataRequest request = AskFor({}, true);
+  request.topics->push_back({orders.topic.value(), ""});
+  request.topics->push_back({payments.topic.value(), ""});
+  request.topics->push_back({Uuid(7, 7), "deleted"});
+  for (const int16_t version : {int16_t{12}, int16_t{13}}) {
+    const auto response = cluster.Ask<MetadataResponse>(request, version);
+    REQUIRE(response.topics.size() == 3);
+    CHECK(response.topics[0].name == "orders");
+    CHECK(response.topics[0].partitions.size() == 1);
+    CHECK(response.topics[1].name == "payments");
+    CHECK(response.topics[2].error_code == wire::kUnknownTopicId);
+    CHECK(response.topics[2].topic_id == Uuid(7, 7));
+  }
+  CHECK_FALSE(cluster.cluster.image()->FindTopic("deleted").has_value());
+}
+
 TEST_CASE("A leaderless partition has LEADER_NOT_AVAILABLE and lists its offline replicas (K-M4)", "[kafka]") {
   SmallCluster cluster({1, 2});
   cluster.CreateOn("solo", {2});

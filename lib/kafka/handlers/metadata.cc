@@ -118,6 +118,15 @@ MetadataResponse MakeResponse(const Backend& backend, const MetadataImage& image
   return response;
 }
 
+// Removes the name of each requested topic that has an id, because the id takes precedence, as in Kafka. For example,
+// the Java admin client sends an empty name instead of null with an id.
+void PreferTopicIds(int16_t version, MetadataRequest* request) {
+  if (version < kVersionWithTopicIds || !request->topics.has_value()) return;
+  for (MetadataRequest::Topic& topic : *request->topics) {
+    if (!topic.topic_id.is_zero()) topic.name.reset();
+  }
+}
+
 // Removes duplicate topics from the request, so that each topic appears only once in the response (K-B6).
 void DropRepeated(MetadataRequest* request) {
   if (!request->topics.has_value()) return;
@@ -191,6 +200,7 @@ void ServeMetadata(const Backend& backend, ApiTable* table) {
   table->Serve<MetadataRequest, MetadataResponse>(
       {}, [backend](const Call& call, MetadataRequest request, Reply<MetadataResponse> reply) {
         const MetadataImagePtr image = backend.requests->Image();
+        PreferTopicIds(call.version(), &request);
         DropRepeated(&request);
         if (backend.redirects_clients() && LeadsReplaceably(backend, *image, request))
           return std::move(reply).Close(kRedirected);
