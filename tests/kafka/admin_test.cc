@@ -7,6 +7,7 @@
 #include "support/catch.h"
 #include "wire/coordinator_key.h"
 #include "wire/errors.h"
+#include "wire/messages/configs.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/partition_admin.h"
 #include "wire/messages/quorum.h"
@@ -186,6 +187,24 @@ TEST_CASE("DescribeLogDirs reports the size of partitions on disk", "[kafka]") {
   REQUIRE(found.topics.size() == 1);
   REQUIRE(found.topics[0].partitions.size() == 1);
   CHECK(found.topics[0].partitions[0].partition_size == 30);
+}
+
+TEST_CASE("DescribeLogDirs marks the directories of a cordoned broker", "[kafka]") {
+  constexpr int8_t kBrokerType = 4;
+  constexpr int8_t kSetOperation = 0;
+  SmallCluster cluster({1, 2});
+  cluster.backend.log_dirs = [] { return std::vector<LogDir>(1); };
+  ServeDescribeLogDirs(cluster.backend, &cluster.table);
+  const auto is_cordoned_after = [&](const std::string& broker, const std::string& value) {
+    wire::IncrementalAlterConfigsRequest request;
+    request.resources = {{kBrokerType, broker, {{"cordoned.log.dirs", kSetOperation, value}}}};
+    REQUIRE(cluster.Ask<wire::IncrementalAlterConfigsResponse>(request, 1).responses.at(0).error_code == wire::kNone);
+    const auto described = cluster.Ask<wire::DescribeLogDirsResponse>(wire::DescribeLogDirsRequest{}, 5);
+    return described.results.at(0).is_cordoned;
+  };
+  CHECK_FALSE(is_cordoned_after("2", "*"));  // broker 1 answers the requests
+  CHECK(is_cordoned_after("1", "*"));
+  CHECK_FALSE(is_cordoned_after("1", ""));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "controller/configs.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
 #include "wire/messages/partition_admin.h"
@@ -28,12 +29,13 @@ Wanted WantedOf(const DescribeLogDirsRequest& request) {
   return wanted;
 }
 
-DescribeLogDirsResponse::DescribeLogDirsResult Show(const LogDir& directory, const Wanted& wanted) {
+DescribeLogDirsResponse::DescribeLogDirsResult Show(const LogDir& directory, const Wanted& wanted, bool is_cordoned) {
   DescribeLogDirsResponse::DescribeLogDirsResult shown;
   shown.error_code = ErrorCodeOf(directory.status);
   shown.log_dir = directory.path;
   shown.total_bytes = directory.total_bytes;
   shown.usable_bytes = directory.usable_bytes;
+  shown.is_cordoned = is_cordoned && directory.status.ok();
   std::map<std::string, size_t> places;  // each topic's index in the response
   for (const LogDir::Partition& partition : directory.partitions) {
     if (wanted.has_value() && !wanted->contains({partition.topic, partition.index})) continue;
@@ -50,8 +52,11 @@ void ServeDescribeLogDirs(const Backend& backend, ApiTable* table) {
   table->Serve<DescribeLogDirsRequest, DescribeLogDirsResponse>(
       {}, [backend](const Call&, const DescribeLogDirsRequest& request, Reply<DescribeLogDirsResponse> reply) {
         const Wanted wanted = WantedOf(request);
+        const bool is_cordoned = controller::IsCordoned(*backend.requests->Image(), backend.self);
         DescribeLogDirsResponse response;
-        for (const LogDir& directory : backend.log_dirs()) response.results.push_back(Show(directory, wanted));
+        for (const LogDir& directory : backend.log_dirs()) {
+          response.results.push_back(Show(directory, wanted, is_cordoned));
+        }
         std::move(reply)(std::move(response));
       });
 }
