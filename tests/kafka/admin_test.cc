@@ -90,6 +90,19 @@ TEST_CASE("UpdateFeatures refuses the whole request if one feature can't be upda
   CHECK(refused.results.empty());
 }
 
+TEST_CASE("UpdateFeatures refuses an unknown upgrade type", "[kafka]") {
+  SmallCluster cluster({1});
+  wire::UpdateFeaturesRequest request;
+  request.feature_updates = {{std::string(kMetadataVersionFeature), kMetadataVersionMax}};
+  CHECK(cluster.Ask<wire::UpdateFeaturesResponse>(request, 0).error_code == wire::kNone);  // version 0 has no type
+  for (int type = 0; type <= 4; ++type) {
+    INFO(type);
+    request.feature_updates[0].upgrade_type = static_cast<int8_t>(type);
+    const wire::ErrorCode expected = type == 0 || type == 4 ? wire::kInvalidUpdateVersion : wire::kNone;
+    CHECK(cluster.Ask<wire::UpdateFeaturesResponse>(request, 1).error_code == expected);
+  }
+}
+
 TEST_CASE("K-M7: a coordinator key hashes to the same partition as in Kafka", "[kafka]") {
   CHECK(wire::CoordinatorPartition("", 50) == 0);
   CHECK(wire::CoordinatorPartition("a", 50) == 97 % 50);

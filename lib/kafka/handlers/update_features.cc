@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
 #include "wire/errors.h"
@@ -17,6 +18,7 @@ using wire::UpdateFeaturesResponse;
 
 constexpr int16_t kVersionWithUpgradeType = 1;
 constexpr int8_t kUpgrade = 1;
+constexpr int8_t kUnsafeDowngrade = 3;  // the last upgrade type
 
 }  // namespace
 
@@ -28,6 +30,12 @@ void ServeUpdateFeatures(const Backend& backend, ApiTable* table) {
         requested.validate_only = request.validate_only;
         std::vector<std::string> names;
         for (const auto& update : request.feature_updates) {
+          if (update.upgrade_type < kUpgrade || update.upgrade_type > kUnsafeDowngrade) {
+            UpdateFeaturesResponse refused;
+            refused.error_code = wire::kInvalidUpdateVersion;
+            refused.error_message = absl::StrCat("Unknown upgrade type ", update.upgrade_type, " for ", update.feature);
+            return std::move(reply)(std::move(refused));
+          }
           const bool downgrade =
               call.version() < kVersionWithUpgradeType ? update.allow_downgrade : update.upgrade_type != kUpgrade;
           requested.features.push_back({update.feature, update.max_version_level, downgrade});
