@@ -65,10 +65,10 @@ void Forwarder::Send(ControllerCall call, ControllerReply reply) {
     std::move(pending->reply)(std::move(refusal));
     return;
   }
-  Try(pending);
+  Try(pending, /*round=*/0);
 }
 
-void Forwarder::Try(const PendingPtr& pending) {
+void Forwarder::Try(const PendingPtr& pending, uint64_t round) {
   enum class Way { kNone, kHere, kThere } way = Way::kNone;
   Endpoint there;
   uint64_t generation = 0;
@@ -76,7 +76,8 @@ void Forwarder::Try(const PendingPtr& pending) {
   absl::Status refusal;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (pending_.count(pending->id) == 0) return;
+    if (pending_.count(pending->id) == 0 || pending->round != round) return;
+    ++pending->round;
     if (pending->waiting) {
       pending->waiting = false;
       --waiting_;
@@ -146,6 +147,7 @@ void Forwarder::OnAnswer(const PendingPtr& pending, uint64_t generation, absl::S
     return;
   }
   bool try_now = false;
+  uint64_t round = 0;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (pending_.count(pending->id) == 0) return;
@@ -155,9 +157,10 @@ void Forwarder::OnAnswer(const PendingPtr& pending, uint64_t generation, absl::S
     // Whom we asked is no longer whom we would ask: go on at once.
     try_now = generation != generation_;
     if (!try_now && WaitLocked(pending, backoff)) return;
+    round = pending->round;
   }
   if (try_now) {
-    executor_->Post([self = shared_from_this(), pending] { self->Try(pending); });
+    executor_->Post([self = shared_from_this(), pending, round] { self->Try(pending, round); });
   } else {
     Finish(pending, std::move(answer));
   }
@@ -167,20 +170,14 @@ bool Forwarder::WaitLocked(const PendingPtr& pending, absl::Duration retry_in) {
   if (waiting_ >= waiting_max_) return false;
   ++waiting_;
   pending->waiting = true;
-  const uint64_t round = ++pending->wait_round;
   if (retry_in == absl::InfiniteDuration()) return true;
-  executor_->PostAt(clock_->Now() + retry_in, [self = shared_from_this(), pending, round] {
-    {
-      const std::lock_guard<std::mutex> lock(self->mutex_);
-      if (!pending->waiting || pending->wait_round != round) return;
-    }
-    self->Try(pending);
-  });
+  executor_->PostAt(clock_->Now() + retry_in,
+                    [self = shared_from_this(), pending, round = pending->round] { self->Try(pending, round); });
   return true;
 }
 
 void Forwarder::OnLeadership(const Leadership& leadership, bool active_here) {
-  std::vector<PendingPtr> ready;
+  std::vector<std::pair<PendingPtr, uint64_t>> ready;        // with their rounds
   std::vector<std::pair<PendingPtr, uint64_t>> misdirected;  // with their attempts
   uint64_t former_generation = 0;
   {
@@ -190,7 +187,7 @@ void Forwarder::OnLeadership(const Leadership& leadership, bool active_here) {
     active_here_ = active_here;
     former_generation = generation_++;
     for (const auto& [id, pending] : pending_) {
-      if (pending->waiting) ready.push_back(pending);
+      if (pending->waiting) ready.emplace_back(pending, pending->round);
       // An admin request keeps waiting, because its caller needs the outcome.
       const bool is_replaced = leadership.leader != kNoNode && leadership.leader != pending->sent_to;
       if (!pending->call.mark && pending->sent_to != kNoNode && is_replaced) {
@@ -199,8 +196,8 @@ void Forwarder::OnLeadership(const Leadership& leadership, bool active_here) {
     }
   }
   // Not here: this is the strand, and a call may be large.
-  for (PendingPtr& pending : ready) {
-    executor_->Post([self = shared_from_this(), pending = std::move(pending)] { self->Try(pending); });
+  for (auto& call : ready) {
+    executor_->Post([self = shared_from_this(), call = std::move(call)] { self->Try(call.first, call.second); });
   }
   for (auto& call : misdirected) {
     executor_->Post([self = shared_from_this(), call = std::move(call), former_generation] {

@@ -89,8 +89,8 @@ class Forwarder : public std::enable_shared_from_this<Forwarder> {
     ControllerReply reply;
     Instant deadline;
     Executor::TimerId timer = Executor::kNoTimer;
-    bool waiting = false;  // for a controller or for the next try; else on its way
-    uint64_t wait_round = 0;
+    bool waiting = false;      // for a controller or for the next try; else on its way
+    uint64_t round = 0;        // how often Try has acted on it
     uint64_t attempt = 0;      // responses to earlier ones are ignored
     NodeId sent_to = kNoNode;  // while it is in flight to another node
     int failures = 0;
@@ -102,7 +102,9 @@ class Forwarder : public std::enable_shared_from_this<Forwarder> {
   Forwarder(NodeId self, Clock* clock, Executor* executor, RpcClient* client, size_t waiting_max, LocalHandler local,
             NoLeaderText no_leader_text);
 
-  void Try(const PendingPtr& pending);
+  // `round` is Pending::round at the time when this try was planned. A timer and each change of leadership may all plan
+  // a try in the same round. Only the first of these tries acts, so that the request isn't sent twice.
+  void Try(const PendingPtr& pending, uint64_t round);
   void OnAnswer(const PendingPtr& pending, uint64_t generation, absl::StatusOr<ControllerResponse> answer);
   // False: the attempt has ended before.
   bool EndAttempt(const PendingPtr& pending, uint64_t attempt);

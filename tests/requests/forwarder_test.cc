@@ -68,13 +68,18 @@ struct Fixture {
     executor.RunUntilIdle();
   }
 
-  void Lead(int32_t leader, int32_t epoch, bool active_here = false) {
+  // Like Lead, but the executor doesn't run yet.
+  void Announce(int32_t leader, int32_t epoch, bool active_here = false) const {
     Leadership leadership;
     leadership.leader = NodeId(leader);
     leadership.epoch = Epoch(epoch);
     if (leader >= 0) leadership.endpoint = {"CONTROLLER", "node-" + std::to_string(leader), 9093};
     leadership.is_self = active_here;
     forwarder->OnLeadership(leadership, active_here);
+  }
+
+  void Lead(int32_t leader, int32_t epoch, bool active_here = false) {
+    Announce(leader, epoch, active_here);
     executor.RunUntilIdle();
   }
 
@@ -143,6 +148,20 @@ TEST_CASE("Without a leader a request waits, is sent when there is one, and else
     CHECK(OutcomeOf(f.answers[0].status()) == Outcome::kNotApplied);
     CHECK(f.answers[0].status().message() == "no leader is known: for a test; waited 5s");
   }
+}
+
+TEST_CASE("A waiting request is sent once, even if the leadership changes twice before the executor runs") {
+  Fixture f;
+  const bool is_retry = GENERATE(false, true);
+  if (is_retry) f.Lead(3, 1);
+  f.Send();
+  if (is_retry) std::move(f.Next().reply)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "connection refused"));
+  f.Announce(-1, 2);
+  f.Announce(2, 2);
+  f.executor.RunFor(absl::Seconds(1));
+  CHECK(f.sent.size() == 1);
+  std::move(f.Next().reply)(std::string("done"));
+  CHECK(f.answers == std::vector<absl::StatusOr<std::string>>{"done"});
 }
 
 TEST_CASE("Only so many requests wait") {
