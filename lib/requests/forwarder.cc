@@ -76,7 +76,8 @@ void Forwarder::Try(const PendingPtr& pending, uint64_t round) {
   absl::Status refusal;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (pending_.count(pending->id) == 0 || pending->round != round) return;
+    // Stop reports a waiting request as not applied, but removes it from `pending_` only after releasing the lock.
+    if (!stopped_.ok() || pending_.count(pending->id) == 0 || pending->round != round) return;
     ++pending->round;
     if (pending->waiting) {
       pending->waiting = false;

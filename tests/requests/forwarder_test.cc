@@ -303,6 +303,20 @@ TEST_CASE("Stop answers everybody truthfully and refuses what comes later") {
   CHECK(f.answers.size() == 3);
 }
 
+TEST_CASE("A request that Stop reports as not applied isn't sent while Stop answers the others") {
+  Fixture f;
+  ControllerCall first;
+  first.timeout = absl::Seconds(5);
+  // The executor runs in the middle of Stop, as its own thread could.
+  f.forwarder->Send(std::move(first), [&f](const absl::StatusOr<ControllerResponse>&) { f.executor.RunUntilIdle(); });
+  f.Send();
+  f.Announce(2, 1);
+  f.forwarder->Stop(Reason::kShuttingDown, "the test is over");
+  REQUIRE(f.answers.size() == 1);
+  CHECK(OutcomeOf(f.answers[0].status()) == Outcome::kNotApplied);
+  CHECK(f.sent.empty());
+}
+
 TEST_CASE("Drain waits for a call that Stop overtook on its way into the handler or the client") {
   ManualClock clock;
   ManualExecutor executor(&clock);
