@@ -124,6 +124,8 @@ absl::StatusOr<controller::DeleteTopicsRequest> DecodeDeleteTopics(absl::string_
     absl::StatusOr<Uuid> id = Uuid::Parse(topic.topic_id());
     if (!id.ok()) return id.status();
     to.id = TopicId(*id);
+    // The controller refuses a topic that has both a name and an id, so the name must reach it.
+    if (!topic.name().empty()) to.name = topic.name();
   }
   return request;
 }

@@ -340,5 +340,15 @@ TEST_CASE("Topics to create and delete, and what became of them, survive the wir
   CHECK(KafkaErrorOf(seen->topics[0].status) == 3);
 }
 
+TEST_CASE("A topic to delete that has both a name and an id keeps both when it is forwarded") {
+  bool forwarded = false;
+  controller::DeleteTopicsRequest deletion = ToRequest({"a"});
+  deletion.topics[0].id = Topic(7);
+  const auto decoded = DecodeDeleteTopics(EncodeDeleteTopics(deletion), &forwarded);
+  REQUIRE(decoded.ok());
+  CHECK(decoded->topics[0].name == "a");
+  CHECK(decoded->topics[0].id == Topic(7));
+}
+
 }  // namespace
 }  // namespace quorate::requests
