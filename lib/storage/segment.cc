@@ -138,6 +138,13 @@ namespace {
 // Small enough that a stop is noticed soon and the disk's queue stays short for the log.
 constexpr uint64_t kFillStepBytes = 512u << 10;
 
+// Removes a half-made file and returns `error`. The file may hold the disk's last free blocks, which the log needs to
+// go on in its old segment, and a snapshot needs to shorten the log.
+absl::Status AbandonSegmentFile(FileSystem* files, const std::string& temporary, absl::Status error) {
+  (void)files->Remove(temporary);  // otherwise the next start removes it
+  return error;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<File>> MakeSegmentFile(FileSystem* files, const std::string& directory,
@@ -148,19 +155,19 @@ absl::StatusOr<std::unique_ptr<File>> MakeSegmentFile(FileSystem* files, const s
   std::unique_ptr<File> file = std::move(prepared);
   const std::string head = EncodeSegmentHeader(header);
   const uint64_t used = head.size() + frames.size();
+  absl::Status made;
   if (file == nullptr) {
     temporary = absl::StrCat(path, kTemporarySuffix);
     absl::StatusOr<std::unique_ptr<File>> opened = files->Open(temporary, OpenMode::kOpenOrCreate);
     if (!opened.ok()) return opened.status();
     file = *std::move(opened);
-    if (absl::Status status = file->Truncate(0); !status.ok()) return status;
-    if (capacity > used) {
-      if (absl::Status status = file->ZeroFill(used, capacity - used); !status.ok()) return status;
-    }
+    made = file->Truncate(0);
+    if (made.ok() && capacity > used) made = file->ZeroFill(used, capacity - used);
   }
-  if (absl::Status status = file->WriteAt(0, {head, frames}); !status.ok()) return status;
-  if (absl::Status status = file->Sync(); !status.ok()) return status;
-  if (absl::Status status = files->Rename(temporary, path); !status.ok()) return status;
+  if (made.ok()) made = file->WriteAt(0, {head, frames});
+  if (made.ok()) made = file->Sync();
+  if (made.ok()) made = files->Rename(temporary, path);
+  if (!made.ok()) return AbandonSegmentFile(files, temporary, std::move(made));
   if (absl::Status status = files->SyncDirectory(directory); !status.ok()) return status;
   // Opened again, so that its errors carry its real name. When no descriptor is to be had, the old one serves: a log
   // can roll into its prepared segment in a process that has run out of them (F-P09).
@@ -203,14 +210,20 @@ void SegmentPreparer::Prepare() {
 }
 
 absl::StatusOr<std::unique_ptr<File>> SegmentPreparer::MakeFile() {
-  absl::StatusOr<std::unique_ptr<File>> file =
-      files_->Open(JoinPath(directory_, kPreparedSegmentName), OpenMode::kOpenOrCreate);
+  const std::string path = JoinPath(directory_, kPreparedSegmentName);
+  // Every commit repeats a failed attempt, and zeros that can't fit would fill the disk each time.
+  if (const uint64_t free_bytes = files_->FreeBytes(directory_).value_or(bytes_); free_bytes < bytes_) {
+    return MakeError(Reason::kStorage, Outcome::kNotApplied,
+                     absl::StrCat(path, " needs ", bytes_, " bytes, and ", free_bytes, " are free"));
+  }
+  absl::StatusOr<std::unique_ptr<File>> file = files_->Open(path, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
   for (uint64_t at = 0; at < bytes_; at += kFillStepBytes) {
     if (stopping_) return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the log is being closed");
-    if (absl::Status status = (*file)->ZeroFill(at, std::min(kFillStepBytes, bytes_ - at)); !status.ok()) return status;
-    if (absl::Status status = (*file)->Sync(); !status.ok()) return status;
+    absl::Status status = (*file)->ZeroFill(at, std::min(kFillStepBytes, bytes_ - at));
+    if (status.ok()) status = (*file)->Sync();
+    if (!status.ok()) return AbandonSegmentFile(files_, path, std::move(status));
   }
   return file;
 }

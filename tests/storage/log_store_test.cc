@@ -160,6 +160,36 @@ TEST_CASE("a log that gets no file for a new segment goes on in the old one (F-P
   }
 }
 
+TEST_CASE("a segment that doesn't fit on the disk isn't prepared (F-D10)") {
+  Running machine(1u << 20);
+  const uint64_t used = machine.files.TotalBytes();
+  const uint64_t fills = machine.files.CountOf(FileCall::kZeroFill);
+  machine.files.SetQuotaBytes(used + (768u << 10));
+  REQUIRE(machine.Append(Batches(150, 5000)).ok());  // more than half
+  CHECK(machine.files.TotalBytes() == used);
+  CHECK(machine.files.CountOf(FileCall::kZeroFill) == fills);
+  machine.files.SetQuotaBytes(UINT64_MAX);
+  REQUIRE(machine.Append(Batches(1, 5000, Offset(150))).ok());
+  CHECK(machine.files.TotalBytes() == used + (1u << 20));
+}
+
+TEST_CASE("a segment that can't be finished gives its space back (F-D10)") {
+  Running machine;
+  machine.files.SetHook([](const FileCallInfo& info) {
+    const bool fails = info.call == FileCall::kSync && absl::EndsWith(info.path, kTemporarySuffix);
+    return fails ? ErrnoError("fdatasync", info.path, ENOSPC) : absl::OkStatus();
+  });
+  const std::vector<Batch> batches = Batches(6, 5000);
+  for (const Batch& batch : batches) REQUIRE(machine.Append({batch}).ok());
+  CHECK(absl::StrContains(machine.sink->text(), "event=roll_postponed"));
+  const std::vector<std::string> names = *machine.files.List(kPath);
+  for (const std::string& name : names) CHECK_FALSE(absl::EndsWith(name, kTemporarySuffix));
+  machine.files.SetHook(nullptr);
+  machine.Stop();
+  REQUIRE(machine.Start().ok());
+  CHECK(SameBytes(machine.recovered, batches));
+}
+
 TEST_CASE("after the first write or sync error the log is dead (F-D08, F-D09)") {
   for (FileCall failing : {FileCall::kWrite, FileCall::kSync}) {
     Running machine;
