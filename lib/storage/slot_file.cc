@@ -107,6 +107,8 @@ absl::StatusOr<SlotFile> SlotFile::Open(FileSystem* files, const std::string& pa
   // sync failed (F-D09). Writing the value once more, into the other slot, makes it durable whatever became of the
   // first.
   if (absl::Status status = out.Mirror(); !status.ok()) return status;
+  // The slot that was read may still hold an older value on the disk, and the next Write relies on that slot alone.
+  if (absl::Status status = out.WriteSlot(out.newest_); !status.ok()) return status;
   return out;
 }
 

@@ -40,7 +40,7 @@ class SlotFile {
   static absl::Status Create(FileSystem* files, const std::string& path, uint32_t magic, DirectoryId directory,
                              absl::string_view value);
 
-  // Reads both slots, takes the newer good one, and makes the other equal to it.
+  // Reads both slots, takes the newer good one, and writes its value to both.
   static absl::StatusOr<SlotFile> Open(FileSystem* files, const std::string& path, uint32_t magic,
                                        DirectoryId directory);
 

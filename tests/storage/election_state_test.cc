@@ -65,6 +65,28 @@ TEST_CASE("any damage to one slot is repaired from the other, and the vote is ke
   }
 }
 
+TEST_CASE("a vote that is loaded after its sync failed survives the loss of either slot (F-D04, F-D09)") {
+  for (uint64_t slot : {0u, 1u}) {
+    INFO("slot " << slot);
+    Machine machine;
+    machine.files.LoadDisk(DiskWithVotes(/*mirrored=*/true));
+    REQUIRE(LoadFrom(machine).ok());
+    machine.files.FailCall(2);  // the sync behind the write
+    REQUIRE_FALSE(machine.StoreElection(Vote(3)).ok());
+    machine.Stop();
+    absl::StatusOr<std::optional<ElectionState>> state = LoadFrom(machine);  // from the page cache
+    REQUIRE(state.status() == absl::OkStatus());
+    REQUIRE(*state == Vote(3));
+    machine.files.Crash();
+    machine.Stop();
+    machine.files.Restart(Survival::kNone);
+    machine.files.FlipBit(Path(), (slot * kBlockBytes + 50) * 8);
+    state = LoadFrom(machine);
+    REQUIRE(state.status() == absl::OkStatus());
+    CHECK(*state == Vote(3));
+  }
+}
+
 TEST_CASE("damage to both slots is an error and never an empty state (F-D04)") {
   const std::vector<std::function<void(Machine&)>> damages = {
       [](Machine& machine) {
