@@ -166,6 +166,15 @@ TEST_CASE("format prepares every directory of the configuration, the metadata di
   CHECK(ids.size() == 3);
 }
 
+TEST_CASE("format gives the voters to a metadata directory that log.dirs spells differently", "[cli]") {
+  TempDir dir;
+  const std::string config = Properties(dir, "broker,controller", "metadata.log.dir=" + (dir / "data/") + "\n");
+  const CommandResult result = Storage({"format", "-c", config, "-t", kCluster, "--standalone"});
+  CAPTURE(result.err);
+  CHECK(result.exit_code == 0);
+  CHECK(IdentityOf(dir / "data").initial_voters.has_value());
+}
+
 TEST_CASE("info shows what is there and fails when something is wrong", "[cli]") {
   TempDir dir;
   const std::string config = Properties(dir, "controller");

@@ -1,6 +1,7 @@
 #include "cli/storage/storage_format.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -150,6 +151,17 @@ std::string MetadataKind(const FormatArgs& args, const DirectoryPlan& plan) {
   return args.no_initial_controllers ? "dynamic metadata directory" : "metadata directory";
 }
 
+// Keeps the first plan for each directory. metadata.log.dir and log.dirs may spell one directory in two ways, and that
+// directory must get the plan with the voters. A path that can't be resolved fails when it is formatted.
+void DropAliases(FileSystem* files, std::vector<DirectoryPlan>* plans) {
+  std::set<std::string> places;
+  std::vector<DirectoryPlan> distinct;
+  for (DirectoryPlan& plan : *plans) {
+    if (places.insert(files->AbsolutePath(plan.path).value_or(plan.path)).second) distinct.push_back(std::move(plan));
+  }
+  *plans = std::move(distinct);
+}
+
 // Splits off the directories that are formatted already. With --ignore-formatted they are left alone, but only when
 // they are this node's: skipping somebody else's would only move the error to the next start.
 absl::Status SkipFormatted(const FormatArgs& args, const Context& context, std::vector<DirectoryPlan>* plans) {
@@ -251,6 +263,7 @@ int RunStorageFormat(const FormatArgs& args, const Context& context) {
   if (!options.ok()) return Fail(context, options.status());
   absl::StatusOr<std::vector<DirectoryPlan>> plans = PlanFormat(args, *options, context.random);
   if (!plans.ok()) return Fail(context, plans.status());
+  DropAliases(context.files, &*plans);
   const bool dynamic = args.standalone || args.no_initial_controllers || !args.initial_controllers.empty();
   if (absl::Status bad = CheckWantedVersions(args.versions, dynamic, context); !bad.ok()) return Fail(context, bad);
   if (absl::Status skipped = SkipFormatted(args, context, &*plans); !skipped.ok()) return Fail(context, skipped);
