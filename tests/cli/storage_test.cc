@@ -203,6 +203,17 @@ TEST_CASE("info shows what is there and fails when something is wrong", "[cli]")
   CHECK_THAT(result.out, Contains("Error loading " + (dir / "data/meta.properties")));
 }
 
+TEST_CASE("info reports damage as JSON even if the damaged bytes aren't UTF-8", "[cli]") {
+  TempDir dir;
+  const std::string config = Properties(dir, "controller");
+  REQUIRE(Storage({"format", "-c", config, "-t", kCluster, "--standalone"}).exit_code == 0);
+  dir.Write("data/meta.properties", "#crc=\xff\n");
+  const CommandResult result = Storage({"info", "-c", config, "--output", "json"});
+  CHECK(result.exit_code == 1);
+  const Json json = Json::parse(result.out);
+  CHECK(json["problems"].size() == 1);
+}
+
 TEST_CASE("A cluster's id may be any text, and is shown as it was typed", "[cli]") {
   TempDir dir;
   const std::string config = Properties(dir, "controller");

@@ -347,7 +347,7 @@ void PrintJson(std::ostream& out, const Findings& findings) {
     metadata["initialVoters"] = std::move(voters);
   }
   out << Json{{"directories", findings.directories}, {"metadata", std::move(metadata)}, {"problems", findings.problems}}
-             .dump(2)
+             .dump(2, ' ', false, Json::error_handler_t::replace)
       << '\n';
 }
 
