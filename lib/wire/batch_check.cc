@@ -107,6 +107,9 @@ BatchError CheckRecords(const BatchHeader& header, absl::string_view records, co
 }
 
 BatchError DecompressionError(const absl::Status& status) {
+  // The broker lacks memory, and the batch may be valid. Producers retry after NOT_ENOUGH_REPLICAS, and the leader
+  // keeps their later batches in order. KAFKA_STORAGE_ERROR would also make the leader hand over the partition.
+  if (absl::IsUnavailable(status)) return Error(kNotEnoughReplicas, std::string(status.message()));
   if (status.code() != absl::StatusCode::kResourceExhausted)
     return Error(kInvalidRecord, std::string(status.message()));
   return Error(kMessageTooLarge,

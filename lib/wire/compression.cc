@@ -5,10 +5,12 @@
 #include <snappy.h>
 #include <zlib.h>
 #include <zstd.h>
+#include <zstd_errors.h>
 
 #include <algorithm>
 #include <limits>
 #include <memory>
+#include <new>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -23,6 +25,9 @@ absl::Status Broken(Compression compression) {
 }
 absl::Status TooLarge(size_t max) {
   return absl::ResourceExhaustedError(absl::StrCat("the records decompress to more than ", max, " bytes"));
+}
+absl::Status NoMemoryFor(Compression compression) {
+  return absl::UnavailableError(absl::StrCat("there is no memory for ", ToString(compression), " decompression"));
 }
 
 // A first guess at the decompressed size.
@@ -62,8 +67,7 @@ constexpr int kGzipWindow = 15 + 16;  // 15 selects zlib's largest window; addin
 
 absl::StatusOr<absl::string_view> GzipDecompress(absl::string_view compressed, size_t max, std::string* buffer) {
   z_stream stream{};
-  if (inflateInit2(&stream, kGzipWindow) != Z_OK)
-    return absl::ResourceExhaustedError("there is no memory for gzip decompression");
+  if (inflateInit2(&stream, kGzipWindow) != Z_OK) return NoMemoryFor(Compression::kGzip);
   const std::unique_ptr<z_stream, decltype(&inflateEnd)> ended(&stream, &inflateEnd);
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(compressed.data()));
   stream.avail_in = static_cast<uInt>(compressed.size());
@@ -77,6 +81,8 @@ absl::StatusOr<absl::string_view> GzipDecompress(absl::string_view compressed, s
     if (result == Z_STREAM_END) {
       if (stream.avail_in == 0) return out.written();
       if (inflateReset(&stream) != Z_OK) return Broken(Compression::kGzip);  // another gzip member follows (RFC 1952)
+    } else if (result == Z_MEM_ERROR) {
+      return NoMemoryFor(Compression::kGzip);
     } else if (result != Z_OK) {
       return Broken(Compression::kGzip);  // Z_BUF_ERROR means a truncated stream, since the output always has space
     }
@@ -147,9 +153,7 @@ std::string SnappyCompress(absl::string_view bytes) {
 
 absl::StatusOr<absl::string_view> Lz4Decompress(absl::string_view compressed, size_t max, std::string* buffer) {
   LZ4F_dctx* context = nullptr;
-  if (LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION))) {
-    return absl::ResourceExhaustedError("there is no memory for lz4 decompression");
-  }
+  if (LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION))) return NoMemoryFor(Compression::kLz4);
   const std::unique_ptr<LZ4F_dctx, decltype(&LZ4F_freeDecompressionContext)> freed(context,
                                                                                    &LZ4F_freeDecompressionContext);
   // Give LZ4 the whole buffer, to avoid a copy. If the output space is smaller than a full block, LZ4 decodes into an
@@ -160,7 +164,11 @@ absl::StatusOr<absl::string_view> Lz4Decompress(absl::string_view compressed, si
     size_t written = out.room();
     size_t read = compressed.size();
     wanted = LZ4F_decompress(context, out.at(), &written, compressed.data(), &read, nullptr);
-    if (LZ4F_isError(wanted)) return Broken(Compression::kLz4);
+    if (LZ4F_isError(wanted)) {
+      // LZ4's stable API identifies an error only by its name.
+      const bool lacks_memory = absl::string_view(LZ4F_getErrorName(wanted)) == "ERROR_allocation_failed";
+      return lacks_memory ? NoMemoryFor(Compression::kLz4) : Broken(Compression::kLz4);
+    }
     compressed.remove_prefix(read);
     if (!out.Advance(written)) return TooLarge(max);
     if (compressed.empty() && wanted == 0) return out.written();
@@ -212,7 +220,7 @@ bool IsPortableSnappy(absl::string_view compressed) {
 absl::StatusOr<absl::string_view> ZstdDecompress(absl::string_view compressed, size_t max,
                                                  CompressionWorkspace* workspace) {
   ZSTD_DCtx* const stream = workspace->ZstdDecompressor(compressed);
-  if (stream == nullptr) return absl::ResourceExhaustedError("there is no memory for zstd decompression");
+  if (stream == nullptr) return NoMemoryFor(Compression::kZstd);
   ZSTD_inBuffer in{compressed.data(), compressed.size(), 0};
   // zstd doesn't check a frame's window size if the whole frame fits into the output space. So the output space must
   // not depend on the size of the reused buffer. Otherwise the same batch could be accepted or rejected, depending on
@@ -222,6 +230,7 @@ absl::StatusOr<absl::string_view> ZstdDecompress(absl::string_view compressed, s
     ZSTD_outBuffer slice{out.at(), out.room(), 0};
     const size_t read_before = in.pos;
     const size_t wanted = ZSTD_decompressStream(stream, &slice, &in);
+    if (ZSTD_getErrorCode(wanted) == ZSTD_error_memory_allocation) return NoMemoryFor(Compression::kZstd);
     if (ZSTD_isError(wanted)) return Broken(Compression::kZstd);
     if (!out.Advance(slice.pos)) return TooLarge(max);
     if (in.pos == in.size && wanted == 0) return out.written();
@@ -278,8 +287,13 @@ absl::StatusOr<std::string> Decompress(Compression compression, absl::string_vie
 }
 
 absl::StatusOr<absl::string_view> Decompressor::Run(Compression compression, absl::string_view compressed, size_t max) {
-  if (workspace_ == nullptr) workspace_ = CompressionWorkspace::Borrow();
-  return DecompressIn(workspace_.get(), compression, compressed, max);
+  // A producer's batch decides how far the buffer grows, so a failed allocation must not end the process.
+  try {
+    if (workspace_ == nullptr) workspace_ = CompressionWorkspace::Borrow();
+    return DecompressIn(workspace_.get(), compression, compressed, max);
+  } catch (const std::bad_alloc&) {
+    return NoMemoryFor(compression);
+  }
 }
 
 bool HasPortableLz4Prefix(absl::string_view compressed) {

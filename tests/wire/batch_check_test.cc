@@ -2,6 +2,11 @@
 // difference: quorate rejects some malformed batches that Kafka stores (K-L12).
 #include "wire/batch_check.h"
 
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <fstream>
 #include <functional>
 #include <memory>
 #include <string>
@@ -229,6 +234,43 @@ TEST_CASE("a batch is stored uncompressed if the topic's codec fails", "[wire][b
   CHECK(outcome.accepted.records == sent.substr(kBatchHeaderBytes));
   CHECK(outcome.accepted.header.crc == CrcOf(outcome.accepted.header, outcome.accepted.records));
 }
+
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // sanitizers need terabytes of address space
+// Returns the error code for a zstd batch that has `blocks` blocks of 128 KiB, if only 32 MiB of memory are left. Call
+// it in a child process, because it limits the memory of the whole process.
+int CodeWithLittleMemory(int window_bits, int blocks) noexcept {
+  std::string frame("\x28\xb5\x2f\xfd\x00", 5);
+  frame += static_cast<char>((window_bits - 10) << 3);
+  for (int i = 1; i <= blocks; ++i) frame.append(i < blocks ? "\x02\x00\x10x" : "\x03\x00\x10x", 4);
+  std::string bytes = MakeBatch({Simple()}, {}, {.compression = Compression::kZstd});
+  BatchHeader header = ReadBatchHeader(bytes.data());
+  header.batch_length = static_cast<int32_t>(kBatchHeaderBytes - kBatchLengthEnd + frame.size());
+  header.crc = CrcOf(header, frame);
+  bytes = bytes.substr(0, kBatchHeaderBytes) + frame;
+  WriteBatchHeader(header, bytes.data());
+
+  rlim_t pages = 0;
+  std::ifstream statm("/proc/self/statm");
+  statm >> pages;
+  const rlim_t limit = pages * static_cast<rlim_t>(::sysconf(_SC_PAGESIZE)) + (32u << 20);
+  const rlimit little{limit, limit};
+  if (::setrlimit(RLIMIT_AS, &little) != 0) return kNone;
+  AcceptedBatch accepted;
+  return CheckBatch({header, bytes}, {.decompression_ratio_max = INT32_MAX}, kNow, &accepted).code;
+}
+
+TEST_CASE("a batch gets a retriable error if there is no memory to decompress it", "[wire][batch_check]") {
+  const auto code = [](int window_bits, int blocks) {
+    const pid_t child = ::fork();
+    if (child == 0) ::_exit(CodeWithLittleMemory(window_bits, blocks));
+    int status = 0;
+    REQUIRE(::waitpid(child, &status, 0) == child);
+    return static_cast<int16_t>(WIFEXITED(status) ? WEXITSTATUS(status) : -1);
+  };
+  CHECK(code(27, 1) == kNotEnoughReplicas);     // the codec's window doesn't fit
+  CHECK(code(17, 4096) == kNotEnoughReplicas);  // the output doesn't fit
+}
+#endif
 
 }  // namespace
 }  // namespace quorate::wire
