@@ -1,5 +1,9 @@
 // Tests the command-line tools that write and read records. Each command runs in a shell, against a real node. The
 // records must read back correctly, and each failure must give a readable error message.
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <csignal>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -205,6 +209,36 @@ TEST_CASE("console-consumer takes group.id and auto.offset.reset from properties
   consumer->Signal(SIGTERM);
   CHECK(consumer->WaitForEnd(absl::Seconds(60)).value_or(ProcessEnd()).exit_code == 128 + SIGTERM);
   CHECK(describe()["offsets"][0]["currentOffset"] == 2);
+}
+
+TEST_CASE("console-producer stops in order on a signal, whether its input goes on or ends", "[cluster]") {
+  const bool input_ends = GENERATE(false, true);
+  CAPTURE(input_ends);
+  Shell shell;
+  shell.Text("topics --create --topic mail --partitions 1");
+  REQUIRE(::mkfifo(shell.path("lines").c_str(), 0600) == 0);
+  // O_RDWR neither waits for a reader nor causes SIGPIPE.
+  const int lines = ::open(shell.path("lines").c_str(), O_RDWR | O_CLOEXEC);
+  const auto write_line = [lines] { REQUIRE(::write(lines, "x\n", 2) == 2); };
+  const auto producer =
+      shell.Start("console-producer --topic mail --output json <'" + shell.path("lines") + "'", shell.path("report"));
+  write_line();
+  REQUIRE(WaitUntil([&] { return shell.Text("get-offsets --topic mail") == "mail:0:1\n"; }, absl::Seconds(60)));
+
+  write_line();
+  producer->Signal(SIGTERM);
+  if (!input_ends) {
+    int written = 0;
+    const auto has_ended = [&] {
+      write_line();
+      return !producer->running() || ++written == 4000;
+    };
+    WaitUntil(has_ended, absl::Seconds(60));
+    CHECK_FALSE(producer->running());
+  }
+  ::close(lines);
+  CHECK(producer->WaitForEnd(absl::Seconds(60)).value_or(ProcessEnd()).exit_code == 128 + SIGTERM);
+  CHECK_THAT(ReadText(shell.path("report")), Contains("\"failed\": 0"));
 }
 
 }  // namespace

@@ -27,7 +27,6 @@ using Json = nlohmann::ordered_json;
 
 constexpr absl::Duration kAutoCreationWait = absl::Seconds(3);  // how long to wait for a topic's auto-creation
 constexpr int kPollMs = 10;
-constexpr int64_t kLinesPerSignalCheck = 4096;
 constexpr size_t kReasonsMax = 5;
 
 struct ProducerArgs {
@@ -110,8 +109,15 @@ absl::Status AwaitTopic(const ProducerArgs& args, const Context& context, KafkaC
   }
 }
 
-// Hands a record to librdkafka, which sends it in the background. Waits while librdkafka's buffer is full.
-void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_kafka_t* client, Deliveries* done) {
+// Whether a signal has arrived, now or earlier. Only the first signal is consumed.
+bool WasSignalled(Signals* signals) {
+  return signals->last_signal() != 0 || signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop;
+}
+
+// Hands a record to librdkafka, which sends it in the background. Waits while librdkafka's buffer is full. A signal
+// ends the wait, and the record fails.
+void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_kafka_t* client, Signals* signals,
+          Deliveries* done) {
   rd_kafka_headers_t* headers = nullptr;
   if (!record.headers.empty()) {
     headers = rd_kafka_headers_new(record.headers.size());
@@ -132,7 +138,7 @@ void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_
                           RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_HEADERS(headers),
                           RD_KAFKA_V_OPAQUE(reinterpret_cast<void*>(static_cast<intptr_t>(line))), RD_KAFKA_V_END);
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
-    if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
+    if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL && !WasSignalled(signals)) {
       rd_kafka_poll(client, kPollMs);
       continue;
     }
@@ -156,7 +162,8 @@ absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const
   const bool prompt = context.interactive && args.format == OutputFormat::kHuman;
   int64_t number = 0;
   bool requested = false;
-  while (true) {
+  Instant next_signal_check = context.clock->Now();
+  while (signals->last_signal() == 0) {
     if (prompt && !std::exchange(requested, true)) *context.out << '>' << std::flush;
     absl::StatusOr<LineReader::Line> line = lines.Next(kSignalCheckInterval);
     if (!line.ok()) return line.status();
@@ -165,13 +172,16 @@ absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const
       requested = false;
       absl::StatusOr<InputRecord> record = reader.Read(line->text, ++number);
       if (!record.ok()) return record.status();
-      Send(*record, args.topic, number, client->handle(), done);
+      Send(*record, args.topic, number, client->handle(), signals, done);
       if (args.sync) Flush(client->handle(), signals);
     }
     rd_kafka_poll(client->handle(), 0);
-    const bool checks_signals = line->state == LineReader::State::kNothingYet || number % kLinesPerSignalCheck == 0;
-    if (checks_signals && signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop) return absl::OkStatus();
+    if (const Instant now = context.clock->Now(); now >= next_signal_check) {
+      if (WasSignalled(signals)) break;
+      next_signal_check = now + kSignalCheckInterval;
+    }
   }
+  return absl::OkStatus();
 }
 
 int Report(const ProducerArgs& args, const Context& context, const Deliveries& done, const absl::Status& read) {
@@ -219,6 +229,9 @@ int RunProducer(const ProducerArgs& args, const Context& context) {
   auto signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());
   const absl::Status read = SendAll(args, *reader, context, client->get(), signals->get(), &done);
+  // Ctrl-C also ends the program that writes to the pipe, so the input may end while the signal is still pending. That
+  // signal must not kill the process before its records are sent.
+  WasSignalled(signals->get());
   (*signals)->LetTheNextOneKill();
   Flush((*client)->handle(), signals->get());
   const int exit_code = Report(args, context, done, read);
