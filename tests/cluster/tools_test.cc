@@ -241,5 +241,16 @@ TEST_CASE("console-producer stops in order on a signal, whether its input goes o
   CHECK_THAT(ReadText(shell.path("report")), Contains("\"failed\": 0"));
 }
 
+TEST_CASE("console-producer refuses a line that is larger than its whole buffer", "[cluster]") {
+  Shell shell;
+  shell.Text("topics --create --topic mail --partitions 1");
+  const std::string fits = std::string(600, 'x') + "\n";
+  const CommandOutput sent = shell.Run("console-producer --topic mail --max-memory-bytes 1024",
+                                       fits + std::string(5000, 'x') + "\n" + fits + fits);
+  CHECK(sent.exit_code == 1);
+  CHECK_THAT(sent.text, Contains("line 2 wasn't written: it is larger than buffer.memory"));
+  CHECK(shell.Text("get-offsets --topic mail") == "mail:0:3\n");
+}
+
 }  // namespace
 }  // namespace quorate::testing

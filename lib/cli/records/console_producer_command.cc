@@ -131,6 +131,7 @@ void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_
     return bytes ? const_cast<char*>(bytes->data()) : nullptr;  // safe: librdkafka only copies the bytes
   };
   const auto size = [](const std::optional<std::string>& bytes) { return bytes ? bytes->size() : 0; };
+  bool is_buffer_empty = false;
   while (true) {
     const rd_kafka_resp_err_t error =
         rd_kafka_producev(client, RD_KAFKA_V_TOPIC(topic.c_str()), RD_KAFKA_V_KEY(data(record.key), size(record.key)),
@@ -138,12 +139,15 @@ void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_
                           RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_HEADERS(headers),
                           RD_KAFKA_V_OPAQUE(reinterpret_cast<void*>(static_cast<intptr_t>(line))), RD_KAFKA_V_END);
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
-    if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL && !WasSignalled(signals)) {
+    const bool lacks_space = error == RD_KAFKA_RESP_ERR__QUEUE_FULL;
+    if (lacks_space && !is_buffer_empty && !WasSignalled(signals)) {
       rd_kafka_poll(client, kPollMs);
+      is_buffer_empty = rd_kafka_outq_len(client) == 0;
       continue;
     }
     if (headers != nullptr) rd_kafka_headers_destroy(headers);
-    return done->Fail(line, rd_kafka_err2str(error));
+    return done->Fail(line, lacks_space && is_buffer_empty ? "it is larger than buffer.memory (--max-memory-bytes)"
+                                                           : rd_kafka_err2str(error));
   }
 }
 
