@@ -1,13 +1,18 @@
 // Tests how console-producer parses a line, and how console-consumer prints a record. Also tests how both tools reject
 // an invalid command line. The expected texts come from Kafka 4.4's own tools.
+#include <functional>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "cli/common/partition_selection.h"
 #include "cli/harness.h"
+#include "cli/real_cluster.h"
 #include "cli/records/kafka_settings.h"
 #include "cli/records/record_text.h"
+#include "quorate/producer.h"
 #include "support/catch.h"
 
 namespace quorate::cli {
@@ -240,6 +245,55 @@ TEST_CASE("A duplicate key in a JSON object is refused", "[cli]") {
   const std::string apart = R"({"partitions": [{"topic": "t", "partition": 0}, {"topic": "t", "partition": 1}]})";
   CHECK(ParsePartitionFile(apart, "f.json", false).ok());
 }
+
+#ifndef __SANITIZE_THREAD__  // ThreadSanitizer doesn't know the C11 threads that librdkafka starts
+struct SkippingClock final : Clock {
+  Instant Now() override { return SystemClock()->Now() + skipped; }
+  absl::Time WallNow() override { return SystemClock()->WallNow(); }
+  absl::Duration skipped;
+};
+
+// An output that calls `on_flush` at each flush, and is closed once that returns false.
+struct WatchedOutput final : std::stringbuf {
+  int sync() override { return on_flush() ? 0 : -1; }
+  std::function<bool()> on_flush;
+};
+
+TEST_CASE("console-consumer finds a new topic while records keep arriving", "[cli]") {
+  const RealCluster cluster({.nodes = 1});
+  cluster.Output("topics --create --topic mail-old --partitions 1");
+  const auto producer = Producer::Create(cluster->node(1), {});
+  REQUIRE(producer.ok());
+  const auto send = [&](absl::string_view topic) {
+    (*producer)->Send({.topic = topic, .value = topic}, [](const absl::StatusOr<RecordPosition>&) {});
+    CHECK((*producer)->Flush(absl::Seconds(60)).ok());
+  };
+  send("mail-old");
+
+  // Each printed record causes the next one, so the consumer is never idle.
+  SkippingClock clock;
+  WatchedOutput printed;
+  Instant deadline = Instant::Infinite();
+  printed.on_flush = [&] {
+    if (deadline.is_infinite()) {
+      cluster.Output("topics --create --topic mail-new --partitions 1");
+      send("mail-new");
+      clock.skipped = absl::Minutes(1);
+      deadline = clock.Now() + absl::Seconds(20);
+    }
+    send("mail-old");
+    return !absl::StrContains(printed.str(), "mail-new") && clock.Now() < deadline;
+  };
+  std::ostream out(&printed);
+  std::ostringstream err;
+  Context context{&out, &err, PosixFileSystem(), SystemRandom(), &clock, nullptr, nullptr};
+  RunProgram({"quorate", "console-consumer", "--bootstrap-server", cluster->bootstrap_servers(), "--include", "mail-.*",
+              "--from-beginning", "--timeout-ms", "120000"},
+             &context);
+  CAPTURE(err.str());
+  CHECK(absl::StrContains(printed.str(), "mail-new"));
+}
+#endif
 
 }  // namespace
 }  // namespace quorate::cli

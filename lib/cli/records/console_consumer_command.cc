@@ -88,6 +88,7 @@ class RecordSource {
 constexpr absl::Duration kRefreshTimeout = absl::Seconds(1);
 constexpr absl::Duration kMissingTopicInterval = absl::Milliseconds(200);  // between checks for a missing topic
 constexpr absl::Duration kNewPartitionsInterval = absl::Seconds(30);       // between checks for new partitions
+constexpr absl::Duration kFailedCheckInterval = absl::Seconds(2);          // leaves time for records if checks time out
 
 absl::StatusOr<std::unique_ptr<RecordSource>> RecordSource::Open(const Context& context, KafkaClient* client,
                                                                  RecordSelection selection) {
@@ -187,11 +188,12 @@ absl::Status RecordSource::Start(const std::string& name, int32_t partitions, bo
 
 RdOwned<rd_kafka_message_t> RecordSource::Next(absl::Duration timeout) {
   if (queue_ == nullptr) return RdOwned<rd_kafka_message_t>(rd_kafka_consumer_poll(client_->handle(), Millis(timeout)));
-  RdOwned<rd_kafka_message_t> message(rd_kafka_consume_queue(queue_.get(), Millis(timeout)));
-  if (message == nullptr && timeout > absl::ZeroDuration() && context_.clock->Now() >= next_check_) {
+  // The check doesn't wait for a pause in the records, because a busy topic has none.
+  if (const Instant now = context_.clock->Now(); now >= next_check_) {
+    next_check_ = now + kFailedCheckInterval;  // a successful check sets its own interval
     if (absl::Status started = StartNewPartitions(false); !started.ok()) Warn(context_, started.message());
   }
-  return message;
+  return RdOwned<rd_kafka_message_t>(rd_kafka_consume_queue(queue_.get(), Millis(timeout)));
 }
 
 constexpr size_t kOutputBytes = 64 << 10;  // output is written once this much is buffered
