@@ -99,5 +99,12 @@ TEST_CASE("A client's properties are read as Java reads them", "[cli]") {
   CHECK(at(5) == "last|1|f, line 11");
 }
 
+TEST_CASE("A client property's value may end with an escaped space", "[cli]") {
+  const auto value = [](const std::string& text) { return ParseClientProperties(text, "f").at(0).value; };
+  CHECK(value("key.separator=\\ \n") == " ");
+  CHECK(value("key.separator=,\\   \r\n") == ", ");
+  CHECK(value("key.separator=\\\\ \n") == "\\");
+}
+
 }  // namespace
 }  // namespace quorate::cli

@@ -89,8 +89,9 @@ std::vector<ClientProperty> ParseClientProperties(absl::string_view text, const 
     property.key = TakeUnescaped("=: \t\f", &rest);
     rest = SkipBlanks(rest);
     if (!rest.empty() && (rest.front() == '=' || rest.front() == ':')) rest = SkipBlanks(rest.substr(1));
-    // Unlike Java, strip trailing whitespace, because it is almost always a mistake. An escaped tab (\t) is kept.
-    rest = absl::StripTrailingAsciiWhitespace(rest);
+    // Unlike Java, strip trailing whitespace, because it is almost always a mistake. Escaped whitespace is kept.
+    const absl::string_view stripped = absl::StripTrailingAsciiWhitespace(rest);
+    rest = rest.substr(0, stripped.size() + (Continues(stripped) ? 1 : 0));
     property.value = TakeUnescaped("", &rest);
     property.where = absl::StrCat(file, ", line ", first);
     properties.push_back(std::move(property));
