@@ -312,7 +312,7 @@ void GroupTable::Handle(Now now, const Caller& caller, uint64_t token, Request r
   const auto* heartbeat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
   // An invalid heartbeat must neither change a group's kind nor create a group (K-G1).
   if (heartbeat != nullptr && (known == entries_.end() || known->second.group->kind() != GroupKind::kConsumer)) {
-    std::optional<wire::ConsumerGroupHeartbeatResponse> refused = RefuseHeartbeat(caller, *heartbeat);
+    std::optional<wire::ConsumerGroupHeartbeatResponse> refused = RefuseHeartbeat(options_, caller, *heartbeat);
     if (refused.has_value()) return event.Respond(token, *std::move(refused));
   }
   if (const wire::ErrorCode error = CheckName(id, request); error != wire::kNone) {

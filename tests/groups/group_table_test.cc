@@ -212,5 +212,30 @@ TEST_CASE("an unfinished classic join doesn't shorten the retention of an empty 
   CHECK(desk.Compacted().empty());
 }
 
+TEST_CASE("an oversized KIP-848 join changes neither a classic group nor the retention of its offsets", "[groups]") {
+  Desk desk({.initial_rebalance_delay = absl::ZeroDuration(), .offsets_retention = absl::Hours(1)});
+  Member classic(&desk, {.session_ms = 30 * 60'000});
+  classic.Settle();
+  REQUIRE(classic.Commit(5) == 0);
+  for (int i = 0; i < 4; ++i) {  // the commit becomes older than the retention period
+    desk.Pass(absl::Minutes(20));
+    REQUIRE(classic.Heartbeat() == 0);
+  }
+  wire::ConsumerGroupHeartbeatRequest oversized = Heartbeat("a", 0);
+  oversized.subscribed_topic_names = std::vector<std::string>(1000, std::string(200, 'x'));
+
+  SECTION("the group has a member") {
+    CHECK(desk.Ask<wire::ConsumerGroupHeartbeatResponse>(oversized).error_code == wire::kInvalidRequest);
+    CHECK(TypeOf(&desk) == "classic Stable");
+  }
+  SECTION("the group is empty") {
+    desk.Pass(absl::Minutes(30));  // the member's session expires
+    CHECK(desk.Ask<wire::ConsumerGroupHeartbeatResponse>(oversized).error_code == wire::kInvalidRequest);
+    CHECK(TypeOf(&desk) == "classic Empty");
+    desk.Pass(absl::Minutes(45));
+    CHECK(classic.Committed() == 5);
+  }
+}
+
 }  // namespace
 }  // namespace quorate::groups

@@ -311,7 +311,7 @@ void ConsumerGroup::Handle(Event* event, const Caller& caller, uint64_t token, c
   std::visit(
       Overloaded{
           [&](const wire::ConsumerGroupHeartbeatRequest& r) {
-            std::optional<wire::ConsumerGroupHeartbeatResponse> refused = RefuseHeartbeat(caller, r);
+            std::optional<wire::ConsumerGroupHeartbeatResponse> refused = RefuseHeartbeat(event->options, caller, r);
             if (refused.has_value()) return event->Respond(token, *std::move(refused));
             topics_.SetFilter(caller.topic_filter);
             if (!r.member_id.empty()) {

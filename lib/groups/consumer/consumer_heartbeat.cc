@@ -130,7 +130,7 @@ ConsumerGroupHeartbeatResponse Leave(ConsumerMembers& members, ConsumerEpochs& e
 
 }  // namespace
 
-std::optional<ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Caller& caller,
+std::optional<ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Options& options, const Caller& caller,
                                                               const ConsumerGroupHeartbeatRequest& request) {
   const auto invalid = [](std::string why) { return Refused(wire::kInvalidRequest, std::move(why)); };
   const auto empty = [](const std::optional<std::string>& text) { return text.has_value() && text->empty(); };
@@ -171,6 +171,9 @@ std::optional<ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Caller& call
                                   "` is not a valid regular expression: ", valid.message(), "."));
     }
   }
+  if (BytesOfNames(request) > options.batch_bytes_max / 8) {
+    return invalid("SubscribedTopicNames is too large to be stored.");
+  }
   return std::nullopt;
 }
 
@@ -179,9 +182,6 @@ ConsumerGroupHeartbeatResponse HandleHeartbeat(ConsumerMembers& members, Consume
   const bool joins = request.member_epoch == kEpochOfJoin;
   if (!epochs.logged() && !joins) {
     return Refused(wire::kGroupIdNotFound, absl::StrCat("Consumer group ", members.group_id(), " not found."));
-  }
-  if (BytesOfNames(request) > event->options.batch_bytes_max / 8) {
-    return Refused(wire::kInvalidRequest, "SubscribedTopicNames is too large to be stored.");
   }
   ConsumerMembers::Refusal refusal;
   const size_t members_before = members.size();

@@ -16,7 +16,7 @@
 namespace quorate::groups {
 
 // Runs the checks that don't depend on the group. Returns an error response if the request is invalid, or else nullopt.
-std::optional<wire::ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Caller& caller,
+std::optional<wire::ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Options& options, const Caller& caller,
                                                                     const wire::ConsumerGroupHeartbeatRequest& request);
 
 // Handles a heartbeat. RefuseHeartbeat must have found the request valid, and its member id must not be empty.
