@@ -343,5 +343,29 @@ TEST_CASE("a consumer group refuses members beyond its maximum size") {
   CHECK(a.Beat({.topics = {{std::string(200'000, 'x')}}}) == "error 42");
 }
 
+TEST_CASE("a target assignment with few partitions of many topics is applied only if it fits into a batch") {
+  OneGroup world;
+  world.options.batch_bytes_max = 10'000;
+  std::vector<std::string> names;
+  for (int i = 0; i < 30; ++i) {
+    names.push_back(absl::StrCat("t", i));
+    world.topics.Create(names.back(), 20);
+  }
+  std::vector<Consumer> members;
+  for (int i = 0; i < 20; ++i) {  // each member is to read one partition of each topic
+    members.emplace_back(&world, absl::StrCat("m", i));
+    members.back().Join(names, {.assignor = "range"});
+  }
+  world.Pass(absl::Seconds(1));
+  members.back().Beat();
+  CHECK(world.largest_event <= world.options.batch_bytes_max);
+  CHECK(world.State() == "Assigning 21 2");
+
+  world.options.batch_bytes_max = 20'000;
+  world.Pass(absl::Seconds(1));
+  members.back().Beat();
+  CHECK(world.State() == "Reconciling 21 21");
+}
+
 }  // namespace
 }  // namespace quorate::groups

@@ -37,6 +37,16 @@ Difference Compare(const std::vector<OwnedPartition>& assigned, const Partitions
   return out;
 }
 
+// An upper bound on the size of a target's record, without the group id and the member id. Each topic adds its id and
+// two lengths, which outweigh the partition numbers if a member reads few partitions of many topics.
+size_t BytesOfTarget(const Partitions& target) {
+  size_t topics = 0;
+  for (size_t i = 0; i < target.size(); ++i) {
+    if (i == 0 || target[i].topic != target[i - 1].topic) ++topics;
+  }
+  return 14 + topics * 18 + target.size() * (sizeof(int32_t) + 1);
+}
+
 }  // namespace
 
 MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& target, const Partitions* owned,
@@ -240,7 +250,7 @@ void ConsumerEpochs::AssignIfDue(Event* event) {
   for (const auto& [member_id, member] : members_) {
     const Partitions& target = targets[at++];
     if (target != member.target) {
-      bytes += RecordBytes(members_.group_id().size() + member_id.size(), 32 + target.size() * (sizeof(int32_t) + 1));
+      bytes += RecordBytes(members_.group_id().size() + member_id.size(), BytesOfTarget(target));
     }
   }
   // All target assignments must be appended to __consumer_offsets in one batch, so that they are committed together. If
