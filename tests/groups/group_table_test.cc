@@ -237,5 +237,13 @@ TEST_CASE("an oversized KIP-848 join changes neither a classic group nor the ret
   }
 }
 
+TEST_CASE("a heartbeat is refused if its rack id is too long to be stored", "[groups]") {
+  Desk desk;
+  wire::ConsumerGroupHeartbeatRequest request = Heartbeat("a", 0);
+  request.rack_id = std::string(Options().batch_bytes_max, 'r');
+  CHECK(desk.Ask<wire::ConsumerGroupHeartbeatResponse>(request).error_code == wire::kInvalidRequest);
+  CHECK(desk.largest_batch == 0);
+}
+
 }  // namespace
 }  // namespace quorate::groups

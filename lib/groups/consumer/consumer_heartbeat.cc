@@ -144,6 +144,9 @@ std::optional<ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Options& opt
       std::max({request.group_id.size(), request.member_id.size(), request.instance_id.value_or("").size()});
   if (longest > kRecordTextMax)
     return invalid(absl::StrCat("GroupId, MemberId and InstanceId can't be longer than ", kRecordTextMax, " bytes."));
+  if (request.rack_id.has_value() && request.rack_id->size() > kRecordTextMax) {
+    return invalid(absl::StrCat("RackId can't be longer than ", kRecordTextMax, " bytes."));
+  }
   if (request.member_epoch == kEpochOfJoin) {
     if (request.rebalance_timeout_ms == -1) return invalid("RebalanceTimeoutMs must be provided in first request.");
     if (!request.topic_partitions.has_value() || !request.topic_partitions->empty()) {
