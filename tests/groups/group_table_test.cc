@@ -245,5 +245,28 @@ TEST_CASE("a heartbeat is refused if its rack id is too long to be stored", "[gr
   CHECK(desk.largest_batch == 0);
 }
 
+TEST_CASE("a new coordinator keeps a group's offsets while it resolves the group's regex", "[groups]") {
+  Desk desk({.offsets_retention = absl::Hours(1), .batch_bytes_max = 40'000});
+  // The matching names are too long to be stored, and the regex is so large that a search takes several slices.
+  for (int i = 0; i < 200; ++i) desk.topics.Create(std::string(40, 't') + std::to_string(i), 1);
+  desk.ShowTopics();
+  REQUIRE(CommitAlone(&desk, "g", 0) == 0);
+  wire::ConsumerGroupHeartbeatRequest join = Heartbeat("a", 0);
+  join.subscribed_topic_names.reset();
+  join.subscribed_topic_regex = "t.*|x{900}";
+  const auto joined = desk.Ask<wire::ConsumerGroupHeartbeatResponse>(join);
+  REQUIRE(joined.error_code == 0);
+  int32_t epoch = joined.member_epoch;
+  for (int i = 0; i < 140; ++i) {  // the commit becomes older than the retention period
+    desk.Pass(absl::Seconds(30));
+    epoch = Beat(&desk, "a", epoch);
+  }
+  Member tool(&desk);
+  REQUIRE(tool.Committed() == 5);
+  desk.Restart();
+  desk.Pass(absl::Seconds(1));
+  CHECK(tool.Committed() == 5);
+}
+
 }  // namespace
 }  // namespace quorate::groups

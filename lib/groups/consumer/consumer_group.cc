@@ -389,13 +389,13 @@ wire::ErrorCode ConsumerGroup::CheckFetch(const wire::OffsetFetchRequest::Group&
 }
 
 wire::ErrorCode ConsumerGroup::CheckDelete(absl::string_view topic) const {
-  return topics_.IsSubscribed(topic) ? wire::kGroupSubscribedToTopic : wire::kNone;
+  return topics_.MayBeSubscribed(topic) ? wire::kGroupSubscribedToTopic : wire::kNone;
 }
 
 std::optional<int64_t> ConsumerGroup::UnusedSince(absl::string_view topic, int64_t committed_ms) const {
   // For an empty group, computed_ms is the time at which the last member left.
   if (members_.empty()) return std::max(committed_ms, epochs_.target().computed_ms);
-  if (topics_.IsSubscribed(topic)) return std::nullopt;
+  if (topics_.MayBeSubscribed(topic)) return std::nullopt;
   return committed_ms;
 }
 

@@ -136,8 +136,8 @@ bool ConsumerTopics::Wants(const MemberValue& info, absl::string_view topic) con
   return used != regexes_.end() && is_in(used->second.value.topics);
 }
 
-bool ConsumerTopics::IsSubscribed(absl::string_view topic) const {
-  if (topics_.contains(topic)) return true;
+bool ConsumerTopics::MayBeSubscribed(absl::string_view topic) const {
+  if (topics_.contains(topic) || !KnowsTopics()) return true;
   return std::any_of(regexes_.begin(), regexes_.end(), [&](const auto& entry) {
     return std::binary_search(entry.second.value.topics.begin(), entry.second.value.topics.end(), topic,
                               [](absl::string_view a, absl::string_view b) { return a < b; });

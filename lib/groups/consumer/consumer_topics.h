@@ -84,7 +84,8 @@ class ConsumerTopics {
   [[nodiscard]] bool IsSearching() const;
 
   [[nodiscard]] bool Wants(const MemberValue& info, absl::string_view topic) const;
-  [[nodiscard]] bool IsSubscribed(absl::string_view topic) const;
+  // Returns true if a member subscribes to the topic, or if a regular expression isn't resolved yet.
+  [[nodiscard]] bool MayBeSubscribed(absl::string_view topic) const;
   [[nodiscard]] bool KnowsTopics() const;  // whether every regular expression is resolved
   [[nodiscard]] std::vector<TopicInfo> SubscribedTopics(const MetadataImage& image) const;  // sorted by id
   [[nodiscard]] int64_t HashTopics(const MetadataImage& image) const;
