@@ -45,7 +45,8 @@ class OneGroup {
   Response AskAny(const Request& request, int16_t version) {
     const uint64_t token = ++last_token_;
     With([&](Event* event) {
-      group_->Handle(event, {.version = version, .client_id = "client", .host = "/127.0.0.1"}, token, request);
+      group_->Handle(event, {.version = version, .client_id = "client", .host = "/127.0.0.1", .topic_filter = filter},
+                     token, request);
     });
     REQUIRE(answers_.size() == 1);
     REQUIRE(answers_.front().token == token);
@@ -92,6 +93,7 @@ class OneGroup {
 
   Options options;
   Topics topics;
+  std::shared_ptr<const TopicFilter> filter;  // the topics that the callers' ACLs allow
   std::vector<Record> log;
   size_t largest_event = 0;  // the most record bytes that one event wrote
 

@@ -4,7 +4,9 @@
 // and its assignment epoch, such as "Assigning 3 2".
 #include "groups/consumer/consumer_group.h"
 
+#include <memory>
 #include <string>
+#include <vector>
 
 #include "groups/consumer_fixture.h"
 #include "support/catch.h"
@@ -365,6 +367,25 @@ TEST_CASE("a target assignment with few partitions of many topics is applied onl
   world.Pass(absl::Seconds(1));
   members.back().Beat();
   CHECK(world.State() == "Reconciling 21 21");
+}
+
+TEST_CASE("a regex subscription follows changes of the ACLs") {
+  OneGroup world;
+  world.topics.Create("t", 1);
+  world.topics.Create("u", 1);
+  uint64_t version = 0;
+  const auto forbid = [&](const std::string& name) {
+    world.filter = std::make_shared<const TopicFilter>(
+        TopicFilter{.allows = [name](absl::string_view topic) { return topic != name; }, .version = ++version});
+    world.Pass(absl::Seconds(1));  // topics are checked at most once a second
+  };
+  Consumer a(&world, "A");
+  forbid("u");
+  CHECK(a.Beat({.epoch = 0, .regex = "t|u", .owns = "", .rebalance_timeout_ms = 60'000}) == "2 t:0");
+  forbid("else");
+  CHECK(a.Beat() == "3 t:0 u:0");
+  forbid("t");
+  CHECK(a.Beat() == "3 u:0");
 }
 
 }  // namespace

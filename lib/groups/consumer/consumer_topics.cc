@@ -102,6 +102,16 @@ void ConsumerTopics::Start(Instant now) {
   }
 }
 
+// A null filter has no version, and doesn't count as a change. A group with both restricted and unrestricted members
+// would otherwise rebalance all the time.
+void ConsumerTopics::SetFilter(std::shared_ptr<const TopicFilter> filter) {
+  if (filter != nullptr && acls_version_ != filter->version) {
+    acls_version_ = filter->version;
+    acls_changed_ = true;
+  }
+  filter_ = std::move(filter);
+}
+
 void ConsumerTopics::Subscribe(Event* event, const MemberValue& info) {
   Count(info);
   if (info.regex.empty()) return;
@@ -200,13 +210,14 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
 // one slice. If work remains, the group's timer calls ContinueSearches later.
 bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
-  if (checked_at_ == newest || event->now.time < next_check_) return false;
+  if ((checked_at_ == newest && !acls_changed_) || event->now.time < next_check_) return false;
   next_check_ = event->now.time + kDelayPerSlice;
   checked_at_ = newest;
   for (auto& [text, regex] : regexes_) {
-    const bool is_new = regex.known && regex.value.metadata_offset == newest.end.value();
+    const bool is_new = !acls_changed_ && regex.known && regex.value.metadata_offset == newest.end.value();
     regex.is_old = regex.is_old || (regex.search == nullptr && !is_new);
   }
+  acls_changed_ = false;
   ContinueSearches(event);
   return !IsSearching() && HashTopics(*event->image) != hash;
 }

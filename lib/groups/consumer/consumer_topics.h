@@ -74,7 +74,7 @@ class ConsumerTopics {
 
   // Restricts regex matches to the topics that `filter` allows. As in Kafka, the filter reflects the ACLs of the member
   // that sent the group's latest heartbeat.
-  void SetFilter(std::shared_ptr<const TopicFilter> filter) { filter_ = std::move(filter); }
+  void SetFilter(std::shared_ptr<const TopicFilter> filter);
   void Subscribe(Event* event, const MemberValue& info);
   void Unsubscribe(Event* event, const MemberValue& info);
   // Returns true if the subscribed topics or their partition counts have changed. `hash` is an earlier result of
@@ -112,6 +112,8 @@ class ConsumerTopics {
   std::map<std::string, int32_t, std::less<>> topics_;  // topic name → how many members subscribe to it
   std::map<std::string, Regex> regexes_;
   std::shared_ptr<const TopicFilter> filter_;
+  std::optional<uint64_t> acls_version_;          // the version of the latest filter that wasn't null
+  bool acls_changed_ = false;                     // whether the ACLs have changed since the last check
   Instant next_check_;                            // the earliest time for the next check of the topics
   std::optional<MetadataProvenance> checked_at_;  // identifies the metadata version of the last check
 };
