@@ -8,6 +8,14 @@
 #include "quorate/limits.h"
 
 namespace quorate::raft {
+namespace {
+
+// Arrival frees credit, so the credit alone doesn't limit the memory of a replica whose disk hangs.
+constexpr size_t kUnstoredBytesMax = size_t{64} << 20;
+// Small pushes share an entry up to this size, which keeps the list of entries short.
+constexpr size_t kUnstoredEntryBytes = size_t{64} << 10;
+
+}  // namespace
 
 Progress::Arrival Progress::Classify(const Message& message, const FetchRequest& request) const {
   if (session_ == 0) return Arrival::kNewSession;
@@ -54,6 +62,19 @@ void Progress::Open(const Message& message, const FetchRequest& request, uint64_
   read_round_ = std::max(read_round_, request.read_round);
   told_high_watermark = request.high_watermark;
   told_read_round = request.read_round;
+  // What hasn't arrived is sent again, and counts then.
+  while (!unstored_.empty() && unstored_.back().end > fetch_offset_) {
+    unstored_bytes_ -= unstored_.back().bytes;
+    unstored_.pop_back();
+  }
+  ForgetStored();
+}
+
+void Progress::ForgetStored() {
+  while (!unstored_.empty() && unstored_.front().end <= durable_end_) {
+    unstored_bytes_ -= unstored_.front().bytes;
+    unstored_.pop_front();
+  }
 }
 
 void Progress::Refuse(const Message& message, const FetchRequest& request, uint64_t round) {
@@ -81,6 +102,7 @@ bool Progress::Acknowledge(const FetchRequest& request) {
     in_flight_bytes_ -= in_flight_.front().bytes;
     in_flight_.pop_front();
   }
+  ForgetStored();
   return news;
 }
 
@@ -89,10 +111,16 @@ void Progress::Sent(Offset end, size_t bytes) {
   send_position_ = end;
   in_flight_.push_back({end, bytes});
   in_flight_bytes_ += bytes;
+  if (unstored_.empty() || unstored_.back().bytes >= kUnstoredEntryBytes) {
+    unstored_.push_back({end, bytes});
+  } else {
+    unstored_.back() = {end, unstored_.back().bytes + bytes};
+  }
+  unstored_bytes_ += bytes;
 }
 
 size_t Progress::SendRoom() const {
-  if (!open_ || credit_bytes_ == 0) return 0;
+  if (!open_ || credit_bytes_ == 0 || unstored_bytes_ >= kUnstoredBytesMax) return 0;
   if (in_flight_bytes_ == 0) return credit_bytes_;
   return credit_bytes_ > in_flight_bytes_ ? credit_bytes_ - in_flight_bytes_ : 0;
 }

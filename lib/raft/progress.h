@@ -65,7 +65,7 @@ class Progress {
 
   // `bytes` were sent, from send_position() up to `end`.
   void Sent(Offset end, size_t bytes);
-  // How much more may be on its way. Never nothing when all was acknowledged: one batch may be larger than the credit.
+  // How much more may be on its way. Never nothing when all is durable there: one batch may be larger than the credit.
   [[nodiscard]] size_t SendRoom() const;
 
   [[nodiscard]] bool open() const { return open_; }
@@ -118,6 +118,7 @@ class Progress {
 
  private:
   void Enter(const Message& message, const FetchRequest& request, uint64_t round);
+  void ForgetStored();
 
   DirectoryId directory_;
   IncarnationId incarnation_;
@@ -138,6 +139,9 @@ class Progress {
   };
   std::deque<InFlight> in_flight_;
   size_t in_flight_bytes_ = 0;
+  // What was sent and isn't durable there yet. The replica holds it in memory, also across sessions.
+  std::deque<InFlight> unstored_;
+  size_t unstored_bytes_ = 0;
 };
 
 // All replicas that a leader knows, in key order. A voter is found under its key in the voter set.

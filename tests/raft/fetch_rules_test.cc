@@ -2,6 +2,7 @@
 // messages; replicas that forgot what they had (F-P11).
 
 #include <algorithm>
+#include <string>
 
 #include "raft/leading_core.h"
 #include "support/catch.h"
@@ -230,6 +231,31 @@ TEST_CASE("F-D16: a leader is asked by its id, whatever disk an old voter set gi
   const auto fetch = std::find_if(one.sent.rbegin(), one.sent.rend(),
                                   [](const Message& m) { return std::holds_alternative<FetchRequest>(m.body); });
   CHECK(fetch->to == ReplicaKey{NodeId(2), DirectoryId()});
+}
+
+TEST_CASE("a replica whose disk hangs isn't sent records without limit") {
+  OneCore one;
+  Lead(one);
+  one.Request(2, one.Fetch(0, 0));
+  one.Request(2, one.Fetch(3, 3));
+  const std::string record(size_t{512} << 10, 'x');
+  int64_t arrived = 3;
+  for (int i = 0; i < 160; ++i) {
+    one.sent.clear();
+    one.log.clear();
+    REQUIRE(Propose(one, record).ok());
+    if (const auto* push = one.Last<FetchResponse>(); push != nullptr && !push->batches.empty()) {
+      arrived = push->batches.back().end_offset().value();
+    }
+    one.Request(2, one.Fetch(arrived, 3));
+  }
+  CHECK(arrived == 3 + 128);  // 64 MiB
+  // A new session leaves the records in the replica's memory.
+  one.Request(2, one.Fetch(arrived, 3, 2));
+  CHECK(one.read_log.empty());
+  one.Request(2, one.Fetch(arrived, arrived, 2));
+  REQUIRE(one.read_log.size() == 1);
+  CHECK(one.read_log[0].from == Offset(arrived));
 }
 
 }  // namespace
