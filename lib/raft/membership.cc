@@ -250,6 +250,11 @@ void Membership::AppendVoters(Leader& role) {
   // In force at once (Raft section 6). The voters that count from here on may be fewer or more than a moment ago.
   role.replicas.AdoptKeys(state_.voters_in_force());
   for (const ReplicaKey& voter : state_.OtherVoters()) role.replicas.ForVoter(voter);
+  // M-09: a new voter has answered the probe and fetches. As an observer of an idle log it had nothing to acknowledge,
+  // so its last contact can be old.
+  if (const VoterChange& change = role.change->change; change.kind == VoterChange::Kind::kAdd) {
+    role.replicas.ForVoter(change.voter.key).last_contact = state_.now;
+  }
   state_.leader.MovedTo(state_.EndpointsOf(state_.config.self.id));
   state_.peers.Recheck();
   role.quorum_deadline = role.tick_at = state_.now;

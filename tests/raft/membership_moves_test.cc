@@ -127,5 +127,18 @@ TEST_CASE("the leader's new address costs it nothing: the connection that ends i
   NoViolations(c);
 }
 
+TEST_CASE("M-09: a leader keeps leading when it adds an observer that restarted beside an idle log") {
+  Grown c(Options(1, 1));
+  c.Crash(2);
+  c.Start(2);
+  c.RunFor(Seconds(3));
+  const Epoch epoch = c.core(1).epoch();
+  CHECK(c.Ask(c.AddOf(2)).ok());
+  c.RunFor(Seconds(3));
+  CHECK(c.Leader() == 1);
+  CHECK(c.core(1).epoch() == epoch);
+  NoViolations(c);
+}
+
 }  // namespace
 }  // namespace quorate::raft
