@@ -53,9 +53,9 @@ void DisksElsewhere::Appended(Instant now, Offset end) {
   if (appends_.size() < kMeasuredMax) appends_.push_back({end, now});
 }
 
-void DisksElsewhere::Stored(Instant now, Offset end) {
+void DisksElsewhere::Stored(Instant now, Offset end, Instant since) {
   while (!appends_.empty() && appends_.front().end <= end) {
-    const absl::Duration took = now - appends_.front().since;
+    const absl::Duration took = now - std::max(appends_.front().since, since);
     // One bad moment of theirs is forgotten after some hundred good ones.
     took_ = std::max(took, took_ - (took_ - took) / 64);
     appends_.pop_front();

@@ -68,8 +68,8 @@ class DisksElsewhere {
  public:
   // The leader appended up to `end`.
   void Appended(Instant now, Offset end);
-  // Another voter that may lead has all below `end` on disk.
-  void Stored(Instant now, Offset end);
+  // Another voter that may lead has all below `end` on disk. The time before `since` says nothing about that disk.
+  void Stored(Instant now, Offset end, Instant since = Instant());
   // The high watermark moves. If it passes an append that the leader still waits for, that is how long a majority of
   // the others took: the first of them may only have been lucky, with a sync that was about to begin.
   void Committed(const DiskWait& own, Instant now, Offset from, Offset to);

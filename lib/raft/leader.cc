@@ -124,6 +124,10 @@ void Leading::On(const Message& message, const FetchRequest& request) {
   if (replica->Refuses(message.from_incarnation)) return refuse(PeerError::kFencedReplica);
 
   replica->priority = request.priority;
+  // F-D12: a record that waits for a possible successor to appear doesn't wait for that successor's disk.
+  const bool may_succeed = replica->priority != kPriorityNever && state_.voters_in_force().Contains(message.from);
+  const bool was_away = state_.now - replica->last_fetch.value_or(role->since) >= state_.timing.NewcomerSilence();
+  if (!may_succeed || was_away) replica->measured_since = state_.now;
   switch (replica->Classify(message, request)) {
     case Progress::Arrival::kStale:
       return;
@@ -142,9 +146,7 @@ void Leading::On(const Message& message, const FetchRequest& request) {
     replica->owes_answer = true;  // what acknowledges nothing new asks for a sign of life
   }
   replica->Fetched(state_.now);
-  if (replica->priority != kPriorityNever && state_.voters_in_force().Contains(message.from)) {
-    role->disks_elsewhere.Stored(state_.now, replica->durable_end());
-  }
+  if (may_succeed) role->disks_elsewhere.Stored(state_.now, replica->durable_end(), replica->measured_since);
   if (replica->fetch_offset() >= state_.log.end_offset()) replica->last_caught_up = state_.now;
   role->push_needed = true;
   AdvanceHighWatermark(*role);

@@ -140,5 +140,34 @@ TEST_CASE("M-09: a leader keeps leading when it adds an observer that restarted 
   NoViolations(c);
 }
 
+TEST_CASE("F-D12: a leader that was long without a possible successor resigns soon when its disk hangs") {
+  const auto is_replaced_soon = [](Grown& c) {
+    Settle(c);
+    const int leader = c.Leader();
+    c.disks().HoldDisk(leader, true);
+    REQUIRE(c.Propose(leader, "hangs").ok());
+    CHECK(c.RunUntil([&] { return c.Leader() != leader && c.Leader() != 0; }, Seconds(2)));
+    NoViolations(c);
+  };
+  SECTION("it was the sole voter") {
+    Grown c(Options(1, 2));
+    c.RunFor(Seconds(10));
+    REQUIRE(c.Ask(c.AddOf(2)).ok());
+    REQUIRE(c.Ask(c.AddOf(3)).ok());
+    is_replaced_soon(c);
+  }
+  SECTION("the only other voter that may lead was down") {
+    ClusterOptions options = Options(3, 0);
+    options.priorities = {10, 10, kPriorityNever};
+    Grown c(options);
+    const int other = c.Other();
+    c.Crash(other);
+    REQUIRE(c.Propose(c.Leader(), "waits").ok());
+    c.RunFor(Seconds(10));
+    c.Start(other);
+    is_replaced_soon(c);
+  }
+}
+
 }  // namespace
 }  // namespace quorate::raft
