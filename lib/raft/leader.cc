@@ -147,7 +147,7 @@ void Leading::On(const Message& message, const FetchRequest& request) {
   }
   replica->Fetched(state_.now);
   if (may_succeed) role->disks_elsewhere.Stored(state_.now, replica->durable_end(), replica->measured_since);
-  if (replica->fetch_offset() >= state_.log.end_offset()) replica->last_caught_up = state_.now;
+  replica->CompareWith(state_.now, state_.log.end_offset());
   role->push_needed = true;
   AdvanceHighWatermark(*role);
 }
@@ -168,7 +168,7 @@ void Leading::OpenFetch(Leader& role, const Message& message, const FetchRequest
   replica.owes_answer = true;
   replica.begin_acknowledged = true;
   replica.Fetched(state_.now);
-  if (replica.fetch_offset() >= state_.log.end_offset()) replica.last_caught_up = state_.now;
+  replica.CompareWith(state_.now, state_.log.end_offset());
   role.push_needed = true;
   AdvanceHighWatermark(role);
 }

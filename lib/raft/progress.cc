@@ -106,6 +106,13 @@ bool Progress::Acknowledge(const FetchRequest& request) {
   return news;
 }
 
+void Progress::CompareWith(Instant now, Offset leader_end) {
+  if (durable_end_ < goal_) return;
+  last_caught_up = durable_end_ >= leader_end ? std::make_optional(now) : goal_at_;
+  goal_ = leader_end;
+  goal_at_ = now;
+}
+
 void Progress::Sent(Offset end, size_t bytes) {
   QUORATE_INVARIANT(end > send_position_, "end=", end.value(), " position=", send_position_.value());
   send_position_ = end;

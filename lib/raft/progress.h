@@ -63,6 +63,10 @@ class Progress {
   // Nothing can be sent in this session any more; the next request of it is looked at like a first one.
   void Close() { open_ = false; }
 
+  // Updates last_caught_up after a fetch. Under steady writes a replica never has the present end of the log. It then
+  // counts as caught up at the time when the log ended at an offset that it has stored since.
+  void CompareWith(Instant now, Offset leader_end);
+
   // `bytes` were sent, from send_position() up to `end`.
   void Sent(Offset end, size_t bytes);
   // How much more may be on its way. Never nothing when all is durable there: one batch may be larger than the credit.
@@ -134,6 +138,8 @@ class Progress {
   Offset fetch_offset_ = kNoOffset;
   Offset durable_end_ = kNoOffset;
   uint64_t read_round_ = 0;
+  Offset goal_;  // where the leader's log ended at goal_at_
+  std::optional<Instant> goal_at_;
   struct InFlight {
     Offset end;
     size_t bytes;

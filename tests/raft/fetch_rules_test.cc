@@ -258,5 +258,35 @@ TEST_CASE("a replica whose disk hangs isn't sent records without limit") {
   CHECK(one.read_log[0].from == Offset(arrived));
 }
 
+TEST_CASE("a replica counts as caught up while it stores what is written, and not while its disk hangs") {
+  OneCore one;
+  Lead(one);
+  one.Request(2, one.Fetch(0, 0));
+  one.Request(2, one.Fetch(3, 3));
+  const auto behind_for = [&] {
+    const std::vector<ReplicaProgress> replicas = one.core->Progress();
+    REQUIRE(replicas.at(0).key == OneCore::Key(2));
+    return one.now - replicas.at(0).last_caught_up.value_or(Instant());
+  };
+  const auto write = [&] {
+    one.Wait(absl::Milliseconds(10));
+    REQUIRE(Propose(one, "x").ok());
+    one.Sync();
+    return one.core->log_end().end.value();
+  };
+  SECTION("two records are always on their way") {
+    write();
+    for (int i = 0; i < 100; ++i) {
+      const int64_t end = write();
+      one.Request(2, one.Fetch(end - 2, end - 2));
+    }
+    CHECK(behind_for() <= absl::Milliseconds(50));
+  }
+  SECTION("the records arrive and aren't stored") {
+    for (int i = 0; i < 100; ++i) one.Request(2, one.Fetch(write(), 3));
+    CHECK(behind_for() == absl::Seconds(1));
+  }
+}
+
 }  // namespace
 }  // namespace quorate::raft
