@@ -115,6 +115,11 @@ void Following::On(const Message& message, const FetchResponse& response) {
                        "copy was put back: format the directory anew and join as a new replica"));
     case PeerError::kNotLeader:
     case PeerError::kShuttingDown:
+      // A leader that has no room for another observer refuses in this way too, but it still names itself.
+      if (response.error == PeerError::kShuttingDown && response.leader.id == message.from.id) {
+        role->session->reopen_at = state_.now + state_.timing.Resend();
+        return;
+      }
       // It says itself that it doesn't lead: waiting for its silence would be a waste.
       state_.leader.IsDeposed();
       return link_.LeaderIsGone();

@@ -288,5 +288,18 @@ TEST_CASE("a replica counts as caught up while it stores what is written, and no
   }
 }
 
+TEST_CASE("an observer for which the leader has no room asks again in the same epoch") {
+  OneCore one({.self = 4, .may_vote = false});
+  one.Follow(2, 3);
+  FetchResponse full = one.Push({}, 0);
+  full.error = PeerError::kShuttingDown;
+  one.Receive(one.From(2, full));
+  one.Wait(QuorumTimeouts().fetch / 6);
+  REQUIRE(one.core->role() == ReplicaRole::kFollower);
+  CHECK(one.Last<FetchRequest>()->session > full.session);
+  one.Receive(one.From(2, one.Push({OneCore::Data(0, 3)}, 1)));
+  CHECK(one.core->high_watermark() == Offset(1));
+}
+
 }  // namespace
 }  // namespace quorate::raft
