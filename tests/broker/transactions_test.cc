@@ -1,5 +1,7 @@
 // Tests transactions on one broker, from the coordinator to the partitions and the groups. The cluster simulator covers
 // transactions across several brokers and under faults.
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -9,6 +11,7 @@
 #include "broker/coordinator/coordinators.h"
 #include "broker/replicas_fixture.h"
 #include "support/catch.h"
+#include "support/hanging_executors.h"
 
 namespace quorate::broker {
 namespace {
@@ -308,6 +311,76 @@ TEST_CASE("A transactional producer is refused while quorate.version is too low 
   });
   one.machine.Run();
   CHECK(marked->value().markers.at(0).topics.at(0).partitions.at(0).error_code == wire::kUnsupportedVersion);
+}
+
+// A transaction coordinator on another broker, which confirms a transaction only when the test says so.
+class SlowTransactionCoordinator final : public ReplicaChannel {
+ public:
+  void Fetch(NodeId /*leader*/, std::shared_ptr<const wire::FetchRequest> /*request*/, absl::Duration /*timeout*/,
+             Done<wire::FetchResponse> done) override {
+    std::move(done)(absl::UnavailableError("unused"));
+  }
+  void ListOffsets(NodeId /*leader*/, std::shared_ptr<const wire::ListOffsetsRequest> /*request*/,
+                   absl::Duration /*timeout*/, Done<wire::ListOffsetsResponse> done) override {
+    std::move(done)(absl::UnavailableError("unused"));
+  }
+  void AddPartitionsToTxn(NodeId /*coordinator*/, std::shared_ptr<const wire::AddPartitionsToTxnRequest> /*request*/,
+                          absl::Duration /*timeout*/, Done<wire::AddPartitionsToTxnResponse> done) override {
+    waiting_ = std::move(done);
+  }
+
+  void Confirm() {
+    const bool was_asked = waiting_ != nullptr;
+    REQUIRE(was_asked);
+    auto response = std::make_shared<wire::AddPartitionsToTxnResponse>();
+    response->results_by_transaction.emplace_back().topic_results.emplace_back().results_by_partition.emplace_back();
+    std::exchange(waiting_, nullptr)(Received<wire::AddPartitionsToTxnResponse>{response, nullptr});
+  }
+
+ private:
+  Done<wire::AddPartitionsToTxnResponse> waiting_;
+};
+
+TEST_CASE("A batch that found the write queue full stays refused after its transaction is verified", "[transactions]") {
+  std::optional<testing::HangingExecutors> disk;
+  SlowTransactionCoordinator coordinator;
+  Xoshiro random{1};
+  const std::string first = Sent{.producer = 3, .sequence = 0, .transactional = true}.Build();
+  const std::string second = Sent{.producer = 3, .sequence = 1, .transactional = true}.Build();
+  OneBroker broker({}, kQuorateVersionMax, [&random] { return groups::Coordinator::Make({}, &random); });
+  broker.Stop();
+  broker.channel = &coordinator;
+  broker.machine.options.executors = &disk.emplace(&broker.machine.executor, "quorate-journal");
+  broker.machine.options.queue_bytes = 4096;
+  broker.machine.options.create = false;
+  broker.Start();
+  broker.CreateTopic(std::string(kTransactionsTopic), 1, {NodeId(2)});
+  for (const char* topic : {"out", "filler"}) {
+    broker.CreateTopic(topic);
+    REQUIRE(broker.SendNow(topic, Sent{}.Build(), 1).error_code == wire::kNone);
+  }
+  const auto send = [&](const std::string& batch) {
+    wire::ProduceRequest request;
+    request.transactional_id = "t";
+    request.acks = 1;
+    request.timeout_ms = 30'000;
+    request.topic_data.push_back({"out", Uuid(), {{0, absl::string_view(batch)}}});
+    return broker.Produce(std::move(request), kNewProduce);
+  };
+
+  const auto verified = send(first);
+  broker.machine.Run();
+  disk->hangs = true;
+  broker.Send("filler", Sent{.values = {std::string(5000, 'x')}}.Build(), 1);
+  broker.machine.Run();
+  const auto overdue = send(second);
+  broker.machine.RunFor(journal::kHungAfter + absl::Seconds(1));
+  disk->Resume();
+  broker.machine.RunFor(absl::Seconds(1));
+  coordinator.Confirm();
+  broker.machine.Run();
+  CHECK(verified->value().responses.at(0).partition_responses.at(0).error_code == wire::kNone);
+  CHECK(overdue->value().responses.at(0).partition_responses.at(0).error_code == wire::kKafkaStorageError);
 }
 
 }  // namespace

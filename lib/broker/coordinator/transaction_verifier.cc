@@ -70,7 +70,9 @@ void TransactionVerifier::Drain(const std::shared_ptr<Partition>& partition, Que
           partition->Do([=](partition::Replica& later, partition::Effects* effects) {
             queue->front().write.verification = verification;
             for (Waiting& waiting : *queue) {
-              if (waiting.claim.producer_epoch == queue->front().claim.producer_epoch) waiting.write.refused = error;
+              // A successful verification doesn't lift a refusal that has another cause, such as a full write queue.
+              const bool shares_epoch = waiting.claim.producer_epoch == queue->front().claim.producer_epoch;
+              if (shares_epoch && error != wire::kNone) waiting.write.refused = error;
             }
             self->Drain(partition, queue, later, effects);
           });
