@@ -14,6 +14,7 @@
 #include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/requests.h"
+#include "controller/unclean_recovery.h"
 
 namespace quorate::controller {
 
@@ -45,8 +46,8 @@ RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const Cont
 // too low. One call handles a bounded number of partitions, starting at the index `portion.from`. If partitions remain,
 // it sets `portion.next`.
 absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassignmentsRequest& request,
-                                                              const ControllerConfig& config, Portion& portion,
-                                                              Draft& draft);
+                                                              const ControllerConfig& config, const LogReports& reports,
+                                                              Portion& portion, Draft& draft);
 
 // ---- Security -------------------------------------------------------------------------------------------------------
 //

@@ -146,7 +146,8 @@ void Demote(const BrokerInfo& suspect, const ControllerConfig& config, Instant n
 }
 
 absl::StatusOr<BrokerGoneResponse> BrokerGone(const BrokerGoneRequest& request, const ControllerConfig& config,
-                                              Instant now, Sessions& sessions, Suspicions& suspicions, Draft& draft) {
+                                              const LogReports& reports, Instant now, Sessions& sessions,
+                                              Suspicions& suspicions, Draft& draft) {
   const MetadataImage& image = draft.image();
   if (absl::Status stale = RequireBrokerEpoch(image, request.reporter, request.reporter_epoch); !stale.ok()) {
     return stale;
@@ -172,7 +173,7 @@ absl::StatusOr<BrokerGoneResponse> BrokerGone(const BrokerGoneRequest& request, 
   suspicions.Report(*broker, request.reporter, now, refused_at);
   if (IsCertainlyDead(*broker, config, image, now, sessions, suspicions)) {
     sessions.SetReportedGone(request.broker, request.epoch, now);
-    Fence(config, {request.broker}, draft);
+    Fence(config, reports, {request.broker}, draft);
     return BrokerGoneResponse{true};
   }
   if (suspicions.IsSuspect(*broker, now)) Demote(*broker, config, now, suspicions, draft);
@@ -266,20 +267,20 @@ absl::StatusOr<Decision<BootstrapResponse>> Controller::Bootstrap(const RequestC
 absl::StatusOr<Decision<BrokerRegistrationResponse>> Controller::RegisterBroker(
     const BrokerRegistrationRequest& request, const RequestContext& ctx) {
   return Make<BrokerRegistrationResponse>(ctx, [&](Draft& draft) {
-    return controller::RegisterBroker(request, config_, ctx.now, sessions_, sweeper_, draft);
+    return controller::RegisterBroker(request, config_, reports_, ctx.now, sessions_, sweeper_, draft);
   });
 }
 
 absl::StatusOr<Decision<BrokerHeartbeatResponse>> Controller::Heartbeat(const BrokerHeartbeatRequest& request,
                                                                         const RequestContext& ctx) {
   return Make<BrokerHeartbeatResponse>(
-      ctx, [&](Draft& draft) { return controller::Heartbeat(request, config_, ctx.now, sessions_, draft); });
+      ctx, [&](Draft& draft) { return controller::Heartbeat(request, config_, reports_, ctx.now, sessions_, draft); });
 }
 
 absl::StatusOr<Decision<UnregisterBrokerResponse>> Controller::UnregisterBroker(const UnregisterBrokerRequest& request,
                                                                                 const RequestContext& ctx) {
   return Make<UnregisterBrokerResponse>(
-      ctx, [&](Draft& draft) { return controller::UnregisterBroker(request, config_, draft); });
+      ctx, [&](Draft& draft) { return controller::UnregisterBroker(request, config_, reports_, draft); });
 }
 
 absl::StatusOr<Decision<AlterPartitionResponse>> Controller::AlterPartition(const AlterPartitionRequest& request,
@@ -340,7 +341,7 @@ absl::StatusOr<Decision<ElectLeadersResponse>> Controller::ElectLeaders(const El
 absl::StatusOr<Decision<AlterReassignmentsResponse>> Controller::AlterReassignments(
     const AlterReassignmentsRequest& request, const RequestContext& ctx) {
   return Make<AlterReassignmentsResponse>(ctx, [&](Draft& draft, Portion& portion) {
-    return controller::AlterReassignments(request, config_, portion, draft);
+    return controller::AlterReassignments(request, config_, reports_, portion, draft);
   });
 }
 
@@ -379,7 +380,7 @@ absl::StatusOr<Decision<AlterClientQuotasResponse>> Controller::AlterClientQuota
 absl::StatusOr<Decision<BrokerGoneResponse>> Controller::BrokerGone(const BrokerGoneRequest& request,
                                                                     const RequestContext& ctx) {
   return Make<BrokerGoneResponse>(ctx, [&](Draft& draft) {
-    return controller::BrokerGone(request, config_, ctx.now, sessions_, suspicions_, draft);
+    return controller::BrokerGone(request, config_, reports_, ctx.now, sessions_, suspicions_, draft);
   });
 }
 
@@ -407,7 +408,7 @@ void Controller::Hear(NodeId broker, BrokerEpoch epoch, Instant when) {
 
 absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ctx) {
   return Make<TickResponse>(ctx, [&](Draft& draft) -> absl::StatusOr<TickResponse> {
-    TickResponse response{FenceSilent(config_, ctx.now, sessions_, draft)};
+    TickResponse response{FenceSilent(config_, reports_, ctx.now, sessions_, draft)};
     sweeper_.Advance(*uncommitted_);  // further than a slice's worth of looks, if nothing is to be done there
     if (!sweeper_.pending()) {
       // By itself: what a fenced broker led has a leader first.

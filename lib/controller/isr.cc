@@ -23,15 +23,18 @@ std::string Show(const PartitionId& id, const MetadataImage& image) {
 
 }  // namespace
 
-void LeaveIsrs(const ControllerConfig& config, const absl::btree_set<NodeId>& brokers, Draft& draft) {
+void LeaveIsrs(const ControllerConfig& config, const LogReports& reports, const absl::btree_set<NodeId>& brokers,
+               Draft& draft) {
   const MetadataImage& image = draft.image();
   UncleanElections unclean(config, image);
   auto leaves = [&](NodeId replica) { return brokers.contains(replica); };
-  auto acceptable = [&](NodeId replica) { return !leaves(replica) && IsActive(image, replica); };
   for (NodeId broker : brokers) {
     image.ForEachIsrOf(broker, [&](const PartitionId& id, const PartitionInfo& current) {
       // A partition that several of them leave is changed once.
       if (*std::find_if(current.isr.begin(), current.isr.end(), leaves) != broker) return true;
+      auto acceptable = [&](NodeId replica) {
+        return !leaves(replica) && IsActive(image, replica) && !reports.IsOffline(image, id, replica);
+      };
       const PartitionTarget target{current.isr, unclean.ModeOf(id.topic), std::nullopt};
       if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(image, id.topic)))
         draft.Add(*std::move(record));
@@ -40,13 +43,15 @@ void LeaveIsrs(const ControllerConfig& config, const absl::btree_set<NodeId>& br
   }
 }
 
-void DropFromIsrs(const ControllerConfig& config, NodeId broker, Draft& draft) {
+void DropFromIsrs(const ControllerConfig& config, const LogReports& reports, NodeId broker, Draft& draft) {
   const MetadataImage& image = draft.image();
   UncleanElections unclean(config, image);
-  auto acceptable = [&](NodeId replica) { return replica != broker && IsActive(image, replica); };
   image.ForEachReplicaOf(broker, [&](const PartitionId& id, const PartitionInfo& current) {
     if (!current.InIsr(broker) && std::find(current.elr.begin(), current.elr.end(), broker) == current.elr.end())
       return true;
+    auto acceptable = [&](NodeId replica) {
+      return replica != broker && IsActive(image, replica) && !reports.IsOffline(image, id, replica);
+    };
     const PartitionTarget target{current.isr, unclean.ModeOf(id.topic), std::nullopt, broker};
     if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(image, id.topic)))
       draft.Add(*std::move(record));
@@ -54,12 +59,14 @@ void DropFromIsrs(const ControllerConfig& config, NodeId broker, Draft& draft) {
   });
 }
 
-void ElectLeaderless(const ControllerConfig& config, NodeId broker, Draft& draft) {
+void ElectLeaderless(const ControllerConfig& config, const LogReports& reports, NodeId broker, Draft& draft) {
   const MetadataImage& image = draft.image();
   UncleanElections unclean(config, image);
-  auto acceptable = [&](NodeId replica) { return replica == broker || IsActive(image, replica); };
   auto elect = [&](const PartitionId& id, const PartitionInfo& current) {
     if (current.leader != kNoNode || !current.HasReplica(broker)) return true;
+    auto acceptable = [&](NodeId replica) {
+      return (replica == broker || IsActive(image, replica)) && !reports.IsOffline(image, id, replica);
+    };
     const PartitionTarget target{current.isr, unclean.ModeOf(id.topic), std::nullopt};
     if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(image, id.topic)))
       draft.Add(*std::move(record));

@@ -16,21 +16,23 @@
 #include "controller/draft.h"
 #include "controller/requests.h"
 #include "controller/suspicions.h"
+#include "controller/unclean_recovery.h"
 
 namespace quorate::controller {
 
 // Takes brokers that go out of service together out of every ISR that keeps a member in service, and moves what they
 // lead. They aren't acceptable as leaders any more, whatever the image says of them. An ISR of which nobody is left
 // stays whole. Costs what they replicate.
-void LeaveIsrs(const ControllerConfig& config, const absl::btree_set<NodeId>& brokers, Draft& draft);
+void LeaveIsrs(const ControllerConfig& config, const LogReports& reports, const absl::btree_set<NodeId>& brokers,
+               Draft& draft);
 
 // Takes a broker that may have lost what it acknowledged, and that is out of service, out of every ISR and
 // ELR. Costs what the broker replicates.
-void DropFromIsrs(const ControllerConfig& config, NodeId broker, Draft& draft);
+void DropFromIsrs(const ControllerConfig& config, const LogReports& reports, NodeId broker, Draft& draft);
 
 // Elects leaders for partitions that have none, now that `broker` may lead. Costs what the broker
 // replicates or what is leaderless, whichever is less.
-void ElectLeaderless(const ControllerConfig& config, NodeId broker, Draft& draft);
+void ElectLeaderless(const ControllerConfig& config, const LogReports& reports, NodeId broker, Draft& draft);
 
 // A leader's request. An error refuses all of it; the response has a status for each partition, and the
 // draft the records of those that are well.

@@ -46,15 +46,18 @@ absl::Status CheckTarget(const ReassignedPartition& partition, const ReplicaList
                                        limits::kReplicasMax, " are allowed"));
 }
 
-void AddChange(const PartitionId& id, const PartitionInfo& current, const PartitionTarget& target, Draft& draft) {
+void AddChange(const PartitionId& id, const PartitionInfo& current, const PartitionTarget& target,
+               const LogReports& reports, Draft& draft) {
   const MetadataImage& image = draft.image();
-  const auto is_active = [&image](NodeId replica) { return IsActive(image, replica); };
-  if (auto record = BuildPartitionChange(id, current, target, is_active, RulesOf(image, id.topic)))
+  const auto can_lead = [&](NodeId replica) {
+    return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
+  };
+  if (auto record = BuildPartitionChange(id, current, target, can_lead, RulesOf(image, id.topic)))
     draft.Add(*std::move(record));
 }
 
 absl::Status StartReassignment(const ReassignedPartition& partition, const ReplicaList& target, bool may_change_factor,
-                               Draft& draft) {
+                               const LogReports& reports, Draft& draft) {
   const PartitionInfo& current = partition.info;
   if (absl::Status bad = CheckTarget(partition, target, draft.image()); !bad.ok()) return bad;
   const size_t factor = current.replicas.size() - current.removing_replicas.size();
@@ -67,7 +70,7 @@ absl::Status StartReassignment(const ReassignedPartition& partition, const Repli
   const PartitionInfo begun = metadata::Changed(current, record);
   if (!record.changes_nothing()) draft.Add(std::move(record));
   // A reassignment that adds no replica has nothing to wait for, so try to complete it at once.
-  AddChange(partition.id, begun, {begun.isr, ElectionMode::kOnline, std::nullopt}, draft);
+  AddChange(partition.id, begun, {begun.isr, ElectionMode::kOnline, std::nullopt}, reports, draft);
   return absl::OkStatus();
 }
 
@@ -88,7 +91,7 @@ bool OriginalsSuffice(const PartitionInfo& partition, const MetadataImage& image
          std::ranges::none_of(partition.elr, is_added);
 }
 
-absl::Status CancelReassignment(const ReassignedPartition& partition, Draft& draft) {
+absl::Status CancelReassignment(const ReassignedPartition& partition, const LogReports& reports, Draft& draft) {
   const PartitionInfo& current = partition.info;
   if (current.adding_replicas.empty() && current.removing_replicas.empty()) {
     return MakeKafkaError(kNoReassignmentInProgress, absl::StrCat(partition.name, " isn't being reassigned."));
@@ -100,12 +103,12 @@ absl::Status CancelReassignment(const ReassignedPartition& partition, Draft& dra
   }
   PartitionTarget target{current.isr, ElectionMode::kOnline, std::nullopt};
   target.cancels_reassignment = true;
-  AddChange(partition.id, current, target, draft);
+  AddChange(partition.id, current, target, reports, draft);
   return absl::OkStatus();
 }
 
 absl::Status AlterReassignment(const AlterReassignmentsRequest::Partition& requested, bool may_change_factor,
-                               Draft& draft) {
+                               const LogReports& reports, Draft& draft) {
   const std::optional<TopicInfo> topic = draft.image().FindTopic(requested.topic);
   if (!topic.has_value()) {
     return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no topic named '", requested.topic, "'."));
@@ -114,15 +117,16 @@ absl::Status AlterReassignment(const AlterReassignmentsRequest::Partition& reque
   std::optional<PartitionInfo> info = draft.image().FindPartition(topic->id, requested.partition);
   if (!info) return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no partition ", name, "."));
   const ReassignedPartition partition{{topic->id, requested.partition}, *std::move(info), std::move(name)};
-  return requested.replicas.has_value() ? StartReassignment(partition, *requested.replicas, may_change_factor, draft)
-                                        : CancelReassignment(partition, draft);
+  return requested.replicas.has_value()
+             ? StartReassignment(partition, *requested.replicas, may_change_factor, reports, draft)
+             : CancelReassignment(partition, reports, draft);
 }
 
 }  // namespace
 
 absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassignmentsRequest& request,
-                                                              const ControllerConfig& config, Portion& portion,
-                                                              Draft& draft) {
+                                                              const ControllerConfig& config, const LogReports& reports,
+                                                              Portion& portion, Draft& draft) {
   const absl::Status old =
       metadata::RequireQuorateVersion(draft.image(), metadata::kQuorateVersionReassignments, "Reassigning partitions");
   if (!old.ok()) return old;
@@ -139,8 +143,9 @@ absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassig
     if (!seen.emplace(requested.topic, requested.partition).second) {
       if (absl::Status status = draft.Settle(); !status.ok()) return status;
     }
-    response.partitions.push_back({requested.topic, requested.partition,
-                                   AlterReassignment(requested, request.allow_replication_factor_change, draft)});
+    response.partitions.push_back(
+        {requested.topic, requested.partition,
+         AlterReassignment(requested, request.allow_replication_factor_change, reports, draft)});
   }
   return response;
 }

@@ -86,7 +86,8 @@ std::string WhereItIs(const BrokerInfo& broker) {
 // moment, in a power cut, and look alive until their sessions end: were they left alone in the ISRs, nobody could lead
 // once they stay away. So this waits until each of the others has been heard, or is known to have ended, too. Then all
 // that have ended are fenced in one decision. False: not yet.
-bool FenceEnded(const ControllerConfig& config, NodeId broker, const Sessions& sessions, Draft& draft) {
+bool FenceEnded(const ControllerConfig& config, const LogReports& reports, NodeId broker, const Sessions& sessions,
+                Draft& draft) {
   std::vector<NodeId> ended;
   const Instant since = *sessions.OverSince(broker);
   bool known = true;
@@ -99,7 +100,7 @@ bool FenceEnded(const ControllerConfig& config, NodeId broker, const Sessions& s
     }
     return known;
   });
-  if (known) Fence(config, ended, draft);
+  if (known) Fence(config, reports, ended, draft);
   return known;
 }
 
@@ -213,8 +214,9 @@ absl::Status CheckRegistration(const BrokerRegistrationRequest& request, const M
 
 }  // namespace
 
-void Fence(const ControllerConfig& config, const std::vector<NodeId>& brokers, Draft& draft) {
-  if (FitsOneSlice(config, draft.image(), brokers)) LeaveIsrs(config, {brokers.begin(), brokers.end()}, draft);
+void Fence(const ControllerConfig& config, const LogReports& reports, const std::vector<NodeId>& brokers,
+           Draft& draft) {
+  if (FitsOneSlice(config, draft.image(), brokers)) LeaveIsrs(config, reports, {brokers.begin(), brokers.end()}, draft);
   for (NodeId id : brokers) {
     const BrokerInfo& broker = *draft.image().FindBroker(id);
     std::optional<bool> shutting_down;  // a controlled shutdown ends here
@@ -223,19 +225,21 @@ void Fence(const ControllerConfig& config, const std::vector<NodeId>& brokers, D
   }
 }
 
-std::vector<NodeId> FenceSilent(const ControllerConfig& config, Instant now, const Sessions& sessions, Draft& draft) {
+std::vector<NodeId> FenceSilent(const ControllerConfig& config, const LogReports& reports, Instant now,
+                                const Sessions& sessions, Draft& draft) {
   std::vector<NodeId> silent = sessions.Stale(now);
   std::erase_if(silent, [&](NodeId id) {
     const BrokerInfo* broker = draft.image().FindBroker(id);
     return broker == nullptr || broker->fenced;
   });
-  Fence(config, silent, draft);
+  Fence(config, reports, silent, draft);
   return silent;
 }
 
 absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrationRequest& request,
-                                                          const ControllerConfig& config, Instant now,
-                                                          Sessions& sessions, PartitionSweeper& sweeper, Draft& draft) {
+                                                          const ControllerConfig& config, const LogReports& reports,
+                                                          Instant now, Sessions& sessions, PartitionSweeper& sweeper,
+                                                          Draft& draft) {
   const MetadataImage& image = draft.image();
   const BrokerInfo* existing = image.FindBroker(request.broker);
   const bool same_process = existing != nullptr && existing->incarnation == request.incarnation;
@@ -276,11 +280,11 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
     return BrokerRegistrationResponse{broker.epoch};
   }
   // Its former life is over, and with it, perhaps, that of others that died together with it.
-  FenceSilent(config, now, sessions, draft);
+  FenceSilent(config, reports, now, sessions, draft);
   if (in_session) {
     if (absl::Status status = draft.Settle(); !status.ok()) return status;
     sessions.SetOver(request.broker, now);
-    if (!FenceEnded(config, request.broker, sessions, draft)) {
+    if (!FenceEnded(config, reports, request.broker, sessions, draft)) {
       return MakeKafkaError(kDuplicateBrokerRegistration,
                             absl::StrCat("The former process of broker ", request.broker.value(),
                                          " has ended, perhaps together with others that haven't been heard since."));
@@ -289,7 +293,7 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
   if (!keeps_its_data) {  // fault F-B03
     if (absl::Status status = draft.Settle(); !status.ok()) return status;
     if (DropFitsOneSlice(config, draft.image(), request.broker)) {
-      DropFromIsrs(config, request.broker, draft);
+      DropFromIsrs(config, reports, request.broker, draft);
     } else if (draft.size() > 0 || !sweeper.Drop(draft.image(), request.broker)) {
       // What the draft has, if anything, is that its session is over. The next tick says the same.
       return MakeKafkaError(
@@ -305,7 +309,8 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
 }
 
 absl::StatusOr<BrokerHeartbeatResponse> Heartbeat(const BrokerHeartbeatRequest& request, const ControllerConfig& config,
-                                                  Instant now, Sessions& sessions, Draft& draft) {
+                                                  const LogReports& reports, Instant now, Sessions& sessions,
+                                                  Draft& draft) {
   const MetadataImage& image = draft.image();
   const BrokerInfo* broker = image.FindBroker(request.broker);
   if (broker == nullptr) {
@@ -326,16 +331,16 @@ absl::StatusOr<BrokerHeartbeatResponse> Heartbeat(const BrokerHeartbeatRequest& 
   const bool fits = FitsOneSlice(config, image, {current.id});
   const bool goes = next == BrokerState::kFenced || next == BrokerState::kShutdownNow;
   if (next != before && goes && before != BrokerState::kFenced) {
-    Fence(config, {current.id}, draft);
+    Fence(config, reports, {current.id}, draft);
   } else if (next == BrokerState::kUnfenced && before == BrokerState::kFenced) {
     // In service again: a controlled shutdown that it began before it was fenced is over.
     std::optional<bool> shutdown_over;
     if (current.in_controlled_shutdown) shutdown_over = false;
     draft.Add(metadata::BrokerRegistrationChangeRecord{current.id, current.epoch, false, shutdown_over});
     const size_t without_leader = std::min(image.leaderless_count(), image.ReplicaCount(current.id));
-    if (without_leader <= config.slice_records) ElectLeaderless(config, current.id, draft);
+    if (without_leader <= config.slice_records) ElectLeaderless(config, reports, current.id, draft);
   } else if (next == BrokerState::kControlledShutdown && before == BrokerState::kUnfenced) {
-    if (fits) LeaveIsrs(config, {current.id}, draft);
+    if (fits) LeaveIsrs(config, reports, {current.id}, draft);
     draft.Add(metadata::BrokerRegistrationChangeRecord{current.id, current.epoch, std::nullopt, true});
     sessions.SetShutdownOffset(current.id, fits ? draft.next_offset() - 1 : kStillLeaving);
   }
@@ -347,7 +352,8 @@ absl::StatusOr<BrokerHeartbeatResponse> Heartbeat(const BrokerHeartbeatRequest& 
 }
 
 absl::StatusOr<UnregisterBrokerResponse> UnregisterBroker(const UnregisterBrokerRequest& request,
-                                                          const ControllerConfig& config, Draft& draft) {
+                                                          const ControllerConfig& config, const LogReports& reports,
+                                                          Draft& draft) {
   const BrokerInfo* broker = draft.image().FindBroker(request.broker);
   if (broker == nullptr) {
     return MakeKafkaError(kBrokerIdNotRegistered,
@@ -355,7 +361,7 @@ absl::StatusOr<UnregisterBrokerResponse> UnregisterBroker(const UnregisterBroker
   }
   // Nobody expects it back: an ISR without it is better than one that waits for it.
   const metadata::UnregisterBrokerRecord removal{broker->id, broker->epoch};
-  if (DropFitsOneSlice(config, draft.image(), removal.broker)) DropFromIsrs(config, removal.broker, draft);
+  if (DropFitsOneSlice(config, draft.image(), removal.broker)) DropFromIsrs(config, reports, removal.broker, draft);
   // The next broker with this id is another one.
   if (IsCordoned(draft.image(), removal.broker))
     draft.Add(metadata::ConfigRecord{metadata::ResourceOf(removal.broker), std::string(kCordonKey), std::nullopt});

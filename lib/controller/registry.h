@@ -22,25 +22,30 @@
 #include "controller/partition_sweeper.h"
 #include "controller/requests.h"
 #include "controller/sessions.h"
+#include "controller/unclean_recovery.h"
 #include "quorate/metadata.h"
 
 namespace quorate::controller {
 
 absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrationRequest& request,
-                                                          const ControllerConfig& config, Instant now,
-                                                          Sessions& sessions, PartitionSweeper& sweeper, Draft& draft);
+                                                          const ControllerConfig& config, const LogReports& reports,
+                                                          Instant now, Sessions& sessions, PartitionSweeper& sweeper,
+                                                          Draft& draft);
 
 absl::StatusOr<BrokerHeartbeatResponse> Heartbeat(const BrokerHeartbeatRequest& request, const ControllerConfig& config,
-                                                  Instant now, Sessions& sessions, Draft& draft);
+                                                  const LogReports& reports, Instant now, Sessions& sessions,
+                                                  Draft& draft);
 
 absl::StatusOr<UnregisterBrokerResponse> UnregisterBroker(const UnregisterBrokerRequest& request,
-                                                          const ControllerConfig& config, Draft& draft);
+                                                          const ControllerConfig& config, const LogReports& reports,
+                                                          Draft& draft);
 
 // Takes registered brokers out of service, together.
-void Fence(const ControllerConfig& config, const std::vector<NodeId>& brokers, Draft& draft);
+void Fence(const ControllerConfig& config, const LogReports& reports, const std::vector<NodeId>& brokers, Draft& draft);
 
 // Takes the brokers whose sessions ended out of service, together; returns them, the longest silent first.
-std::vector<NodeId> FenceSilent(const ControllerConfig& config, Instant now, const Sessions& sessions, Draft& draft);
+std::vector<NodeId> FenceSilent(const ControllerConfig& config, const LogReports& reports, Instant now,
+                                const Sessions& sessions, Draft& draft);
 
 // Checks that the broker that sent a request still has the registration that it names. A process that was replaced or
 // unregistered can no longer change anything (KIP-631, fault F-B01).

@@ -282,5 +282,50 @@ TEST_CASE("below quorate.version 3, the last ISR member isn't elected if it may 
   }
 }
 
+TEST_CASE("a replica in a failed directory isn't elected when the last member of the ISR goes") {
+  ProofCluster c("2");
+  REQUIRE(c.Configure(kProofTopic, "unclean.leader.election.enable", "true").ok());
+  c.PartitionSweeper();
+  const ReportLogsRequest offline{NodeId(1), c.Beat(1).epoch, {{c.id, c.At(c.id).leader_epoch, {}, true}}};
+  REQUIRE(c.Take(c.controller().ReportLogs(offline, c.ctx())).ok());
+  c.Stop({3});
+  REQUIRE(c.At(c.id).isr == Nodes({2}));
+  SECTION("because it is fenced") { c.Stop({2}); }
+  SECTION("because it is unregistered") { REQUIRE(c.Take(c.controller().UnregisterBroker({NodeId(2)}, c.ctx())).ok()); }
+  CHECK(c.At(c.id).leader == kNoNode);
+  CHECK(c.At(c.id).elr == Nodes({3}));
+  CHECK(c.At(c.id).lossy_leader_epoch == -1);
+}
+
+TEST_CASE("a sole replica in a failed directory doesn't lead again") {
+  ProofCluster c("1");
+  const PartitionId sole = c.CreateOn("sole", {1});
+  // Only the controller replays these decisions. Cluster's image check knows nothing of failed directories, and would
+  // demand that the active ISR member leads.
+  Offset end = c.end();
+  const auto context = [&] { return RequestContext{c.now(), end, absl::UnixEpoch()}; };
+  const auto replay = [&](const auto& decision) {
+    REQUIRE(decision.ok());
+    REQUIRE(c.controller().Replay(decision->records, end, c.epoch(), decision->number).ok());
+    end += static_cast<int64_t>(decision->records.size());
+  };
+  const auto leader = [&] { return c.controller().uncommitted()->FindPartition(sole.topic, 0)->leader; };
+  const ReportLogsRequest offline{NodeId(1), c.Beat(1).epoch, {{sole, c.At(sole).leader_epoch, {}, true}}};
+  replay(c.controller().ReportLogs(offline, context()));
+  REQUIRE(leader() == kNoNode);
+  SECTION("when its broker is unfenced") {
+    BrokerHeartbeatRequest beat = c.Beat(1);
+    for (const bool is_fenced : {true, false}) {
+      beat.want_fence = is_fenced;
+      replay(c.controller().Heartbeat(beat, context()));
+      REQUIRE(c.controller().uncommitted()->FindBroker(NodeId(1))->fenced == is_fenced);
+    }
+  }
+  SECTION("when a reassignment starts") {
+    replay(c.controller().AlterReassignments({{{"sole", 0, Nodes({2})}}, true}, context()));
+  }
+  CHECK(leader() == kNoNode);
+}
+
 }  // namespace
 }  // namespace quorate::controller
