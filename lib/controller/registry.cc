@@ -373,7 +373,7 @@ absl::Status RequireBrokerEpoch(const MetadataImage& image, NodeId broker, Broke
   const BrokerInfo* registered = image.FindBroker(broker);
   if (registered != nullptr && registered->epoch == epoch) return absl::OkStatus();
   return MakeKafkaError(kStaleBrokerEpoch,
-                        absl::StrCat("Broker ", broker.value(), "  sent epoch  ", epoch.value(),
+                        absl::StrCat("Broker ", broker.value(), " sent epoch ", epoch.value(),
                                      registered == nullptr ? ", but isn't registered."
                                                            : absl::StrCat(", but is registered in epoch ",
                                                                           registered->epoch.value(), ".")));

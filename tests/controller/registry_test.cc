@@ -405,5 +405,11 @@ TEST_CASE("A registration that the log refused leaves no trace: the broker may t
   CHECK(cluster.image()->FindBroker(NodeId(1))->epoch == again->epoch);
 }
 
+TEST_CASE("the error for a stale broker epoch names the broker and the epoch") {
+  Cluster cluster;
+  CHECK(RequireBrokerEpoch(*cluster.image(), NodeId(4), BrokerEpoch(7)).message() ==
+        "Broker 4 sent epoch 7, but isn't registered.");
+}
+
 }  // namespace
 }  // namespace quorate::controller
