@@ -3,6 +3,7 @@
 #define QUORATE_TESTS_CLI_HARNESS_H_
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -40,6 +41,7 @@ struct FakeCluster {
   int broker_descriptions = 0;
   bool moves_delete_topic = false;
   bool moves_make_stale = false;
+  std::function<void()> on_list_reassignments;
   Clock* clock = SystemClock();  // the commands' clock
   std::vector<AclBinding> acls;  // DescribeAcls returns them for any filter
   std::vector<GroupListing> groups;
@@ -175,6 +177,7 @@ class FakeAdmin final : public AdminClient {
   }
 
   absl::StatusOr<std::vector<ReassignmentDescription>> ListReassignments() override {
+    if (cluster_->on_list_reassignments) cluster_->on_list_reassignments();
     return std::vector<ReassignmentDescription>();
   }
   absl::StatusOr<std::vector<ReassignmentResult>> AlterReassignments(const std::vector<NewReassignment>& moves,

@@ -266,5 +266,25 @@ TEST_CASE("a low replication factor for an internal topic comes with a warning",
   CHECK_THAT(result.err, Catch::Contains("warning: the controller may add replicas"));
 }
 
+TEST_CASE("decommission keeps the replication factor if another move starts while it reads the cluster", "[cli]") {
+  FakeCluster cluster;
+  cluster.brokers = 4;
+  cluster.brokers_run = true;
+  cluster.configs[{ConfigResource::Type::kBroker, "1"}]["cordoned.log.dirs"] = "*";
+  cluster.topics["t"].name = "t";
+  cluster.topics["t"].partitions = {{0, NodeId(1), 0, 0, {NodeId(1), NodeId(2)}, {NodeId(1), NodeId(2)}}};
+  // The move from broker 1 to broker 4 starts after the first listing, and completes before the second.
+  int listings = 0;
+  cluster.on_list_reassignments = [&] {
+    std::vector<NodeId>& replicas = cluster.topics["t"].partitions[0].replicas;
+    replicas = {NodeId(4), NodeId(2)};
+    if (++listings == 1) replicas.emplace_back(1);
+  };
+  const CommandResult result =
+      Run(&cluster, {"quorate", "brokers", "decommission", "2", "--dry-run", "--bootstrap-server", "h:1"});
+  CHECK(result.exit_code == 0);
+  CHECK_THAT(result.out, Catch::Matches(R"([\s\S]*t-0\s+4,2\s+4,3\s[\s\S]*)"));
+}
+
 }  // namespace
 }  // namespace quorate::cli

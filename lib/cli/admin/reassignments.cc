@@ -61,6 +61,58 @@ absl::Status ReadBrokers(AdminClient& admin, Cordons cordons, ClusterPlacement* 
   return absl::OkStatus();
 }
 
+using PartitionsByName = std::map<PartitionName, PartitionDescription>;
+
+absl::StatusOr<PartitionsByName> ReadAllPartitions(AdminClient& admin) {
+  absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
+  if (!topics.ok()) return OfRead(topics.status());
+  PartitionsByName partitions;
+  for (TopicDescription& topic : *topics) {
+    for (PartitionDescription& partition : topic.partitions) {
+      const PartitionName name{topic.name, partition.partition};
+      partitions.emplace(name, std::move(partition));
+    }
+  }
+  return partitions;
+}
+
+// During a reassignment, a partition lists both its old and its new replicas, and only ListReassignments tells them
+// apart. A reassignment may start or complete between two calls. So a partition that ListReassignments leaves out is
+// accepted only if it has the same replicas before and after that call. Otherwise it waits for the next round.
+absl::Status ReadPartitionPlacement(AdminClient& admin, ClusterPlacement* placement) {
+  constexpr int kRoundsMax = 10;
+  absl::StatusOr<PartitionsByName> first = ReadAllPartitions(admin);
+  if (!first.ok()) return first.status();
+  PartitionsByName pending = *std::move(first);
+  for (int round = 0; round < kRoundsMax; ++round) {
+    const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
+    if (!ongoing.ok()) return OfRead(ongoing.status());
+    for (const ReassignmentDescription& one : *ongoing) {
+      if (round == 0 || pending.contains(one.partition)) placement->ongoing.emplace(one.partition, one);
+    }
+    const absl::StatusOr<PartitionsByName> later = ReadAllPartitions(admin);
+    if (!later.ok()) return later.status();
+    PartitionsByName changed;
+    for (const auto& [name, partition] : *later) {
+      const auto earlier = pending.find(name);
+      if (earlier == pending.end()) continue;
+      const auto found = placement->ongoing.find(name);
+      const bool is_moving = found != placement->ongoing.end();
+      if (!is_moving && partition.replicas != earlier->second.replicas) {
+        changed.emplace(name, partition);
+        continue;
+      }
+      const ReassignmentDescription state =
+          is_moving ? found->second : ReassignmentDescription{name, partition.replicas};
+      placement->layout.partitions.push_back({name, WithoutReplicas(state.replicas, state.removing), partition.isr});
+      placement->present.emplace(name, WithoutReplicas(state.replicas, state.adding));
+    }
+    if (changed.empty()) return absl::OkStatus();
+    pending = std::move(changed);
+  }
+  return Bad(absl::StrCat("the replicas of ", TopicAndIndex(pending.begin()->first), " keep changing; try again"));
+}
+
 // Checks that the user may make all the changes, without applying any. Otherwise a missing permission could stop
 // ChangeThrottles after it has applied only some of them.
 absl::Status CheckThrottleRights(AdminClient& admin, const std::vector<ResourceChange>& changes) {
@@ -133,24 +185,7 @@ bool HasCordon(const ResourceDescription& broker) {
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordons) {
   ClusterPlacement placement;
   if (absl::Status read = ReadBrokers(admin, cordons, &placement); !read.ok()) return OfRead(read);
-  // Read the reassignments before the topics. During a reassignment, a partition lists both its old and its new
-  // replicas. If the topics were read first, the reassignment could complete before ListReassignments is called, and
-  // nothing would show that the old replicas are gone.
-  absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
-  if (!ongoing.ok()) return OfRead(ongoing.status());
-  const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
-  if (!topics.ok()) return OfRead(topics.status());
-  for (const ReassignmentDescription& one : *ongoing) placement.ongoing.emplace(one.partition, one);
-  for (const TopicDescription& topic : *topics) {
-    for (const PartitionDescription& partition : topic.partitions) {
-      const PartitionName name{topic.name, partition.partition};
-      const auto found = placement.ongoing.find(name);
-      const ReassignmentDescription state =
-          found == placement.ongoing.end() ? ReassignmentDescription{name, partition.replicas} : found->second;
-      placement.layout.partitions.push_back({name, WithoutReplicas(state.replicas, state.removing), partition.isr});
-      placement.present.emplace(name, WithoutReplicas(state.replicas, state.adding));
-    }
-  }
+  if (absl::Status read = ReadPartitionPlacement(admin, &placement); !read.ok()) return read;
   std::ranges::sort(placement.layout.partitions, {}, &Layout::Partition::name);
   return placement;
 }
