@@ -131,5 +131,19 @@ TEST_CASE("A hidden topic is reported as forbidden, not as missing", "[cli]") {
   }
 }
 
+TEST_CASE("The min-ISR filters fail if the user may not read a topic's settings", "[cli]") {
+  const SecuredCluster cluster;
+  cluster.Output("acls --add --allow-principal User:ops --operation Describe --topic *");
+  for (const char* filter : {"--under-min-isr-partitions", "--at-min-isr-partitions"}) {
+    CAPTURE(filter);
+    const std::string line = std::string("topics --describe ") + filter;
+    const CommandResult result = cluster.RunAsOps(line);
+    CHECK(result.exit_code == 1);
+    CHECK_THAT(result.out + result.err, Contains("DESCRIBE_CONFIGS on the topic"));
+    CHECK(cluster.RunAsOps(line + " --topic seen").exit_code == 0);
+  }
+  CHECK(cluster.RunAsOps("topics --describe --under-replicated-partitions").exit_code == 0);
+}
+
 }  // namespace
 }  // namespace quorate::cli::hidden_topics

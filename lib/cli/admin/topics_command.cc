@@ -278,6 +278,30 @@ OngoingReassignments FindReassignments(const std::vector<TopicDescription>& topi
   return ongoing;
 }
 
+// Fails if the user may not read the settings of one of `topics`. Such a topic is described without settings, so its
+// min.insync.replicas would seem to be the default.
+absl::Status RequireMinIsrVisible(const std::vector<TopicDescription>& topics, AdminClient& admin) {
+  std::vector<ConfigResource> resources;
+  for (const TopicDescription& topic : topics) {
+    if (topic.configs.empty()) resources.push_back({ConfigResource::Type::kTopic, topic.name});
+  }
+  if (resources.empty()) return absl::OkStatus();
+  // A cluster without an authorizer hides nothing, which saves reading the settings of every topic.
+  const absl::Status acls = admin.DescribeAcls({.resource_type = AclResourceType::kTopic}).status();
+  if (KafkaErrorOf(acls) == kafka_errors::kSecurityDisabled) return absl::OkStatus();
+  for (const std::vector<ConfigResource>& batch : InBatches(resources)) {
+    const absl::StatusOr<std::vector<ResourceDescription>> configs = admin.DescribeConfigs(batch);
+    if (!configs.ok()) return OfRead(configs.status());
+    const auto denied = std::ranges::find_if(*configs, &IsAccessDenied, &ResourceDescription::status);
+    if (denied == configs->end()) continue;
+    return MakeKafkaError(
+        kafka_errors::kTopicAuthorizationFailed,
+        absl::StrCat("to filter by min.insync.replicas, this user needs DESCRIBE_CONFIGS on the topic ",
+                     denied->resource.name));
+  }
+  return absl::OkStatus();
+}
+
 int Describe(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   absl::StatusOr<TopicSelection> selection = Select(args, admin, context);
   if (!selection.ok()) return FailTopic(args, context, selection.status());
@@ -297,6 +321,9 @@ int Describe(const TopicsArgs& args, AdminClient& admin, const Context& context)
         missing.push_back(topic.name);
       }  // otherwise, the topic was deleted after ListTopics returned it
     }
+  }
+  if (args.filter.under_min_isr || args.filter.at_min_isr) {
+    if (absl::Status hidden = RequireMinIsrVisible(shown, admin); !hidden.ok()) return FailTopic(args, context, hidden);
   }
   // An empty result of a filter would otherwise suggest that all partitions are healthy.
   if (args.topic.empty() && args.filter.partitions()) WarnOfHiddenTopics(context, admin, "partitions may be missing");
