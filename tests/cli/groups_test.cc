@@ -6,6 +6,7 @@
 
 #include "cli/groups/consumer_groups.h"
 #include "cli/harness.h"
+#include "cli/temp_dir.h"
 #include "support/catch.h"
 
 namespace quorate::cli {
@@ -266,6 +267,18 @@ TEST_CASE("If some groups have no coordinator, --all-groups processes the rest a
     cluster.topics["__consumer_offsets"].partitions[0].leader = NodeId(1);
     CHECK(RunGroupsTool(&cluster, args).exit_code == 0);
   }
+}
+
+TEST_CASE("--from-file reports a named group that the file lacks, and resets the others", "[cli]") {
+  FakeCluster cluster = ClusterWithGroups();
+  const TempDir dir;
+  const std::string path = dir.Write("offsets.csv", "c,t,0,4\n");
+  const CommandResult result =
+      RunGroupsTool(&cluster, {"--reset-offsets", "--group", "a", "--group", "c", "--from-file", path, "--execute"});
+  CHECK(result.exit_code == 1);
+  CHECK_THAT(result.err, Contains("names no offset for group 'a'"));
+  CHECK(cluster.committed["c"].at({"t", 0}) == 4);
+  CHECK(RunGroupsTool(&cluster, {"--reset-offsets", "--all-groups", "--from-file", path, "--execute"}).exit_code == 0);
 }
 
 }  // namespace

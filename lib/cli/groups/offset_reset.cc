@@ -373,7 +373,12 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
   }
   absl::StatusOr<GroupSelection> groups = SelectGroups(args, context, admin);
   if (!groups.ok()) return Fail(context, groups.status());
+  int exit_code = groups->exit_code;
   if (!args.from_file.empty()) {
+    for (const std::string& group : groups->names) {
+      if (args.all_groups || file.contains(group)) continue;
+      exit_code = Fail(context, absl::StrCat(args.from_file, " names no offset for group '", group, "'"));
+    }
     std::erase_if(groups->names, [&](const std::string& group) { return !file.contains(group); });
   }
   const absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(groups->names);
@@ -385,7 +390,6 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
     Warn(context, "nothing is changed without --execute; use --dry-run to silence this warning");
   }
   ResetScopes scopes;
-  int exit_code = groups->exit_code;
   for (const GroupDescription& group : *descriptions) {
     if (!group.status.ok() && KafkaErrorOf(group.status) != kafka_errors::kGroupIdNotFound) {
       exit_code = Fail(context, absl::StrCat("group '", group.group, "': ", group.status.message()));
