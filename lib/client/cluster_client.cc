@@ -64,25 +64,6 @@ bool MayRepeat(const absl::Status& error, Effect effect) {
   return effect == Effect::kIdempotent && RetryConditionOf(error) == kLongerTimeout;
 }
 
-// Returns whether a change may have taken effect although it failed with `error`. Kafka's error codes carry no outcome.
-// A leader that resigns or loses its disk returns the codes below for the changes that it hasn't finished replicating.
-bool MayHaveApplied(const absl::Status& error) {
-  if (OutcomeOf(error) != Outcome::kNotApplied) return true;
-  if (ReasonOf(error) != Reason::kRefused) return false;
-  switch (KafkaErrorOf(error)) {
-    case wire::kNotLeaderOrFollower:
-    case wire::kKafkaStorageError:
-    case wire::kNotEnoughReplicasAfterAppend:
-    case wire::kNetworkException:
-    case wire::kNotCoordinator:
-    case wire::kCoordinatorNotAvailable:
-    case wire::kNotController:
-      return true;
-    default:
-      return false;
-  }
-}
-
 absl::Status Explain(const Endpoint& server, const absl::Status& error) {
   if (!WasNotReached(error)) return WithContext(server.Address(), error);
   const char* const hint = IsHandshakeFailure(error)
@@ -178,6 +159,23 @@ absl::StatusOr<Server> OnlyLocation(const absl::StatusOr<std::map<Key, absl::Sta
 }
 
 }  // namespace
+
+bool MayHaveApplied(const absl::Status& error) {
+  if (OutcomeOf(error) != Outcome::kNotApplied) return true;
+  if (ReasonOf(error) != Reason::kRefused) return false;
+  switch (KafkaErrorOf(error)) {
+    case wire::kNotLeaderOrFollower:
+    case wire::kKafkaStorageError:
+    case wire::kNotEnoughReplicasAfterAppend:
+    case wire::kNetworkException:
+    case wire::kNotCoordinator:
+    case wire::kCoordinatorNotAvailable:
+    case wire::kNotController:
+      return true;
+    default:
+      return false;
+  }
+}
 
 Deadline Deadline::After(absl::Duration timeout) { return {SystemClock()->Now() + timeout, timeout}; }
 

@@ -39,6 +39,10 @@ enum class Effect : uint8_t {
   kIdempotent,  // a change that is safe to apply twice
 };
 
+// Returns whether a change may have taken effect although it failed with `error`. Kafka's error codes carry no outcome.
+// A leader that resigns or loses its disk returns codes like NOT_CONTROLLER for half-finished changes too.
+bool MayHaveApplied(const absl::Status& error);
+
 // The key types of FindCoordinator.
 enum class CoordinatorType : int8_t { kGroup = 0, kTransaction = 1 };
 

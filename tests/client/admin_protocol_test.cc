@@ -475,5 +475,25 @@ TEST_CASE("A slow read isn't repeated while its server is alive", "[client]") {
   CHECK(requests == 1);
 }
 
+TEST_CASE("A topic's outcome stays unknown if the controller resigned during the deletion", "[client]") {
+  const bool resigns = GENERATE(false, true);
+  std::atomic<int> requests = 0;
+  ScriptedBroker broker;
+  broker.table().Serve<wire::DeleteTopicsRequest, wire::DeleteTopicsResponse>(
+      {}, [&](const kafka::Call&, const wire::DeleteTopicsRequest&, kafka::Reply<wire::DeleteTopicsResponse> reply) {
+        const bool is_first = ++requests == 1;
+        const wire::ErrorCode error = is_first ? wire::kNotController : wire::kUnknownTopicOrPartition;
+        wire::DeleteTopicsResponse response;
+        response.responses.push_back({"mail", Uuid(), error, std::nullopt});
+        std::move(reply)(response, is_first && !resigns
+                                       ? MakeError(Reason::kLeadershipLost, Outcome::kNotApplied, "deposed")
+                                       : absl::OkStatus());
+      });
+  const auto results = broker.Start()->DeleteTopics({"mail"});
+  REQUIRE(results.status() == absl::OkStatus());
+  CHECK(KafkaErrorOf(results->at(0).status) == wire::kUnknownTopicOrPartition);
+  CHECK(OutcomeOf(results->at(0).status) == (resigns ? Outcome::kUnknown : Outcome::kNotApplied));
+}
+
 }  // namespace
 }  // namespace quorate::client::admin_protocol

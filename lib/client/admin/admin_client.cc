@@ -105,12 +105,19 @@ class KafkaAdminClient final : public AdminClient {
           {change.name, change.level, change.allow_downgrade, change.allow_downgrade ? kSafeDowngrade : kUpgrade});
     }
     const Effect effect = validate_only ? Effect::kNone : Effect::kIdempotent;
-    // Require version 1, because version 0 has no validate_only.
-    const auto response =
-        cluster_.Send<wire::UpdateFeaturesResponse>(request, Route::Controller(), effect, {.oldest = 1});
-    if (!response.ok()) return response.status();
+    const auto attempt = [&](const Server& server) -> Results<absl::Status> {
+      // Require version 1, because version 0 has no validate_only.
+      const auto response =
+          cluster_.connections().Exchange<wire::UpdateFeaturesResponse>(server, request, {.oldest = 1});
+      if (!response.ok()) return response.status();
+      std::vector<absl::Status> statuses;
+      for (const auto& result : response->results) statuses.push_back(StatusOf(result));
+      return statuses;
+    };
+    const Results<absl::Status> results = RunChange<absl::Status>(cluster_, Route::Controller(), effect, attempt);
+    if (!results.ok()) return results.status();
     absl::Status status;
-    for (const auto& result : response->results) status.Update(StatusOf(result));
+    for (const absl::Status& result : *results) status.Update(result);
     return status;
   }
 

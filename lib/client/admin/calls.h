@@ -17,11 +17,15 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "client/cluster_client.h"
+#include "client/errors.h"
 #include "quorate/admin_client.h"
+#include "quorate/status.h"
 #include "wire/messages/cluster.h"
 
 namespace quorate::client {
@@ -30,6 +34,30 @@ template <typename T>
 using Results = absl::StatusOr<std::vector<T>>;
 
 inline Effect EffectOfChange(bool validate_only) { return validate_only ? Effect::kNone : Effect::kOnce; }
+
+// Like ClusterClient::Run, for a change that has a result for each item. An item is a status, or has the field
+// `status`. If an earlier attempt may have taken effect, the items' errors get Outcome::kUnknown. For example, a retry
+// finds no topic to delete if the first attempt has deleted it.
+template <typename Item>
+Results<Item> RunChange(ClusterClient& cluster, const Route& route, Effect effect,
+                        absl::FunctionRef<Results<Item>(const Server&)> attempt) {
+  bool may_have_applied = false;
+  Results<Item> results =
+      cluster.Run<std::vector<Item>>(route, effect, cluster.NewDeadline(), [&](const Server& server) {
+        Results<Item> tried = attempt(server);
+        may_have_applied |= effect != Effect::kNone && !tried.ok() && MayHaveApplied(tried.status());
+        return tried;
+      });
+  if (!results.ok() || !may_have_applied) return results;
+  for (Item& item : *results) {
+    if constexpr (std::is_same_v<Item, absl::Status>) {
+      if (!item.ok()) item = WithOutcome(item, Outcome::kUnknown);
+    } else {
+      if (!item.status.ok()) item.status = WithOutcome(item.status, Outcome::kUnknown);
+    }
+  }
+  return results;
+}
 
 inline std::vector<NodeId> ToNodeIds(const std::vector<int32_t>& numbers) {
   std::vector<NodeId> ids;

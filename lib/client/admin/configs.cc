@@ -225,8 +225,7 @@ Results<ResourceResult> AlterConfigs(ClusterClient& cluster, const std::vector<R
     }
     return AlterAt(cluster, server, changes, validate_only);
   };
-  return cluster.Run<std::vector<ResourceResult>>(Route::Controller().OrRpc(), EffectOfChange(validate_only),
-                                                  cluster.NewDeadline(), attempt);
+  return RunChange<ResourceResult>(cluster, Route::Controller().OrRpc(), EffectOfChange(validate_only), attempt);
 }
 
 }  // namespace quorate::client

@@ -226,8 +226,7 @@ Results<PartitionOffset> AlterGroupOffsets(ClusterClient& cluster, const std::st
     if (!response.ok()) return response.status();
     return WithStatuses(offsets, response->topics);
   };
-  return cluster.Run<std::vector<PartitionOffset>>(CoordinatorOf(group), Effect::kIdempotent, cluster.NewDeadline(),
-                                                   attempt);
+  return RunChange<PartitionOffset>(cluster, CoordinatorOf(group), Effect::kIdempotent, attempt);
 }
 
 Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::string& group,
@@ -250,8 +249,7 @@ Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::s
     if (!response.ok()) return response.status();
     return WithStatuses(offsets, response->topics);
   };
-  return cluster.Run<std::vector<PartitionOffset>>(CoordinatorOf(group), Effect::kIdempotent, cluster.NewDeadline(),
-                                                   attempt);
+  return RunChange<PartitionOffset>(cluster, CoordinatorOf(group), Effect::kIdempotent, attempt);
 }
 
 }  // namespace quorate::client

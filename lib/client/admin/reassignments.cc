@@ -30,16 +30,19 @@ Results<ReassignmentResult> AlterReassignments(ClusterClient& cluster,
     for (const NodeId replica : *target) partition.replicas->push_back(replica.value());
   }
   const Versions versions{.oldest = static_cast<int16_t>(allow_replication_factor_change ? 0 : 1)};
-  const auto response =
-      cluster.Send<wire::AlterPartitionReassignmentsResponse>(request, Route::Controller(), effect, versions);
-  if (!response.ok()) return response.status();
-  std::vector<ReassignmentResult> results;
-  for (const auto& topic : response->responses) {
-    for (const auto& one : topic.partitions) results.push_back({{topic.name, one.partition_index}, StatusOf(one)});
-  }
-  if (results.size() != reassignments.size()) return MismatchedResponse();
-  std::ranges::stable_sort(results, {}, &ReassignmentResult::partition);
-  return results;
+  const auto attempt = [&](const Server& server) -> Results<ReassignmentResult> {
+    const auto response =
+        cluster.connections().Exchange<wire::AlterPartitionReassignmentsResponse>(server, request, versions);
+    if (!response.ok()) return response.status();
+    std::vector<ReassignmentResult> results;
+    for (const auto& topic : response->responses) {
+      for (const auto& one : topic.partitions) results.push_back({{topic.name, one.partition_index}, StatusOf(one)});
+    }
+    if (results.size() != reassignments.size()) return MismatchedResponse();
+    std::ranges::stable_sort(results, {}, &ReassignmentResult::partition);
+    return results;
+  };
+  return RunChange<ReassignmentResult>(cluster, Route::Controller(), effect, attempt);
 }
 
 Results<ReassignmentDescription> ListReassignments(ClusterClient& cluster) {

@@ -22,12 +22,15 @@ Results<absl::Status> CreateAcls(ClusterClient& cluster, const std::vector<AclBi
     creation.resource_pattern_type = static_cast<int8_t>(acl.pattern_type);
     PutAclEntry(acl, &creation);
   }
-  const auto response = cluster.Send<wire::CreateAclsResponse>(request, Route::Controller(), Effect::kIdempotent);
-  if (!response.ok()) return response.status();
-  if (response->results.size() != acls.size()) return MismatchedResponse();
-  std::vector<absl::Status> results;
-  for (const auto& result : response->results) results.push_back(StatusOf(result));
-  return results;
+  const auto attempt = [&](const Server& server) -> Results<absl::Status> {
+    const auto response = cluster.connections().Exchange<wire::CreateAclsResponse>(server, request);
+    if (!response.ok()) return response.status();
+    if (response->results.size() != acls.size()) return MismatchedResponse();
+    std::vector<absl::Status> results;
+    for (const auto& result : response->results) results.push_back(StatusOf(result));
+    return results;
+  };
+  return RunChange<absl::Status>(cluster, Route::Controller(), Effect::kIdempotent, attempt);
 }
 
 Results<DeletedAcls> DeleteAcls(ClusterClient& cluster, const std::vector<AclFilter>& filters) {
@@ -35,18 +38,21 @@ Results<DeletedAcls> DeleteAcls(ClusterClient& cluster, const std::vector<AclFil
   for (const AclFilter& filter : filters) {
     request.filters.push_back(WireAclFilter<wire::DeleteAclsRequest::DeleteAclsFilter>(filter));
   }
-  const auto response = cluster.Send<wire::DeleteAclsResponse>(request, Route::Controller(), Effect::kOnce);
-  if (!response.ok()) return response.status();
-  if (response->filter_results.size() != filters.size()) return MismatchedResponse();
-  std::vector<DeletedAcls> results;
-  for (const auto& filter : response->filter_results) {
-    results.push_back({StatusOf(filter)});
-    for (const auto& acl : filter.matching_acls) {
-      results.back().status.Update(StatusOf(acl));
-      if (acl.error_code == wire::kNone) results.back().acls.push_back(AclOf(acl, acl.pattern_type, acl));
+  const auto attempt = [&](const Server& server) -> Results<DeletedAcls> {
+    const auto response = cluster.connections().Exchange<wire::DeleteAclsResponse>(server, request);
+    if (!response.ok()) return response.status();
+    if (response->filter_results.size() != filters.size()) return MismatchedResponse();
+    std::vector<DeletedAcls> results;
+    for (const auto& filter : response->filter_results) {
+      results.push_back({StatusOf(filter)});
+      for (const auto& acl : filter.matching_acls) {
+        results.back().status.Update(StatusOf(acl));
+        if (acl.error_code == wire::kNone) results.back().acls.push_back(AclOf(acl, acl.pattern_type, acl));
+      }
     }
-  }
-  return results;
+    return results;
+  };
+  return RunChange<DeletedAcls>(cluster, Route::Controller(), Effect::kOnce, attempt);
 }
 
 Results<AclBinding> DescribeAcls(ClusterClient& cluster, const AclFilter& filter) {
@@ -77,17 +83,20 @@ Results<absl::Status> AlterScramUsers(ClusterClient& cluster, const std::vector<
         {name, static_cast<int8_t>(mechanism), iterations, salt,
          is_valid ? SaltPassword(static_cast<SaslMechanism>(mechanism), *password, salt, iterations) : ""});
   }
-  const auto response = cluster.Send<wire::AlterUserScramCredentialsResponse>(
-      request, Route::Controller(), request.deletions.empty() ? Effect::kIdempotent : Effect::kOnce);
-  if (!response.ok()) return response.status();
-  std::map<std::string, absl::Status> by_name;
-  for (const auto& result : response->results) by_name[result.user] = StatusOf(result);
-  std::vector<absl::Status> results;
-  for (const ScramUserChange& change : changes) {
-    if (!by_name.contains(change.name)) return MismatchedResponse();
-    results.push_back(by_name[change.name]);
-  }
-  return results;
+  const auto attempt = [&](const Server& server) -> Results<absl::Status> {
+    const auto response = cluster.connections().Exchange<wire::AlterUserScramCredentialsResponse>(server, request);
+    if (!response.ok()) return response.status();
+    std::map<std::string, absl::Status> by_name;
+    for (const auto& result : response->results) by_name[result.user] = StatusOf(result);
+    std::vector<absl::Status> results;
+    for (const ScramUserChange& change : changes) {
+      if (!by_name.contains(change.name)) return MismatchedResponse();
+      results.push_back(by_name[change.name]);
+    }
+    return results;
+  };
+  return RunChange<absl::Status>(cluster, Route::Controller(),
+                                 request.deletions.empty() ? Effect::kIdempotent : Effect::kOnce, attempt);
 }
 
 Results<ScramUserDescription> DescribeScramUsers(ClusterClient& cluster, const std::vector<std::string>& names) {
@@ -117,22 +126,25 @@ Results<absl::Status> AlterClientQuotas(ClusterClient& cluster, const std::vecto
     PutQuotaEntity(change.entity, &entry.entity);
     for (const auto& [key, value] : change.values) entry.ops.push_back({key, value.value_or(0), !value.has_value()});
   }
-  const auto response = cluster.Send<wire::AlterClientQuotasResponse>(
-      request, Route::Controller(), validate_only ? Effect::kNone : Effect::kIdempotent);
-  if (!response.ok()) return response.status();
-  // Kafka responds in any order, so match the results to the request by entity.
-  std::map<ClientQuotaEntity, absl::Status> by_entity;
-  for (const auto& entry : response->entries) {
-    const absl::StatusOr<ClientQuotaEntity> entity = QuotaEntityOf(entry.entity);
-    if (entity.ok()) by_entity[*entity] = StatusOf(entry);
-  }
-  std::vector<absl::Status> results;
-  for (const auto& entry : request.entries) {
-    const auto found = by_entity.find(*QuotaEntityOf(entry.entity));
-    if (found == by_entity.end()) return MismatchedResponse();
-    results.push_back(found->second);
-  }
-  return results;
+  const auto attempt = [&](const Server& server) -> Results<absl::Status> {
+    const auto response = cluster.connections().Exchange<wire::AlterClientQuotasResponse>(server, request);
+    if (!response.ok()) return response.status();
+    // Kafka responds in any order, so match the results to the request by entity.
+    std::map<ClientQuotaEntity, absl::Status> by_entity;
+    for (const auto& entry : response->entries) {
+      const absl::StatusOr<ClientQuotaEntity> entity = QuotaEntityOf(entry.entity);
+      if (entity.ok()) by_entity[*entity] = StatusOf(entry);
+    }
+    std::vector<absl::Status> results;
+    for (const auto& entry : request.entries) {
+      const auto found = by_entity.find(*QuotaEntityOf(entry.entity));
+      if (found == by_entity.end()) return MismatchedResponse();
+      results.push_back(found->second);
+    }
+    return results;
+  };
+  return RunChange<absl::Status>(cluster, Route::Controller(), validate_only ? Effect::kNone : Effect::kIdempotent,
+                                 attempt);
 }
 
 Results<ClientQuota> DescribeClientQuotas(ClusterClient& cluster, const ClientQuotaFilter& filter) {

@@ -195,8 +195,7 @@ Results<TopicResult> CreateTopics(ClusterClient& cluster, const std::vector<NewT
     }
     return InOrderOf(names, found);
   };
-  return cluster.Run<std::vector<TopicResult>>(Route::Controller().OrRpc(), EffectOfChange(validate_only),
-                                               cluster.NewDeadline(), attempt);
+  return RunChange<TopicResult>(cluster, Route::Controller().OrRpc(), EffectOfChange(validate_only), attempt);
 }
 
 Results<TopicResult> DeleteTopics(ClusterClient& cluster, const std::vector<std::string>& names) {
@@ -218,8 +217,7 @@ Results<TopicResult> DeleteTopics(ClusterClient& cluster, const std::vector<std:
     }
     return InOrderOf(names, found);
   };
-  return cluster.Run<std::vector<TopicResult>>(Route::Controller().OrRpc(), Effect::kOnce, cluster.NewDeadline(),
-                                               attempt);
+  return RunChange<TopicResult>(cluster, Route::Controller().OrRpc(), Effect::kOnce, attempt);
 }
 
 Results<TopicResult> CreatePartitions(ClusterClient& cluster, const std::vector<NewPartitions>& topics,
@@ -247,8 +245,7 @@ Results<TopicResult> CreatePartitions(ClusterClient& cluster, const std::vector<
     for (const auto& topic : response->results) found[topic.name] = {topic.name, StatusOf(topic), Uuid(), 0, 0};
     return InOrderOf(names, found);
   };
-  return cluster.Run<std::vector<TopicResult>>(Route::Controller().OrRpc(), EffectOfChange(validate_only),
-                                               cluster.NewDeadline(), attempt);
+  return RunChange<TopicResult>(cluster, Route::Controller().OrRpc(), EffectOfChange(validate_only), attempt);
 }
 
 Results<ElectionResult> ElectLeaders(ClusterClient& cluster, Election election,
@@ -294,8 +291,7 @@ Results<ElectionResult> ElectLeaders(ClusterClient& cluster, Election election,
     return results;
   };
   // The request is idempotent, because electing the current leader again changes nothing.
-  return cluster.Run<std::vector<ElectionResult>>(Route::Controller().OrRpc(), Effect::kIdempotent,
-                                                  cluster.NewDeadline(), attempt);
+  return RunChange<ElectionResult>(cluster, Route::Controller().OrRpc(), Effect::kIdempotent, attempt);
 }
 
 // ---- Reads ---------------------------------------------------------------------------------------------
