@@ -498,7 +498,8 @@ void NodeImpl::CallFor(Request request, absl::Duration timeout, absl::AnyInvocab
   std::shared_ptr<requests::Service> service;
   {
     const std::lock_guard<std::mutex> lock(life_);
-    service = requests_;
+    // The service needs the engine to time a call out, and has none while Start reads the journal.
+    if (alive_) service = requests_;
   }
   requests::Done<Response> answered = [this, done = std::move(done),
                                        translate](absl::StatusOr<Response> response) mutable {

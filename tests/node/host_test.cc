@@ -1,5 +1,6 @@
 // What a host that runs a node in its process may rely on: publishers, the leadership watch, the checks of Create.
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -75,6 +76,30 @@ TEST_CASE("Leadership is watched: the present one first, then the newest") {
   cluster.Crash(first);
   REQUIRE(cluster.Await([&] { return seen.back().leader != NodeId(first) && seen.back().leader != kNoNode; }));
   CHECK(seen.back().epoch > seen[0].epoch);
+}
+
+TEST_CASE("A call that times out while Start reads the data directories fails, and the node starts") {
+  std::optional<absl::Status> answer;
+  bool has_called = false;
+  NodeCluster cluster(1);
+  NodeCluster::Member& member = cluster.At(1);
+  // The hook acts as another thread of the application, while the disk is slow.
+  member.files.SetHook([&](const testing::FileCallInfo& /*call*/) {
+    if (has_called || member.node == nullptr || member.node->bound_endpoints().empty()) return absl::OkStatus();
+    has_called = true;
+    NewTopic topic;
+    topic.name = "early";
+    member.node->CreateTopics({topic}, false, absl::Milliseconds(1),
+                              [&](const absl::StatusOr<Results>& results) { answer = results.status(); });
+    cluster.executor().RunFor(absl::Milliseconds(2));
+    return absl::OkStatus();
+  });
+  cluster.StartAll();
+  member.files.SetHook(nullptr);
+  REQUIRE(answer.has_value());
+  CHECK_FALSE(answer->ok());
+  CHECK(OutcomeOf(*answer) == Outcome::kNotApplied);
+  CHECK(cluster.Create(1, "later", 1, 1).ok());
 }
 
 TEST_CASE("Create refuses bad options and another node's directory") {
