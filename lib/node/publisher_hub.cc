@@ -32,6 +32,7 @@ uint64_t PublisherHub::Add(std::shared_ptr<MetadataPublisher> publisher) {
 }
 
 void PublisherHub::Remove(uint64_t id) {
+  if (id == 0) return;             // No publisher has this id, and the wait below would last while none runs.
   std::shared_ptr<Entry> removed;  // destroyed without the lock: the host's destructor may call back
   std::unique_lock<std::mutex> lock(mutex_);
   if (const auto it = entries_.find(id); it != entries_.end()) {

@@ -1,9 +1,12 @@
 // What the host is told, and in which order, while its own functions run.
 #include "node/publisher_hub.h"
 
+#include <chrono>
 #include <functional>
+#include <future>
 #include <memory>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -82,6 +85,25 @@ TEST_CASE("What a node learns again after a start is shown to nobody before it i
   executor.RunUntilIdle();
   CHECK(heard == std::vector<std::string>{"led by 2", "image 7", "image 8"});
   hub.Stop();
+}
+
+TEST_CASE("Removing a publisher that was never added returns at once") {
+  // The thread shares the hub, so that a call that hangs fails this test instead of blocking it.
+  const auto hub = std::make_shared<PublisherHub>(nullptr, [](const absl::Status&) {});
+  const auto removed = std::make_shared<std::promise<void>>();
+  const std::future<void> returned = removed->get_future();
+  std::thread remover([hub, removed] {
+    hub->Remove(7);
+    hub->Remove(0);
+    removed->set_value();
+  });
+  const bool has_returned = returned.wait_for(std::chrono::seconds(20)) == std::future_status::ready;
+  if (has_returned) {
+    remover.join();
+  } else {
+    remover.detach();
+  }
+  CHECK(has_returned);
 }
 
 TopicId Topic(uint64_t number) { return TopicId(Uuid(1000, number)); }
