@@ -74,14 +74,16 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
   });
   reader.List("listener.security.protocol.map", [&](const Property& property, absl::string_view part) {
     const std::pair<absl::string_view, absl::string_view> halves = absl::StrSplit(part, absl::MaxSplits(':', 1));
+    const absl::string_view listener = absl::StripAsciiWhitespace(halves.first);
+    const std::string protocol_name = absl::AsciiStrToUpper(absl::StripAsciiWhitespace(halves.second));
     SecurityProtocol protocol;
-    if (halves.first.empty() || !ParseProtocol(absl::AsciiStrToUpper(halves.second), &protocol)) {
+    if (listener.empty() || !ParseProtocol(protocol_name, &protocol)) {
       reader.Refuse(property, absl::StrCat("has '", Shown(part),
                                            "': each entry is LISTENER:PROTOCOL with the protocol PLAINTEXT, SSL, "
                                            "SASL_PLAINTEXT or SASL_SSL"));
       return;
     }
-    options.security_protocols.emplace_back(absl::AsciiStrToUpper(halves.first), protocol);
+    options.security_protocols.emplace_back(absl::AsciiStrToUpper(listener), protocol);
   });
   std::string name;
   reader.Text("inter.broker.listener.name", &name);

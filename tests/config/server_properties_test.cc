@@ -469,6 +469,14 @@ TEST_CASE("A misspelled key causes a warning that gives the line and suggests th
                           "'controller.quorum.voters'?"));
 }
 
+TEST_CASE("The protocol map may have blanks around its colons") {
+  const Result result =
+      Parse(With("CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,", "CONTROLLER: PLAINTEXT, PLAINTEXT : PLAINTEXT,"));
+  INFO(result.options.status());
+  REQUIRE(result.options.ok());
+  CHECK(result.options->security_protocols.at(1).first == "PLAINTEXT");
+}
+
 TEST_CASE("A listener may have its own max.connections") {
   const Result result = Parse(absl::StrCat(kCombined, "listener.name.plaintext.max.connections=500\n"));
   CHECK(result.options.value().listener_connections_max == std::map<std::string, int>{{"PLAINTEXT", 500}});
