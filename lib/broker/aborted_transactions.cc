@@ -165,6 +165,9 @@ void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRang
     for (absl::string_view rest = slice.memory; const std::optional<wire::Batch> batch = wire::TakeBatch(&rest);) {
       const Offset base(batch->header.base_offset);
       if (base >= range.end) break;
+      // The leader may have only a placeholder where this replica needs its abort marker.
+      const bool is_placeholder = batch->header.records_count == 0 && batch->header.producer_id < 0;
+      if (is_placeholder && merged.contains(base)) continue;
       merged.erase(merged.lower_bound(base), merged.lower_bound(Offset(batch->header.next_offset())));
       const auto dropped = dropped_from.find(batch->header.producer_id);
       if (dropped != dropped_from.end() && base >= dropped->second) continue;

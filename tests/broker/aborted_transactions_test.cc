@@ -187,7 +187,10 @@ std::string Repaired(const TransactionLog& log, int64_t damaged, const std::stri
 TEST_CASE("A repair restores a follower's abort marker even if compaction has removed the leader's copy",
           "[transactions]") {
   const TransactionLog log = AbortThenCommit();
-  const std::string bytes = Repaired(log, 2, log.batches[3]);
+  // Compaction leaves an empty batch if the marker began a leader epoch.
+  const int32_t epoch = wire::ReadBatchHeader(log.batches[2].data()).partition_leader_epoch;
+  const std::string placeholder = GENERATE(false, true) ? wire::EmptyBatch(2, epoch) : "";
+  const std::string bytes = Repaired(log, 2, placeholder + log.batches[3]);
   absl::string_view rest = bytes;
   const wire::Batch first = wire::TakeBatch(&rest).value();
   CHECK(first.header.base_offset == 2);

@@ -275,12 +275,12 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   return fate;
 }
 
-// Returns whether this is its leader epoch's first batch in the log. Call it for each batch, in order. Epoch 0 doesn't
-// count, because no replica can hold records of an earlier epoch.
+// Returns whether this is its leader epoch's first batch. Call it for each batch, in order. Epoch 0 doesn't count,
+// because no replica can hold records of an earlier epoch. Nor does an epoch that retention has already reached.
 bool CompactionPass::BeginsEpoch(const wire::BatchHeader& header) {
-  if (Offset(header.next_offset()) <= job_.log_start || header.partition_leader_epoch <= newest_epoch_) return false;
+  if (header.partition_leader_epoch <= newest_epoch_) return false;
   newest_epoch_ = header.partition_leader_epoch;
-  return true;
+  return job_.log_start == Offset(0) || Offset(header.base_offset) > job_.log_start;
 }
 
 absl::Status CompactionPass::Copy(const wire::Batch& batch) {
