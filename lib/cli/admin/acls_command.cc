@@ -18,6 +18,7 @@
 #include "cli/common/batches.h"
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "quorate/acl.h"
 #include "quorate/kafka_errors.h"
@@ -221,8 +222,7 @@ void PrintAclsAsJson(std::ostream& out, const std::set<AclBinding>& acls) {
                     {"operation", std::string(AclName(acl.operation))},
                     {"permissionType", std::string(AclName(acl.permission))}});
   }
-  out << nlohmann::ordered_json{{"acls", std::move(list)}}.dump(2, ' ', false, nlohmann::json::error_handler_t::replace)
-      << '\n';
+  WriteJson(out, nlohmann::ordered_json{{"acls", std::move(list)}});
 }
 
 // Prints the ACLs of `principal`, or all ACLs if `principal` is null.

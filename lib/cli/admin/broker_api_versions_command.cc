@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/commands.h"
 #include "cli/common/connection.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "quorate/status.h"
 
@@ -77,8 +78,7 @@ int Run(const VersionsArgs& args, const Context& context) {
     for (const ApiVersionRange& api : *broker.apis) *context.out << std::exchange(separator, ",\n\t") << RangeText(api);
     *context.out << "\n)\n";
   }
-  if (args.format == OutputFormat::kJson)
-    *context.out << Json{{"brokers", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+  if (args.format == OutputFormat::kJson) WriteJson(*context.out, Json{{"brokers", std::move(list)}});
   return exit_code;
 }
 

@@ -17,6 +17,7 @@
 #include "cli/commands.h"
 #include "cli/common/connection.h"
 #include "cli/common/hidden_topics.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 
 namespace quorate::cli {
@@ -112,9 +113,7 @@ int RunBrokers(const BrokersArgs& args, const Context& context) {
                         {"endpoints", endpoints}});
   }
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"clusterId", cluster->cluster_id.ToString()}, {"brokers", std::move(list)}}.dump(
-                        2, ' ', false, Json::error_handler_t::replace)
-                 << '\n';
+    WriteJson(*context.out, Json{{"clusterId", cluster->cluster_id.ToString()}, {"brokers", std::move(list)}});
   } else {
     PrintTable(*context.out, rows);
   }

@@ -14,6 +14,7 @@
 #include "absl/strings/strip.h"
 #include "cli/admin/configs_text.h"
 #include "cli/common/connection.h"
+#include "cli/common/json_output.h"
 #include "quorate/kafka_errors.h"
 
 namespace quorate::cli {
@@ -140,7 +141,7 @@ void PrintClientConfigsAsJson(std::ostream& out, const std::vector<ClientQuota>&
           {{"user", user.name}, {"mechanism", std::string(ScramMechanismName(mechanism))}, {"iterations", iterations}});
     }
   }
-  out << document.dump(2, ' ', false, Document::error_handler_t::replace) << '\n';
+  WriteJson(out, document);
 }
 
 }  // namespace

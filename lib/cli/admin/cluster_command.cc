@@ -15,6 +15,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/hidden_topics.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "quorate/status.h"
 
@@ -47,7 +48,7 @@ int PrintId(const ClusterArgs& args, const Context& context) {
   if (!connection.ok()) return Fail(context, connection.status());
   const std::string id = ClusterText(connection->servers, connection->security, cluster->cluster_id);
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"clusterId", id}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+    WriteJson(*context.out, Json{{"clusterId", id}});
   } else {
     *context.out << "Cluster ID: " << ShownText(id) << '\n';
   }
@@ -57,7 +58,7 @@ int PrintId(const ClusterArgs& args, const Context& context) {
 void PrintEndpoints(const ClusterArgs& args, const Context& context, const std::vector<std::vector<std::string>>& rows,
                     Json list) {
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"endpoints", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+    WriteJson(*context.out, Json{{"endpoints", std::move(list)}});
   } else {
     PrintTable(*context.out, rows);
   }
@@ -127,7 +128,7 @@ int Unregister(const ClusterArgs& args, const Context& context) {
   if (absl::Status done = (*client)->UnregisterBroker(NodeId(args.id)); !done.ok()) return Fail(context, done);
   WarnOfStranded(context, **client, NodeId(args.id));
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"unregistered", args.id}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+    WriteJson(*context.out, Json{{"unregistered", args.id}});
   } else {
     *context.out << "Broker " << args.id << " is no longer registered.\n";
   }

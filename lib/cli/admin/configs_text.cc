@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "cli/common/client_properties.h"
 #include "cli/common/context.h"
+#include "cli/common/json_output.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -161,8 +162,7 @@ void PrintConfigs(std::ostream& out, OutputFormat format, const std::vector<Reso
                         {"name", resource.resource.name.empty() ? Json(nullptr) : Json(resource.resource.name)},
                         {"configs", std::move(configs)}});
   }
-  if (format == OutputFormat::kJson)
-    out << Json{{"resources", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+  if (format == OutputFormat::kJson) WriteJson(out, Json{{"resources", std::move(list)}});
 }
 
 }  // namespace quorate::cli

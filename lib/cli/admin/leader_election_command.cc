@@ -14,6 +14,7 @@
 #include "cli/common/batches.h"
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/common/partition_selection.h"
 #include "quorate/kafka_errors.h"
@@ -76,7 +77,7 @@ int Report(const ElectionArgs& args, const Context& context, const std::vector<E
     list.push_back(std::move(entry));
   }
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"partitions", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+    WriteJson(*context.out, Json{{"partitions", std::move(list)}});
     return exit_code;
   }
   const std::string type = args.election == Election::kPreferred ? "PREFERRED" : "UNCLEAN";

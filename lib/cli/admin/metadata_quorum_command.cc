@@ -15,6 +15,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/storage/controller_endpoints.h"
 #include "quorate/status.h"
@@ -104,13 +105,11 @@ int RunAddController(const ConnectionArgs& connection, const QuorumChangeArgs& a
   if (args.format == OutputFormat::kJson) {
     Json endpoints = Json::array();
     for (const Endpoint& endpoint : voter->endpoints) endpoints.push_back(endpoint.ToString());
-    *context.out << Json{{"operation", "add-controller"},
-                         {"controllerId", voter->key.id.value()},
-                         {"directoryId", voter->key.directory.ToString()},
-                         {"endpoints", std::move(endpoints)},
-                         {"dryRun", args.dry_run}}
-                        .dump(2)
-                 << '\n';
+    WriteJson(*context.out, Json{{"operation", "add-controller"},
+                                 {"controllerId", voter->key.id.value()},
+                                 {"directoryId", voter->key.directory.ToString()},
+                                 {"endpoints", std::move(endpoints)},
+                                 {"dryRun", args.dry_run}});
   } else {
     *context.out << (args.dry_run ? "DRY RUN of adding" : "Added") << " controller " << voter->key.id.value()
                  << " with directory id " << voter->key.directory.ToString()
@@ -145,7 +144,7 @@ int RunRemoveController(const ConnectionArgs& connection, const QuorumChangeArgs
               {"dryRun", args.dry_run}};
     // Who asks before he removes is about to stop the node as well; the leader's answer is about both.
     if (args.dry_run) done["safeToStop"] = true;
-    *context.out << done.dump(2) << '\n';
+    WriteJson(*context.out, done);
   } else {
     *context.out << (args.dry_run ? "DRY RUN of removing" : "Removed") << " KRaft controller " << key.id.value()
                  << " with directory id " << key.directory.ToString() << "\n";
@@ -172,11 +171,9 @@ int RunTransferLeadership(const ConnectionArgs& connection, const QuorumChangeAr
   absl::StatusOr<QuorumDescription> quorum = connected->admin->DescribeQuorum();
   if (!quorum.ok()) return Fail(context, OfRead(quorum.status()));
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"operation", "transfer-leadership"},
-                         {"leaderId", quorum->leader.value()},
-                         {"leaderEpoch", quorum->epoch.value()}}
-                        .dump(2)
-                 << '\n';
+    WriteJson(*context.out, Json{{"operation", "transfer-leadership"},
+                                 {"leaderId", quorum->leader.value()},
+                                 {"leaderEpoch", quorum->epoch.value()}});
   } else {
     *context.out << "Controller " << quorum->leader.value() << " leads epoch " << quorum->epoch.value() << "\n";
   }

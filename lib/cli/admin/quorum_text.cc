@@ -10,6 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "cli/common/context.h"
+#include "cli/common/json_output.h"
 
 namespace quorate::cli {
 
@@ -164,24 +165,23 @@ void PrintQuorumStatus(std::ostream& out, OutputFormat format, const QuorumDescr
                        const std::string& cluster) {
   const FollowerLag lag = MaxFollowerLag(quorum);
   if (format == OutputFormat::kJson) {
-    out << Json{{"clusterId", cluster},
-                {"leaderId", quorum.leader.value()},
-                {"leaderEpoch", quorum.epoch.value()},
-                {"highWatermark", quorum.high_watermark.value()},
-                {"maxFollowerLag", lag.records},
-                {"maxFollowerLagTimeMs", lag.millis},
-                {"currentVoters", ReplicasAsJson(quorum.voters)},
-                {"currentObservers", ReplicasAsJson(quorum.observers)},
-                {"committedVoters",
-                 quorum.committed_voters ? ReplicasAsJson(AsReplicas(*quorum.committed_voters)) : Json(nullptr)},
-                {"pendingChange", PendingAsJson(quorum.voter_change)},
-                {"snapshot",
-                 Json{{"endOffset", quorum.snapshot.end.value()}, {"epoch", quorum.snapshot.epoch.value()}}},
-                {"leaderDiskAgeMs", absl::ToInt64Milliseconds(quorum.disk_age)},
-                {"leaderApplyAgeMs", absl::ToInt64Milliseconds(quorum.apply_age)},
-                {"leaderApplyStalled", quorum.apply_stalled}}
-               .dump(2)
-        << '\n';
+    WriteJson(
+        out,
+        Json{{"clusterId", cluster},
+             {"leaderId", quorum.leader.value()},
+             {"leaderEpoch", quorum.epoch.value()},
+             {"highWatermark", quorum.high_watermark.value()},
+             {"maxFollowerLag", lag.records},
+             {"maxFollowerLagTimeMs", lag.millis},
+             {"currentVoters", ReplicasAsJson(quorum.voters)},
+             {"currentObservers", ReplicasAsJson(quorum.observers)},
+             {"committedVoters",
+              quorum.committed_voters ? ReplicasAsJson(AsReplicas(*quorum.committed_voters)) : Json(nullptr)},
+             {"pendingChange", PendingAsJson(quorum.voter_change)},
+             {"snapshot", Json{{"endOffset", quorum.snapshot.end.value()}, {"epoch", quorum.snapshot.epoch.value()}}},
+             {"leaderDiskAgeMs", absl::ToInt64Milliseconds(quorum.disk_age)},
+             {"leaderApplyAgeMs", absl::ToInt64Milliseconds(quorum.apply_age)},
+             {"leaderApplyStalled", quorum.apply_stalled}});
     return;
   }
   const auto line = [&](const char* label, const std::string& value) {
@@ -232,7 +232,7 @@ void PrintReplication(std::ostream& out, OutputFormat format, const QuorumDescri
                      ShownTime(replica.last_caught_up, ages_from), row.status});
   }
   if (format == OutputFormat::kJson) {
-    out << Json{{"replicas", std::move(list)}}.dump(2) << '\n';
+    WriteJson(out, Json{{"replicas", std::move(list)}});
   } else {
     PrintTable(out, table);
   }

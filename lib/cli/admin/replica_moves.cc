@@ -16,6 +16,7 @@
 #include "cli/admin/topics_text.h"
 #include "cli/common/checks.h"
 #include "cli/common/hidden_topics.h"
+#include "cli/common/json_output.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
@@ -217,7 +218,7 @@ class ReplicaMover {
       list.push_back({{"topic", name.topic}, {"partition", name.partition}, {"replicas", ids}});
     }
     if (format_ == OutputFormat::kJson) {
-      *context_.out << nlohmann::ordered_json{{"version", 1}, {"partitions", std::move(list)}}.dump(2) << '\n';
+      WriteJson(*context_.out, nlohmann::ordered_json{{"version", 1}, {"partitions", std::move(list)}});
       return;
     }
     if (targets_.empty()) return Say("No partition needs to move.");
@@ -362,7 +363,7 @@ int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& 
   if (status.ok()) status = CancelReassignments(admin, moves);
   if (!status.ok()) return Fail(context, status);
   if (args.format == OutputFormat::kJson) {
-    *context.out << nlohmann::json{{"cancelled", moves.size()}}.dump(2) << '\n';
+    WriteJson(*context.out, nlohmann::ordered_json{{"cancelled", moves.size()}});
   } else {
     *context.out << "Cancelled " << moves.size() << " move(s). Broker " << args.broker << " accepts replicas again.\n";
   }

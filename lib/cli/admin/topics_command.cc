@@ -18,6 +18,7 @@
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
 #include "cli/common/hidden_topics.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
@@ -200,7 +201,7 @@ int Create(const TopicsArgs& args, AdminClient& admin, const Context& context) {
                              {"partitionCount", result.partitions},
                              {"replicationFactor", result.replication_factor}});
     }
-    *context.out << Json{{"created", std::move(created)}}.dump(2) << '\n';
+    WriteJson(*context.out, Json{{"created", std::move(created)}});
   } else if (result.status.ok()) {
     *context.out << "Created topic " << args.topic << ".\n";
   }
@@ -253,7 +254,7 @@ int List(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   absl::StatusOr<TopicSelection> selection = Select(args, admin, context);
   if (!selection.ok()) return FailTopic(args, context, selection.status());
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"topics", selection->names}}.dump(2) << '\n';
+    WriteJson(*context.out, Json{{"topics", selection->names}});
   } else {
     for (const std::string& name : selection->names) *context.out << name << '\n';
   }
@@ -414,7 +415,7 @@ int Delete(const TopicsArgs& args, AdminClient& admin, const Context& context) {
     }
   }
   // As in Kafka's tool, a successful deletion prints nothing, unless the user has asked for JSON.
-  if (args.format == OutputFormat::kJson) *context.out << Json{{"deleted", std::move(deleted)}}.dump(2) << '\n';
+  if (args.format == OutputFormat::kJson) WriteJson(*context.out, Json{{"deleted", std::move(deleted)}});
   if (CheckMissing(args, context, missing) != kExitOk) exit_code = kExitFailure;
   return exit_code;
 }

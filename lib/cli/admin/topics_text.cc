@@ -16,6 +16,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "cli/common/context.h"
+#include "cli/common/json_output.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 
@@ -176,7 +177,7 @@ void PrintTopics(std::ostream& out, OutputFormat format, const std::vector<Topic
     if (!filter.partitions() || !entry["partitions"].empty()) list.push_back(std::move(entry));
   }
   if (format == OutputFormat::kHuman) return;
-  out << Json{{"topics", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+  WriteJson(out, Json{{"topics", std::move(list)}});
 }
 
 absl::StatusOr<std::vector<std::vector<NodeId>>> ParseReplicaAssignment(const std::string& text) {

@@ -17,6 +17,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/hidden_topics.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "quorate/status.h"
 
@@ -57,7 +58,7 @@ void PrintTransactionsTable(const TransactionsTable& table, OutputFormat format,
     }
   }
   if (format == OutputFormat::kHuman) return PrintTable(out, lines);
-  out << objects.dump(2, ' ', false, nlohmann::ordered_json::error_handler_t::replace) << '\n';
+  WriteJson(out, objects);
 }
 
 nlohmann::ordered_json CellIf(bool present, int64_t number) {

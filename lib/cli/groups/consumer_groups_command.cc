@@ -19,6 +19,7 @@
 #include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/common/hidden_topics.h"
+#include "cli/common/json_output.h"
 #include "cli/groups/consumer_groups.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -95,7 +96,7 @@ int List(const GroupsArgs& args, const Context& context, AdminClient& admin) {
     }
   }
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"groups", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+    WriteJson(*context.out, Json{{"groups", std::move(list)}});
   } else if (args.state) {
     PrintColumns(*context.out, std::move(rows));
   }
@@ -195,7 +196,7 @@ int Describe(const GroupsArgs& args, const Context& context, AdminClient& admin)
   for (size_t i = 0; i < positions.size(); ++i) {
     if (DescribeOne(args, context, (*descriptions)[i], positions[i], &list) != kExitOk) exit_code = kExitFailure;
   }
-  if (args.format == OutputFormat::kJson) *context.out << Json{{"groups", std::move(list)}}.dump(2) << '\n';
+  if (args.format == OutputFormat::kJson) WriteJson(*context.out, Json{{"groups", std::move(list)}});
   return exit_code;
 }
 
@@ -219,7 +220,7 @@ int Delete(const GroupsArgs& args, const Context& context, AdminClient& admin) {
     *context.err << "\nError: Deletion of some consumer groups failed:\n" << absl::StrJoin(failed, "\n") << '\n';
   }
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"deleted", deleted}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+    WriteJson(*context.out, Json{{"deleted", deleted}});
   } else if (!deleted.empty()) {
     *context.out << (failed.empty() ? "Deletion of requested consumer groups ("
                                     : "\nThese consumer groups were deleted successfully: ")

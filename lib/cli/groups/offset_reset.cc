@@ -17,6 +17,7 @@
 #include "cli/common/batches.h"
 #include "cli/common/context.h"
 #include "cli/common/hidden_topics.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/common/text_input.h"
 #include "cli/groups/consumer_groups.h"
@@ -347,9 +348,7 @@ void Print(const GroupsArgs& args, const Context& context, const GroupOffsets& p
     }
   }
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"executed", args.execute}, {"offsets", std::move(groups)}}.dump(
-                        2, ' ', false, Json::error_handler_t::replace)
-                 << '\n';
+    WriteJson(*context.out, Json{{"executed", args.execute}, {"offsets", std::move(groups)}});
     return;
   }
   *context.out << '\n';
@@ -472,7 +471,7 @@ int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& a
     list.push_back(std::move(entry));
   }
   if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"partitions", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+    WriteJson(*context.out, Json{{"partitions", std::move(list)}});
   } else {
     if (good) {
       *context.out << "Request succeeded for deleting offsets from group " << ShownText(group) << ".\n\n";

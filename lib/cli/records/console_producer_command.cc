@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/common/signals.h"
 #include "cli/common/text_input.h"
@@ -199,12 +200,10 @@ int Report(const ProducerArgs& args, const Context& context, const Deliveries& d
       }
       partitions.push_back(std::move(entry));
     }
-    *context.out << Json{{"topic", args.topic},
-                         {"written", done.written},
-                         {"failed", done.failed},
-                         {"partitions", std::move(partitions)}}
-                        .dump(2)
-                 << '\n';
+    WriteJson(*context.out, Json{{"topic", args.topic},
+                                 {"written", done.written},
+                                 {"failed", done.failed},
+                                 {"partitions", std::move(partitions)}});
   }
   for (const auto& [reason, line] : done.reasons) {
     Fail(context, absl::StrCat("the record from line ", line, " wasn't written: ", reason));

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/commands.h"
 #include "cli/common/connection.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/common/partition_selection.h"
 #include "quorate/kafka_errors.h"
@@ -69,8 +70,7 @@ int RunDeleteRecords(const DeleteArgs& args, const Context& context) {
     }
     list.push_back(std::move(entry));
   }
-  if (!human)
-    *context.out << Json{{"partitions", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+  if (!human) WriteJson(*context.out, Json{{"partitions", std::move(list)}});
   return exit_code;
 }
 

@@ -18,6 +18,7 @@
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
 #include "cli/common/hidden_topics.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/common/partition_selection.h"
 #include "quorate/status.h"
@@ -110,7 +111,7 @@ int RunGetOffsets(const OffsetsArgs& args, const Context& context) {
                    << '\n';
     }
   }
-  if (args.format == OutputFormat::kJson) *context.out << Json{{"offsets", std::move(list)}}.dump(2) << '\n';
+  if (args.format == OutputFormat::kJson) WriteJson(*context.out, Json{{"offsets", std::move(list)}});
   return exit_code;
 }
 

@@ -12,6 +12,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/hidden_topics.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "quorate/health.h"
 
@@ -37,7 +38,7 @@ void PrintHealth(const std::vector<HealthProblem>& problems, OutputFormat format
     for (const HealthProblem& problem : problems) {
       list.push_back(Json{{"kind", problem.kind}, {"message", problem.message}, {"remedy", problem.remedy}});
     }
-    out << Json{{"healthy", problems.empty()}, {"problems", list}}.dump(2) << '\n';
+    WriteJson(out, Json{{"healthy", problems.empty()}, {"problems", list}});
     return;
   }
   if (problems.empty()) out << "The cluster is healthy.\n";

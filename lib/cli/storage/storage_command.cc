@@ -18,6 +18,7 @@
 #include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/common/context.h"
+#include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/storage/release_versions.h"
 #include "cli/storage/storage_format.h"
@@ -346,9 +347,9 @@ void PrintJson(std::ostream& out, const Findings& findings) {
     }
     metadata["initialVoters"] = std::move(voters);
   }
-  out << Json{{"directories", findings.directories}, {"metadata", std::move(metadata)}, {"problems", findings.problems}}
-             .dump(2, ' ', false, Json::error_handler_t::replace)
-      << '\n';
+  WriteJson(
+      out,
+      Json{{"directories", findings.directories}, {"metadata", std::move(metadata)}, {"problems", findings.problems}});
 }
 
 // Returns kExitFailure if it finds a problem.
