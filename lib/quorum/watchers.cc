@@ -14,6 +14,7 @@ uint64_t LeadershipWatchers::Add(Watcher watcher) {
 }
 
 void LeadershipWatchers::Remove(uint64_t id) {
+  if (id == 0) return;             // No watcher has this id, and the wait below would last while none runs.
   std::shared_ptr<Entry> removed;  // destroyed outside the lock: it may own things of the host
   std::unique_lock<std::mutex> lock(mutex_);
   auto found = entries_.find(id);

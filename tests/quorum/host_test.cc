@@ -152,6 +152,7 @@ TEST_CASE("a null callback is allowed, and its result is dropped", "[quorum][hos
   host.node->TransferLeadership(std::nullopt, absl::Seconds(1), nullptr);
   host.node->TakeSnapshot(nullptr);
   host.node->Unwatch(host.node->WatchLeadership(nullptr));
+  host.node->Unwatch(0);  // the value of an id that the application has never assigned
   host.node->WatchLeadership(nullptr);
   CHECK(host.Propose("z", absl::Seconds(5)).ok());
   CHECK(host.machine.applied == 3);
