@@ -98,6 +98,25 @@ TEST_CASE("retention uses the effective settings", "[housekeeping]") {
   }
 }
 
+TEST_CASE("an offset isn't out of range while ListOffsets returns it as the earliest", "[housekeeping]") {
+  Table table;
+  const journal::PartitionKey key{table.broker.CreateTopic(kTopicName).value(), 0};
+  table.Fill(40);
+  table.Wait(absl::Minutes(1));
+  // The journal applies retention, and the replica doesn't learn the result before the next retention check.
+  journal::Machine& machine = table.broker.machine;
+  journal::RetentionLimits limits;
+  limits.bytes = 9000;
+  const Offset start =
+      machine.Ask<Offset>([&](auto done) { machine.journal->Retain(key, limits, std::move(done)); }).value();
+  REQUIRE(start > Offset(0));
+  REQUIRE(table.Start() == 0);
+  CHECK(table.broker.ReadNow(kTopicName, 0).error_code == wire::kNotLeaderOrFollower);
+  table.Wait(absl::Minutes(6));
+  CHECK(table.Start() == start.value());
+  CHECK(table.broker.ReadNow(kTopicName, 0).error_code == wire::kOffsetOutOfRange);
+}
+
 TEST_CASE("segment.ms and segment.bytes apply to the next segment", "[housekeeping]") {
   Table table;
   table.settings().segment_bytes = 1 << 20;

@@ -369,7 +369,12 @@ void FetchPartition::FailRead(const OwnerPtr& owner, wire::ErrorCode error) {
   // The records also leave the log if the replica is removed, or is truncated as a follower. OFFSET_OUT_OF_RANGE makes
   // a consumer reset its position, so only a replica that still leads may return it.
   place_->partition->Notify([self = shared_from_this(), owner](partition::Replica& replica, partition::Effects*) {
-    const wire::ErrorCode refusal = replica.CheckLeader(self->requested_.current_leader_epoch);
+    wire::ErrorCode refusal = replica.CheckLeader(self->requested_.current_leader_epoch);
+    // Retention deletes records a moment before the replica learns its new log start offset. Until then, ListOffsets
+    // would reset the consumer to a deleted offset, so the consumer gets a retriable error.
+    const bool is_listed = replica.start() <= self->read_from_ && self->read_from_ <= replica.end();
+    if (refusal == wire::kNone && is_listed && owner->params().follower == kNoNode)
+      refusal = wire::kNotLeaderOrFollower;
     self->result_ = Failure(self->requested_.partition, refusal != wire::kNone ? refusal : wire::kOffsetOutOfRange);
     owner->OnEntryRead();
   });
