@@ -305,7 +305,9 @@ class LeaderOfOneKey final : public ReplicaChannel {
       wire::FetchResponse::PartitionData data;
       fetched = topic.partitions.at(0).fetch_offset;
       if (fetched == end_) return std::move(done)(absl::UnavailableError("the test's log ends here"));
-      std::string batch = Sent{.values = {std::string(10'000, 'x')}, .key = absl::string_view("key")}.Build();
+      Sent sent{.values = {std::string(10'000, 'x')}, .key = absl::string_view("key")};
+      if (has_producers) sent.producer = fetched;
+      std::string batch = sent.Build();
       wire::SetBaseOffset(fetched, batch.data());
       wire::SetLeaderEpoch(0, batch.data());
       data.high_watermark = end_;
@@ -320,7 +322,8 @@ class LeaderOfOneKey final : public ReplicaChannel {
     std::move(done)(absl::UnavailableError("the test lists no offsets"));
   }
 
-  int64_t fetched = 0;  // the follower's latest fetch offset
+  int64_t fetched = 0;         // the follower's latest fetch offset
+  bool has_producers = false;  // if set, each batch comes from a different idempotent producer
 
  private:
   const int64_t end_;
@@ -414,6 +417,29 @@ TEST_CASE("the state of a long-idle producer expires", "[housekeeping]") {
   table.Change([](partition::Settings& now) { now.producer_id_expiration = absl::Minutes(10); });
   table.Wait(absl::Minutes(6));
   CHECK(send(5) == 0);
+}
+
+TEST_CASE("a new leader with a full producer table recognizes the retry of a batch with an old timestamp",
+          "[housekeeping]") {
+  LeaderOfOneKey leader(3);
+  leader.has_producers = true;
+  Table table;
+  table.broker.Stop();
+  table.broker.channel = &leader;
+  table.broker.Start();
+  table.settings().producers_max = 3;
+  table.settings().producer_id_expiration = absl::Minutes(10);
+  table.Wait(absl::Minutes(21));  // the leader's batches are now old, and the next periodic check is minutes away
+  metadata::PartitionChangeRecord change;
+  change.id = {table.broker.CreateTopic(kTopicName, 1, {NodeId(2), NodeId(1)}), 0};
+  table.broker.ReadNow(kTopicName, 0);  // a broker opens a partition only at its first use
+  table.Wait(absl::Seconds(10));
+  REQUIRE(leader.fetched == 3);
+  change.replicas = change.isr = ReplicaList{NodeId(1)};
+  change.leader = NodeId(1);
+  table.broker.Apply({change});
+  table.Wait(absl::Seconds(2));
+  CHECK(table.broker.SendNow(kTopicName, Sent{.producer = 2}.Build()).base_offset == 2);
 }
 
 TEST_CASE("nothing is deleted while the metadata may be stale", "[housekeeping]") {
