@@ -46,8 +46,11 @@ absl::Status FromGrpcStatus(const grpc::Status& status, const grpc::ClientContex
   const auto& trailers = context.GetServerTrailingMetadata();
   if (auto it = trailers.find(kStatusMetadataKey); it != trailers.end()) {
     absl::Status decoded = DecodeStatus(absl::string_view(it->second.data(), it->second.size()));
+    // DecodeStatus reports a malformed trailer as kCorruption. A handler's own kCorruption differs in that gRPC's
+    // status has the same message.
+    const bool is_malformed = ReasonOf(decoded) == Reason::kCorruption && decoded.message() != status.error_message();
     // Only errors travel this way; anything else is a malformed trailer, and gRPC's own words are used.
-    if (!decoded.ok() && ReasonOf(decoded) != Reason::kCorruption) return decoded;
+    if (!decoded.ok() && !is_malformed) return decoded;
   }
   const std::string message = status.error_message();
   switch (status.error_code()) {

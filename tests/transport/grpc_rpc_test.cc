@@ -43,6 +43,9 @@ struct Server {
     });
     listener->Handle("/test/Plain",
                      [](RpcRequest, RpcReply reply) { std::move(reply)(absl::NotFoundError("no such thing")); });
+    listener->Handle("/test/Damaged", [](RpcRequest request, RpcReply reply) {
+      std::move(reply)(MakeError(Reason::kCorruption, Outcome::kNotApplied, request.payload));
+    });
     listener->Handle("/test/Drop", [](RpcRequest, RpcReply) {});
     listener->Handle("/test/Big", [](RpcRequest, RpcReply reply) {
       std::move(reply)(std::string(limits::kRpcMessageBytesMax + 1, 'x'));
@@ -135,6 +138,16 @@ TEST_CASE("calls over gRPC", "[transport][grpc]") {
     std::move(server.parked[0])("late");
     CHECK(call("/test/Echo").ok());
   }
+}
+
+TEST_CASE("a handler's corruption error keeps its detail over gRPC", "[transport][grpc]") {
+  const Server server;
+  const auto client = NewGrpcRpcClient();
+  const std::string message = "the snapshot is damaged at offset 7";
+  const absl::Status status = CallAndWait(client.get(), server.endpoint(), "/test/Damaged", message).status();
+  CHECK(ReasonOf(status) == Reason::kCorruption);
+  CHECK(OutcomeOf(status) == Outcome::kNotApplied);
+  CHECK(status.message() == message);
 }
 
 TEST_CASE("a server that isn't there", "[transport][grpc]") {
