@@ -1,8 +1,9 @@
 // What waits to be written to one stream: whoever has something to say appends it to the message that goes next, and
 // is told whether to write it now. So what comes up while a message is being written leaves together, in the next one.
 //
-// A message is closed at kMessageBytes, so that a long queue is written in pieces that HTTP/2 likes. Not thread-safe:
-// it belongs to whoever guards the stream's state.
+// A message is closed at kMessageBytes, so that a long queue is written in pieces that HTTP/2 likes. It is also closed
+// at limits::kProposalsPerMessageMax entries, because a server ends a stream that sends more. Not thread-safe: it
+// belongs to whoever guards the stream's state.
 #ifndef QUORATE_SERVICE_MESSAGE_QUEUE_H_
 #define QUORATE_SERVICE_MESSAGE_QUEUE_H_
 
@@ -12,6 +13,8 @@
 #include <string>
 #include <utility>
 
+#include "quorate/limits.h"
+
 namespace quorate::service {
 
 class MessageQueue {
@@ -20,7 +23,10 @@ class MessageQueue {
 
   // Where to append; call Appended afterwards. `hint`: about how many bytes.
   std::string* Open(size_t hint) {
-    if (messages_.empty() || messages_.back().bytes.size() + hint > kMessageBytes) messages_.emplace_back();
+    if (messages_.empty() || messages_.back().bytes.size() + hint > kMessageBytes ||
+        messages_.back().entries == limits::kProposalsPerMessageMax) {
+      messages_.emplace_back();
+    }
     size_before_ = messages_.back().bytes.size();
     return &messages_.back().bytes;
   }
@@ -28,6 +34,7 @@ class MessageQueue {
   void Appended(uint64_t mark = 0) {
     bytes_ += messages_.back().bytes.size() - size_before_;
     messages_.back().mark = mark;
+    ++messages_.back().entries;
   }
 
   [[nodiscard]] bool empty() const { return messages_.empty(); }
@@ -60,6 +67,7 @@ class MessageQueue {
   struct Message {
     std::string bytes;
     uint64_t mark = 0;
+    size_t entries = 0;
   };
   std::deque<Message> messages_;
   uint64_t last_taken_ = 0;
