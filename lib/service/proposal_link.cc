@@ -62,9 +62,7 @@ bool ProposalLink::Propose(absl::Span<const std::string> records, uint32_t timeo
   proposal.expected_epoch = expected_epoch;
   proposal.proposal_id = proposal_id;
   proposal.proposer = proposer;
-  std::string* const out = queue_.Open(kFramingBytes + BytesOf(records) + proposer.size());
-  if (no_forwarding_ && out->empty()) AppendNoForwarding(out);
-  AppendStreamProposal(proposal, views, out);
+  AppendStreamProposal(proposal, views, OpenMessage(BytesOf(records) + proposer.size()));
   queue_.Appended(proposal.id);
   open_[proposal.id].proposed = std::move(*done);
   Pump(&lock);
@@ -75,11 +73,18 @@ bool ProposalLink::Read(absl::string_view query, uint32_t timeout_ms, AnswerDone
   std::unique_lock<std::mutex> lock(mutex_);
   if (down_ || retiring_) return false;
   const WireRead read{++last_id_, query, timeout_ms};
-  AppendStreamRead(read, queue_.Open(kFramingBytes + query.size()));
+  AppendStreamRead(read, OpenMessage(query.size()));
   queue_.Appended(read.id);
   open_[read.id].answered = std::move(*done);
   Pump(&lock);
   return true;
+}
+
+// A message that begins with a read gets the flag too, because proposals may join it.
+std::string* ProposalLink::OpenMessage(size_t bytes) {
+  std::string* const out = queue_.Open(kFramingBytes + bytes);
+  if (no_forwarding_ && out->empty()) AppendNoForwarding(out);
+  return out;
 }
 
 void ProposalLink::Pump(std::unique_lock<std::mutex>* lock) {

@@ -89,6 +89,8 @@ class ProposalLink final : public transport::ByteStreamHandler, public std::enab
   void OnReadsEnded() override;
   void OnEnd(const absl::Status& status) override;
 
+  // Returns the message to which a question of about `bytes` is appended. The caller holds mutex_.
+  std::string* OpenMessage(size_t bytes);
   // Writes what waits, unless somebody does. `lock` is released while writing.
   void Pump(std::unique_lock<std::mutex>* lock);
   void TakeAnswers();  // of response_, with mutex_ held

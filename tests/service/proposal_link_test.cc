@@ -27,6 +27,10 @@ class SlowLink final : public transport::ByteStreamClient, public transport::Byt
     ProposedDone done = [](const absl::StatusOr<Proposed>&) {};
     return link_->Propose(records, 5000, std::nullopt, std::nullopt, &done);
   }
+  bool Query() {
+    AnswerDone done = [](const absl::StatusOr<ReadAnswer>&) {};
+    return link_->Read("x", 5000, &done);
+  }
   // Completes the writes, and returns all messages.
   std::vector<std::string> Flush() {
     transport::ByteStreamHandler& handler = *link_;
@@ -65,6 +69,22 @@ TEST_CASE("A backlog of small proposals is split into messages that a server acc
     received += request.proposals.size();
   }
   CHECK(received == kCount);
+}
+
+TEST_CASE("A proposal behind a read in one message keeps its no_forwarding flag") {
+  for (const bool no_forwarding : {false, true}) {
+    SlowLink link;
+    link.Connect(no_forwarding);
+    REQUIRE(link.Propose());
+    REQUIRE(link.Query());
+    REQUIRE(link.Propose());
+    const std::vector<std::string> messages = link.Flush();
+    REQUIRE(messages.size() == 2);
+    StreamRequest request;
+    REQUIRE(DecodeStreamRequest(messages[1], &request).ok());
+    CHECK(request.proposals.size() == 1);
+    CHECK(request.no_forwarding == no_forwarding);
+  }
 }
 
 }  // namespace
