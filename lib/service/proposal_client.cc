@@ -59,6 +59,7 @@ struct Call {
   // Guarded by the client's mutex.
   bool done = false;
   bool under_way = false;
+  uint64_t generation = 0;  // of the latest attempt's target
   bool may_have_applied = false;
   absl::Status last_error;
   std::optional<ProposalId> id;  // changed only between attempts
@@ -303,7 +304,7 @@ void ProposalClientImpl::Attempt(const CallPtr& call) {
     // Close has fixed the outcome of every open call, and may be about to report this one as not applied.
     open = !closed_ && !call->done;
     if (open) call->under_way = true;
-    generation = generation_;
+    generation = call->generation = generation_;
     if (rpc_ != nullptr) target = target_;
   }
   if (open) {
@@ -325,7 +326,7 @@ void ProposalClientImpl::AttemptByStream(const CallPtr& call, absl::Duration lef
       stall_answered_ = 0;
       stall_since_ = options_.clock->Now();
     }
-    generation = generation_;
+    generation = call->generation = generation_;
     link = link_;
   }
   bool taken = false;
@@ -495,16 +496,18 @@ void ProposalClientImpl::Sweep() {
       // The server's word is better than ours, if it comes.
       if (call->deadline + kSweepInterval > now) continue;
       late.push_back(call);
-      silent |= call->under_way;
+      // A call that waits at an earlier target says nothing about the present one.
+      silent |= call->under_way && call->generation == generation_;
     }
     stalled = IsStalled(now);
     generation = generation_;
     sweeping_ = !open_.empty() && !closed_;
     if (sweeping_) executor_->PostAt(now + kSweepInterval, [this] { Sweep(); });
   }
-  for (const CallPtr& call : late) Expire(call);
   // Whoever let a deadline pass may hang; the others know where the leader is.
   if (stalled || silent) Redirect(generation, absl::OkStatus());
+  // The callbacks run after the redirect, so that a caller's next call goes to the new target.
+  for (const CallPtr& call : late) Expire(call);
 }
 
 bool ProposalClientImpl::IsStalled(Instant now) {

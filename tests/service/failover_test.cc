@@ -1,6 +1,7 @@
 // Leaders that go while proposals are on their way: each is answered once, and what the answer says is true.
 #include <atomic>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
@@ -353,6 +354,49 @@ TEST_CASE("A retry that falls due during Close isn't sent") {
   CHECK(OutcomeOf(all[0].status()) == Outcome::kNotApplied);
   CHECK(client->counters().sent == 2);
   listener->Stop(absl::ZeroDuration());
+}
+
+// A server of unary proposals. If it hangs, its connections stay alive, but it responds to no proposal.
+class UnaryServer {
+ public:
+  explicit UnaryServer(bool hangs) {
+    listener_ = GrpcListener::Create({.bind = {"", "127.0.0.1", 0}}).value();
+    listener_->Handle(service::MethodOf("", "Propose"), [this, hangs](RpcRequest, RpcReply reply) {
+      if (!hangs) return std::move(reply)(service::EncodeProposed(Proposed{Offset(1), Epoch(1)}));
+      const std::lock_guard<std::mutex> lock(mutex_);
+      held_.push_back(std::move(reply));
+    });
+    REQUIRE(listener_->Start().ok());
+  }
+  ~UnaryServer() { listener_->Stop(absl::ZeroDuration()); }
+
+  [[nodiscard]] Endpoint endpoint() const { return {"", "127.0.0.1", listener_->port()}; }
+
+ private:
+  std::mutex mutex_;
+  std::vector<RpcReply> held_;  // guarded by mutex_
+  std::unique_ptr<GrpcListener> listener_;
+};
+
+TEST_CASE("Calls that expire at a hung server don't drive the client away from the next one") {
+  UnaryServer hung(/*hangs=*/true);
+  UnaryServer healthy(/*hangs=*/false);
+  testing::ManualClock clock;
+  testing::ManualExecutor executor(&clock);
+  testing::ManualExecutorFactory executors(&executor);
+  Answers<Proposed> answers;
+  ProposalClientOptions options;
+  options.servers = {hung.endpoint(), healthy.endpoint()};
+  options.mode = ProposalMode::kUnary;
+  options.clock = &clock;
+  options.executors = &executors;
+  const auto client = ProposalClient::Create(std::move(options)).value();
+  client->Propose("first", {.timeout = absl::Seconds(30)}, answers.Next());
+  client->Propose("second", {.timeout = absl::Seconds(31)}, answers.Next());
+  executor.RunFor(absl::Seconds(32));
+  CHECK(answers.come() == 2);
+  REQUIRE(client->counters().redirects == 1);
+  CHECK(ProposeAndWait(*client, "third", {.timeout = absl::Seconds(30)}).ok());
 }
 
 TEST_CASE("Nobody is there: calls wait for a server until their deadline, and one that comes up late is found") {
