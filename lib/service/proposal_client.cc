@@ -44,6 +44,9 @@ constexpr absl::Duration kPauseMin = absl::Milliseconds(5);
 constexpr absl::Duration kPauseMax = absl::Milliseconds(160);
 // A stream on which nothing has come for so long, although something is due: new calls look for another node.
 constexpr absl::Duration kStall = absl::Seconds(1);
+// A unary RPC outlasts its call's deadline by this much, so that the server's outcome can still arrive, and the sweep
+// can notice a silent server.
+constexpr absl::Duration kUnaryGrace = absl::Milliseconds(200);
 // Hints followed in a row without a pause. Two nodes that take each other for the leader shall not keep us busy.
 constexpr int kHopsMax = 3;
 
@@ -351,7 +354,7 @@ void ProposalClientImpl::AttemptByUnaryCall(const CallPtr& call, absl::Duration 
                                             const Endpoint& target) {
   if (call->is_read) {
     const service::WireRead read{0, call->records.front(), MillisLeft(left)};
-    rpc_->Call(target, service::MethodOf(options_.group, "Read"), service::EncodeRead(read), left,
+    rpc_->Call(target, service::MethodOf(options_.group, "Read"), service::EncodeRead(read), left + kUnaryGrace,
                [this, call, generation](absl::StatusOr<std::string> reply) {
                  absl::StatusOr<ReadAnswer> result =
                      reply.ok() ? service::DecodeAnswer(*reply) : absl::StatusOr<ReadAnswer>(reply.status());
@@ -365,7 +368,7 @@ void ProposalClientImpl::AttemptByUnaryCall(const CallPtr& call, absl::Duration 
   proposal.proposal_id = call->id;
   const std::vector<absl::string_view> records(call->records.begin(), call->records.end());
   rpc_->Call(target, service::MethodOf(options_.group, "Propose"),
-             service::EncodePropose(proposal, records, !options_.forwarding), left,
+             service::EncodePropose(proposal, records, !options_.forwarding), left + kUnaryGrace,
              [this, call, generation](absl::StatusOr<std::string> reply) {
                absl::StatusOr<Proposed> result =
                    reply.ok() ? service::DecodeProposed(*reply) : absl::StatusOr<Proposed>(reply.status());

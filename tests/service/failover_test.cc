@@ -399,6 +399,22 @@ TEST_CASE("Calls that expire at a hung server don't drive the client away from t
   CHECK(ProposeAndWait(*client, "third", {.timeout = absl::Seconds(30)}).ok());
 }
 
+TEST_CASE("A unary client leaves a server that lets a deadline pass in silence") {
+  UnaryServer hung(/*hangs=*/true);
+  UnaryServer healthy(/*hangs=*/false);
+  ProposalClientOptions options;
+  options.servers = {hung.endpoint(), healthy.endpoint()};
+  options.mode = ProposalMode::kUnary;
+  const auto client = ProposalClient::Create(std::move(options)).value();
+  // On a busy machine, a sweep may come too late to see the call.
+  for (int i = 0; i < 5 && client->counters().redirects == 0; ++i) {
+    const absl::StatusOr<Proposed> late = ProposeAndWait(*client, "x", {.timeout = absl::Milliseconds(100)});
+    CHECK(ReasonOf(late.status()) == Reason::kDeadlineExceeded);
+  }
+  REQUIRE(client->counters().redirects == 1);
+  CHECK(ProposeAndWait(*client, "y", {.timeout = absl::Seconds(30)}).ok());
+}
+
 TEST_CASE("Nobody is there: calls wait for a server until their deadline, and one that comes up late is found") {
   ProposalClientOptions options;
   options.servers = {{"", "127.0.0.1", 1}};
