@@ -205,6 +205,12 @@ absl::Status ProposalClientImpl::Admit(const CallPtr& call) {
         Reason::kTooLarge, Outcome::kNotApplied,
         absl::StrCat(call->bytes, " bytes were given; at most ", limits::kProposalBytesMax, " can go at once"));
   }
+  // A server can't decode such a proposal, and would end the stream that the other calls share.
+  if (call->records.size() > limits::kBatchRecordsMax) {
+    return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
+                     absl::StrCat(call->records.size(), " records were given; at most ", limits::kBatchRecordsMax,
+                                  " can go at once"));
+  }
   call->deadline = options_.clock->Now() + timeout;
   const std::lock_guard<std::mutex> lock(mutex_);
   if (closed_) return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the client was closed");

@@ -164,6 +164,19 @@ TEST_CASE("What can't be is refused with its reason, and certainly not applied")
   CHECK(ReasonOf(ProposalService::Create({}).status()) == Reason::kInvalidArgument);
 }
 
+TEST_CASE("A proposal with too many records is refused alone") {
+  ProposalCluster cluster;
+  const auto client = cluster.Client(ProposalMode::kStream, {cluster.endpoint(cluster.Leader())});
+  Answers<Proposed> answers;
+  client->ProposeAll(std::vector<std::string>(limits::kBatchRecordsMax + 1), {}, answers.Next());
+  client->Propose("x", {}, answers.Next());
+  const auto all = answers.Wait();
+  REQUIRE(all.size() == 2);
+  CHECK(ReasonOf(all[0].status()) == Reason::kTooLarge);
+  CHECK(OutcomeOf(all[0].status()) == Outcome::kNotApplied);
+  CHECK(all[1].ok());
+}
+
 TEST_CASE("A window bounds what is open, and a query needs somebody who answers it") {
   ProposalCluster cluster([](ProposalServiceOptions* options) { options->query = nullptr; });
   cluster.Leader();
