@@ -2,7 +2,9 @@
 #include "wire/messages/metadata.h"
 
 #include <string>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "kafka/small_cluster.h"
 #include "support/catch.h"
 #include "wire/errors.h"
@@ -174,6 +176,31 @@ TEST_CASE("A requested topic is auto-created if both the client and the broker a
   ServeMetadata(cluster.backend, &without);
   const auto asked = testing::Ask(without, AskFor({"other"}, true), 12);
   CHECK(asked.Answer<MetadataResponse>().topics[0].error_code == 3);
+}
+
+TEST_CASE("An auto-created topic gets the defaults that are set in the broker's file", "[kafka]") {
+  SmallCluster cluster({1, 2, 3});  // the controller's defaults are one partition and one replica
+  const auto shape_of = [&](const char* name) {
+    const auto response = cluster.Ask<MetadataResponse>(AskFor({name}, true), 12);
+    const auto& partitions = response.topics.at(0).partitions;
+    return absl::StrCat(partitions.size(), " x ", partitions.at(0).replica_nodes.size());
+  };
+  cluster.properties = {{"num.partitions", "4"}};
+  CHECK(shape_of("wide") == "4 x 1");
+  cluster.properties = {{"default.replication.factor", "3"}};
+  CHECK(shape_of("replicated") == "1 x 3");
+}
+
+TEST_CASE("An auto-created topic gets the controller's defaults if the broker's file has none", "[kafka]") {
+  SmallCluster cluster({1});
+  std::vector<int32_t> requested;
+  cluster.requests.On<controller::CreateTopicsRequest>(
+      [&](const controller::CreateTopicsRequest& request, const CallContext&) {
+        requested = {request.topics.at(0).partitions, request.topics.at(0).replication_factor};
+        return controller::CreateTopicsResponse();
+      });
+  cluster.Ask<MetadataResponse>(AskFor({"new"}, true), 12);
+  CHECK(requested == std::vector<int32_t>{-1, -1});
 }
 
 TEST_CASE("DescribeCluster lists fenced brokers when it is asked to", "[kafka]") {

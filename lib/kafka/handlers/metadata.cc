@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "config/option_fields.h"
 #include "controller/topics.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
@@ -154,6 +155,19 @@ std::vector<std::string> TopicsToCreate(const Backend& backend, const MetadataIm
   return names;
 }
 
+// Builds the request that auto-creates the topics `names`. A default that is set in this broker's file takes precedence
+// over the controller's default, as in Kafka.
+controller::CreateTopicsRequest AutoCreation(const config::Values& properties, std::vector<std::string> names) {
+  const auto own_default = [&](const char* key) -> int32_t {
+    return properties.contains(key) ? static_cast<int32_t>(config::BrokerNumber(properties, key)) : -1;
+  };
+  const int32_t partitions = own_default("num.partitions");
+  const int32_t replication_factor = own_default("default.replication.factor");
+  controller::CreateTopicsRequest creation;
+  for (std::string& name : names) creation.topics.push_back({std::move(name), partitions, replication_factor});
+  return creation;
+}
+
 // Shortens `missing`, the list of topics to auto-create, so that the cluster's total number of topics doesn't grow
 // beyond quorate.auto.create.topics.max. Returns the topics that were removed from the list.
 absl::flat_hash_set<std::string> TakeExcess(const Backend& backend, const MetadataImage& image,
@@ -209,9 +223,7 @@ void ServeMetadata(const Backend& backend, ApiTable* table) {
         absl::flat_hash_set<std::string> excess = TakeExcess(backend, *image, &missing);
         if (missing.empty())
           return std::move(reply)(RefuseExcess(MakeResponse(backend, *image, call, request), excess));
-        controller::CreateTopicsRequest creation;
-        for (std::string& name : missing) creation.topics.push_back({.name = std::move(name)});
-        CreateTopicsAndThen(backend, call, std::move(creation),
+        CreateTopicsAndThen(backend, call, AutoCreation(PropertiesOf(backend), std::move(missing)),
                             [backend, &call, request = std::move(request), excess = std::move(excess),
                              reply = std::move(reply)](const MetadataImage& now) mutable {
                               std::move(reply)(RefuseExcess(MakeResponse(backend, now, call, request), excess));
