@@ -76,6 +76,29 @@ TEST_CASE("ElectLeaders returns a result for each partition", "[kafka]") {
   CHECK(refused.replica_election_results.at(0).partition_result.at(0).error_code == wire::kInvalidRequest);
 }
 
+// The Java admin client reports the top-level error only for the partitions that the response lists.
+TEST_CASE("A refused AlterPartitionReassignments request lists every partition with the error", "[kafka]") {
+  SmallCluster cluster({1});
+  cluster.requests.On<controller::AlterReassignmentsRequest>(
+      [](const auto&, const CallContext&) { return MakeKafkaError(wire::kClusterAuthorizationFailed, "not allowed"); });
+  wire::AlterPartitionReassignmentsRequest request;
+  request.allow_replication_factor_change = false;
+  request.topics.push_back({"t", {{0, std::vector<int32_t>{1}}, {2, std::nullopt}}});
+  request.topics.push_back({"u", {{1, std::nullopt}}});
+  const auto response = cluster.Ask<wire::AlterPartitionReassignmentsResponse>(request, 1);
+  CHECK(response.error_code == wire::kClusterAuthorizationFailed);
+  CHECK_FALSE(response.allow_replication_factor_change);
+  std::vector<std::string> listed;
+  for (const auto& topic : response.responses) {
+    for (const auto& partition : topic.partitions) {
+      listed.push_back(topic.name + std::to_string(partition.partition_index));
+      CHECK(partition.error_code == wire::kClusterAuthorizationFailed);
+      CHECK(partition.error_message == "not allowed");
+    }
+  }
+  CHECK(listed == std::vector<std::string>{"t0", "t2", "u1"});
+}
+
 TEST_CASE("UpdateFeatures refuses the whole request if one feature can't be updated", "[kafka]") {
   SmallCluster cluster({1});
   wire::UpdateFeaturesRequest request;

@@ -1,6 +1,7 @@
 // AlterPartitionReassignments: starts and cancels reassignments (KIP-455). The active controller does the work, in
 // controller/reassignments.cc.
 #include <cstdint>
+#include <string>
 #include <utility>
 
 #include "kafka/handlers/backend.h"
@@ -24,17 +25,23 @@ controller::AlterReassignmentsRequest ToReassignments(const wire::AlterPartition
   return to;
 }
 
+// An error of the whole request is repeated in each partition. The Java client needs an entry for every partition, and
+// reports UNKNOWN_SERVER_ERROR otherwise.
 wire::AlterPartitionReassignmentsResponse FromReassignments(
+    const controller::AlterReassignmentsRequest& requested,
     const absl::StatusOr<controller::AlterReassignmentsResponse>& result) {
   wire::AlterPartitionReassignmentsResponse response;
+  response.allow_replication_factor_change = requested.allow_replication_factor_change;
   response.error_code = ErrorCodeOf(result.status());
   response.error_message = ErrorMessageOf(result.status());
-  if (!result.ok()) return response;
-  for (const auto& partition : result->partitions) {
-    auto& topics = response.responses;
-    if (topics.empty() || topics.back().name != partition.topic) topics.emplace_back().name = partition.topic;
-    topics.back().partitions.push_back(
-        {partition.partition, ErrorCodeOf(partition.status), ErrorMessageOf(partition.status)});
+  const auto add = [&topics = response.responses](const std::string& topic, int32_t index, const absl::Status& status) {
+    if (topics.empty() || topics.back().name != topic) topics.emplace_back().name = topic;
+    topics.back().partitions.push_back({index, ErrorCodeOf(status), ErrorMessageOf(status)});
+  };
+  if (result.ok()) {
+    for (const auto& partition : result->partitions) add(partition.topic, partition.partition, partition.status);
+  } else {
+    for (const auto& partition : requested.partitions) add(partition.topic, partition.partition, result.status());
   }
   return response;
 }
@@ -46,12 +53,11 @@ void ServeAlterReassignments(const Backend& backend, ApiTable* table) {
   using Response = wire::AlterPartitionReassignmentsResponse;
   table->Serve<Request, Response>(
       {.listeners = kAllListeners}, [backend](const Call& call, const Request& request, Reply<Response> reply) {
-        backend.requests->Call(ToReassignments(request), WithTimeout(backend, call, request.timeout_ms),
-                               [may_change = request.allow_replication_factor_change, reply = std::move(reply)](
+        controller::AlterReassignmentsRequest requested = ToReassignments(request);
+        backend.requests->Call(requested, WithTimeout(backend, call, request.timeout_ms),
+                               [requested, reply = std::move(reply)](
                                    const absl::StatusOr<controller::AlterReassignmentsResponse>& result) mutable {
-                                 Response response = FromReassignments(result);
-                                 response.allow_replication_factor_change = may_change;
-                                 std::move(reply)(std::move(response), result.status());
+                                 std::move(reply)(FromReassignments(requested, result), result.status());
                                });
       });
 }
