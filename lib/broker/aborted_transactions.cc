@@ -166,8 +166,7 @@ void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRang
       const Offset base(batch->header.base_offset);
       if (base >= range.end) break;
       // The leader may have only a placeholder where this replica needs its abort marker.
-      const bool is_placeholder = batch->header.records_count == 0 && batch->header.producer_id < 0;
-      if (is_placeholder && merged.contains(base)) continue;
+      if (IsPlaceholder(batch->header) && merged.contains(base)) continue;
       merged.erase(merged.lower_bound(base), merged.lower_bound(Offset(batch->header.next_offset())));
       const auto dropped = dropped_from.find(batch->header.producer_id);
       if (dropped != dropped_from.end() && base >= dropped->second) continue;

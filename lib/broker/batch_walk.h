@@ -53,6 +53,11 @@ partition::BatchInfo ToInfo(const wire::BatchHeader& header);
 // within WalkLog, whose batches are in memory.
 partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk);
 
+// Returns whether the batch only stands in for records that are compacted or lost. It doesn't say who wrote them.
+inline bool IsPlaceholder(const wire::BatchHeader& header) {
+  return header.records_count == 0 && header.producer_id < 0;
+}
+
 // Finds the first batch that begins at or above `limit`, or whose header can't be read. Drops that batch and all later
 // batches from `slices`.
 void TruncateAt(Offset limit, std::vector<BufferSlice>* slices);

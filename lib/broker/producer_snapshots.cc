@@ -91,7 +91,7 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
 
   void Apply(const wire::BatchHeader& header, const BatchWalk& walk) {
     if (Offset(header.base_offset) < next_) return;
-    if (Offset(header.base_offset) > next_) OnGap();
+    if (Offset(header.base_offset) > next_ || IsPlaceholder(header)) OnGap();
     unseen_.erase(header.producer_id);
     log_.producers.Observe(ToInfo(header, walk), now_ms_);
     log_.replayed_bytes += header.size();

@@ -7,6 +7,7 @@
 #include "broker/replicas_fixture.h"
 #include "journal/catalog/catalog.h"
 #include "partition/producers.h"
+#include "wire/batch_builder.h"
 
 namespace quorate::broker {
 namespace {
@@ -91,6 +92,19 @@ TEST_CASE("a producer can continue after retention deletes batches newer than th
   CHECK(broker.SendNow("orders", BatchOfProducer(7, 0)).error_code == wire::kOutOfOrderSequenceNumber);
   CHECK(broker.SendNow("orders", BatchOfProducer(7, 15)).base_offset == 15);
   CHECK(broker.SendNow("orders", BatchOfProducer(7, 17)).error_code == wire::kOutOfOrderSequenceNumber);
+}
+
+TEST_CASE("a producer can continue after compaction leaves a placeholder for its last batch", "[producer_state]") {
+  OneBroker broker;
+  const journal::PartitionKey key{broker.CreateTopic("orders").value(), 0};
+  std::string first = BatchOfProducer(7, 0);
+  wire::SetBaseOffset(0, first.data());
+  wire::SetLeaderEpoch(0, first.data());
+  REQUIRE(broker.machine.Create(key).ok());
+  REQUIRE(broker.machine.Append(key, first).ok());
+  REQUIRE(broker.machine.Append(key, wire::EmptyBatch(1, 0)).ok());
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 2)).base_offset == 2);
+  CHECK(broker.SendNow("orders", BatchOfProducer(7, 4)).error_code == wire::kOutOfOrderSequenceNumber);
 }
 
 TEST_CASE("a producer loses no batch when its topic is deleted and created again", "[producer_state]") {
