@@ -104,6 +104,8 @@ void SnapshotFetch::On(const Message& message, const SnapshotResponse& response)
       return OnOtherFile();
     case PeerError::kNotLeader:
     case PeerError::kShuttingDown:
+      // A leader that has no room for another observer still names itself. Its next offer resumes the download.
+      if (response.error == PeerError::kShuttingDown && response.leader.id == message.from.id) return ForgetRequest();
       state_.leader.IsDeposed();
       return link_.LeaderIsGone();
     default:

@@ -258,5 +258,26 @@ TEST_CASE("an observer loads snapshots as a voter does") {
   CHECK(one.core->log_end() == At(4, 40));
 }
 
+TEST_CASE("an observer for which a new leader has no room resumes its download in the same epoch") {
+  OneCoreSetup setup = SnapshotFollower::Default();
+  setup.self = 9;
+  setup.may_vote = false;
+  SnapshotFollower one(setup);
+  one.Offer();
+  one.Answer(one.Piece(0, 10));
+  one.Follow(3, 6);  // while the piece is being written
+  one.Written();
+  SnapshotResponse full = one.Piece(10, 0);
+  full.error = PeerError::kShuttingDown;
+  one.Answer(full, 3);
+  REQUIRE(one.core->role() == ReplicaRole::kFollower);
+  const int asked = one.Count<SnapshotRequest>();
+  FetchResponse offer = one.Push({}, 45);
+  offer.snapshot = At(4, 40);
+  one.Receive(one.From(3, offer));
+  CHECK(one.Count<SnapshotRequest>() == asked + 1);
+  CHECK(one.Last<SnapshotRequest>()->position == 10);
+}
+
 }  // namespace
 }  // namespace quorate::raft
