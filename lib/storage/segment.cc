@@ -199,7 +199,9 @@ std::unique_ptr<File> SegmentPreparer::Take() {
 
 void SegmentPreparer::Prepare() {
   absl::StatusOr<std::unique_ptr<File>> file = MakeFile();
-  if (!file.ok() && !stopping_) {
+  // Every commit starts another attempt, so only the first of several failures in a row is logged.
+  const bool failed_before = std::exchange(failed_, !file.ok());
+  if (!file.ok() && !failed_before && !stopping_) {
     // Not fatal: the writer makes a file itself when it needs one, and meets the same error if it persists.
     log_sink_->Write(LogLevel::kWarning, "storage",
                      absl::StrCat("event=segment_preparation_failed error=\"", file.status().message(), "\""));

@@ -146,6 +146,7 @@ class SegmentPreparer {
   const std::shared_ptr<LogSink> log_sink_;
   Executor* const executor_;
   std::atomic<bool> stopping_{false};
+  bool failed_ = false;  // the last attempt failed; only Prepare uses it
   std::mutex mutex_;
   bool working_ = false;         // guarded by mutex_
   std::unique_ptr<File> ready_;  // guarded by mutex_

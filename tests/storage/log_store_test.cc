@@ -173,6 +173,16 @@ TEST_CASE("a segment that doesn't fit on the disk isn't prepared (F-D10)") {
   CHECK(machine.files.TotalBytes() == used + (1u << 20));
 }
 
+TEST_CASE("a segment that doesn't fit on the disk is logged once, and not at every commit (F-D10)") {
+  Running machine(1u << 20);
+  machine.files.SetQuotaBytes(machine.files.TotalBytes());
+  REQUIRE(machine.Append(Batches(150, 5000)).ok());  // more than half
+  const std::string logged = machine.sink->text();
+  CHECK(absl::StrContains(logged, "event=segment_preparation_failed"));
+  REQUIRE(machine.Append(Batches(1, 5000, Offset(150))).ok());
+  CHECK(machine.sink->text() == logged);
+}
+
 TEST_CASE("a segment that can't be finished gives its space back (F-D10)") {
   Running machine;
   machine.files.SetHook([](const FileCallInfo& info) {
