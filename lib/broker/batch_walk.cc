@@ -139,6 +139,7 @@ partition::BatchInfo ToInfo(const wire::BatchHeader& header) {
   info.first_sequence = header.base_sequence;
   info.transactional = header.is_transactional();
   info.max_timestamp = header.max_timestamp;
+  info.is_placeholder = IsPlaceholder(header);
   return info;
 }
 

@@ -41,6 +41,7 @@ struct BatchInfo {
   // True if the producer uses a new epoch for each transaction. The transaction's marker then has the next epoch
   // (K-T11). This flag comes from the request and isn't stored in the batch, so only the leader knows it.
   bool bumps_epoch = false;
+  bool is_placeholder = false;  // the batch is empty, and doesn't say which producer wrote its records
 
   [[nodiscard]] Offset last() const { return base + last_delta; }
   [[nodiscard]] Offset end() const { return base + last_delta + 1; }

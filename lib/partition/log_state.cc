@@ -112,7 +112,7 @@ void LogState::Open(StoredLog log, Effects* out) {
 void LogState::Append(const BatchInfo& batch, int64_t wall_ms) {
   QUORATE_INVARIANT(batch.end() > end_, "base=", batch.base.value(), " last_delta=", batch.last_delta,
                     " end=", end_.value());
-  if (batch.base > end_) producers_.OnGap();
+  if (batch.base > end_ || batch.is_placeholder) producers_.OnGap();
   producers_.Observe(batch, wall_ms);
   end_ = batch.end();
 }

@@ -394,6 +394,20 @@ TEST_CASE("a follower keeps a committed epoch unless compaction explains why its
   CHECK(t.Reported(Incident::Kind::kTruncationRefused));
 }
 
+TEST_CASE("a replica that has copied a placeholder lets a producer skip sequence numbers", "[failures]") {
+  Troubled t;
+  t.Open();
+  t.Assign(2, 5, {1, 2});
+  const bool is_placeholder = GENERATE(false, true);
+  const std::vector<BatchInfo> batches = {
+      {.base = Offset(100), .leader_epoch = 1, .producer_id = 7, .producer_epoch = 0, .first_sequence = 0},
+      {.base = Offset(101), .leader_epoch = 2, .is_placeholder = is_placeholder}};
+  t.Answer({.high_watermark = Offset(102), .start = Offset(0), .batches = batches});
+  const BatchInfo next{.base = kNoOffset, .producer_id = 7, .producer_epoch = 0, .first_sequence = 2};
+  const wire::ErrorCode expected = is_placeholder ? wire::kNone : wire::kOutOfOrderSequenceNumber;
+  CHECK(t.replica.producers().Check(next, Producers::kProducersMax).error == expected);
+}
+
 TEST_CASE("a follower of a compacted topic only truncates an uncommitted epoch", "[failures]") {
   Troubled t;
   t.replica.SetCompacted(true);
