@@ -80,12 +80,15 @@ absl::Status StartReassignment(const ReassignedPartition& partition, const Repli
 // If the partition has no leader, there is a second condition: no added replica may be in the ISR or among the eligible
 // leader replicas (ELR). Such a replica must be kept, because it could be the only possible leader if the original
 // replicas never come back.
-bool OriginalsSuffice(const PartitionInfo& partition, const MetadataImage& image) {
+bool OriginalsSuffice(const PartitionId& id, const PartitionInfo& partition, const MetadataImage& image,
+                      const LogReports& reports) {
   const auto is_added = [&](NodeId replica) {
     return std::ranges::find(partition.adding_replicas, replica) != partition.adding_replicas.end();
   };
   if (partition.leader != kNoNode) {
-    return std::ranges::any_of(partition.isr, [&](NodeId id) { return !is_added(id) && IsActive(image, id); });
+    return std::ranges::any_of(partition.isr, [&](NodeId replica) {
+      return !is_added(replica) && IsActive(image, replica) && !reports.IsOffline(image, id, replica);
+    });
   }
   return !(partition.isr.empty() && partition.elr.empty()) && std::ranges::none_of(partition.isr, is_added) &&
          std::ranges::none_of(partition.elr, is_added);
@@ -96,7 +99,7 @@ absl::Status CancelReassignment(const ReassignedPartition& partition, const LogR
   if (current.adding_replicas.empty() && current.removing_replicas.empty()) {
     return MakeKafkaError(kNoReassignmentInProgress, absl::StrCat(partition.name, " isn't being reassigned."));
   }
-  if (!current.adding_replicas.empty() && !OriginalsSuffice(current, draft.image())) {
+  if (!current.adding_replicas.empty() && !OriginalsSuffice(partition.id, current, draft.image(), reports)) {
     return partition.Refuse(
         "can't be cancelled, because an added replica may have the only copy of some records; wait until an original "
         "replica is in sync, or reassign the partition again");

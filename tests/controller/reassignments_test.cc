@@ -179,5 +179,16 @@ TEST_CASE("a cordoned broker gets no new replicas, until its id is unregistered"
   CHECK_FALSE(IsCordoned(*c.image(), NodeId(4)));
 }
 
+TEST_CASE("a reassignment can't be cancelled if the only original replica in the ISR has a failed directory") {
+  Reassigning c({1});
+  REQUIRE(c.MoveTo({2, 3}) == 0);
+  c.SetIsr({1, 2});
+  // The log refuses this decision, so the replica stays in the ISR until its broker repeats the report.
+  const ReportLogsRequest offline{NodeId(1), c.Beat(1).epoch, {{c.id, c.now_is().leader_epoch, {}, true}}};
+  REQUIRE(c.controller().ReportLogs(offline, c.ctx()).ok());
+  CHECK(c.Cancel() == kInvalidReplicaAssignment);
+  CHECK(c.now_is().isr == Nodes({2, 1}));
+}
+
 }  // namespace
 }  // namespace quorate::controller
