@@ -327,5 +327,17 @@ TEST_CASE("a sole replica in a failed directory doesn't lead again") {
   CHECK(leader() == kNoNode);
 }
 
+TEST_CASE("a sole replica whose directory failed leads again after its broker restarts") {
+  const bool has_proof = GENERATE(false, true);
+  ProofCluster c("1");
+  const PartitionId sole = c.CreateOn("sole", {1});
+  c.Stop({1});
+  const ReportLogsRequest offline{NodeId(1), c.Beat(1).epoch, {{sole, c.At(sole).leader_epoch, {}, true}}};
+  REQUIRE(c.Take(c.controller().ReportLogs(offline, c.ctx())).ok());
+  REQUIRE(c.At(sole).leader == kNoNode);
+  c.Restart(1, has_proof);
+  CHECK(c.At(sole).leader == NodeId(1));
+}
+
 }  // namespace
 }  // namespace quorate::controller
