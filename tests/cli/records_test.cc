@@ -1,6 +1,7 @@
 // Tests how console-producer parses a line, and how console-consumer prints a record. Also tests how both tools reject
 // an invalid command line. The expected texts come from Kafka 4.4's own tools.
 #include <functional>
+#include <optional>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -292,6 +293,43 @@ TEST_CASE("console-consumer finds a new topic while records keep arriving", "[cl
              &context);
   CAPTURE(err.str());
   CHECK(absl::StrContains(printed.str(), "mail-new"));
+}
+
+// Runs console-producer with one line of input for the topic "mail".
+CommandResult ProduceOneLine(const RealCluster& cluster, const std::vector<std::string>& properties = {}) {
+  std::vector<std::string> args = {"quorate", "console-producer", "--topic", "mail", "--max-block-ms", "120000"};
+  args.insert(args.end(), {"--bootstrap-server", cluster->bootstrap_servers()});
+  for (const std::string& property : properties) args.insert(args.end(), {"--command-property", property});
+  std::string input = "line\n";
+  std::ostringstream out, err;
+  Context context{&out, &err, PosixFileSystem(), SystemRandom(), SystemClock(), nullptr, nullptr};
+  context.read_input = [&input](char* to, size_t size, absl::Duration) -> absl::StatusOr<std::optional<size_t>> {
+    const size_t count = input.copy(to, size);
+    input.erase(0, count);
+    return std::optional(count);
+  };
+  const int exit_code = RunProgram(args, &context);
+  return {exit_code, out.str(), err.str()};
+}
+
+TEST_CASE("console-producer is idempotent unless the user's settings rule that out", "[cli]") {
+  const RealCluster cluster({.nodes = 1});
+  cluster.Output("topics --create --topic mail --partitions 1");
+  REQUIRE(cluster->FailRequests({.api = KafkaApi::kProduce, .lose_response = true}).ok());
+  CHECK(ProduceOneLine(cluster).exit_code == 0);
+  CHECK(cluster.Output("get-offsets --topic mail") == "mail:0:1\n");
+
+  for (const char* conflict : {"acks=1", "retries=0", "max.in.flight.requests.per.connection=6"}) {
+    CAPTURE(conflict);
+    CHECK(ProduceOneLine(cluster, {conflict}).exit_code == 0);
+    CHECK_THAT(ProduceOneLine(cluster, {conflict, "enable.idempotence=true"}).err, Contains("enable.idempotence"));
+  }
+
+  REQUIRE(cluster->FailRequests({.api = KafkaApi::kInitProducerId, .error = kafka_errors::kClusterAuthorizationFailed})
+              .ok());
+  const CommandResult refused = ProduceOneLine(cluster);
+  CHECK(refused.exit_code == 1);
+  CHECK_THAT(refused.err, Contains("Cluster authorization failed"));
 }
 #endif
 

@@ -2,13 +2,16 @@
 // to a topic as one record.
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <array>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
@@ -29,6 +32,7 @@ using Json = nlohmann::ordered_json;
 constexpr absl::Duration kAutoCreationWait = absl::Seconds(3);  // how long to wait for a topic's auto-creation
 constexpr int kPollMs = 10;
 constexpr size_t kReasonsMax = 5;
+constexpr int64_t kIdempotentRequestsMax = 5;  // the most requests that an idempotent producer may have in flight
 
 struct ProducerArgs {
   KafkaArgs kafka;
@@ -38,6 +42,19 @@ struct ProducerArgs {
   std::string line_reader;
   bool sync = false;
 };
+
+// Returns the error that has stopped an idempotent producer for good, if there is one.
+std::optional<std::string> FatalErrorOf(rd_kafka_t* client) {
+  std::array<char, 512> why{};
+  if (rd_kafka_fatal_error(client, why.data(), why.size()) == RD_KAFKA_RESP_ERR_NO_ERROR) return std::nullopt;
+  return std::string(why.data());
+}
+
+// Says why a record failed. After a fatal error, the record's own error doesn't name the cause.
+std::string WhyUnwritten(rd_kafka_t* client, rd_kafka_resp_err_t error) {
+  if (error != RD_KAFKA_RESP_ERR__FATAL && error != RD_KAFKA_RESP_ERR__PURGE_QUEUE) return rd_kafka_err2str(error);
+  return FatalErrorOf(client).value_or(rd_kafka_err2str(error));
+}
 
 // Collects the delivery results of the records. librdkafka calls OnDelivery on the command's own thread, whenever the
 // command polls.
@@ -53,10 +70,10 @@ struct Deliveries {
     ++failed;
     if (reasons.size() < kReasonsMax) reasons.emplace(reason, line);
   }
-  static void OnDelivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
+  static void OnDelivery(rd_kafka_t* client, const rd_kafka_message_t* message, void* opaque) {
     auto* self = static_cast<Deliveries*>(static_cast<KafkaClient*>(opaque)->owner);
     const auto line = static_cast<int64_t>(reinterpret_cast<intptr_t>(message->_private));
-    if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) return self->Fail(line, rd_kafka_err2str(message->err));
+    if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) return self->Fail(line, WhyUnwritten(client, message->err));
     ++self->written;
     Span& span = self->partitions[message->partition];
     ++span.records;
@@ -148,7 +165,7 @@ void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_
     }
     if (headers != nullptr) rd_kafka_headers_destroy(headers);
     return done->Fail(line, lacks_space && is_buffer_empty ? "it is larger than buffer.memory (--max-memory-bytes)"
-                                                           : rd_kafka_err2str(error));
+                                                           : WhyUnwritten(client, error));
   }
 }
 
@@ -157,10 +174,14 @@ void Flush(rd_kafka_t* client, Signals* signals) {
   while (rd_kafka_flush(client, static_cast<int>(absl::ToInt64Milliseconds(kSignalCheckInterval))) !=
          RD_KAFKA_RESP_ERR_NO_ERROR) {
     if (signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop) return;
+    // librdkafka fails its queued records at a fatal error, but can miss one that is being queued at that moment.
+    if (FatalErrorOf(client).has_value())
+      rd_kafka_purge(client, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_NON_BLOCKING);
   }
 }
 
-// Sends each input line as a record. Stops when the input ends, a line can't be parsed, or a signal arrives.
+// Sends each input line as a record. Stops when the input ends, a line can't be parsed, the producer has a fatal error,
+// or a signal arrives.
 absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const Context& context, KafkaClient* client,
                      Signals* signals, Deliveries* done) {
   LineReader lines(context.read_input);
@@ -174,6 +195,10 @@ absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const
     if (!line.ok()) return line.status();
     if (line->state == LineReader::State::kEnd) return absl::OkStatus();
     if (line->state == LineReader::State::kLine) {
+      if (const std::optional<std::string> fatal = FatalErrorOf(client->handle()); fatal.has_value()) {
+        return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                         absl::StrCat("the input from line ", number + 1, " on wasn't sent: ", *fatal));
+      }
       requested = false;
       absl::StatusOr<InputRecord> record = reader.Read(line->text, ++number);
       if (!record.ok()) return record.status();
@@ -217,15 +242,37 @@ int Report(const ProducerArgs& args, const Context& context, const Deliveries& d
   return done.failed == 0 ? kExitOk : kExitFailure;
 }
 
+// Whether the user's settings can be combined with idempotence. librdkafka knows some settings by two names.
+bool AllowsIdempotence(const std::vector<ClientProperty>& properties) {
+  bool awaits_all = true, retries = true, has_few_in_flight = true;
+  for (const auto& [key, value, where] : properties) {
+    int64_t number = 0;
+    const bool is_number = absl::SimpleAtoi(value, &number);
+    if (key == "acks" || key == "request.required.acks") {
+      awaits_all = !is_number || number == -1;
+    } else if (key == "retries" || key == "message.send.max.retries") {
+      retries = !is_number || number > 0;
+    } else if (key == "max.in.flight.requests.per.connection" || key == "max.in.flight") {
+      has_few_in_flight = !is_number || number <= kIdempotentRequestsMax;
+    }
+  }
+  return awaits_all && retries && has_few_in_flight;
+}
+
 int RunProducer(const ProducerArgs& args, const Context& context) {
   absl::StatusOr<RecordReader> reader = MakeReader(args, context);
   if (!reader.ok()) return Fail(context, reader.status());
   Deliveries done;
+  const absl::StatusOr<std::vector<ClientProperty>> properties = PropertiesOf(context, args.kafka);
+  if (!properties.ok()) return Fail(context, properties.status());
   // murmur2_random sends a key to the same partition as Kafka's Java producer does.
-  auto client = KafkaClient::Create(
-      context, args.kafka, RD_KAFKA_PRODUCER,
-      {{"client.id", "console-producer"}, {"partitioner", "murmur2_random"}, {"delivery.timeout.ms", "120000"}},
-      [](rd_kafka_conf_t* conf) { rd_kafka_conf_set_dr_msg_cb(conf, &Deliveries::OnDelivery); });
+  KafkaDefaults defaults = {
+      {"client.id", "console-producer"}, {"partitioner", "murmur2_random"}, {"delivery.timeout.ms", "120000"}};
+  // Idempotence keeps a retry from duplicating or reordering lines. The user's own enable.idempotence overrides this.
+  if (AllowsIdempotence(*properties)) defaults.emplace_back("enable.idempotence", "true");
+  auto client = KafkaClient::Create(context, args.kafka, RD_KAFKA_PRODUCER, defaults, [](rd_kafka_conf_t* conf) {
+    rd_kafka_conf_set_dr_msg_cb(conf, &Deliveries::OnDelivery);
+  });
   if (!client.ok()) return Fail(context, client.status());
   (*client)->owner = &done;
   if (absl::Status there = AwaitTopic(args, context, client->get()); !there.ok()) return Fail(context, there);
