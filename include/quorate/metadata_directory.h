@@ -26,6 +26,9 @@ namespace quorate {
 //   function fails if this node is the only voter, because the node would start a new, empty cluster.
 absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files);
 
+// Returns whether a node has written a metadata log in `path`. A missing or newly formatted directory has none.
+absl::StatusOr<bool> HasMetadataLog(FileSystem* files, const std::string& path);
+
 // Reads the metadata of a stopped node. The result includes records that may not be committed. Fails with kInUse if the
 // node is running.
 absl::StatusOr<MetadataImagePtr> ReadMetadataDirectory(FileStorageOptions storage);

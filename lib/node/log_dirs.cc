@@ -107,10 +107,7 @@ absl::StatusOr<bool> HasRecords(FileSystem* files, const std::string& path) {
 absl::StatusOr<std::vector<std::string>> WithMetadataLog(FileSystem* files, const std::vector<std::string>& paths) {
   std::vector<std::string> found;
   for (const std::string& path : paths) {
-    const absl::StatusOr<bool> is_directory = files->IsDirectory(path);
-    if (!is_directory.ok()) return is_directory.status();
-    if (!*is_directory) continue;
-    const absl::StatusOr<bool> holds = storage::HoldsLog(files, path);
+    const absl::StatusOr<bool> holds = HasMetadataLog(files, path);
     if (!holds.ok()) return holds.status();
     if (*holds) found.push_back(path);
   }
@@ -170,6 +167,14 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
 }
 
 }  // namespace node
+
+absl::StatusOr<bool> HasMetadataLog(FileSystem* files, const std::string& path) {
+  if (files == nullptr) return NullArgument("the file system");
+  const absl::StatusOr<bool> is_directory = files->IsDirectory(path);
+  if (!is_directory.ok()) return is_directory.status();
+  if (!*is_directory) return false;
+  return storage::HoldsLog(files, path);
+}
 
 absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files) {
   if (files == nullptr) return NullArgument("the file system");

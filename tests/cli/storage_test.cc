@@ -19,6 +19,7 @@ using Json = nlohmann::json;
 constexpr char kCluster[] = "p8fFEbKGQ22B6M_Da_vCBw";
 constexpr char kDirectory1[] = "3Db5QLSqSZieL3rJBUUegA";
 constexpr char kDirectory2[] = "ILZ5MPTeRWakmJu99uBJCA";
+constexpr char kLaterSegment[] = "data/00000000000000000007.log";  // shows that a node has written a metadata log
 
 CommandResult Storage(std::vector<std::string> args) {
   FakeCluster cluster;
@@ -173,6 +174,21 @@ TEST_CASE("format gives the voters to a metadata directory that log.dirs spells 
   CAPTURE(result.err);
   CHECK(result.exit_code == 0);
   CHECK(IdentityOf(dir / "data").initial_voters.has_value());
+}
+
+TEST_CASE("format makes a new first entry of log.dirs a data directory if another has the metadata log", "[cli]") {
+  const std::string mode =
+      GENERATE(std::string("--standalone"), std::string("--initial-controllers=1@localhost:9093:") + kDirectory1);
+  TempDir dir;
+  REQUIRE(Storage({"format", "-c", Properties(dir, "broker,controller"), "-t", kCluster, mode}).exit_code == 0);
+  dir.Write(kLaterSegment, "");
+  const std::string config =
+      Properties(dir, "broker,controller", "log.dirs=" + (dir / "new") + "," + (dir / "data") + "\n");
+  const CommandResult result = Storage({"format", "-c", config, "-t", kCluster, mode, "--ignore-formatted"});
+  CAPTURE(mode, result.err);
+  CHECK(result.out == "Formatting data directory " + (dir / "new") + " with metadata.version 4.0-IV3.\n");
+  CHECK_FALSE(IdentityOf(dir / "new").initial_voters.has_value());
+  CHECK(IdentityOf(dir / "new").directory_id.ToString() != IdentityOf(dir / "data").directory_id.ToString());
 }
 
 TEST_CASE("info shows what is there and fails when something is wrong", "[cli]") {

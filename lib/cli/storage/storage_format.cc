@@ -16,6 +16,7 @@
 #include "cli/storage/controller_endpoints.h"
 #include "quorate/cluster_name.h"
 #include "quorate/limits.h"
+#include "quorate/metadata_directory.h"
 #include "quorate/scram.h"
 #include "quorate/status.h"
 #include "quorate/types.h"
@@ -151,6 +152,20 @@ std::string MetadataKind(const FormatArgs& args, const DirectoryPlan& plan) {
   return args.no_initial_controllers ? "dynamic metadata directory" : "metadata directory";
 }
 
+// Without metadata.log.dir, a node keeps using whichever of log.dirs has its metadata log. A new disk in front of that
+// directory is therefore a data directory, and must get neither the voters nor the voter's directory id.
+absl::Status KeepUsedMetadataDirectory(FileSystem* files, NodeOptions* options) {
+  if (!options->metadata_log_dir.empty()) return absl::OkStatus();
+  for (const std::string& path : options->log_dirs) {
+    const absl::StatusOr<bool> has_log = HasMetadataLog(files, path);
+    if (!has_log.ok()) return has_log.status();
+    if (!*has_log) continue;
+    options->metadata_log_dir = path;
+    break;
+  }
+  return absl::OkStatus();
+}
+
 // Keeps the first plan for each directory. metadata.log.dir and log.dirs may spell one directory in two ways, and that
 // directory must get the plan with the voters. A path that can't be resolved fails when it is formatted.
 void DropAliases(FileSystem* files, std::vector<DirectoryPlan>* plans) {
@@ -261,6 +276,7 @@ absl::StatusOr<std::vector<DirectoryPlan>> PlanFormat(const FormatArgs& args, co
 int RunStorageFormat(const FormatArgs& args, const Context& context) {
   absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
   if (!options.ok()) return Fail(context, options.status());
+  if (absl::Status kept = KeepUsedMetadataDirectory(context.files, &*options); !kept.ok()) return Fail(context, kept);
   absl::StatusOr<std::vector<DirectoryPlan>> plans = PlanFormat(args, *options, context.random);
   if (!plans.ok()) return Fail(context, plans.status());
   DropAliases(context.files, &*plans);
