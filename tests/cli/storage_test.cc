@@ -1,5 +1,6 @@
 // quorate storage: ids, formatting, and what info finds.
 #include <filesystem>
+#include <fstream>
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -189,6 +190,21 @@ TEST_CASE("format makes a new first entry of log.dirs a data directory if anothe
   CHECK(result.out == "Formatting data directory " + (dir / "new") + " with metadata.version 4.0-IV3.\n");
   CHECK_FALSE(IdentityOf(dir / "new").initial_voters.has_value());
   CHECK(IdentityOf(dir / "new").directory_id.ToString() != IdentityOf(dir / "data").directory_id.ToString());
+}
+
+TEST_CASE("format keeps the SCRAM users of a used directory that has lost meta.properties", "[cli]") {
+  const bool adds_user = GENERATE(false, true);
+  TempDir dir;
+  std::vector<std::string> args = {"format", "-c", Properties(dir, "controller"), "-t", kCluster, "--standalone"};
+  REQUIRE(Storage(args).exit_code == 0);
+  dir.Write(kLaterSegment, "");
+  const std::string users = dir.Write("data/scram-users", "kept");
+  REQUIRE(std::filesystem::remove(dir / "data/meta.properties"));
+  if (adds_user) args.insert(args.end(), {"--add-scram", "SCRAM-SHA-256=[name=admin,password=secret]"});
+  CHECK_THAT(Storage(args).err, Contains("meta.properties: the file is missing") && Contains("Nothing was changed"));
+  std::string stored;
+  std::ifstream(users) >> stored;
+  CHECK(stored == "kept");
 }
 
 TEST_CASE("info shows what is there and fails when something is wrong", "[cli]") {
