@@ -244,10 +244,14 @@ void DataPlane::Fail(absl::Status why) {
 // would leave the ISR only by falling behind, which never happens on an idle partition. A reassignment could then count
 // the lost replica as a good copy.
 void DataPlane::OnDirectoryFailed(absl::Status why) {
-  const size_t failed = ++failed_directories_;
-  if (quorate_version_ < metadata::kQuorateVersionOfflineReplicas || failed == directories_.size()) {
-    return Fail(std::move(why));
-  }
+  // A journal can fail while OpenJournal is still running, so `directories_` may not be read here.
+  if (++failed_directories_ >= given_.options->log_dirs.size()) return Fail(std::move(why));
+  if (!caught_up_) return;  // the cluster's version is still unknown, so ListenIfCaughtUp decides
+  if (quorate_version_ < metadata::kQuorateVersionOfflineReplicas) return Fail(std::move(why));
+  ReportFailedDirectories();
+}
+
+void DataPlane::ReportFailedDirectories() {
   if (const std::shared_ptr<LogReporter> reporter = log_reporter_.lock()) reporter->OnDirectoryFailed();
 }
 
@@ -261,7 +265,10 @@ absl::Status DataPlane::OpenJournal() {
                    &metrics_->journal_flush, /*allows_offline=*/true});
   if (!records.ok()) return records.status();
   directories_ = std::move(records->directories);
-  failed_directories_ += records->offline;
+  const size_t failed = failed_directories_ += records->offline;
+  if (records->offline > 0 && failed >= directories_.size()) {
+    Fail(MakeError(Reason::kStorage, Outcome::kNotApplied, "every directory in log.dirs is offline"));
+  }
   unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
@@ -598,6 +605,7 @@ void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   if (listening_) return;
   const BrokerInfo* self = image.FindBroker(given_.options->id);
   if (self == nullptr || self->epoch.value() != epoch_) return;
+  const bool was_caught_up = caught_up_.exchange(true);
   // Running with an offline directory needs a minimum quorate.version. The cluster's version is unknown at startup, so
   // check it here.
   if (failed_directories_ > 0 && image.quorate_version() < metadata::kQuorateVersionOfflineReplicas) {
@@ -606,6 +614,7 @@ void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
                   absl::StrCat("a directory in log.dirs is offline, and running without that directory needs level ",
                                metadata::kQuorateVersionOfflineReplicas, " of quorate.version")));
   }
+  if (!was_caught_up && failed_directories_ > 0) ReportFailedDirectories();
   Listen();
 }
 

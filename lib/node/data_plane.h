@@ -128,6 +128,7 @@ class DataPlane {
   explicit DataPlane(DataPlaneDependencies dependencies);
   void Fail(absl::Status why);
   void OnDirectoryFailed(absl::Status why);
+  void ReportFailedDirectories();
   absl::Status OpenJournal();
   absl::Status StartThreads();
   broker::ReplicaChannel* MakeChannel();
@@ -156,6 +157,7 @@ class DataPlane {
   const std::shared_ptr<broker::BrokerMetrics> metrics_ = given_.metrics;
   std::weak_ptr<LogReporter> log_reporter_;  // set before the first call to OnMetadata
   std::atomic<int16_t> quorate_version_{0};
+  std::atomic<bool> caught_up_{false};  // whether this broker has replayed its own registration
   std::atomic<size_t> failed_directories_{0};
   std::unique_ptr<journal::Journal> journal_;
   std::unique_ptr<net::IoThreads> threads_;               // null if no port speaks Kafka's protocol

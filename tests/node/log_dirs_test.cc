@@ -294,6 +294,27 @@ TEST_CASE("a broker with a failed directory halts if quorate.version is too low 
   CHECK(absl::StrContains(cluster.At(3).fault.message(), "needs level 5"));
 }
 
+TEST_CASE("a directory that fails before the broker has any metadata takes only its replicas offline") {
+  const int16_t level = GENERATE(int16_t{4}, kQuorateVersionMax);
+  SecondDirectory cluster(level);
+  const std::vector<int32_t> held = cluster.Fill(3);
+  REQUIRE_FALSE(held.empty());
+  cluster.Crash(3);
+  // With this setting, each journal erases its broker epoch as soon as it is open. That write fails in /more.
+  cluster.At(3).options.broker.flush = DataFlush::kNone;
+  REQUIRE(cluster.Start(3) == absl::OkStatus());
+  cluster.Break("/more");
+  cluster.executor().RunFor(absl::Minutes(1));
+  if (level < metadata::kQuorateVersionOfflineReplicas) {
+    CHECK_FALSE(cluster.At(3).fault.ok());
+    return;
+  }
+  REQUIRE(cluster.At(3).fault == absl::OkStatus());
+  for (int32_t p = 0; p < SecondDirectory::kPartitions; ++p) {
+    CHECK(cluster.State(p).InIsr(NodeId(3)) == (std::count(held.begin(), held.end(), p) == 0));
+  }
+}
+
 TEST_CASE("a restarted broker removes the directories of a topic that was deleted while the broker was down") {
   SecondDirectory cluster;
   REQUIRE_FALSE(cluster.Fill(3).empty());
