@@ -223,6 +223,22 @@ TEST_CASE("new topics that match many regex subscriptions bump the group epoch o
   CHECK(world.State() == "Stable 22 22");
 }
 
+TEST_CASE("a regex subscription finds a topic that is created during the search") {
+  OneGroup world;
+  for (int i = 0; i < 300; ++i) world.topics.Create(absl::StrCat("t", i), 1);
+  Consumer a(&world, "A");
+  // This regex compiles to a long program, so a slice covers only a few dozen names.
+  a.Beat({.epoch = 0, .regex = "t.*|u{1000}", .owns = "", .rebalance_timeout_ms = 60'000});
+  world.Restart();
+  world.With([&](Event* event) { world.group().OnTime(event); });  // the new coordinator's first slice
+  world.topics.Create("t-new", 1);
+  for (int round = 0; round < 4; ++round) {
+    a.Beat();
+    world.Pass(absl::Seconds(20));
+  }
+  CHECK(world.Describe().members.at(0).target_assignment.topic_partitions.size() == 301);
+}
+
 TEST_CASE("a group uses the assignor that most members choose") {
   OneGroup world;
   world.topics.Create("t", 4);

@@ -187,6 +187,8 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
   if (!regex->search->Continue()) return alarm_->WakeAt(event->now.time);
   const std::unique_ptr<TopicSearch> search = std::move(regex->search);
   next_check_ = std::max(next_check_, event->now.time + kDelayPerSlice * search->slices());
+  // TopicsChanged doesn't restart a running search, so it must check again if the metadata has changed meanwhile.
+  if (search->image()->provenance() != event->image->provenance()) checked_at_.reset();
   std::vector<std::string> found = search->found();
   std::erase_if(found, [this](const std::string& topic) { return !Allows(filter_, topic); });
   if (regex->known && regex->value.topics == found) return;
