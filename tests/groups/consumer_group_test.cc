@@ -385,6 +385,25 @@ TEST_CASE("a target assignment with few partitions of many topics is applied onl
   CHECK(world.State() == "Reconciling 21 21");
 }
 
+TEST_CASE("a LeaveGroup removes only as many members as fit into a batch") {
+  OneGroup world;
+  world.options.batch_bytes_max = 5000;
+  wire::LeaveGroupRequest leave{.group_id = "g"};
+  for (int i = 0; i < 60; ++i) {
+    Consumer member(&world, absl::StrCat("m", i));
+    member.Join({"t"});
+    leave.members.push_back({.member_id = member.id()});
+  }
+  const auto response = std::get<wire::LeaveGroupResponse>(world.AskAny(leave, 5));
+  size_t refused = 0;
+  for (const auto& member : response.members) refused += member.error_code == wire::kMessageTooLarge ? 1 : 0;
+  world.Restart();
+  CHECK(world.Describe().members.size() == refused);
+  world.AskAny(leave, 5);
+  CHECK(world.Describe().members.empty());
+  CHECK(world.largest_event <= world.options.batch_bytes_max);
+}
+
 TEST_CASE("a regex subscription follows changes of the ACLs") {
   OneGroup world;
   world.topics.Create("t", 1);

@@ -199,6 +199,9 @@ wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& 
     if (const wire::ErrorCode error = members.instances().Check(member_id, instance_id); error != wire::kNone)
       return error;
     if (members.Find(member_id) == nullptr) return wire::kUnknownMemberId;
+    // A member leaves with three tombstones. If they don't fit into the batch, the member stays until a later request.
+    const size_t bytes = 3 * RecordBytes(members.group_id().size() + member_id.size(), 0);
+    if (left && event->appended_bytes + bytes > event->RecordBytesMax()) return wire::kMessageTooLarge;
     members.Remove(event, member_id);
     left = true;
     return wire::kNone;
