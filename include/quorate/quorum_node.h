@@ -16,8 +16,8 @@
 // All methods are thread-safe. Callbacks run on the node's apply thread unless noted, one at a time with all of your
 // code; they may call any method here. Two can't do there what they do elsewhere: Shutdown refuses (kRefused), and a
 // node that is destroyed by its own callback ends behind its back (docs/manual/application-process.md). A callback that
-// is null means that you don't care. Should your code keep the apply thread for longer than timeouts.apply_stall, a
-// call whose deadline has passed ends on another thread, with an error, so that none waits for ever. Nothing else ever
+// is null means that you don't care. Should your code keep the apply thread for longer than timeouts.apply_stall while
+// committed records wait, a call whose deadline has passed ends on another thread, with an error. Nothing else ever
 // runs beside Apply.
 #ifndef QUORATE_QUORUM_NODE_H_
 #define QUORATE_QUORUM_NODE_H_
