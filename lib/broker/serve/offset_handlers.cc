@@ -13,6 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/batch_walk.h"
 #include "broker/replicas.h"
@@ -42,31 +43,33 @@ using Done = absl::AnyInvocable<void(absl::StatusOr<FoundOffset>) &&>;
 using OnSkip = std::function<void(journal::OffsetRange)>;
 
 // Calls `visit` for each record of the walk's current batch that has an offset of at least `start`, until `visit`
-// returns false. An unreadable batch counts as empty.
-void VisitRecordsFrom(const wire::BatchHeader& header, const BatchWalk& walk, Offset start,
-                      absl::FunctionRef<bool(const FoundOffset&)> visit) {
+// returns false. An unreadable batch counts as empty. A lack of memory is an error, because the batch may be valid.
+absl::Status VisitRecordsFrom(const wire::BatchHeader& header, const BatchWalk& walk, Offset start,
+                              absl::FunctionRef<bool(const FoundOffset&)> visit) {
   std::string batch;
-  if (!walk.ReadBatch(&batch).ok()) return;
+  if (!walk.ReadBatch(&batch).ok()) return absl::OkStatus();
   std::string memory;
   const absl::StatusOr<absl::string_view> records = wire::DecompressRecords({header, batch}, &memory);
-  if (!records.ok()) return;
+  if (!records.ok()) return absl::IsUnavailable(records.status()) ? records.status() : absl::OkStatus();
   wire::RecordReader reader(*records);
   while (const std::optional<wire::RecordView> record = reader.Next()) {
     const int64_t timestamp = header.is_log_append_time() ? header.max_timestamp : wire::CreateTimeOf(header, *record);
     const Offset offset(header.base_offset + record->offset_delta);
-    if (offset >= start && !visit({offset, timestamp, header.partition_leader_epoch})) return;
+    if (offset >= start && !visit({offset, timestamp, header.partition_leader_epoch})) break;
   }
+  return absl::OkStatus();
 }
 
 // Returns the largest timestamp of the current batch's records from `start` on, or -1. The header's max_timestamp may
 // belong to a deleted record: one below `start`, or one that compaction removed when it emptied the batch.
-int64_t LargestTimeFrom(const wire::BatchHeader& header, const BatchWalk& walk, Offset start) {
+absl::StatusOr<int64_t> LargestTimeFrom(const wire::BatchHeader& header, const BatchWalk& walk, Offset start) {
   if (header.records_count > 0 && Offset(header.base_offset) >= start) return header.max_timestamp;
   int64_t largest = -1;
-  VisitRecordsFrom(header, walk, start, [&](const FoundOffset& record) {
+  absl::Status status = VisitRecordsFrom(header, walk, start, [&](const FoundOffset& record) {
     largest = std::max(largest, record.timestamp);
     return true;
   });
+  if (!status.ok()) return status;
   return largest;
 }
 
@@ -82,6 +85,7 @@ struct Search {
   std::vector<journal::LogPart> parts = {};
   size_t next = 0;
   FoundOffset found = {};
+  absl::Status status = absl::OkStatus();  // of the last batch that was searched
 };
 
 // Returns the parts of the log, cut to [`start`, `limit`). The records that aren't on disk yet form one more part,
@@ -114,14 +118,15 @@ void SearchNextPart(std::shared_ptr<Search> search) {
         [search](const wire::BatchHeader& header, const BatchWalk& walk) {
           if (header.max_timestamp < search->time) return true;
           // The search is linear, because the timestamps within a batch aren't ordered.
-          VisitRecordsFrom(header, walk, search->start, [&](const FoundOffset& record) {
+          search->status = VisitRecordsFrom(header, walk, search->start, [&](const FoundOffset& record) {
             if (record.timestamp >= search->time) search->found = record;
             return search->found.offset == kNoOffset;
           });
-          return search->found.offset == kNoOffset;
+          return search->status.ok() && search->found.offset == kNoOffset;
         },
         [search](const absl::Status& status) mutable {
           if (!status.ok()) return std::move(search->done)(status);
+          if (!search->status.ok()) return std::move(search->done)(search->status);
           if (search->found.offset != kNoOffset) return std::move(search->done)(search->found);
           SearchNextPart(std::move(search));
         },
@@ -142,17 +147,19 @@ void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offse
                      const OnSkip& on_skip, Done done) {
   journal->SeekTime(key, start, at_least, [=, done = std::move(done)](const absl::StatusOr<Offset>& from) mutable {
     if (!from.ok()) return std::move(done)(from.status());
-    auto largest = std::make_shared<int64_t>(at_least);
+    auto largest = std::make_shared<absl::StatusOr<int64_t>>(at_least);
     WalkLog(
         journal, key, *from, limit,
         [largest, start](const wire::BatchHeader& header, const BatchWalk& walk) {
-          *largest = std::max(*largest, LargestTimeFrom(header, walk, start));
-          return true;
+          const absl::StatusOr<int64_t> time = LargestTimeFrom(header, walk, start);
+          if (!time.ok() || *time > **largest) *largest = time;
+          return time.ok();
         },
         [=, done = std::move(done)](const absl::Status& status) mutable {
           if (!status.ok()) return std::move(done)(status);
-          if (*largest < 0) return std::move(done)(FoundOffset());
-          SearchTime(journal, key, start, limit, *largest, on_skip, std::move(done));
+          if (!largest->ok()) return std::move(done)(largest->status());
+          if (**largest < 0) return std::move(done)(FoundOffset());
+          SearchTime(journal, key, start, limit, **largest, on_skip, std::move(done));
         },
         on_skip);
   });
