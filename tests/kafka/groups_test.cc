@@ -123,6 +123,18 @@ TEST_CASE("each group in a request is routed to its own partition, and the resul
   CHECK(f.cluster.Ask<wire::DeleteGroupsResponse>(wire::DeleteGroupsRequest(), 3).results.empty());
 }
 
+TEST_CASE("DeleteGroups deletes a group once if the request names it twice", "[kafka]") {
+  GroupsFixture f;
+  f.CreateTopic();
+  wire::DeleteGroupsRequest request;
+  request.groups_names = {"payments", "orders", "payments"};
+  const auto deleted = f.cluster.Ask<wire::DeleteGroupsResponse>(request, 3);
+  REQUIRE(deleted.results.size() == 2);
+  CHECK(deleted.results[0].group_id == "payments");
+  CHECK(deleted.results[1].group_id == "orders");
+  CHECK(f.coordinators.callers.size() == 2);
+}
+
 TEST_CASE("OffsetFetch serves one group or several, depending on its version", "[kafka]") {
   GroupsFixture f;
   f.CreateTopic();
