@@ -309,6 +309,26 @@ TEST_CASE("a leader whose last batch is damaged sends its follower an empty batc
   CHECK(wire::HasRightCrc(bytes));
 }
 
+TEST_CASE("a Fetch before version 6 gets NOT_LEADER_OR_FOLLOWER instead of a storage error") {
+  OneBroker broker;
+  broker.CreateTopic("orders");
+  broker.SendNow("orders", Sent{.producer = 7}.Build());
+  broker.machine.Settle();
+  broker.Crash(testing::Survival::kAll);
+  broker.Start();
+  broker.machine.files.SetHook([](const testing::FileCallInfo& call) {
+    if (call.call != testing::FileCall::kOpen || !call.path.ends_with(".log")) return absl::OkStatus();
+    return absl::ResourceExhaustedError("too many open files");
+  });
+  const int16_t version = GENERATE(int16_t{4}, int16_t{5}, int16_t{6});
+  CAPTURE(version);
+  wire::FetchRequest request = OneBroker::From("orders", 0);
+  request.max_wait_ms = 0;
+  const wire::ErrorCode expected = version < 6 ? wire::kNotLeaderOrFollower : wire::kKafkaStorageError;
+  CHECK(broker.FetchNow(request, version).responses.at(0).partitions.at(0).error_code == expected);
+  broker.machine.files.SetHook(nullptr);
+}
+
 TEST_CASE("a replica whose log can't be opened tries again with backoff") {
   OneBroker broker;
   broker.CreateTopic("orders");

@@ -9,6 +9,7 @@
 namespace quorate::broker {
 namespace {
 
+constexpr int16_t kFetchVersionWithStorageError = 6;
 constexpr int16_t kFetchVersionFromFollowers = 11;
 constexpr size_t kSpentMax = 100;
 constexpr size_t kRequestsWaitingMax = 32;  // the most requests that one connection can have in flight
@@ -22,6 +23,15 @@ void RespondWithNothing(FetchSession::Call request) {
   wire::FetchResponse response;
   response.session_id = request.session_id;
   std::move(request.respond)(std::move(response));
+}
+
+// Old clients may not know KAFKA_STORAGE_ERROR, and give up on an unknown error. They retry NOT_LEADER_OR_FOLLOWER.
+void ReplaceStorageErrors(wire::FetchResponse* response) {
+  for (auto& topic : response->responses) {
+    for (auto& partition : topic.partitions) {
+      if (partition.error_code == wire::kKafkaStorageError) partition.error_code = wire::kNotLeaderOrFollower;
+    }
+  }
 }
 
 }  // namespace
@@ -192,6 +202,7 @@ void FetchSession::SendResponse() {
   response.session_id = is_empty ? 0 : request.session_id;
   if (is_empty && on_end_) on_end_();
   AddLeaderHints(*table_, request.listener, &response);
+  if (request.version < kFetchVersionWithStorageError) ReplaceStorageErrors(&response);
   std::move(request.respond)(std::move(response));
 }
 
