@@ -100,8 +100,13 @@ void PartitionFetch::Attempt(bool at_leader) {
     self->Attempt();
   };
   ListOffset(TimestampOf(params_.from), [self = shared_from_this(), start_at](Offset found) {
+    if (found != kNoOffset) return start_at(found);
     // If no record has that timestamp or a later one, start at the log end.
-    found != kNoOffset ? start_at(found) : self->ListOffset(wire::kLatestTimestamp, start_at);
+    self->ListOffset(wire::kLatestTimestamp, [self, start_at](Offset end) {
+      // A matching record may have arrived between the two requests. It lies below `end`, so search once more.
+      self->ListOffset(TimestampOf(self->params_.from),
+                       [start_at, end](Offset arrived) { start_at(arrived != kNoOffset ? arrived : end); });
+    });
   });
 }
 

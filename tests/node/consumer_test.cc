@@ -304,6 +304,37 @@ TEST_CASE("Seek and FindOffset find the first record at or after a timestamp") {
   CHECK(find(ReadFrom::End()) == 4);
 }
 
+TEST_CASE("A search by timestamp doesn't skip a record that is stored during the search") {
+  RecordsCluster cluster(1, 1, 1);
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
+  SendValues(cluster, {"orders", 0}, {"old"});
+  const int leader = cluster.Partition(1, "orders", 0).value().leader.value();
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(leader);
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(leader == 1 ? 2 : 1);
+  const absl::Time start = cluster.clock().WallNow() + absl::Minutes(10);
+  // The search begins `lead` tasks before the send. The record thus arrives at each stage of the search in turn.
+  for (int lead = -20; lead <= 20; ++lead) {
+    INFO(lead);
+    const absl::Time time = start + absl::Seconds(lead);
+    Stored stored;
+    std::optional<Offset> found;
+    const auto send = [&] {
+      producer->Send({.topic = "orders", .timestamp = time},
+                     [&](absl::StatusOr<RecordPosition> result) { stored = std::move(result); });
+    };
+    if (lead < 0) send();
+    for (int i = lead; i < 0; ++i) cluster.executor().RunOne();
+    consumer->FindOffset({"orders", 0}, ReadFrom::Time(time),
+                         [&](const absl::StatusOr<Offset>& at) { found = at.value_or(kNoOffset); });
+    for (int i = 0; i < lead; ++i) cluster.executor().RunOne();
+    if (lead >= 0) send();
+    REQUIRE(cluster.Await([&] { return stored.has_value() && found.has_value(); }));
+    REQUIRE(stored->ok());
+    CHECK(found == (*stored)->offset);
+  }
+}
+
 absl::Status Commit(RecordsCluster& cluster, Consumer& consumer, Positions positions) {
   std::optional<absl::Status> done;
   consumer.Commit(std::move(positions), [&](absl::Status status) { done = std::move(status); });
