@@ -216,17 +216,28 @@ bool ConsumerOffsets::IsCommitting() {
 }
 
 void ConsumerOffsets::StartNextCommit() {
-  QueuedCommit next;
-  {
-    const MutexLock lock(mutex_);
+  const auto self = shared_from_this();  // a commit's callback may destroy the consumer while the loop runs
+  RelockableLock lock(mutex_);
+  // A commit can end inside Start, for example if there is no coordinator. The running loop then starts the next
+  // commit, because a recursion through thousands of queued commits would overflow the stack.
+  if (std::exchange(starts_commits_, true)) return;
+  while (!commits_.empty()) {
     // Skip the commits that have already failed, by timeout or because the consumer was closed.
-    while (!commits_.empty() && commits_.front().id != 0 && !calls_->IsPending(commits_.front().id)) {
+    if (commits_.front().id != 0 && !calls_->IsPending(commits_.front().id)) {
       commits_.pop_front();
+      continue;
     }
-    if (commits_.empty() || std::exchange(commit_in_flight_, true)) return;
-    next = std::move(commits_.front());
+    if (std::exchange(commit_in_flight_, true)) break;
+    QueuedCommit next = std::move(commits_.front());
     commits_.pop_front();
+    lock.Unlock();
+    Start(std::move(next));
+    lock.Lock();
   }
+  starts_commits_ = false;
+}
+
+void ConsumerOffsets::Start(QueuedCommit next) {
   if (next.task) {
     std::move(next.task)();
     return OnCommitEnded();

@@ -62,6 +62,7 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
   [[nodiscard]] absl::Status CheckArguments(const std::vector<TopicPartition>& partitions) const;
   void Enqueue(QueuedCommit commit, const Positions& positions, const Membership& member, const TopicIds& topics);
   void StartNextCommit();
+  void Start(QueuedCommit next);
   void OnCommitEnded();
 
   const std::shared_ptr<LocalNode> node_;
@@ -71,6 +72,7 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
   Mutex mutex_;
   std::deque<QueuedCommit> commits_ QUORATE_GUARDED_BY(mutex_);
   bool commit_in_flight_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool starts_commits_ QUORATE_GUARDED_BY(mutex_) = false;  // a thread is in the loop of StartNextCommit
 };
 
 }  // namespace quorate::client

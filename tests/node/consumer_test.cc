@@ -404,6 +404,21 @@ TEST_CASE("A failed commit is reported once, and a consumer without a group can'
   CHECK(told == 3);
 }
 
+TEST_CASE("Thousands of queued commits time out together without overflowing the stack") {
+  RecordsCluster cluster(3);
+  REQUIRE(cluster.Start(1).ok());  // one voter of three has no quorum, and so no coordinator
+  constexpr int kCommits = 10'000;
+  int failed = 0;
+  const std::unique_ptr<Consumer> consumer =
+      cluster.MakeConsumer(1, {.group_id = "g", .commit_timeout = absl::Seconds(1)});
+  for (int i = 0; i < kCommits; ++i) {
+    consumer->Commit({{{"orders", 0}, Offset(i)}}, [&](const absl::Status& status) {
+      if (KafkaErrorOf(status) == kafka_errors::kCoordinatorNotAvailable) ++failed;
+    });
+  }
+  CHECK(cluster.Await([&] { return failed == kCommits; }));
+}
+
 // ---- Subscribe ----
 
 // A group member that remembers its rebalance callbacks and the values that it has read.
