@@ -76,10 +76,11 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall<Requ
     RetryLater(RecordError(error, Outcome::kUnknown, "the group's coordinator isn't ready"));
   }
 
-  void RetryLater(absl::Status cause) {
+  void RetryLater(const absl::Status& cause) {
     const std::optional<Instant> now = node_->Now();
     if (!now.has_value()) return;
-    if (*now >= deadline_) return std::move(done_)(std::move(cause));
+    if (OutcomeOf(cause) == Outcome::kUnknown) outcome_ = Outcome::kUnknown;
+    if (*now >= deadline_) return std::move(done_)(WithOutcome(cause, outcome_));
     node_->PostAt(std::min(*now + kCoordinatorRetryInterval, deadline_),
                   [self = this->shared_from_this()] { self->Attempt(); });
   }
@@ -88,6 +89,7 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall<Requ
   const Request request_;
   const Instant deadline_;
   LocalNode::Done<Response> done_;
+  Outcome outcome_ = Outcome::kNotApplied;  // kUnknown once any attempt may have applied
 };
 
 // Maps each topic to the indexes at which its partitions appear in a list. For example, the list [a-7, b-5, a-9] gives
@@ -166,7 +168,8 @@ void ConsumerOffsets::Commit(const Positions& positions, const Membership& membe
   const absl::Status invalid = CheckArguments(PartitionsOf(positions));
   if (!invalid.ok()) return calls_->Refuse([report, invalid] { report(invalid); });
   QueuedCommit commit;
-  commit.id = calls_->Add(options_.commit_timeout + kLastAttemptMax, report);
+  // Closing the consumer doesn't stop a commit that is in flight.
+  commit.id = calls_->Add(options_.commit_timeout + kLastAttemptMax, report, Outcome::kUnknown);
   if (commit.id == 0) return;
   commit.done = [calls = calls_, id = commit.id, report](const absl::Status& status) {
     calls->Complete(id, [report, status] { report(status); });

@@ -18,7 +18,7 @@ Task Failing(PendingCalls::OnFailure fail, absl::Status cause) {
 
 }  // namespace
 
-uint64_t PendingCalls::Add(absl::Duration timeout, OnFailure fail) {
+uint64_t PendingCalls::Add(absl::Duration timeout, OnFailure fail, Outcome if_closed) {
   const std::optional<Instant> now = node_->Now();
   absl::Status refused;
   {
@@ -31,7 +31,7 @@ uint64_t PendingCalls::Add(absl::Duration timeout, OnFailure fail) {
       refused = MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                           absl::StrCat(kPendingCallsMax, " calls are in flight, the maximum for one consumer"));
     } else {
-      calls_.emplace(++last_id_, Call{std::move(fail), *now + timeout});
+      calls_.emplace(++last_id_, Call{std::move(fail), *now + timeout, if_closed});
       WatchLocked(*now + timeout);
       return last_id_;
     }
@@ -90,7 +90,9 @@ void PendingCalls::Close(const absl::Status& cause) {
     const MutexLock lock(mutex_);
     if (!closed_.ok()) return;
     closed_ = cause;
-    for (auto& [id, call] : calls_) callbacks_->Push(Failing(std::move(call.fail), cause));
+    for (auto& [id, call] : calls_) {
+      callbacks_->Push(Failing(std::move(call.fail), WithOutcome(cause, call.if_closed)));
+    }
     calls_.clear();
   }
   callbacks_->Schedule();

@@ -16,6 +16,7 @@
 #include "base/mutex.h"
 #include "client/callback_queue.h"
 #include "client/local_node.h"
+#include "quorate/status.h"
 
 namespace quorate::client {
 
@@ -27,7 +28,8 @@ class PendingCalls : public std::enable_shared_from_this<PendingCalls> {
       : node_(std::move(node)), callbacks_(std::make_shared<CallbackQueue<Task>>(node_)) {}
 
   // Registers a call, and returns its id. Returns 0 if the call is refused; `fail` then gets the reason.
-  uint64_t Add(absl::Duration timeout, OnFailure fail);
+  // `if_closed` is the outcome that `fail` gets if Close ends the call.
+  uint64_t Add(absl::Duration timeout, OnFailure fail, Outcome if_closed = Outcome::kNotApplied);
   // Runs `callback` to give the application the result. Does nothing if call `id` has already completed.
   void Complete(uint64_t id, Task callback);
   // Runs `callback`, which reports an error to the application. Use this method to refuse a call that wasn't registered
@@ -43,6 +45,7 @@ class PendingCalls : public std::enable_shared_from_this<PendingCalls> {
   struct Call {
     OnFailure fail;
     Instant deadline;  // the call fails at this time; normally, only a hanging disk delays a call that long
+    Outcome if_closed = Outcome::kNotApplied;
   };
 
   void WatchLocked(Instant deadline) QUORATE_REQUIRES(mutex_);

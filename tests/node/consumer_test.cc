@@ -404,6 +404,23 @@ TEST_CASE("A failed commit is reported once, and a consumer without a group can'
   CHECK(told == 3);
 }
 
+TEST_CASE("A commit that is in flight when its consumer is destroyed has an unknown outcome") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
+  const TopicPartition orders{"orders", 0};
+  absl::Status status;
+  std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1, {.group_id = "g"});
+  REQUIRE(Commit(cluster, *consumer, {{orders, Offset(1)}}).ok());
+  consumer->Commit({{orders, Offset(2)}}, [&](absl::Status result) { status = std::move(result); });
+  consumer.reset();
+  CHECK(ReasonOf(status) == Reason::kShuttingDown);
+  CHECK(OutcomeOf(status) == Outcome::kUnknown);
+  cluster.executor().RunFor(absl::Seconds(1));
+  consumer = cluster.MakeConsumer(1, {.group_id = "g"});
+  CHECK(Committed(cluster, *consumer, {orders}) == Positions{{orders, Offset(2)}});
+}
+
 TEST_CASE("Thousands of queued commits time out together without overflowing the stack") {
   RecordsCluster cluster(3);
   REQUIRE(cluster.Start(1).ok());  // one voter of three has no quorum, and so no coordinator
