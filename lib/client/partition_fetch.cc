@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
+#include <new>
 #include <set>
 #include <string>
 #include <utility>
@@ -236,12 +237,31 @@ absl::Time TimeOf(const wire::BatchHeader& header, const wire::RecordView& recor
   return time < 0 ? absl::InfinitePast() : absl::FromUnixMillis(time);
 }
 
-// Returns false if the batch is corrupt.
-bool DecodeBatch(const wire::Batch& batch, Offset from, FetchedRecords* out) {
-  if (!wire::HasRightCrc(batch.bytes)) return false;
+absl::Status CorruptBatchError(const wire::Batch& batch) {
+  return RecordError(wire::kCorruptMessage, Outcome::kNotApplied,
+                     absl::StrCat("the batch at offset ", batch.header.base_offset, " can't be read"));
+}
+
+absl::StatusOr<absl::string_view> DecompressFetched(const wire::Batch& batch, std::string* memory) {
+  const auto no_memory = [&] {
+    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                     absl::StrCat("there is no memory to decompress the batch at offset ", batch.header.base_offset));
+  };
+  // The batch's producer decides how much memory it needs, so a failed allocation must not end the process.
+  try {
+    absl::StatusOr<absl::string_view> records = wire::DecompressRecords(batch, memory);
+    if (records.ok()) return records;
+    return absl::IsUnavailable(records.status()) ? no_memory() : CorruptBatchError(batch);
+  } catch (const std::bad_alloc&) {
+    return no_memory();
+  }
+}
+
+absl::Status DecodeBatch(const wire::Batch& batch, Offset from, FetchedRecords* out) {
+  if (!wire::HasRightCrc(batch.bytes)) return CorruptBatchError(batch);
   const auto memory = std::make_shared<std::string>();
-  const absl::StatusOr<absl::string_view> records = wire::DecompressRecords(batch, memory.get());
-  if (!records.ok()) return false;
+  const absl::StatusOr<absl::string_view> records = DecompressFetched(batch, memory.get());
+  if (!records.ok()) return records.status();
   if (!memory->empty()) out->memory.push_back(memory);
   const size_t before = out->records.size();
   wire::RecordReader reader(*records);
@@ -258,8 +278,9 @@ bool DecodeBatch(const wire::Batch& batch, Offset from, FetchedRecords* out) {
       record.headers.push_back({header->key, header->value});
     }
   }
-  if (!reader.ok()) out->records.resize(before);
-  return reader.ok();
+  if (reader.ok()) return absl::OkStatus();
+  out->records.resize(before);
+  return CorruptBatchError(batch);
 }
 
 }  // namespace
@@ -296,10 +317,11 @@ absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw) {
     while (const std::optional<wire::Batch> batch = wire::TakeBatch(&bytes)) {
       if (batch->header.is_control()) {
         aborted.OnMarker(batch->header);
-      } else if (!aborted.Contains(batch->header) && !DecodeBatch(*batch, raw.from, &out)) {
-        if (out.next > raw.from) return out;
-        return RecordError(wire::kCorruptMessage, Outcome::kNotApplied,
-                           absl::StrCat("the batch at offset ", batch->header.base_offset, " can't be read"));
+      } else if (!aborted.Contains(batch->header)) {
+        if (absl::Status status = DecodeBatch(*batch, raw.from, &out); !status.ok()) {
+          if (out.next > raw.from) return out;
+          return status;
+        }
       }
       out.next = std::max(out.next, Offset(batch->header.next_offset()));
     }

@@ -54,6 +54,7 @@ void FetchPartition(std::shared_ptr<LocalNode> node, FetchParams params, LocalNo
 // Verifies and decompresses the batches. Control batches and the records of aborted transactions are left out (K-F5).
 // If the response refers to a file, the function reads from disk. Decoding stops at the first corrupt batch, and the
 // records before that batch are returned. If the very first batch is corrupt, the function fails with kCorruption.
+// A lack of memory for decompression stops the decoding in the same way, but with kOverloaded.
 absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw);
 
 }  // namespace quorate::client

@@ -1,6 +1,12 @@
 // Tests Consumer, the client that reads records from inside a node's process.
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <fstream>
 #include <functional>
 #include <map>
+#include <new>
 #include <set>
 #include <stdexcept>
 
@@ -646,6 +652,46 @@ TEST_CASE("A consumer reads the records before a corrupt batch, and then reports
   CHECK(read->next == Offset(1));
   CHECK(ReasonOf(DecodeRecords(RawOf({rotten}, Offset(1))).status()) == Reason::kCorruption);
 }
+
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // sanitizers need terabytes of address space
+// Decodes a zstd batch that has `blocks` blocks of 128 KiB, with only 32 MiB of memory left. Call it in a child
+// process, because it limits the memory of the whole process.
+Reason DecodeWithLittleMemory(int window_bits, int blocks) noexcept {
+  std::string frame("\x28\xb5\x2f\xfd\x00", 5);
+  frame += static_cast<char>((window_bits - 10) << 3);
+  for (int i = 1; i <= blocks; ++i) frame.append(i < blocks ? "\x02\x00\x10x" : "\x03\x00\x10x", 4);
+  wire::BatchBuilder builder({.compression = wire::Compression::kZstd});
+  builder.Add({.timestamp = 5, .value = "a"});
+  std::string bytes = builder.Build().substr(0, wire::kBatchHeaderBytes) + frame;
+  wire::BatchHeader header = wire::ReadBatchHeader(bytes.data());
+  header.batch_length = static_cast<int32_t>(bytes.size() - wire::kBatchLengthEnd);
+  header.crc = wire::CrcOf(header, frame);
+  wire::WriteBatchHeader(header, bytes.data());
+
+  rlim_t pages = 0;
+  std::ifstream statm("/proc/self/statm");
+  statm >> pages;
+  const rlim_t limit = pages * static_cast<rlim_t>(::sysconf(_SC_PAGESIZE)) + (32u << 20);
+  const rlimit little{limit, limit};
+  if (::setrlimit(RLIMIT_AS, &little) != 0) return Reason::kUnspecified;
+  // Earlier tests may have left large free blocks in the heap, which the limit doesn't cover.
+  std::vector<std::unique_ptr<char[]>> used_up;
+  while (char* const block = new (std::nothrow) char[64u << 20]) used_up.emplace_back(block);
+  return ReasonOf(DecodeRecords(RawOf({bytes})).status());
+}
+
+TEST_CASE("A consumer gets a retriable error if there is no memory to decompress a batch") {
+  const auto reason = [](int window_bits, int blocks) {
+    const pid_t child = ::fork();
+    if (child == 0) ::_exit(static_cast<int>(DecodeWithLittleMemory(window_bits, blocks)));
+    int status = 0;
+    REQUIRE(::waitpid(child, &status, 0) == child);
+    return WIFEXITED(status) ? static_cast<Reason>(WEXITSTATUS(status)) : Reason::kUnspecified;
+  };
+  CHECK(reason(27, 1) == Reason::kOverloaded);     // the codec's window doesn't fit
+  CHECK(reason(17, 8192) == Reason::kOverloaded);  // the output doesn't fit
+}
+#endif
 
 }  // namespace
 }  // namespace quorate::node
