@@ -70,7 +70,10 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
 
 void Leading::OnPlacement(Instant now, Effects* out) {
   // A newer partition epoch means that the controller has either applied the proposal or will refuse it.
-  if (proposal_.has_value() && assignment_.partition_epoch > proposal_->partition_epoch) proposal_.reset();
+  if (proposal_.has_value() && assignment_.partition_epoch > proposal_->partition_epoch) {
+    proposal_.reset();
+    refused_proposals_ = 0;
+  }
   followers_.SetReplicas(assignment_, options_.self, log_.end());
   AdvanceWatermark(now, out);
   FinishDeletions(out);
@@ -369,6 +372,7 @@ std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
     return Contains(assignment_.isr, follower.id) && !follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
   });
   std::vector<IsrMember> wanted;
+  ReplicaList added;
   for (const NodeId id : assignment_.replicas) {
     const Follower* follower = followers_.Find(id);
     if (follower == nullptr) {
@@ -376,8 +380,16 @@ std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
     } else if (Contains(assignment_.isr, id)) {
       if (follower->IsCaughtUp(log_.end(), now, options_.lag_time_max)) wanted.push_back({id, follower->epoch});
     } else if (IsJoining(*follower, now) && follower->end >= log_.high_watermark()) {
-      if (!shrinks) wanted.push_back({id, follower->epoch});
+      if (shrinks) continue;
+      wanted.push_back({id, follower->epoch});
+      added.push_back(id);
     }
+  }
+  // A refusal doesn't say which member is ineligible. So after a refusal, the new members take turns. Otherwise one
+  // broker that the controller suspects would keep all other followers out of the ISR.
+  if (refused_proposals_ > 0 && added.size() > 1) {
+    const NodeId next = added[refused_proposals_ % added.size()];
+    std::erase_if(wanted, [&](const IsrMember& member) { return member.id != next && Contains(added, member.id); });
   }
   for (const Follower& follower : followers_.all()) {
     if (!follower.stalled || wanted.size() <= EarlyIsrFloor()) continue;
@@ -432,6 +444,7 @@ void Leading::OnIsrResponse(Instant now, const IsrProposal& proposal, wire::Erro
                           std::none_of(proposal.isr.begin(), proposal.isr.end(),
                                        [this](const IsrMember& member) { return member.id == options_.self; });
   if (!current || (!is_refused && !is_too_new)) return;
+  if (error == wire::kIneligibleReplica) ++refused_proposals_;
   proposal_.reset();
   AdvanceWatermark(now, out);
 }

@@ -145,6 +145,7 @@ class Leading {
   Offset epoch_start_;         // the log end when this leader epoch began
   bool epoch_durable_ = true;  // whether the epoch's start is on disk
   std::optional<IsrProposal> proposal_;
+  size_t refused_proposals_ = 0;    // consecutive proposals that got INELIGIBLE_REPLICA
   WaitingWrites committed_writes_;  // acks=all
   WaitingWrites durable_writes_;    // acks=1
   WaitingWrites deletions_;

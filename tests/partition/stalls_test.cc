@@ -302,6 +302,25 @@ TEST_CASE("a proposal that removes a lagging member doesn't also add a replica",
   CHECK(proposal.isr.front().id == NodeId(1));
 }
 
+TEST_CASE("a follower that the controller refuses doesn't keep another follower out of the ISR", "[stalls]") {
+  const int suspect = GENERATE(2, 3);
+  const int healthy = 5 - suspect;
+  LeaderOfThree leader(2);
+  leader.info.isr = {NodeId(1)};
+  ++leader.info.partition_epoch;
+  leader.Assign();
+  leader.Catch({2, 3});
+  // The controller refuses every proposal that names the suspect.
+  for (int i = 0; i < 2; ++i) {
+    const IsrProposal proposal = leader.replica.ProposeIsr(leader.now, &leader.effects).value();
+    if (std::ranges::find(proposal.isr, NodeId(suspect), &IsrMember::id) == proposal.isr.end()) break;
+    leader.replica.OnIsrResponse(leader.now, proposal, wire::kIneligibleReplica, &leader.effects);
+  }
+  CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, healthy});
+  // The controller no longer suspects that broker.
+  CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2, 3});
+}
+
 TEST_CASE("a resigning leader transfers leadership as soon as the ISR has another member", "[stalls]") {
   LeaderOfThree leader;
   SECTION("the leader's log is closed") {
