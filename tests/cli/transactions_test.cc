@@ -56,5 +56,30 @@ TEST_CASE("find-hanging reports an offline partition, and still searches the oth
   CHECK(result.err == "error: down-0 wasn't searched: it has no leader.\n");
 }
 
+TEST_CASE("transactions list and find-hanging fail while some transactions have no coordinator", "[cli]") {
+  using Catch::Matchers::Contains;
+  FakeCluster cluster;
+  cluster.topics["t"].name = "t";
+  cluster.topics["t"].partitions.resize(1);
+  std::vector<PartitionDescription>& partitions = cluster.topics["__transaction_state"].partitions;
+  partitions.resize(2);
+  partitions[0].leader = NodeId(1);
+  const std::vector<std::string> find = {"find-hanging", "--topic", "t"};
+  CHECK(RunTransactions(&cluster, find).exit_code == 0);  // no transaction is open, so the result is certain
+
+  cluster.producers = {{.producer_id = 2, .transaction_start = 4711}};
+  const CommandResult found = RunTransactions(&cluster, find);
+  CHECK(found.exit_code == 1);
+  CHECK_THAT(found.out, Contains("4711"));
+  CHECK_THAT(found.err, Contains("don't abort") && Contains("1 partition(s) of __transaction_state have no leader"));
+  const CommandResult listed = RunTransactions(&cluster, {"list"});
+  CHECK(listed.exit_code == 1);
+  CHECK_THAT(listed.err, Contains("transactions may be missing"));
+
+  partitions[1].leader = NodeId(2);
+  CHECK(RunTransactions(&cluster, find).exit_code == 0);
+  CHECK(RunTransactions(&cluster, {"list"}).exit_code == 0);
+}
+
 }  // namespace
 }  // namespace quorate::cli

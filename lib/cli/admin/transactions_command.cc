@@ -40,7 +40,7 @@ struct TransactionsArgs {
 struct TransactionsTable {
   std::vector<std::string> columns = {};
   std::vector<std::vector<nlohmann::ordered_json>> rows = {};
-  std::vector<std::string> failures = {};  // an error message for each partition that couldn't be searched
+  std::vector<std::string> failures = {};  // error messages about parts that are missing or doubtful
 };
 using TableOrError = absl::StatusOr<TransactionsTable>;
 
@@ -65,6 +65,19 @@ nlohmann::ordered_json CellIf(bool present, int64_t number) {
   return present ? nlohmann::ordered_json(number) : nlohmann::ordered_json();
 }
 
+// Counts the partitions of __transaction_state that have no leader. ListTransactions silently leaves out their
+// transactions. Returns 0 if the topic can't be described, for example because the user lacks the permission.
+int64_t CountOfflineCoordinators(AdminClient& admin) {
+  const auto topics = admin.DescribeTopics(std::vector<std::string>{"__transaction_state"});
+  if (!topics.ok() || topics->empty()) return 0;
+  return std::ranges::count(topics->front().partitions, kNoNode, &PartitionDescription::leader);
+}
+
+std::string OfflineCoordinatorsText(absl::string_view consequence, int64_t count) {
+  return absl::StrCat(consequence, ": ", count,
+                      " partition(s) of __transaction_state have no leader. See quorate health");
+}
+
 TableOrError ListAllTransactions(AdminClient& admin, const TransactionsArgs& args) {
   TransactionFilter filter{.id_pattern = args.pattern};
   if (args.duration_ms.has_value()) filter.older_than = absl::Milliseconds(*args.duration_ms);
@@ -73,6 +86,9 @@ TableOrError ListAllTransactions(AdminClient& admin, const TransactionsArgs& arg
   TransactionsTable table{{"TransactionalId", "Coordinator", "ProducerId", "TransactionState"}};
   for (const TransactionListing& one : *listings) {
     table.rows.push_back({one.transactional_id, one.coordinator.value(), one.producer_id, one.state});
+  }
+  if (const int64_t offline = CountOfflineCoordinators(admin); offline > 0) {
+    table.failures.push_back(OfflineCoordinatorsText("transactions may be missing", offline));
   }
   return table;
 }
@@ -160,6 +176,8 @@ TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs&
   if (!partitions.ok()) return partitions.status();
   const auto results = partitions->empty() ? std::vector<PartitionProducers>() : admin.DescribeProducers(*partitions);
   if (!results.ok()) return OfRead(results.status());
+  // Count before the listing, because a coordinator that returns in the meantime may be absent from it.
+  const int64_t offline = CountOfflineCoordinators(admin);
   const auto listings = admin.ListTransactions({.states = {"Ongoing", "PrepareCommit", "PrepareAbort"}});
   if (!listings.ok()) return OfRead(listings.status());
   std::vector<std::string> ids;
@@ -187,6 +205,11 @@ TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs&
                             one.coordinator_epoch, one.transaction_start, UnixMillis(one.last_write),
                             absl::ToInt64Minutes(age)});
     }
+  }
+  // An offline coordinator may have decided to commit. An abort would then drop a part of a committed transaction.
+  if (offline > 0 && !table.rows.empty()) {
+    table.failures.push_back(OfflineCoordinatorsText(
+        "don't abort these transactions, which may only be waiting for their coordinator", offline));
   }
   return table;
 }
