@@ -232,6 +232,17 @@ TEST_CASE("Each --reset-offsets option picks the right offset, clamped to the lo
   CHECK(plan("c", "--to-datetime=2026-01-01T00:00") == "t,0,5\n");
 }
 
+TEST_CASE("--to-current keeps a committed offset that lies outside the log", "[cli]") {
+  const int64_t offset = GENERATE(1, 12);
+  FakeCluster cluster = ClusterWithGroups();
+  cluster.committed["c"][{"t", 0}] = offset;
+  const CommandResult result = RunGroupsTool(
+      &cluster, {"--reset-offsets", "--group", "c", "--all-topics", "--to-current", "--export", "--execute"});
+  CHECK(result.exit_code == 0);
+  CHECK(result.out == "t,0," + std::to_string(offset) + "\n");
+  CHECK(cluster.committed["c"].at({"t", 0}) == offset);
+}
+
 TEST_CASE("With two --group options, --export prints the group column even when one group can't be reset", "[cli]") {
   FakeCluster cluster = ClusterWithGroups();
   cluster.groups[0].state = "Stable";

@@ -256,7 +256,7 @@ absl::StatusOr<LogOffsetsByPartition> LookUpLogOffsets(AdminClient& admin, const
   return logs;
 }
 
-// Returns the offsets that the flags request for one group. The caller clamps them to the log's range.
+// Returns the offsets that the flags request for one group. They may lie outside the log's range.
 absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const ResetScope& scope, const LogOffsetsByPartition& logs) {
   Offsets wanted;
   for (const TopicPartition& partition : scope.partitions) {
@@ -286,7 +286,7 @@ absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const ResetScope& scope, 
 }
 
 // Returns the offsets to commit for the group. As in Kafka's tool, an offset outside the partition's log is replaced by
-// the earliest or the latest offset.
+// the earliest or the latest offset, except with --to-current.
 absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, const std::string& group,
                              const ResetScope& scope, const GroupOffsets& file, const LogOffsetsByPartition& logs) {
   for (const TopicPartition& partition : scope.partitions) {
@@ -295,7 +295,7 @@ absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, con
   }
   absl::StatusOr<Offsets> wanted =
       args.from_file.empty() ? Wanted(args, scope, logs) : absl::StatusOr<Offsets>(file.at(group));
-  if (!wanted.ok()) return wanted.status();
+  if (!wanted.ok() || args.to_current) return wanted;
   for (auto& [partition, offset] : *wanted) {
     const int64_t low = logs.at(partition).earliest, high = logs.at(partition).latest;
     if (offset >= low && offset <= high) continue;
