@@ -22,6 +22,7 @@ namespace quorate::cli {
 struct FakeCluster {
   std::map<std::string, TopicDescription> topics;
   QuorumDescription quorum;
+  std::vector<FeatureDescription> features = {{"quorate.version"}};
   int brokers = 3;
   bool brokers_run = false;
   absl::Status down;
@@ -267,6 +268,7 @@ class FakeAdmin final : public AdminClient {
     return absl::OkStatus();
   }
 
+  absl::StatusOr<std::vector<FeatureDescription>> DescribeFeatures() override { return cluster_->features; }
   absl::StatusOr<QuorumDescription> DescribeQuorum() override {
     if (absl::Status down = Enter(); !down.ok()) return down;
     return cluster_->quorum;

@@ -158,6 +158,18 @@ TEST_CASE("remove-controller names the voter by id and directory", "[cli]") {
   CHECK(json["dryRun"] == false);
 }
 
+TEST_CASE("remove-controller refuses --unregister against Apache Kafka, before it removes the voter", "[cli]") {
+  FakeCluster cluster;
+  CHECK_THAT(Quorum(&cluster, Remove({"--unregister"})).out, Contains("Unregistered KRaft controller 3"));
+  cluster.removed.reset();
+  cluster.features.front().name = "metadata.version";
+  const CommandResult refused = Quorum(&cluster, Remove({"--unregister"}));
+  CHECK(refused.exit_code == 1);
+  CHECK(refused.out.empty());
+  CHECK_FALSE(cluster.removed.has_value());
+  CHECK(Quorum(&cluster, Remove()).exit_code == 0);
+}
+
 TEST_CASE("transfer-leadership says who leads now", "[cli]") {
   FakeCluster cluster;
   cluster.quorum.leader = NodeId(1);

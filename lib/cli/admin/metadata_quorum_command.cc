@@ -1,6 +1,7 @@
 // quorate metadata-quorum: kafka-metadata-quorum.sh. Shows the quorum (who leads, how far each replica is), and changes
 // it.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -18,6 +19,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/storage/controller_endpoints.h"
+#include "quorate/metadata.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -119,6 +121,14 @@ int RunAddController(const ConnectionArgs& connection, const QuorumChangeArgs& a
   return kExitOk;
 }
 
+// Returns false if the cluster's features can't be read.
+bool RunsApacheKafka(AdminClient& admin) {
+  const auto features = admin.DescribeFeatures();
+  return features.ok() && std::ranges::none_of(*features, [](const FeatureDescription& feature) {
+           return feature.name == kQuorateVersionFeature;
+         });
+}
+
 int RunRemoveController(const ConnectionArgs& connection, const QuorumChangeArgs& args, const Context& context) {
   absl::StatusOr<DirectoryId> directory = DirectoryId::Parse(args.directory_id);
   if (args.directory_id == DirectoryId().ToString()) {
@@ -134,6 +144,11 @@ int RunRemoveController(const ConnectionArgs& connection, const QuorumChangeArgs
   const ReplicaKey key{NodeId(*args.controller_id), *directory};
   absl::StatusOr<Connected> connected = ConnectForChange(connection, args, context);
   if (!connected.ok()) return Fail(context, connected.status());
+  // Apache Kafka keeps a removed voter's registration, and the admin client lacks the request that deletes it.
+  if (args.unregister && RunsApacheKafka(*connected->admin)) {
+    return Fail(context, "--unregister doesn't work against Apache Kafka, so nothing was changed",
+                "Leave it out, or use Kafka's own tool");
+  }
   if (absl::Status removed = connected->admin->RemoveController(key, connected->options); !removed.ok()) {
     return FailVoterChange(context, args, removed);
   }
