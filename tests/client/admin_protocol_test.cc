@@ -254,6 +254,30 @@ TEST_CASE("With Apache Kafka, a config change for a stopped broker fails without
   CHECK(requests == 1);
 }
 
+TEST_CASE("With Apache Kafka, the topics' config changes share a request even if a broker changes too", "[client]") {
+  std::atomic<int> requests = 0;
+  ScriptedBroker broker;
+  broker.Serve<wire::IncrementalAlterConfigsRequest, wire::IncrementalAlterConfigsResponse>(
+      [&](const wire::IncrementalAlterConfigsRequest& request) {
+        ++requests;
+        wire::IncrementalAlterConfigsResponse response;
+        for (const auto& resource : request.resources) {
+          const wire::ErrorCode error = resource.resource_name == "gone" ? wire::kUnknownTopicOrPartition : wire::kNone;
+          response.responses.push_back({error, std::nullopt, resource.resource_type, resource.resource_name});
+        }
+        return response;
+      });
+  const auto results = broker.Start()->AlterConfigs({{{ConfigResource::Type::kTopic, "mail"}, {{"a"}}},
+                                                     {{ConfigResource::Type::kBroker, "1"}, {{"a"}}},
+                                                     {{ConfigResource::Type::kTopic, "gone"}, {{"a"}}}},
+                                                    false);
+  REQUIRE(results.status() == absl::OkStatus());
+  CHECK(results->at(0).status == absl::OkStatus());
+  CHECK(results->at(1).status == absl::OkStatus());
+  CHECK(KafkaErrorOf(results->at(2).status) == wire::kUnknownTopicOrPartition);
+  CHECK(requests == 2);
+}
+
 TEST_CASE("Through Apache Kafka's controller port, DescribeConfigs finds a controller by its node id", "[client]") {
   std::atomic<int32_t> port = 0;
   ScriptedBroker controller;

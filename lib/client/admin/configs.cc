@@ -152,14 +152,23 @@ bool HasListenerTlsKey(const ResourceChange& resource) {
   });
 }
 
-// Sends one request per resource. A change to a broker's configuration goes to that broker, because an Apache Kafka
-// broker rejects changes to another broker's configuration.
+// A change to a broker's configuration goes to that broker, because an Apache Kafka broker rejects changes to another
+// broker's configuration. The other changes share one request, because the deadline may not allow a round trip for
+// each.
 Results<ResourceResult> AlterEachAtKafka(ClusterClient& cluster, const Server& bootstrap,
                                          const std::vector<ResourceChange>& changes, bool validate_only) {
   const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);
   if (!brokers.ok()) return WithOutcome(brokers.status(), Outcome::kNotApplied);
   std::vector<ResourceResult> results;
+  std::vector<ResourceChange> shared;
+  std::vector<size_t> places;  // the index in `results` of each change in `shared`
   for (const ResourceChange& change : changes) {
+    if (BrokerOf(change.resource).empty()) {
+      shared.push_back(change);
+      places.push_back(results.size());
+      results.push_back({change.resource, absl::OkStatus()});
+      continue;
+    }
     int32_t id = -1;
     const bool names_id = absl::SimpleAtoi(BrokerOf(change.resource), &id);
     const bool is_known = names_id && brokers->contains(NodeId(id));
@@ -175,6 +184,9 @@ Results<ResourceResult> AlterEachAtKafka(ClusterClient& cluster, const Server& b
         AlterAt(cluster, is_known ? brokers->at(NodeId(id)) : bootstrap, {change}, validate_only);
     results.push_back({change.resource, one.ok() ? one->front().status : one.status()});
   }
+  if (shared.empty()) return results;
+  const Results<ResourceResult> rest = AlterAt(cluster, bootstrap, shared, validate_only);
+  for (size_t i = 0; i < places.size(); ++i) results[places[i]].status = rest.ok() ? (*rest)[i].status : rest.status();
   return results;
 }
 
