@@ -111,6 +111,17 @@ TEST_CASE("The cluster command accepts the short options of Kafka's tool", "[cli
   CHECK(cluster.last_options.servers == std::vector<Endpoint>{{"", "h", 2}});
 }
 
+TEST_CASE("--timeout overrides the timeout in --command-config", "[cli]") {
+  const std::string command = GENERATE("reassign-partitions", "consumer-groups");
+  CAPTURE(command);
+  const TempDir dir;
+  FakeCluster cluster;
+  const std::string file = dir.Write("client.properties", "default.api.timeout.ms=77\n");
+  const std::string line = command + " --list --bootstrap-server h:1 --timeout 5000 --command-config " + file;
+  CHECK(RunLine(&cluster, line).exit_code == 0);
+  CHECK(cluster.last_options.timeout == absl::Seconds(5));
+}
+
 TEST_CASE("A parsed SCRAM password never includes the surrounding separators or settings", "[cli]") {
   const auto passwords = [](const std::string& add) {
     ClientQuotaEntity user;
