@@ -518,7 +518,8 @@ void DiskJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
   // Move the imported segments on the settler's thread. That thread deletes any partition file that the catalog doesn't
   // list, so a move on another thread could race with the deletion.
   settle_executor_->Post([this, key, log, done = std::move(done)]() mutable {
-    absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, key, log);
+    const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
+    absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, key, log, now_ms);
     ChangeCall call{key, std::nullopt, std::move(done), change.status(), /*imports=*/true};
     if (change.ok()) call.change = *std::move(change);
     queue_.Push(std::move(call));

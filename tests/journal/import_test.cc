@@ -102,6 +102,24 @@ TEST_CASE("A copied segment's time index ends with its largest timestamp", "[jou
         entries);
 }
 
+TEST_CASE("An imported segment without timestamps ages from the time of the import", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  REQUIRE(machine.files.CreateDirectories(kTheirs) == absl::OkStatus());
+  WriteFile(&machine.files, JoinPath(kTheirs, OffsetFileName(Offset(0), kLogSuffix)), MakeBatch(0, 1, 3, 10, -1));
+  REQUIRE(Import(&machine) == absl::OkStatus());
+  machine.Stop();
+  REQUIRE(machine.Start() == absl::OkStatus());
+  const RetentionLimits limits{.age = absl::Hours(1)};
+  const auto retain = [&] {
+    return machine.Ask<Offset>([&](auto done) { machine.journal->Retain(Key(0), limits, std::move(done)); }).value();
+  };
+  CHECK(retain() == Offset(0));
+  machine.clock.JumpWall(absl::Hours(2));
+  CHECK(retain() == Offset(3));
+}
+
 TEST_CASE("Imported producers get ids that this cluster never hands out", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

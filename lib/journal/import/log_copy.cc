@@ -333,7 +333,7 @@ absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory) {
 }
 
 absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, SharedCatalog* catalog,
-                                 const PartitionKey& key, const CopiedLog& log) {
+                                 const PartitionKey& key, const CopiedLog& log, int64_t now_ms) {
   const std::optional<std::string> topic = catalog->With([&](Catalog& now) -> std::optional<std::string> {
     PartitionLog* partition = now.Find(key);
     if (partition == nullptr || !partition->IsUnused()) return std::nullopt;
@@ -347,6 +347,10 @@ absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, Sha
   change.type = Change::Type::kImport;
   change.epoch = kImportEpoch;
   change.segments = log.segments;
+  // A segment without timestamps ages by its last write (K-L34), which is the import.
+  for (LogSegment& segment : change.segments) {
+    if (segment.max_timestamp_offset == kNoOffset) segment.max_timestamp = now_ms;
+  }
   change.start = log.start;
   change.offset = log.end;
   return change;
