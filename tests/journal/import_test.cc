@@ -199,6 +199,18 @@ TEST_CASE("An import refuses an invalid Kafka log, and names the file and the by
   }
 }
 
+TEST_CASE("An import refuses a last batch whose offset is too high for its segment", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.files.CreateDirectories(kTheirs) == absl::OkStatus());
+  const auto copy_ending_at = [&](int64_t last) {
+    WriteFile(&machine.files, JoinPath(kTheirs, OffsetFileName(Offset(100), kLogSuffix)),
+              MakeBatch(100, 4, 10, 50) + MakeBatch(last - 1, 4, 2, 50));
+    return CopyLog(JobFor(&machine.files)).status();
+  };
+  CHECK(copy_ending_at(int64_t{100} + INT32_MAX) == absl::OkStatus());
+  CHECK(ReasonOf(copy_ending_at(int64_t{101} + INT32_MAX)) == Reason::kCorruption);
+}
+
 TEST_CASE("An import is refused for a partition that has or had records", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

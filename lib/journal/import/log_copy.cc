@@ -144,7 +144,7 @@ class Copier {
   [[nodiscard]] bool MayEndInZeros(const LogSegment& source) const;
   absl::Status MakeDirectory();
   absl::Status CopySegment(const LogSegment& source);
-  absl::Status Check(const wire::Batch& batch, const std::string& path, uint64_t position);
+  absl::Status Check(const wire::Batch& batch, Offset segment_base, const std::string& path, uint64_t position);
 
   const LogCopy& job_;
   std::vector<LogSegment> sources_;  // only `base` and `bytes` are set
@@ -251,11 +251,15 @@ absl::Status Copier::MakeDirectory() {
   return job_.files->CreateDirectories(out_.directory);
 }
 
-absl::Status Copier::Check(const wire::Batch& batch, const std::string& path, uint64_t position) {
+absl::Status Copier::Check(const wire::Batch& batch, Offset segment_base, const std::string& path, uint64_t position) {
   const wire::BatchHeader& header = batch.header;
   if (header.last_offset_delta < 0 || header.records_count < 0 ||
       header.records_count > int64_t{header.last_offset_delta} + 1) {
     return CorruptionError(path, position, "a batch's record count doesn't match its offset range");
+  }
+  // A segment's offsets lie within INT32_MAX of its base. The checksum doesn't cover a batch's base offset.
+  if (header.base_offset - segment_base.value() > INT32_MAX - header.last_offset_delta) {
+    return CorruptionError(path, position, "a batch's offset is too high for its segment");
   }
   if (header.partition_leader_epoch < epoch_) {
     return CorruptionError(
@@ -292,7 +296,7 @@ absl::Status Copier::CopySegment(const LogSegment& source) {
     if (!batch.ok() && MayEndInZeros(source) && scanner.IsAtZeroTail()) break;
     if (!batch.ok()) return batch.status();
     if (!batch->has_value()) break;
-    if (absl::Status status = Check(**batch, path, position); !status.ok()) return status;
+    if (absl::Status status = Check(**batch, source.base, path, position); !status.ok()) return status;
     std::string bytes((*batch)->bytes);
     ShiftProducerId(**batch, bytes.data());
     wire::SetLeaderEpoch(kImportEpoch.value(), bytes.data());
