@@ -50,6 +50,24 @@ TEST_CASE("A search by timestamp finds the right part of the log, and then uses 
   }
 }
 
+TEST_CASE("A read uses an index that the segment didn't have when it was first read", "[journal]") {
+  Machine machine;
+  machine.options.journal_bytes = 16u << 20;
+  machine.options.tail_bytes = 0;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(0), MakeBatch(0, 1, 1, 10)) == absl::OkStatus());
+  machine.Settle();
+  REQUIRE_FALSE(machine.files.Exists("/data/orders-0/00000000000000000000.index").value());
+  REQUIRE(Join(machine.Read(Key(0), 0, 1).value()) == MakeBatch(0, 1, 1, 10));
+  constexpr int kLast = 200;
+  for (int i = 1; i <= kLast; ++i) REQUIRE(machine.Append(Key(0), MakeBatch(i, 1, 1, 5000)) == absl::OkStatus());
+  machine.Settle();
+  const uint64_t reads = machine.files.CountOf(testing::FileCall::kRead);
+  CHECK(Join(machine.Read(Key(0), kLast, 1).value()) == MakeBatch(kLast, 1, 1, 5000));
+  CHECK(machine.files.CountOf(testing::FileCall::kRead) - reads < 30);
+}
+
 TEST_CASE("A closed segment's time index ends with its largest timestamp", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

@@ -222,7 +222,7 @@ absl::Status DirectWriter::WriteStream(Stream* stream, absl::FunctionRef<absl::S
   // Both must be durable before the extent is written, so sync them now.
   const bool syncs_now = (is_behind && has_extents) || writer.segments().size() > stream->named_segments;
   if (syncs_now) {
-    // Create the indexes now, even if empty: a reader that finds no index doesn't check for it again.
+    // Create the indexes now, even if empty: a reader that finds no index looks for it again at each seek.
     if (absl::Status status = writer.MakeIndexes(); !status.ok()) return FallBack(stream, std::move(status));
     if (absl::Status status = writer.SyncFiles(); !status.ok()) return status;
     const absl::Status named = options_.files->SyncDirectory(stream->directory);

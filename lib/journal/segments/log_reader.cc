@@ -346,6 +346,12 @@ LogReader::MaybeSlices LogReader::ReadSegment(size_t lane, const PartitionKey& k
     // The segment may have been deleted just before Add. The deleting thread then couldn't close the file, because the
     // file wasn't in `open_` yet. So close it here.
     if (!StillThere(key, source)) CloseObsoleteFiles();
+  } else if (log->index == nullptr && source.bounds.segment.bytes > kLocateBytes && !log->resume_at.contains(from)) {
+    // A small segment has no index yet, but gets one as it grows. Without it, a seek scans the segment from its start.
+    std::string path;
+    absl::StatusOr<std::unique_ptr<File>> index =
+        OpenSegmentFile(files_, source.directory, source.bounds.segment, kIndexSuffix, &path);
+    if (index.ok()) log->index = *std::move(index);
   }
   return ReadPart(key, source, log.get(), from, max_bytes);
 }
