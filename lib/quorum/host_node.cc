@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/guarded.h"
 #include "quorum/session_table.h"
 #include "quorum/snapshot_schedule.h"
 #include "raft/control_records.h"
@@ -27,26 +28,33 @@ class KnownSource final : public SnapshotSource {
   KnownSource(HostCode* host, const std::atomic<bool>* abandoned, std::vector<std::string> sessions,
               std::unique_ptr<SnapshotSource> source)
       : host_(host), abandoned_(abandoned), sessions_(std::move(sessions)), source_(std::move(source)) {}
+  // The source's destructor is the host's code too, and may release the node's last owner.
+  ~KnownSource() override {
+    (void)host_->Run(Name, [this] {
+      source_.reset();
+      return absl::OkStatus();
+    });
+  }
 
   absl::StatusOr<std::optional<std::string>> Next() override {
     if (next_session_ < sessions_.size()) return std::make_optional(std::move(sessions_[next_session_++]));
     absl::StatusOr<std::optional<std::string>> next = std::nullopt;
-    const absl::Status called =
-        host_->Run([] { return std::string("the snapshot's source"); },
-                   [&] {
-                     next = *abandoned_ ? absl::CancelledError("the host has left") : source_->Next();
-                     return absl::OkStatus();
-                   });
+    const absl::Status called = host_->Run(Name, [&] {
+      next = *abandoned_ ? absl::CancelledError("the host has left") : source_->Next();
+      return absl::OkStatus();
+    });
     if (!called.ok()) return called;
     return next;
   }
 
  private:
+  static std::string Name() { return "the snapshot's source"; }
+
   HostCode* const host_;
   const std::atomic<bool>* const abandoned_;
   std::vector<std::string> sessions_;
   size_t next_session_ = 0;
-  const std::unique_ptr<SnapshotSource> source_;
+  std::unique_ptr<SnapshotSource> source_;
 };
 
 absl::Status StatusOf(const absl::Status& result) { return result; }
@@ -74,7 +82,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies)
   if (dependencies.on_fault) {
     dependencies.on_fault = [this, told = std::move(dependencies.on_fault)](absl::Status cause) mutable {
       CallHost("the fault callback", [&] {
-        if (!abandoned_) told(std::move(cause));
+        if (!abandoned_) std::exchange(told, nullptr)(std::move(cause));
       });
     };
   }
@@ -106,7 +114,7 @@ absl::AnyInvocable<void(Result) &&> HostNode::Completing(absl::string_view what,
             result = MakeError(Reason::kDeadlineExceeded, unheard,
                                "the call's deadline passed while the state machine of this node was stuck");
           }
-          CallHost(what, [&] { std::move(done)(std::move(result)); });
+          CallHost(what, [&] { std::exchange(done, nullptr)(std::move(result)); });
         });
   };
 }
@@ -125,12 +133,12 @@ void HostNode::ReadStale(absl::AnyInvocable<void(LogPosition) &&> read) {
   if (!read) return;
   if (stale_reads_.fetch_add(1) >= limits::kPendingReadsMax) {
     --stale_reads_;
-    CallHost("a stale read", [&] { std::move(read)(LogPosition{Epoch(), kNoOffset}); });
+    CallHost("a stale read", [&] { std::exchange(read, nullptr)(LogPosition{Epoch(), kNoOffset}); });
     return;
   }
   apply_->Post([this, read = std::move(read)]() mutable {
     --stale_reads_;
-    CallHost("a stale read", [&] { std::move(read)(applied_); });
+    CallHost("a stale read", [&] { std::exchange(read, nullptr)(applied_); });
   });
 }
 
@@ -158,11 +166,14 @@ void HostNode::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>)
 uint64_t HostNode::WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) {
   if (!watcher) watcher = [](const Leadership&) {};
   const uint64_t id = watchers_.Add([this, watcher = std::move(watcher)](const Leadership& leadership) mutable {
-    CallHost("a leadership watcher", [&] {
+    // An exception must end here, because Deliver has to finish its round.
+    const absl::Status called = Guarded("a leadership watcher failed", [&] {
       if (!abandoned_) watcher(leadership);
+      return absl::OkStatus();
     });
+    if (!called.ok()) StopApplyingAndHalt(&halted_, engine_.get(), called);
   });
-  apply_->Post([this] { watchers_.Deliver(); });
+  apply_->Post([this] { CallWatchers(); });
   return id;
 }
 
@@ -179,7 +190,7 @@ void HostNode::StopApplyingAt(Instant when) {
 void HostNode::ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl::Status) &&> done) {
   StopApplyingAt(clock_->Now() + deadline);
   engine_->ShutdownAsync(deadline, [this, done = std::move(done)](absl::Status result) mutable {
-    if (done) CallHost("a shutdown's completion", [&] { std::move(done)(std::move(result)); });
+    if (done) CallHost("a shutdown's completion", [&] { std::exchange(done, nullptr)(std::move(result)); });
   });
 }
 
@@ -422,7 +433,12 @@ void HostNode::ReportLeadership() {
     });
   }
   // A watcher may have seen a value that the state machine missed, so it can be behind even if nothing was reported.
-  watchers_.Deliver();
+  CallWatchers();
+}
+
+// All of Deliver counts as the host's code, because Deliver destroys a watcher that has removed itself.
+void HostNode::CallWatchers() {
+  CallHost("a leadership watcher", [this] { watchers_.Deliver(); });
 }
 
 void HostNode::CallHost(absl::string_view what, absl::FunctionRef<void()> call) {

@@ -155,7 +155,9 @@ class HostNode final : public QuorumNode, private CommitSink {
   void Drain(absl::Duration patience);
   void SayWhatIsAwaited();
   void ReportLeadership();
-  // What `call` throws stops this node (F-H01).
+  void CallWatchers();
+  // What `call` throws stops this node (F-H01). `call` must also destroy a callback that has had its last run: the
+  // callback may hold the node's last owner, and only IsCalling keeps the node's destructor off the node's own threads.
   void CallHost(absl::string_view what, absl::FunctionRef<void()> call);
 
   // The completion of a host's call, to be run where those run. `unheard`: what is certain of a call that went well and

@@ -59,7 +59,9 @@ class Counter final : public StateMachine {
   }
   absl::StatusOr<std::unique_ptr<SnapshotSource>> CaptureSnapshot() override {
     if (!next) return nullptr;
-    return std::make_unique<Source>(this);
+    auto source = std::make_unique<Source>(this);
+    source->held = std::move(for_source);
+    return std::unique_ptr<SnapshotSource>(std::move(source));
   }
 
   struct Source final : SnapshotSource {
@@ -69,7 +71,9 @@ class Counter final : public StateMachine {
       return std::nullopt;
     }
     Counter* const counter;
+    std::shared_ptr<void> held;
   };
+  std::shared_ptr<void> for_source;  // the next source takes it over
   std::function<void()> on_apply;
   std::function<void()> next;  // if null, the state machine takes no snapshots
   std::atomic<bool> inside{false};
@@ -268,6 +272,36 @@ TEST_CASE("after a callback destroys its node, the node stops and no longer call
   // The log sink is the last thing that a node releases. When the test is the sink's only owner, the node has ended.
   CHECK(testing::WaitUntil([&] { return host.lines.use_count() == 1; }, kPatience));
   CHECK(host.machine.calls <= calls);
+}
+
+TEST_CASE("a callback may hold the last reference to its node", "[quorum][host]") {
+  Host host;
+  host.dependencies.snapshots = NewMemorySnapshotStore();
+  host.Lead();
+  std::shared_ptr<QuorumNode> node = std::move(host.node);
+  std::promise<void> release;
+  const std::shared_future<void> released(release.get_future());
+  uint64_t watcher = 0;
+  SECTION("a completion") {
+    node->Propose({.records = {"y"}}, [node, released](const absl::StatusOr<Proposed>&) { released.wait(); });
+  }
+  SECTION("a stale read") {
+    node->ReadStale([node, released](LogPosition) { released.wait(); });
+  }
+  SECTION("a watcher that removes itself") {
+    watcher = node->WatchLeadership([node, released, &watcher](const Leadership&) {
+      released.wait();
+      node->Unwatch(watcher);
+    });
+  }
+  SECTION("a snapshot's source") {
+    host.machine.for_source = node;
+    host.machine.next = [released] { released.wait(); };
+    node->TakeSnapshot(nullptr);
+  }
+  node.reset();
+  release.set_value();
+  CHECK(testing::WaitUntil([&] { return host.lines.use_count() == 1; }, kPatience));
 }
 
 TEST_CASE("F-H02: no success callback runs while Apply is stuck", "[quorum][host]") {
