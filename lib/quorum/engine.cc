@@ -401,15 +401,16 @@ void Engine::ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl
       return;
     }
     shutdown_done_.push_back(std::move(done));
+    // The earliest deadline applies, so that no caller waits beyond its own.
+    const Instant now = Now();
+    shutdown_deadline_ = std::min(shutdown_deadline_, now + deadline);
+    drain_deadline_ = std::min(drain_deadline_, now + deadline / 2);
     if (context_.stopping) return;
     context_.stopping = true;
     if (context_.core == nullptr) {  // never started: nothing to hand over
       FinishShutdown(absl::OkStatus());
       return;
     }
-    const Instant now = Now();
-    shutdown_deadline_ = now + deadline;
-    drain_deadline_ = now + deadline / 2;
     calls_.reads().FailAll(calls_.Refusal());
     // Flush goes on from here: AdvanceShutdown.
   });

@@ -7,6 +7,7 @@
 #include "quorate/storage_adapters.h"
 #include "quorate/system.h"
 #include "quorum/quorum_cluster.h"
+#include "quorum/sole_voter.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {
@@ -102,6 +103,23 @@ TEST_CASE("a node can be shut down without waiting", "[quorum]") {
   cluster.At(leader).node.reset();
   cluster.At(leader).machine->leaderships.clear();
   CHECK(cluster.AwaitLeader() != 0);
+}
+
+TEST_CASE("of two shutdowns, the earlier deadline applies", "[quorum]") {
+  const absl::Duration soon = absl::Milliseconds(100);
+  for (const bool soon_first : {false, true}) {
+    INFO("soon_first=" << soon_first);
+    int stopped = 0;
+    SoleVoter voter(/*pending_bytes_max=*/1024);
+    // The log never syncs this proposal, so the shutdown waits for it.
+    voter.engine().Propose({.records = {"x"}}, [](const absl::StatusOr<Proposed>&) {});
+    voter.engine().ShutdownAsync(soon_first ? soon : absl::Hours(1), [&](const absl::Status&) { ++stopped; });
+    voter.engine().ShutdownAsync(soon_first ? absl::Hours(1) : soon, [&](const absl::Status&) { ++stopped; });
+    voter.Wait(soon / 4);
+    CHECK(stopped == 0);
+    voter.Wait(soon);
+    CHECK(stopped == 2);
+  }
 }
 
 }  // namespace
