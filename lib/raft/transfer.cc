@@ -51,7 +51,7 @@ void Transfers::TransferLeadership(uint64_t id, std::optional<NodeId> to, Instan
   BeginTransfer(id, *target, to.has_value(), deadline);
 }
 
-void Transfers::BeginTransfer(uint64_t id, const ReplicaKey& target, bool named, Instant deadline) {
+void Transfers::BeginTransfer(std::optional<uint64_t> id, const ReplicaKey& target, bool named, Instant deadline) {
   transfer_ = RunningTransfer{
       .id = id,
       .target = target,
@@ -148,8 +148,8 @@ void Transfers::StepHandedOver() {
 }
 
 void Transfers::EndTransfer(absl::Status status) {
-  if (transfer_->id != RunningTransfer::kNobodyAsked) {
-    state_.effects.transfers.push_back({transfer_->id, std::move(status)});
+  if (transfer_->id.has_value()) {
+    state_.effects.transfers.push_back({*transfer_->id, std::move(status)});
   } else if (Leader* role = state_.As<Leader>()) {
     role->relief_at =
         state_.now + state_.timing.Relief();  // it held up the log for a moment, which it mustn't at once again
@@ -173,8 +173,7 @@ void Transfers::SeekRelief(Leader& role) {
   const std::vector<ReplicaKey> targets =
       RankSuccessors(Successors(role, /*only_fetching=*/true), Handover::kOnceCommitted, state_.high_watermark);
   if (targets.empty()) return;
-  BeginTransfer(RunningTransfer::kNobodyAsked, targets.front(), /*named=*/false,
-                state_.now + state_.timing.PeerChange());
+  BeginTransfer(/*id=*/std::nullopt, targets.front(), /*named=*/false, state_.now + state_.timing.PeerChange());
 }
 
 std::vector<Successor> Transfers::Successors(const Leader& role, bool only_fetching) const {

@@ -61,9 +61,7 @@ std::vector<ReplicaKey> RankSuccessors(std::vector<Successor> successors, Handov
 // A leadership transfer in progress. This state is kept after the leader resigns, because the TransferLeadership call
 // completes only when another replica leads.
 struct RunningTransfer {
-  static constexpr uint64_t kNobodyAsked = 0;  // the id of a transfer that the leader started itself
-
-  uint64_t id = 0;
+  std::optional<uint64_t> id;  // nullopt if the leader started the transfer itself
   ReplicaKey target;
   bool named = false;  // the caller chose this target
   Instant deadline;
@@ -95,7 +93,7 @@ class Transfers {
   const ReplicaKey& target() const { return transfer_->target; }
 
  private:
-  void BeginTransfer(uint64_t id, const ReplicaKey& target, bool named, Instant deadline);
+  void BeginTransfer(std::optional<uint64_t> id, const ReplicaKey& target, bool named, Instant deadline);
   absl::StatusOr<ReplicaKey> NamedSuccessor(const Leader& role, NodeId id) const;
   absl::StatusOr<ReplicaKey> BestSuccessor(const Leader& role) const;
   void StepHandedOver();

@@ -61,6 +61,21 @@ TEST_CASE("a replica that asks to be let in, and never catches up, doesn't keep 
   NoViolations(c);
 }
 
+TEST_CASE("a transfer is answered even if its id is 0") {
+  OneCore one;
+  Lead(one);
+  one.Request(2, one.Fetch(3, 3));
+  const Instant deadline = one.now + Milliseconds(100);
+  one.core->TransferLeadership(one.now, /*id=*/0, NodeId(2), deadline);
+  one.Take();
+  REQUIRE(one.core->role() == ReplicaRole::kResigned);
+  one.core->Tick(deadline);
+  const Effects effects = one.core->TakeEffects();
+  REQUIRE(effects.transfers.size() == 1);
+  CHECK(effects.transfers[0].id == 0);
+  CHECK(ReasonOf(effects.transfers[0].status) == Reason::kDeadlineExceeded);
+}
+
 TEST_CASE("F-N17: a replica without a directory id speaks for no voter") {
   OneCore one;
   Lead(one);
