@@ -460,7 +460,8 @@ void NodeImpl::RunOnEngine(absl::AnyInvocable<void(quorum::Engine*) &&> task) {
 
 void NodeImpl::RunOnApply(Task task) {
   Task call = [this, task = std::move(task)]() mutable {
-    hub_.CallHost("a call's completion", [&] { std::move(task)(); });
+    // The task is destroyed inside CallHost, because it may hold the last reference to this node.
+    hub_.CallHost("a call's completion", [&] { std::exchange(task, nullptr)(); });
   };
   {
     const std::lock_guard<std::mutex> lock(life_);
@@ -553,7 +554,7 @@ void NodeImpl::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>)
   const auto shared = std::make_shared<absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&>>(std::move(done));
   const auto answer = [this, shared](absl::StatusOr<LogPosition> position) {
     RunOnApply([shared, position = std::move(position)]() mutable {
-      if (*shared) std::move (*shared)(std::move(position));
+      if (*shared) std::exchange(*shared, nullptr)(std::move(position));
     });
   };
   if (!UseEngine([&answer](quorum::Engine& engine) { engine.TakeSnapshot(answer); })) {

@@ -139,7 +139,11 @@ void PublisherHub::Deliver() {
       Show(id, entry, image, *delta);
     }
   }
-  watchers_.Deliver();
+  // A publisher or watcher that was removed meanwhile is destroyed here. It may hold the last reference to the node.
+  CallHost("a publisher or watcher", [&] {
+    watchers_.Deliver();
+    entries.clear();
+  });
 }
 
 void PublisherHub::Show(uint64_t id, const std::shared_ptr<Entry>& entry, const MetadataImagePtr& image,

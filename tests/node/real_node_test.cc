@@ -410,5 +410,36 @@ TEST_CASE("A node that one of its publishers destroys ends behind its back, and 
   CHECK(calls == 1);
 }
 
+TEST_CASE("A callback may hold the last reference to its Node") {
+  Host host;
+  host.Start();
+  std::shared_ptr<Node> node = std::move(host.node);
+  std::promise<void> release;
+  const std::shared_future<void> released(release.get_future());
+  uint64_t id = 0;
+  SECTION("a request's completion") {
+    node->DeleteTopics({"nothing"}, absl::Seconds(5),
+                       [node, released](const absl::StatusOr<std::vector<TopicResult>>&) { released.wait(); });
+  }
+  SECTION("a snapshot's completion") {
+    node->TakeSnapshot([node, released](const absl::StatusOr<LogPosition>&) { released.wait(); });
+  }
+  SECTION("a watcher that removes itself") {
+    id = node->WatchLeadership([node, released, &id](const Leadership&) {
+      released.wait();
+      node->UnwatchLeadership(id);
+    });
+  }
+  SECTION("a publisher that removes itself") {
+    id = node->AddPublisher(std::make_shared<Calling>([node, released, &id] {
+      released.wait();
+      node->RemovePublisher(id);
+    }));
+  }
+  node.reset();
+  release.set_value();
+  CHECK(testing::WaitUntil([&] { return Node::Create(host.options, {}).ok(); }, absl::Seconds(60)));
+}
+
 }  // namespace
 }  // namespace quorate
