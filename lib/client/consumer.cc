@@ -120,20 +120,21 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
 void ConsumerCore::Read(const TopicPartition& partition, ReadFrom from, ReadOptions options, Consumer::ReadDone done) {
   const auto callback = std::make_shared<Consumer::ReadDone>(std::move(done));
   const uint64_t id = calls_->Add(options.wait_max + kReadGrace, [callback](absl::Status cause) {
-    if (*callback) std::move (*callback)(std::move(cause));
+    if (*callback) std::exchange(*callback, nullptr)(std::move(cause));
   });
   if (id == 0) return;
   FetchPartition(node_, {partition, from, options.bytes_max, options.wait_max, options_.read_committed},
                  [calls = calls_, id, callback](absl::StatusOr<RawRecords> raw) {
                    calls->Complete(id, [callback, raw = std::move(raw)]() mutable {
-                     if (*callback) std::move (*callback)(raw.ok() ? DecodeRecords(*raw) : raw.status());
+                     if (!*callback) return;
+                     std::exchange(*callback, nullptr)(raw.ok() ? DecodeRecords(*raw) : raw.status());
                    });
                  });
 }
 
 void ConsumerCore::FindOffset(const TopicPartition& partition, ReadFrom from, Consumer::OffsetDone done) {
   const auto report = [done = std::make_shared<Consumer::OffsetDone>(std::move(done))](absl::StatusOr<Offset> found) {
-    if (*done) std::move (*done)(std::move(found));
+    if (*done) std::exchange(*done, nullptr)(std::move(found));
   };
   const uint64_t id = calls_->Add(kReadGrace, [report](absl::Status cause) { report(std::move(cause)); });
   if (id == 0) return;

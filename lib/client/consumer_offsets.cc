@@ -163,7 +163,7 @@ absl::Status ConsumerOffsets::CheckArguments(const std::vector<TopicPartition>& 
 void ConsumerOffsets::Commit(const Positions& positions, const Membership& member, const TopicIds& topics,
                              Consumer::CommitDone done) {
   const auto report = [done = std::make_shared<Consumer::CommitDone>(std::move(done))](absl::Status status) {
-    if (*done) std::move (*done)(std::move(status));
+    if (*done) std::exchange(*done, nullptr)(std::move(status));
   };
   const absl::Status invalid = CheckArguments(PartitionsOf(positions));
   if (!invalid.ok()) return calls_->Refuse([report, invalid] { report(invalid); });
@@ -267,7 +267,7 @@ void ConsumerOffsets::OnCommitEnded() {
 void ConsumerOffsets::Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done) {
   const auto report =
       [done = std::make_shared<Consumer::CommittedDone>(std::move(done))](absl::StatusOr<Positions> positions) {
-        if (*done) std::move (*done)(std::move(positions));
+        if (*done) std::exchange(*done, nullptr)(std::move(positions));
       };
   const absl::Status invalid = CheckArguments(partitions);
   if (!invalid.ok()) return calls_->Refuse([report, invalid] { report(invalid); });

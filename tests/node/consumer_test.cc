@@ -427,6 +427,23 @@ TEST_CASE("A commit that is in flight when its consumer is destroyed has an unkn
   CHECK(Committed(cluster, *consumer, {orders}) == Positions{{orders, Offset(2)}});
 }
 
+// A callback may hold the last reference to the node, so it must not be left for a thread of the node to destroy.
+TEST_CASE("A consumer destroys a callback as soon as the callback has run") {
+  RecordsCluster cluster(3);
+  REQUIRE(cluster.Start(1).ok());  // one voter of three has no quorum, so every call keeps retrying
+  const TopicPartition orders{"orders", 0};
+  const auto runs = std::make_shared<int>(0);
+  std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1, {.group_id = "g"});
+  consumer->Read(orders, ReadFrom::End(), {.wait_max = absl::Seconds(5)},
+                 [runs](const absl::StatusOr<FetchedRecords>&) { ++*runs; });
+  consumer->FindOffset(orders, ReadFrom::End(), [runs](const absl::StatusOr<Offset>&) { ++*runs; });
+  consumer->Commit({{orders, Offset(1)}}, [runs](const absl::Status&) { ++*runs; });
+  consumer->Committed({orders}, [runs](const absl::StatusOr<Positions>&) { ++*runs; });
+  consumer.reset();
+  CHECK(*runs == 4);
+  CHECK(runs.use_count() == 1);
+}
+
 TEST_CASE("Thousands of queued commits time out together without overflowing the stack") {
   RecordsCluster cluster(3);
   REQUIRE(cluster.Start(1).ok());  // one voter of three has no quorum, and so no coordinator
