@@ -1,16 +1,12 @@
 // Tests offset lookups by time and by leader epoch, DeleteRecords, retention and compaction.
-#include <sys/resource.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <fstream>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/cleanup/cleanup.h"
 #include "broker/replicas_fixture.h"
+#include "support/little_memory.h"
 
 namespace quorate::broker {
 namespace {
@@ -176,32 +172,8 @@ TEST_CASE("MAX_TIMESTAMP ignores a batch that compaction has emptied", "[replica
 }
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // sanitizers need terabytes of address space
-// Turns a small uncompressed batch into a zstd batch whose decompression allocates a window of 128 MiB.
-std::string WithHugeZstdWindow(const std::string& batch) {
-  const std::string records = batch.substr(wire::kBatchHeaderBytes);
-  std::string frame("\x28\xb5\x2f\xfd\x00\x88", 6);
-  const size_t last_raw_block = (records.size() << 3) | 1;
-  for (const int shift : {0, 8, 16}) frame += static_cast<char>((last_raw_block >> shift) & 0xff);
-  frame += records;
-  wire::BatchHeader header = wire::ReadBatchHeader(batch.data());
-  header.attributes = static_cast<int16_t>(wire::Compression::kZstd);
-  header.batch_length = static_cast<int32_t>(wire::kBatchHeaderBytes - wire::kBatchLengthEnd + frame.size());
-  header.crc = wire::CrcOf(header, frame);
-  std::string bytes(wire::kBatchHeaderBytes, '\0');
-  wire::WriteBatchHeader(header, bytes.data());
-  return bytes + frame;
-}
-
-// Looks up `time` while the process has only 64 MiB of address space left.
 Offsets OffsetWithLittleMemory(OneBroker& broker, int64_t time) {
-  rlimit usual{};
-  REQUIRE(::getrlimit(RLIMIT_AS, &usual) == 0);
-  const absl::Cleanup restore = [&usual] { ::setrlimit(RLIMIT_AS, &usual); };
-  rlim_t pages = 0;
-  std::ifstream statm("/proc/self/statm");
-  statm >> pages;
-  const rlimit little{pages * static_cast<rlim_t>(::sysconf(_SC_PAGESIZE)) + (64u << 20), usual.rlim_max};
-  REQUIRE(::setrlimit(RLIMIT_AS, &little) == 0);
+  const testing::LittleMemory limit;
   return broker.OffsetNow("orders", time);
 }
 
@@ -212,7 +184,7 @@ TEST_CASE("a timestamp lookup doesn't skip a batch that there is no memory to de
   OneBroker broker;
   broker.CreateTopic("orders");
   const Sent newest{.values = {"a", "b"}, .timestamp = kNow + 200};
-  REQUIRE(broker.SendNow("orders", WithHugeZstdWindow(newest.Build())).error_code == 0);
+  REQUIRE(broker.SendNow("orders", testing::WithHugeZstdWindow(newest.Build())).error_code == 0);
   REQUIRE(broker.SendNow("orders", Sent{.timestamp = kNow + 100}.Build()).error_code == 0);
   broker.Delete("orders", start);
   broker.machine.Run();
