@@ -6,6 +6,7 @@
 #include "journal/compaction/compaction_pass.h"
 #include "journal/fixtures.h"
 #include "journal/held_far_lanes.h"
+#include "support/little_memory.h"
 #include "wire/records.h"
 
 namespace quorate::journal {
@@ -154,6 +155,36 @@ TEST_CASE("Compaction loses no records when it merges segments that rolled becau
   CHECK(left.size() == kBatches + 1);  // the newest record is in the active segment, which isn't compacted
   CHECK(TableOf(left).size() == kBatches);
 }
+
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // sanitizers need terabytes of address space
+TEST_CASE("Compaction doesn't skip a batch that there is no memory to decompress", "[journal]") {
+  const bool is_tombstone_huge = GENERATE(false, true);
+  CAPTURE(is_tombstone_huge);
+  Compacted log;
+  const auto append = [&](std::optional<absl::string_view> value, bool is_huge) {
+    wire::BatchBuilder::Options options;
+    options.leader_epoch = log.leader_epoch;
+    wire::BatchBuilder builder(options);
+    builder.Add({.timestamp = kNow, .key = "key", .value = value});
+    log.Append(is_huge ? testing::WithHugeZstdWindow(builder.Build()) : builder.Build());
+    log.Roll();
+  };
+  append("old", !is_tombstone_huge);
+  log.Compact();
+  append(std::nullopt, is_tombstone_huge);
+  std::optional<absl::Status> done;
+  {
+    const testing::LittleMemory limit;
+    log.limits.last_stable = Offset(log.end);
+    log.machine.journal->Compact(Key(0), log.limits, [&](absl::Status status) { done = std::move(status); });
+    log.machine.RunFor(absl::Seconds(20));
+  }
+  CHECK(ReasonOf(done.value()) == Reason::kOverloaded);
+  log.machine.RunFor(absl::Minutes(3));
+  log.Compact();
+  CHECK_FALSE(log.Records().contains(0));
+}
+#endif
 
 // Lets a test change a log in the middle of a read. All reads go to the disk.
 struct InterruptedReads {

@@ -170,7 +170,7 @@ absl::StatusOr<CompactionPass::Progress> CompactionPass::Step() {
     if (phase_ == Phase::kSurvey) {
       survey_.Add(**batch);
     } else if (phase_ == Phase::kKeys) {
-      TakeKeys(**batch);
+      if (absl::Status status = TakeKeys(**batch); !status.ok()) return status;
     } else if (absl::Status status = Copy(**batch); !status.ok()) {
       return status;
     }
@@ -191,21 +191,32 @@ void CompactionPass::EndPhase() {
   phase_ = keys_end_ > std::max(job_.cleaned_to, job_.log.front().base) ? Phase::kCopy : Phase::kDone;
 }
 
-void CompactionPass::TakeKeys(const wire::Batch& batch) {
+// The pass must not skip a batch for lack of memory. An old value would then stay in the log, and would be its key's
+// newest record again once a later pass has dropped the key's tombstone.
+absl::Status CompactionPass::NoMemoryError(const wire::Batch& batch) const {
+  return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                   absl::StrCat("there is no memory to decompress the batch at offset ", batch.header.base_offset,
+                                " in ", job_.directory));
+}
+
+absl::Status CompactionPass::TakeKeys(const wire::Batch& batch) {
   const Offset base(batch.header.base_offset);
-  if (Offset(batch.header.last_offset()) < job_.cleaned_to) return;
+  if (Offset(batch.header.last_offset()) < job_.cleaned_to) return absl::OkStatus();
   if (keys_.full()) keys_end_ = std::min(keys_end_, base);
   if (base >= keys_end_) {  // all later batches are beyond keys_end_, too
     next_segment_ = segments_end_;
     scanner_ = nullptr;
-    return;
+    return absl::OkStatus();
   }
   const bool counts =
       !batch.header.is_control() && survey_.EndingOf(batch.header) == CompactionSurvey::Ending::kCommitted;
-  if (!counts) return;
-  VisitRecords(batch, [&](const wire::RecordView& record, int64_t offset) {
+  if (!counts) return absl::OkStatus();
+  const auto take = [&](const wire::RecordView& record, int64_t offset) {
     if (record.key.has_value()) keys_.Put(*record.key, offset);
-  });
+  };
+  bool lacks_memory = false;
+  VisitRecords(batch, take, &lacks_memory);
+  return lacks_memory ? NoMemoryError(batch) : absl::OkStatus();
 }
 
 // ---- Copying ----
@@ -286,6 +297,7 @@ bool CompactionPass::BeginsEpoch(const wire::BatchHeader& header) {
 absl::Status CompactionPass::Copy(const wire::Batch& batch) {
   std::string changed;
   BatchFate fate = FateOf(batch, &changed);
+  if (fate == BatchFate::kNoMemory) return NoMemoryError(batch);
   // A new replica learns where each epoch begins from the batches that it copies. As the leader, it needs these offsets
   // to tell a returning replica where to truncate. So an epoch's first batch stays, even if it loses all its records.
   if (BeginsEpoch(batch.header) && fate == BatchFate::kGone) {
@@ -414,9 +426,11 @@ bool IsPast(const wire::BatchHeader& header, const CleaningTimes& times) {
 
 }  // namespace
 
-bool VisitRecords(const wire::Batch& batch, absl::FunctionRef<void(const wire::RecordView&, int64_t offset)> visit) {
+bool VisitRecords(const wire::Batch& batch, absl::FunctionRef<void(const wire::RecordView&, int64_t offset)> visit,
+                  bool* lacks_memory) {
   std::string memory;
   const absl::StatusOr<absl::string_view> bytes = wire::DecompressRecords(batch, &memory);
+  if (lacks_memory != nullptr) *lacks_memory = absl::IsUnavailable(bytes.status());
   if (!bytes.ok()) return false;
   wire::RecordReader reader(*bytes);
   while (const std::optional<wire::RecordView> record = reader.Next()) {
@@ -430,7 +444,7 @@ BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::stri
   if (batch.header.records_count == 0) return keep_empty ? BatchFate::kAsItIs : BatchFate::kGone;
   std::string memory;
   const absl::StatusOr<absl::string_view> bytes = wire::DecompressRecords(batch, &memory);
-  if (!bytes.ok()) return BatchFate::kAsItIs;
+  if (!bytes.ok()) return absl::IsUnavailable(bytes.status()) ? BatchFate::kNoMemory : BatchFate::kAsItIs;
   std::optional<std::vector<wire::RecordView>> records = ReadRecords(*bytes);
   if (!records.has_value()) return BatchFate::kAsItIs;
   const bool drops_tombstones = IsPast(batch.header, times);

@@ -45,19 +45,21 @@ namespace quorate::journal {
 //
 // The functions keep no state, so any thread may call them.
 
-enum class BatchFate { kAsItIs, kChanged, kGone };
+enum class BatchFate { kAsItIs, kChanged, kGone, kNoMemory };
 
 struct CleaningTimes {
   int64_t now_ms = 0;
   int64_t delete_retention_ms = 0;  // how long a tombstone stays after the first pass that sees it; never negative
 };
 
-// Calls `visit` with each record and its offset. Returns false if the records can't be read.
-bool VisitRecords(const wire::Batch& batch, absl::FunctionRef<void(const wire::RecordView&, int64_t offset)> visit);
+// Calls `visit` with each record and its offset. Returns false if the records can't be read. In that case it sets
+// `*lacks_memory`, if given, to whether the cause is a lack of memory.
+bool VisitRecords(const wire::Batch& batch, absl::FunctionRef<void(const wire::RecordView&, int64_t offset)> visit,
+                  bool* lacks_memory = nullptr);
 
 // Drops expired tombstones, and the records for which `is_newest` is false. Set `keep_empty` for a batch that carries
-// producer state, so that the batch is kept even without records. A batch whose records can't be read is left
-// unchanged. If the result is kChanged, `out` holds the new batch.
+// producer state, so that the batch is kept even without records. A malformed batch is left unchanged. If the
+// result is kChanged, `out` holds the new batch. kNoMemory means that decompression ran out of memory.
 BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::string_view key, int64_t offset)> is_newest,
                      bool keep_empty, const CleaningTimes& times, std::string* out);
 // Cleans the marker of a transaction that has no records left. The first pass gives the marker a delete horizon. A pass
@@ -156,8 +158,8 @@ class CompactionPass {
     kChange,  // write change() to the journal and call Step again, or call Discard
     kDone,
   };
-  // Fails with kDiskFull if there is too little space for the new segments. Groups that were replaced before the
-  // failure stay replaced.
+  // Fails with kDiskFull if there is too little space for the new segments, and with kOverloaded if there is no memory
+  // to decompress a batch. Groups that were replaced before the failure stay replaced.
   absl::StatusOr<Progress> Step();
   [[nodiscard]] const Change& change() const { return change_; }
   // The damaged offsets, after Step has returned kCorruption.
@@ -172,7 +174,7 @@ class CompactionPass {
   absl::StatusOr<std::optional<wire::Batch>> NextBatch();
   absl::Status OpenNext();
   void EndPhase();
-  void TakeKeys(const wire::Batch& batch);
+  absl::Status TakeKeys(const wire::Batch& batch);
   absl::Status Copy(const wire::Batch& batch);
   [[nodiscard]] BatchFate FateOf(const wire::Batch& batch, std::string* changed);
   [[nodiscard]] bool BeginsEpoch(const wire::BatchHeader& header);
@@ -180,6 +182,7 @@ class CompactionPass {
   [[nodiscard]] size_t GroupEnd(size_t begin) const;  // returns the end of the next group of segments to merge
   absl::Status BeginGroup();
   [[nodiscard]] absl::Status NoSpaceError() const;
+  [[nodiscard]] absl::Status NoMemoryError(const wire::Batch& batch) const;
   absl::StatusOr<Progress> EndGroup();
 
   const Job job_;

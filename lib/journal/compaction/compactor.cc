@@ -234,6 +234,7 @@ void Compactor::Finish(const absl::Status& status) {
   const absl::Status result = current ? status : absl::OkStatus();
   if (ReasonOf(result) == Reason::kCorruption) hooks_.damaged(key_, generation, damaged, result);
   if (ReasonOf(result) == Reason::kDiskFull && !has_replaced_) Postpone(result);
+  if (ReasonOf(result) == Reason::kOverloaded) Postpone(result);  // the pass ran out of memory
   Complete(key_, result);
   if (!requests_.empty()) Schedule(absl::ZeroDuration());
 }

@@ -77,8 +77,8 @@ class Compactor {
     std::vector<OffsetRange> damaged;
   };
 
-  // A partition whose last pass ran out of space and replaced nothing. Without more space, a new pass would fail in the
-  // same way.
+  // A partition whose last pass ran out of memory, or ran out of space and replaced nothing. An immediate new pass
+  // would fail in the same way.
   struct Postponed {
     absl::Status cause;
     uint64_t room = 0;  // the free bytes that the failed pass had available
