@@ -280,6 +280,14 @@ TEST_CASE("If some groups have no coordinator, --all-groups processes the rest a
   }
 }
 
+TEST_CASE("--delete --all-groups prints a JSON document even if there is no group", "[cli]") {
+  FakeCluster cluster;
+  const CommandResult result = RunGroupsTool(&cluster, {"--delete", "--all-groups", "--output", "json"});
+  CHECK(result.exit_code == 0);
+  CHECK(result.out == "{\n  \"deleted\": []\n}\n");
+  CHECK(RunGroupsTool(&cluster, {"--delete", "--all-groups"}).out.empty());
+}
+
 TEST_CASE("--from-file reports a named group that the file lacks, and resets the others", "[cli]") {
   FakeCluster cluster = ClusterWithGroups();
   const TempDir dir;

@@ -201,6 +201,18 @@ TEST_CASE("topics --describe and --delete of a missing topic fail in Kafka's wor
   CHECK(cluster.topics.size() == 1);
 }
 
+TEST_CASE("topics --alter prints a JSON document even if no topic is selected", "[cli]") {
+  FakeCluster cluster;
+  const auto alter = [&](const std::string& option) {
+    const CommandResult result =
+        Topics(&cluster, {"--alter", "--topic", "miss.*", option, "2", "--if-exists", "--output", "json"});
+    CHECK(result.exit_code == 0);
+    return Json::parse(result.out).dump();
+  };
+  CHECK(alter("--partitions") == "{}");
+  CHECK(alter("--replication-factor") == "{\"partitions\":[],\"version\":1}");
+}
+
 TEST_CASE("topics --delete deletes what was named, and nothing that a dot happens to match", "[cli]") {
   FakeCluster cluster;
   for (const char* name : {"a.b", "axb", "c1", "c2"}) Create(&cluster, name);

@@ -141,6 +141,10 @@ void WarnOfThrottles(AdminClient& admin, const Context& context) {
                              "--throttle"));
 }
 
+void WritePlanAsJson(std::ostream& out, nlohmann::ordered_json partitions) {
+  WriteJson(out, nlohmann::ordered_json{{"version", 1}, {"partitions", std::move(partitions)}});
+}
+
 // Plans the replica moves of one command, starts them, and waits for them to finish.
 class ReplicaMover {
  public:
@@ -218,7 +222,7 @@ class ReplicaMover {
       list.push_back({{"topic", name.topic}, {"partition", name.partition}, {"replicas", ids}});
     }
     if (format_ == OutputFormat::kJson) {
-      WriteJson(*context_.out, nlohmann::ordered_json{{"version", 1}, {"partitions", std::move(list)}});
+      WritePlanAsJson(*context_.out, std::move(list));
       return;
     }
     if (targets_.empty()) return Say("No partition needs to move.");
@@ -511,6 +515,10 @@ void AddRebalanceCommand(CLI::App* cluster, Context* context) {
 
 int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t factor, const MoveOptions& options,
                             OutputFormat format, AdminClient& admin, const Context& context) {
+  if (topics.empty()) {
+    if (format == OutputFormat::kJson) WritePlanAsJson(*context.out, nlohmann::ordered_json::array());
+    return kExitOk;
+  }
   const std::set<std::string> names(topics.begin(), topics.end());
   ReplicaMover mover({[&](Layout* layout) { return PlanReplicationFactor(names, factor, layout); },
                       [&](const ReassignmentDescription& one) { return names.contains(one.partition.topic); }},

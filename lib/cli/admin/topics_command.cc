@@ -340,7 +340,11 @@ int Describe(const TopicsArgs& args, AdminClient& admin, const Context& context)
 int Alter(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   absl::StatusOr<TopicSelection> selection = Select(args, admin, context);
   if (!selection.ok()) return FailTopic(args, context, selection.status());
-  if (selection->names.empty()) return CheckMissing(args, context, selection->missing);
+  if (selection->names.empty()) {
+    const int checked = CheckMissing(args, context, selection->missing);
+    if (checked == kExitOk && args.format == OutputFormat::kJson) *context.out << "{}\n";
+    return checked;
+  }
   std::vector<NewPartitions> wanted;
   for (const std::string& name : selection->names) wanted.push_back({name, *args.partitions});
   if (!args.replica_assignment.empty()) {
@@ -387,7 +391,7 @@ int AlterReplicationFactor(const TopicsArgs& args, AdminClient& admin, const Con
   if (args.exclude_internal)
     std::erase_if(selection->names, [](const std::string& name) { return IsInternalTopic(name); });
   const int exit_code = CheckMissing(args, context, selection->missing);
-  if (exit_code != kExitOk || selection->names.empty()) return exit_code;
+  if (exit_code != kExitOk) return exit_code;
   return ChangeReplicationFactor(selection->names, static_cast<size_t>(*args.replication_factor), args.moves,
                                  args.format, admin, context);
 }

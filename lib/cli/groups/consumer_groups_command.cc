@@ -203,8 +203,8 @@ int Describe(const GroupsArgs& args, const Context& context, AdminClient& admin)
 int Delete(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   const absl::StatusOr<GroupSelection> groups = SelectGroups(args, context, admin);
   if (!groups.ok()) return Fail(context, groups.status());
-  if (groups->names.empty()) return groups->exit_code;
-  const absl::StatusOr<std::vector<GroupResult>> results = admin.DeleteGroups(groups->names);
+  const absl::StatusOr<std::vector<GroupResult>> results =
+      groups->names.empty() ? std::vector<GroupResult>() : admin.DeleteGroups(groups->names);
   if (!results.ok()) return Fail(context, results.status());
   std::vector<std::string> deleted, failed;
   for (const auto& [group, status] : *results) {
