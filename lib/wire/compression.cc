@@ -275,15 +275,20 @@ size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t r
 }
 
 absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view compressed, size_t max) {
-  if (compression == Compression::kNone) return std::string(compressed);
-  const CompressionWorkspace::Loan workspace = CompressionWorkspace::Borrow();
-  const absl::StatusOr<absl::string_view> bytes = DecompressIn(workspace.get(), compression, compressed, max);
-  if (!bytes.ok()) return bytes.status();
-  if (bytes->size() <= CompressionWorkspace::kBytesMax) return std::string(*bytes);
-  // Move the buffer instead of copying it. The workspace pool would free such a large buffer anyway, and a copy would
-  // double the memory use.
-  workspace->buffer().resize(bytes->size());
-  return std::move(workspace->buffer());
+  // As in Decompressor::Run, a failed allocation must not end the process.
+  try {
+    if (compression == Compression::kNone) return std::string(compressed);
+    const CompressionWorkspace::Loan workspace = CompressionWorkspace::Borrow();
+    const absl::StatusOr<absl::string_view> bytes = DecompressIn(workspace.get(), compression, compressed, max);
+    if (!bytes.ok()) return bytes.status();
+    if (bytes->size() <= CompressionWorkspace::kBytesMax) return std::string(*bytes);
+    // Move the buffer instead of copying it. The workspace pool would free such a large buffer anyway, and a copy would
+    // double the memory use.
+    workspace->buffer().resize(bytes->size());
+    return std::move(workspace->buffer());
+  } catch (const std::bad_alloc&) {
+    return NoMemoryFor(compression);
+  }
 }
 
 absl::StatusOr<absl::string_view> Decompressor::Run(Compression compression, absl::string_view compressed, size_t max) {

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/xoshiro.h"
 #include "support/catch.h"
+#include "support/little_memory.h"
 
 namespace quorate::wire {
 namespace {
@@ -131,6 +132,16 @@ TEST_CASE("the codecs keep a bounded amount of memory between calls", "[wire][co
   CHECK(CompressionWorkspace::IdleBytes() <= CompressionWorkspace::kIdleBytesMax);
   CHECK((CompressionWorkspace::IdleBytes() >= size) == (size < CompressionWorkspace::kBytesMax));
 }
+
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // sanitizers need terabytes of address space
+TEST_CASE("decompression fails if there is no memory for its output", "[wire][compression]") {
+  constexpr int kBlocks = 8192;  // each block expands to 128 KiB
+  std::string frame("\x28\xb5\x2f\xfd\x00\x38", 6);
+  for (int i = 1; i <= kBlocks; ++i) frame.append(i < kBlocks ? "\x02\x00\x10x" : "\x03\x00\x10x", 4);
+  const testing::LittleMemory limit;
+  CHECK(Decompress(Compression::kZstd, frame, INT32_MAX).status().code() == absl::StatusCode::kUnavailable);
+}
+#endif
 
 }  // namespace
 }  // namespace quorate::wire
