@@ -493,8 +493,14 @@ TEST_CASE("A partition is compacted even while it receives appends all the time"
 
 TEST_CASE("Frequent compaction requests don't postpone the compaction of a busy partition", "[journal]") {
   Compacted log;
+  // Direct writes close segments all the time, and not only while the settler visits the partition.
+  log.machine.Stop();
+  log.machine.options.quorate_version = kQuorateVersionDirectWrites;
+  log.machine.options.direct_bytes = 100;
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 5000});
   log.limits.min_dirty_ratio = 0.5;
-  const int appends_per_request = GENERATE(1, 3, 7);
+  const int appends_per_request = GENERATE(1, 20);
   uint64_t largest = 0;
   for (int i = 0; i < 1500; ++i) {
     log.Append({}, {{kNow, absl::StrCat("key ", i % 3), std::string(1900, 'x')}});
