@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
-#include <new>
 #include <set>
 #include <string>
 #include <utility>
@@ -242,26 +241,15 @@ absl::Status CorruptBatchError(const wire::Batch& batch) {
                      absl::StrCat("the batch at offset ", batch.header.base_offset, " can't be read"));
 }
 
-absl::StatusOr<absl::string_view> DecompressFetched(const wire::Batch& batch, std::string* memory) {
-  const auto no_memory = [&] {
-    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                     absl::StrCat("there is no memory to decompress the batch at offset ", batch.header.base_offset));
-  };
-  // The batch's producer decides how much memory it needs, so a failed allocation must not end the process.
-  try {
-    absl::StatusOr<absl::string_view> records = wire::DecompressRecords(batch, memory);
-    if (records.ok()) return records;
-    return absl::IsUnavailable(records.status()) ? no_memory() : CorruptBatchError(batch);
-  } catch (const std::bad_alloc&) {
-    return no_memory();
-  }
-}
-
 absl::Status DecodeBatch(const wire::Batch& batch, Offset from, FetchedRecords* out) {
   if (!wire::HasRightCrc(batch.bytes)) return CorruptBatchError(batch);
   const auto memory = std::make_shared<std::string>();
-  const absl::StatusOr<absl::string_view> records = DecompressFetched(batch, memory.get());
-  if (!records.ok()) return records.status();
+  const absl::StatusOr<absl::string_view> records = wire::DecompressRecords(batch, memory.get());
+  if (absl::IsUnavailable(records.status())) {
+    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                     absl::StrCat("there is no memory to decompress the batch at offset ", batch.header.base_offset));
+  }
+  if (!records.ok()) return CorruptBatchError(batch);
   if (!memory->empty()) out->memory.push_back(memory);
   const size_t before = out->records.size();
   wire::RecordReader reader(*records);
