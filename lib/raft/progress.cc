@@ -12,7 +12,7 @@ namespace {
 
 // Arrival frees credit, so the credit alone doesn't limit the memory of a replica whose disk hangs.
 constexpr size_t kUnstoredBytesMax = size_t{64} << 20;
-// Small pushes share an entry up to this size, which keeps the list of entries short.
+// Pushes are counted in entries of at least this size, so that most small pushes don't touch the list of entries.
 constexpr size_t kUnstoredEntryBytes = size_t{64} << 10;
 
 }  // namespace
@@ -102,7 +102,7 @@ bool Progress::Acknowledge(const FetchRequest& request) {
     in_flight_bytes_ -= in_flight_.front().bytes;
     in_flight_.pop_front();
   }
-  ForgetStored();
+  if (unstored_bytes_ > 0) ForgetStored();
   return news;
 }
 
@@ -118,12 +118,10 @@ void Progress::Sent(Offset end, size_t bytes) {
   send_position_ = end;
   in_flight_.push_back({end, bytes});
   in_flight_bytes_ += bytes;
-  if (unstored_.empty() || unstored_.back().bytes >= kUnstoredEntryBytes) {
-    unstored_.push_back({end, bytes});
-  } else {
-    unstored_.back() = {end, unstored_.back().bytes + bytes};
-  }
-  unstored_bytes_ += bytes;
+  uncounted_bytes_ += bytes;
+  if (uncounted_bytes_ < kUnstoredEntryBytes) return;
+  unstored_.push_back({end, uncounted_bytes_});
+  unstored_bytes_ += std::exchange(uncounted_bytes_, 0);
 }
 
 size_t Progress::SendRoom() const {

@@ -149,6 +149,7 @@ class Progress {
   // What was sent and isn't durable there yet. The replica holds it in memory, also across sessions.
   std::deque<InFlight> unstored_;
   size_t unstored_bytes_ = 0;
+  size_t uncounted_bytes_ = 0;  // sent since the last entry of unstored_ was added
 };
 
 // All replicas that a leader knows, in key order. A voter is found under its key in the voter set.
