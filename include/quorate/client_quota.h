@@ -72,7 +72,7 @@ struct ClientQuotaChange {
   std::map<std::string, std::optional<double>> values = {};  // nullopt removes the key
 };
 
-// Selects quota entities. An entity must match each part that `entity` sets. The default filter selects all entities.
+// Selects quota entities. An entity must match each part that `entity` sets. An empty filter selects all entities.
 struct ClientQuotaFilter {
   ClientQuotaEntity entity = {};
   bool strict = false;  // if true, a match must have no parts other than those in `entity`

@@ -100,7 +100,7 @@ ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const Contr
   const auto& all = *request.partitions;
   // A request is normally processed in several steps, and each step's elections take effect at once. A request with
   // more than kRecordsPerOperationMax partitions may turn out to need too many metadata records, and must then fail
-  // without any effect. An earlier step couldn't be undone, so such a request is processed in a single step.
+  // without any effect. Completed steps can't be undone, so such a request is processed in a single step.
   const size_t most = all.size() <= limits::kRecordsPerOperationMax ? config.slice_records : all.size();
   ElectLeadersResponse response;
   absl::btree_set<std::pair<absl::string_view, int32_t>> seen;

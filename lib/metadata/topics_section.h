@@ -35,8 +35,8 @@ class TopicsSection final : public TopicsState {
     void Describe(const ImageState& after, MetadataDelta* delta);  // moves the lists above into `delta`
   };
 
-  // Returns the records of a snapshot: the topics in name order, each followed by its partitions. The cursor stores
-  // only its position, and copies no data in advance.
+  // Iterates over the records to write to a snapshot: the topics in name order, each followed by its partitions. The
+  // cursor stores only its position, and copies no data in advance.
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);

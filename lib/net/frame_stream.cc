@@ -186,7 +186,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   mutable Mutex mutex_;
   // The socket must not outlive its I/O thread. A pending response may keep this stream alive for longer than the
   // thread, so Finish() destroys the socket instead of leaving it to the destructor. Finish() runs on the I/O thread
-  // and holds mutex_. Only other threads need the lock to read socket_.
+  // and holds mutex_. So the I/O thread may read socket_ without the lock, but other threads must hold it.
   std::optional<asio::posix::stream_descriptor> socket_;
   OutputQueue output_ QUORATE_GUARDED_BY(mutex_);
   ResponseBudget::Charge charge_;  // only the I/O thread sets or reads charge_.budget()
@@ -374,8 +374,8 @@ void StreamImpl::Finish(absl::Status why) {
 // ---- Reading -------------------------------------------------------------------------------------------------
 
 void StreamImpl::Begin(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) {
-  // The stream may already be closed, even if Start was called before Close. When the I/O thread itself calls Start,
-  // Asio queues Begin only after the current task ends. A Close from another thread can overtake Begin in that time.
+  // Close can take effect before Begin runs. When the I/O thread itself calls Start, Asio queues Begin only after the
+  // current task ends. A Close from another thread can overtake Begin in that time.
   if (ended_early_.has_value()) return receiver->OnClosed(*std::exchange(ended_early_, std::nullopt));
   receiver_ = std::move(receiver);
   if (!not_watched_.ok()) return Finish(not_watched_);
@@ -467,9 +467,8 @@ bool StreamImpl::Deliver() {
     if (stopped_ != Stop::kNone || OutputBlocksInput()) return false;
     if (!rest_.empty() && PauseBlocksInput()) return false;
     reader_.set_frame_bytes_max(frame_bytes_max_.load(std::memory_order_relaxed));
-    // Any new frame may turn out to arrive slowly. If every new frame got a full-length buffer, slow frames could fill
-    // the budget before the streams recognize them as slow. So buffers start small once the budget is half full, or if
-    // this peer's previous frame was slow.
+    // It takes time to detect a slow sender. Meanwhile, full-length buffers for such senders could fill the budget. So
+    // buffers start small once the budget is half full, or if this peer's previous frame was slow.
     const bool is_half_full = budget_ != nullptr && budget_->IsHalfFull();
     reader_.set_memory_is_short(is_half_full || last_sender_ == Sender::kSlow);
     absl::StatusOr<std::optional<Frame>> frame = reader_.Next(&rest_);
@@ -504,8 +503,8 @@ void StreamImpl::ChargePartialFrame() {
   const bool reserves = HasReservedFrame() || (may_reserve && budget_->FitsSlowShare(whole - in_slow_share));
   const size_t bytes = reserves ? whole : reader_.memory();
   // While the slow senders' share is full, a frame whose sender has become slow stays charged to the fast senders'
-  // share. Moving the charge would make room for new frames. Their senders could become slow as well, so memory use
-  // would grow without limit.
+  // share. Moving the charge would admit more frames without freeing any memory. If their senders became slow as well,
+  // memory use would grow without limit.
   const bool changes_share = sender() != partial_.sender() && !IsMemoryShort();
   if (bytes != partial_.bytes() || changes_share) partial_ = BudgetShare(budget_, bytes, sender());
 }

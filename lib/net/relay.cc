@@ -114,7 +114,7 @@ void RelayImpl::Write(Side* to) {
   if (*all) return WaitReadable(OtherThan(to));
   if (!to->output.Detach()) return Finish(absl::ResourceExhaustedError("there is no memory for unsent bytes"));
   to->stall_timer = thread_->PostAt(MonotonicNow() + kRelayStallMax, [self = shared_from_this()] {
-    self->Finish(absl::DeadlineExceededError("the other side has stopped reading"));
+    self->Finish(absl::DeadlineExceededError("the receiver of the relayed bytes has stopped reading"));
   });
   to->watched->async_wait(Descriptor::wait_write, [self = shared_from_this(), to](std::error_code) {
     if (!self->finished_) self->Write(to);

@@ -14,7 +14,7 @@ constexpr size_t kSpareBytesMax = 4096;  // the most extra space that Grow adds
 
 }  // namespace
 
-// Grow resizes the string in small steps. Few steps reallocate, because std::string grows its capacity geometrically.
+// Grow resizes the string in small steps. Most calls don't reallocate, because std::string doubles its capacity.
 [[gnu::noinline]] void Writer::Grow(size_t bytes) {
   own_.resize(used_ + bytes + std::clamp(used_ / 8, kSpareBytes, kSpareBytesMax));
 }

@@ -75,9 +75,8 @@ bool ReportsLogStart(wire::ErrorCode error) {
   }
 }
 
-// Returns the error for a Produce request that arrives while the cluster's level of the feature quorate.version is
-// below kRecordsLevel. Below that level, a broker may still run an old release that can't store records. If that broker
-// became the leader, any accepted records would be lost.
+// Returns the error that Produce gets while quorate.version is below kRecordsLevel. Below that level, a broker may
+// still run an old release that can't store records. If that broker became the leader, accepted records would be lost.
 wire::BatchError TooEarly(const MetadataImage& image) {
   const absl::Status early = metadata::RequireQuorateVersion(image, kRecordsLevel, "Taking records");
   return {wire::kUnsupportedVersion, std::string(early.message()), {}};
@@ -131,8 +130,8 @@ void RefusedBatches::Add(Instant now, size_t partition, const wire::BatchHeader&
   active_.store(true, std::memory_order_release);
   const Key key{partition, batch.producer_id, batch.producer_epoch};
   if (refusals_.size() >= kRefusalsMax) {
-    // There are too many refusals to track individually, so drop all entries. Until the dropped entries would have
-    // expired (overflow_until_), HasPredecessor assumes that every producer has had a batch refused.
+    // There are too many refusals to track individually, so drop all entries. HasPredecessor then returns true for
+    // every producer, until the time overflow_until_.
     overflow_until_ = until_;
     refusals_.clear();
   }
@@ -182,7 +181,7 @@ struct ProduceHandler::Pending {
   std::shared_ptr<PinnedFrames> pinned;  // null if the request has only one batch, which fills its frame
   uint64_t frame_bytes = 0;              // the size of all batches, as sent
   bool copies = false;                   // the batches are copied out of the frame
-  bool pins_frame = false;               // a partition has got a batch that is still in the frame
+  bool pins_frame = false;               // at least one batch wasn't copied, and so keeps the frame alive
 
   void Done() {
     const int left = expected.fetch_sub(1, std::memory_order_acq_rel) - 1;

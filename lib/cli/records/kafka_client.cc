@@ -295,8 +295,8 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
     if (left > part) {
       const absl::Status trouble = Unreachable();
       // If the first step fails with "Connection refused", the port is closed, and FindProtocolMismatch would only
-      // delay the warning. After a later step, always run the check, because `trouble` may be left over from an earlier
-      // attempt and the port may be open by now.
+      // delay the warning. From the second step on, always call FindProtocolMismatch, because the port may have opened
+      // since the refusal.
       if (reported || !absl::StrContains(trouble.message(), "Connection refused")) {
         const absl::Status mismatch = FindProtocolMismatch(client_, servers_, std::min(left - part, part));
         if (!mismatch.ok()) return mismatch;

@@ -35,9 +35,9 @@ using Results = absl::StatusOr<std::vector<T>>;
 
 inline Effect EffectOfChange(bool validate_only) { return validate_only ? Effect::kNone : Effect::kOnce; }
 
-// Like ClusterClient::Run, for a change that has a result for each item. An item is a status, or has the field
-// `status`. If an earlier attempt may have taken effect, the items' errors get Outcome::kUnknown. For example, a retry
-// finds no topic to delete if the first attempt has deleted it.
+// Like ClusterClient::Run, for a request with a list of results. `Item` is the type of one result: either absl::Status
+// or a struct with a `status` field. If an earlier attempt may have taken effect, the results' errors get
+// Outcome::kUnknown. For example, a retry finds no topic to delete if the first attempt has deleted it.
 template <typename Item>
 Results<Item> RunChange(ClusterClient& cluster, const Route& route, Effect effect,
                         absl::FunctionRef<Results<Item>(const Server&)> attempt) {

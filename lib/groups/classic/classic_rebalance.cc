@@ -125,7 +125,7 @@ void ClassicRebalance::TakeAssignment(Event* event, const wire::SyncGroupRequest
     for (auto& [id, member] : members_) members_.RefuseSync(event, &member, wire::kMessageTooLarge);
     return Rebalance(event, "the assignment is too large");
   }
-  for (auto& [id, member] : members_) members_.CompleteSync(event, &member, Synced(member), true);
+  for (auto& [id, member] : members_) members_.CompleteSync(event, &member, Synced(member), /*after_log=*/true);
 }
 
 wire::JoinGroupResponse ClassicRebalance::Joined(const ClassicMember& member) const {

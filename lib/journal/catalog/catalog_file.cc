@@ -55,7 +55,7 @@ bool TakePartition(ByteReader* reader, PartitionLog* log) {
   log->sweep = (flags & kSweepFlag) != 0;
   log->epochs_fell = (flags & kEpochsFellFlag) != 0;
   log->damage = DecodeDamage(reader->TakeString<uint16_t>(kDamageBytesMax), &log->damaged);
-  // A catalog written by release 0.2.0 may list damaged ranges outside the log's start and end, so clip the ranges.
+  // Release 0.2.0 could record damage below the log's start or beyond its end, so clip the damaged ranges.
   RemoveRange({Offset(0), log->start}, &log->damaged);
   RemoveRange({log->end, Offset(INT64_MAX)}, &log->damaged);
   TakeList(reader, &log->epochs, [&] {
@@ -81,7 +81,7 @@ bool TakePartition(ByteReader* reader, PartitionLog* log) {
   return reader->ok() && log->start <= log->high_watermark && log->high_watermark <= log->end;
 }
 
-// The entry reflects all journal frames below the position `as_of`.
+// Appends one partition's catalog entry to `out`. All journal frames before position `as_of` must be applied to `log`.
 void AppendPartition(const PartitionKey& key, const PartitionLog& log, uint64_t as_of, std::string* out) {
   AppendKey(EntryType::kPartition, key, log.topic, out);
   AppendLittleEndian(as_of, out);
