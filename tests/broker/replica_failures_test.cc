@@ -196,6 +196,31 @@ TEST_CASE("a sole replica skips damaged batches even if the fetch starts in a ga
   CHECK(broker.OffsetNow("orders", 1003).offset == 12);
 }
 
+TEST_CASE("a consumer gets more than placeholders, unless the log ends with them") {
+  OneBroker broker;
+  const journal::PartitionKey key{broker.CreateTopic("orders").value(), 0};
+  REQUIRE(broker.machine.Create(key).ok());
+  broker.machine.journal->SetSegmentLimits(key, {.segment_bytes = 1});
+  for (const std::string& batch :
+       {wire::EmptyBatch(0, 0), wire::EmptyBatch(3, 0), journal::MakeBatch(5, 0, 1, 1), wire::EmptyBatch(6, 0)}) {
+    REQUIRE(broker.machine.Append(key, batch).ok());
+  }
+  if (GENERATE(false, true)) {  // each batch is now alone in its segment, and isn't cached
+    broker.machine.Settle();
+    broker.Stop();
+    broker.Start();
+  }
+  const auto first_offset = [&](int from) {
+    wire::FetchRequest request = OneBroker::From("orders", from);
+    request.topics[0].partitions[0].partition_max_bytes = 1;
+    const std::string bytes = journal::Join(broker.FetchNow(request).responses.at(0).partitions.at(0).records);
+    REQUIRE_FALSE(bytes.empty());
+    return wire::ReadBatchHeader(bytes.data()).base_offset;
+  };
+  for (const int from : {0, 1, 3, 5}) CHECK(first_offset(from) == 5);
+  CHECK(first_offset(6) == 6);
+}
+
 TEST_CASE("a leader whose disk is nearly full gives up leadership, and rejoins the ISR when space is freed") {
   constexpr uint64_t kReserve = 1u << 20;
   ReplicasCluster cluster({.partitions = 1, .producers = 1, .reserve_bytes = kReserve});

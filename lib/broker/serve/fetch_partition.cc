@@ -44,6 +44,18 @@ Offset EndOfSlices(const std::vector<BufferSlice>& slices) {
   return end;
 }
 
+// Some consumers hang or crash on a response that has batches but no records, so a consumer's read continues after
+// placeholders. Returns the offset at which to continue, or nullopt if `slices` can be sent as they are.
+std::optional<Offset> SkipPlaceholders(const std::vector<BufferSlice>& slices, Offset limit) {
+  std::optional<Offset> end;
+  BatchWalk walk(slices);
+  for (wire::BatchHeader header; walk.Next(&header);) {
+    end = Offset(header.next_offset());
+    if (!IsPlaceholder(header) || *end >= limit) return std::nullopt;
+  }
+  return end;
+}
+
 // Builds an empty batch that ends at `end`. If the last records of the leader's log are lost, the leader sends this
 // batch to move a follower past the lost offsets. A producer's next batch would have the same effect, but may never
 // come: if the ISR is below min.insync.replicas, producers can't write until this follower has caught up.
@@ -259,6 +271,10 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   if (!slices.has_value()) return ReadFromDisk(owner, budget, plan.limit, has_aborted);
   if (params.follower == kNoNode) {
     TruncateForConsumer(plan.limit, &*slices);
+    if (const std::optional<Offset> next = SkipPlaceholders(*slices, plan.limit)) {
+      read_from_ = *next;
+      return ReadFromDisk(owner, budget, plan.limit, has_aborted);
+    }
   } else if (plan.limit < replica.end()) {
     TruncateAt(plan.limit, &*slices);
   }
@@ -347,6 +363,11 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
         }
         const uint64_t read_bytes = SizeOf(*slices);
         is_follower ? TruncateAt(limit, &*slices) : TruncateForConsumer(limit, &*slices);
+        if (const std::optional<Offset> next = is_follower ? std::nullopt : SkipPlaceholders(*slices, limit)) {
+          self->read_from_ = *next;
+          return self->place_->partition->Notify(
+              [=](partition::Replica&, partition::Effects*) { self->ReadFromDisk(owner, budget, limit, has_aborted); });
+        }
         ReleaseSparseBuffers(read_bytes, &*slices);
         if (!slices->empty()) {
           if (const uint64_t size = SizeOf(*slices); size > budget.bytes && !budget.first) self->NoteDiscarded(size);
