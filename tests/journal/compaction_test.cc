@@ -511,7 +511,7 @@ TEST_CASE("Frequent compaction requests don't postpone the compaction of a busy 
     log.machine.journal->Compact(Key(0), log.limits, [](const absl::Status& status) { CHECK(status.ok()); });
   }
   log.machine.RunFor(absl::Seconds(20));  // lets the last compaction finish
-  CHECK(largest < 1'000'000);             // 3 MB were written
+  CHECK(largest < 200'000);               // ten seconds of appends
 }
 
 TEST_CASE("Compaction waits until the disk has space for the new segments beside the old ones", "[journal]") {

@@ -123,6 +123,18 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
   });
 }
 
+// Every catalog file from now on lists the segments that direct writes have closed. The settler would note that only at
+// its next visit, and a busy partition would grow by many seconds of writes meanwhile.
+void Compactor::MarkClosedSegments(const PartitionKey& key) {
+  const uint64_t catalogs = hooks_.catalogs_written();
+  catalog_->With([&](Catalog& catalog) {
+    PartitionLog* log = catalog.Find(key);
+    for (size_t i = 0; log != nullptr && i + 1 < log->segments.size(); ++i) {
+      if (log->segments[i].complete_at == UINT64_MAX) log->segments[i].complete_at = catalogs;
+    }
+  });
+}
+
 void Compactor::CloseLastSegment(const PartitionKey& key) {
   // Don't close the segment while batches are being copied into it from the write-ahead log ("settling"). The copying
   // would reopen the segment.
@@ -149,6 +161,7 @@ void Compactor::Begin() {
   bool waits = false;
   std::vector<PartitionKey> clean;
   for (auto& [key, request] : requests_) {
+    MarkClosedSegments(key);
     if (is_disk_full) {
       CloseLastSegment(key);
       request.end = Offset(INT64_MAX);  // no append can extend the wait now

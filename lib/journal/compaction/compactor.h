@@ -89,6 +89,7 @@ class Compactor {
   void Step();
   void Begin();
   [[nodiscard]] bool Claim(const Candidate& candidate);
+  void MarkClosedSegments(const PartitionKey& key);
   void CloseLastSegment(const PartitionKey& key);
   [[nodiscard]] std::optional<Candidate> Examine(const PartitionKey& key, const Request& request,
                                                  bool is_disk_full) const;
