@@ -192,6 +192,17 @@ TEST_CASE("format makes a new first entry of log.dirs a data directory if anothe
   CHECK(IdentityOf(dir / "new").directory_id.ToString() != IdentityOf(dir / "data").directory_id.ToString());
 }
 
+TEST_CASE("format refuses a new first entry of log.dirs in front of an unused metadata directory", "[cli]") {
+  TempDir dir;
+  REQUIRE(Storage({"format", "-c", Properties(dir, "broker,controller"), "-t", kCluster, "--standalone"}).exit_code ==
+          0);
+  const std::string config =
+      Properties(dir, "broker,controller", "log.dirs=" + (dir / "new") + "," + (dir / "data") + "\n");
+  const CommandResult result = Storage({"format", "-c", config, "-t", kCluster, "--standalone", "--ignore-formatted"});
+  CHECK_THAT(result.err, Contains("put it first in log.dirs"));
+  CHECK_FALSE(std::filesystem::exists(dir / "new"));
+}
+
 TEST_CASE("format keeps the SCRAM users of a used directory that has lost meta.properties", "[cli]") {
   const bool adds_user = GENERATE(false, true);
   TempDir dir;

@@ -161,7 +161,16 @@ absl::Status KeepUsedMetadataDirectory(FileSystem* files, NodeOptions* options) 
     if (!has_log.ok()) return has_log.status();
     if (!*has_log) continue;
     options->metadata_log_dir = path;
-    break;
+    return absl::OkStatus();
+  }
+  // A node that has never started takes the first directory, and would miss the voters in a later one.
+  for (size_t i = 0; i < options->log_dirs.size(); ++i) {
+    const auto identity = ReadDirectoryIdentity(files, options->log_dirs[i]);
+    if (!identity.ok() || !identity->has_value() || !(*identity)->initial_voters.has_value()) continue;
+    if (i == 0) break;
+    return Bad(absl::StrCat(options->log_dirs[i],
+                            " is formatted as the metadata directory: put it first in log.dirs, or name it in "
+                            "metadata.log.dir"));
   }
   return absl::OkStatus();
 }
