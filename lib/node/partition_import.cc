@@ -264,8 +264,10 @@ absl::StatusOr<ExportedPartition> WriteKafkaPartition(const std::string& from, c
   // A log whose records are all deleted may have no segment. Kafka still needs its end offset, to continue from there.
   absl::StatusOr<journal::CopiedLog> log = journal::CopiedLog{{}, {}, partition.start, partition.end};
   if (partition.start < partition.end) {
+    // Kafka's search by timestamp finds nothing if it lands in a segment that has only placeholders.
     log = journal::CopyLog({job.files, from, job.directory,
-                            [&](const wire::Batch& batch) { transactions.Observe(batch); }, job.on_progress});
+                            [&](const wire::Batch& batch) { transactions.Observe(batch); }, job.on_progress,
+                            /*drops_placeholders=*/true});
   }
   absl::Status status = log.status();
   // The copy may start above partition.start, because a compacted log may begin with a gap.

@@ -89,6 +89,21 @@ TEST_CASE("Preallocated zeros after a log's last batch aren't imported", "[journ
   CHECK(ReasonOf(CopyLog(JobFor(&machine.files)).status()) == Reason::kCorruption);
 }
 
+TEST_CASE("A copy for Kafka leaves out placeholders, but keeps the log's end", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  WriteTheirs(&machine.files);
+  WriteFile(&machine.files, absl::StrCat(kTheirs, "/00000000000000000090.log"), wire::EmptyBatch(90, 2));
+  WriteFile(&machine.files, absl::StrCat(kTheirs, "/00000000000000000140.log"), wire::EmptyBatch(140, 9));
+  LogCopy job = JobFor(&machine.files);
+  job.drops_placeholders = true;
+  const CopiedLog copy = CopyLog(job).value();
+  REQUIRE(copy.segments.size() == 3);
+  CHECK(copy.segments.front().base == Offset(100));
+  CHECK(copy.start == Offset(100));
+  CHECK(copy.end == Offset(141));
+}
+
 TEST_CASE("A copied segment's time index ends with its largest timestamp", "[journal]") {
   Machine machine;
   REQUIRE(machine.files.CreateDirectories(kTheirs) == absl::OkStatus());

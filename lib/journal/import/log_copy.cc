@@ -131,6 +131,7 @@ class Copier {
     const Offset committed = ReadCheckpoint(kWatermarksName).value_or(kNoOffset);
     if (committed > out_.end) out_.offsets_after_segments = static_cast<uint64_t>(committed - out_.end);
     out_.start = std::clamp(out_.start, sources_.front().base, out_.end);
+    if (job_.drops_placeholders && !out_.segments.empty()) out_.start = std::max(out_.start, out_.segments[0].base);
     if (out_.start == out_.end) out_.segments.clear();  // the source log has no undeleted records
     if (job_.on_progress) job_.on_progress(all_bytes_, all_bytes_);
     if (absl::Status status = job_.files->SyncDirectory(out_.directory); !status.ok()) return status;
@@ -290,6 +291,8 @@ absl::Status Copier::CopySegment(const LogSegment& source) {
   options.limits.segment_age = absl::InfiniteDuration();
   options.pass = kImportPass;
   LogWriter writer(std::move(options), {});
+  const auto last = std::find_if(sources_.rbegin(), sources_.rend(), [](const auto& one) { return one.bytes > 0; });
+  const bool drops_placeholders = job_.drops_placeholders && last != sources_.rend() && source.base < last->base;
   while (true) {
     const uint64_t position = scanner.position();
     const absl::StatusOr<std::optional<wire::Batch>> batch = scanner.Next();
@@ -297,6 +300,7 @@ absl::Status Copier::CopySegment(const LogSegment& source) {
     if (!batch.ok()) return batch.status();
     if (!batch->has_value()) break;
     if (absl::Status status = Check(**batch, source.base, path, position); !status.ok()) return status;
+    if (drops_placeholders && (*batch)->header.records_count == 0 && (*batch)->header.producer_id < 0) continue;
     std::string bytes((*batch)->bytes);
     ShiftProducerId(**batch, bytes.data());
     wire::SetLeaderEpoch(kImportEpoch.value(), bytes.data());

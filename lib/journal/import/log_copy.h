@@ -40,6 +40,8 @@ struct LogCopy {
   std::string data_directory;                                          // this node's data directory
   std::function<void(const wire::Batch& batch)> on_batch = {};         // for each batch, as it is copied
   std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // about every 64 MiB, and at the end
+  // Leaves out the empty batches without a producer, except in the last segment, where one may mark the log's end.
+  bool drops_placeholders = false;
 };
 
 struct CopiedLog {
