@@ -62,7 +62,7 @@ void Progress::Open(const Message& message, const FetchRequest& request, uint64_
   read_round_ = std::max(read_round_, request.read_round);
   told_high_watermark = request.high_watermark;
   told_read_round = request.read_round;
-  // What hasn't arrived is sent again, and counts then.
+  // The leader resends the pushes that haven't arrived, and counts them again at that time.
   while (!unstored_.empty() && unstored_.back().end > fetch_offset_) {
     unstored_bytes_ -= unstored_.back().bytes;
     unstored_.pop_back();

@@ -146,7 +146,7 @@ class Progress {
   };
   std::deque<InFlight> in_flight_;
   size_t in_flight_bytes_ = 0;
-  // What was sent and isn't durable there yet. The replica holds it in memory, also across sessions.
+  // The pushes that the replica hasn't synced yet. The replica holds them in memory, also across sessions.
   std::deque<InFlight> unstored_;
   size_t unstored_bytes_ = 0;
   size_t uncounted_bytes_ = 0;  // sent since the last entry of unstored_ was added
