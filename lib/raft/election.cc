@@ -293,7 +293,9 @@ void Elections::On(const Message& message, const EndEpochRequest& request) {
   const auto position = static_cast<size_t>(self - list.begin());
   // The first asks for real votes at once: the leader itself says that there is none to disturb, which is all that a
   // pre-vote would find out, and a real vote is safe at any time.
-  if (position == 0 && !list.empty() && !state_.lost_records.Lacks(state_.log.end())) return roles_.BecomeCandidate();
+  const bool lacks_records =
+      state_.lost_records.Lacks(state_.log.end()) || state_.lost_records.LacksCommitted(state_.log.end());
+  if (position == 0 && !list.empty() && !lacks_records) return roles_.BecomeCandidate();
   state_.leader.IsGone();
   if (follower != nullptr) follower->session.reset();
   // A repeated goodbye doesn't start the wait again.

@@ -103,6 +103,7 @@ void Following::On(const Message& message, const FetchResponse& response) {
     case PeerError::kNone:
       link_.HeardLeader(*role);
       state_.window.OnSessionResponse();
+      state_.lost_records.HeardOfCommit(response.high_watermark);
       return OnSessionPush(*role, response);
     case PeerError::kFencedReplica:
       return roles_.HaltWith(

@@ -48,6 +48,7 @@ void LostRecords::VotedFor(const LogPosition& asker, Epoch epoch) {
 }
 
 bool LostRecords::OthersHaveNoMore(const VoteTally& tally, const LogPosition& log_end) {
+  if (LacksCommitted(log_end)) return false;
   if (!Lacks(log_end)) return true;
   const bool all = tally.Granting().size() == tally.size();
   if (all) lost_end_.reset();

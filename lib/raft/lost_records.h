@@ -26,6 +26,11 @@
 // A replica stops being blank once it has caught up to a leader's high watermark. That leader must already have
 // committed a record in its own epoch. A replica also stops being blank if it restarts with a non-empty log.
 //
+// A candidate counts its own vote. So a blank replica doesn't become a candidate while its log ends before a high
+// watermark that a leader has sent it. Such a log lacks committed records, so the rule prevents no safe election. The
+// rule misses two cases: a restart forgets the high watermark, and a new leader's high watermark may be too low. A
+// replica can't tell those cases from a new cluster, in which it may have to lead.
+//
 // Case 2 has two exceptions. Without them, a new cluster could get stuck: its first leader may write a record and then
 // fail, while other voters are still blank.
 //
@@ -47,6 +52,7 @@
 #ifndef QUORATE_RAFT_LOST_RECORDS_H_
 #define QUORATE_RAFT_LOST_RECORDS_H_
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -65,6 +71,8 @@ class LostRecords {
   explicit LostRecords(const RecoveredState& recovered);
 
   [[nodiscard]] bool Lacks(const LogPosition& log_end) const { return lost_end_.has_value() && log_end < *lost_end_; }
+  // Whether this replica is blank and knows of committed records beyond its log. If so, it must not be a candidate.
+  [[nodiscard]] bool LacksCommitted(const LogPosition& log_end) const { return blank_ && log_end.end < committed_end_; }
   // Whether this replica must refuse the candidate because this replica is blank. Returns false if the candidate's log
   // is empty.
   [[nodiscard]] bool IsBlankBefore(const LogPosition& asker) const;
@@ -76,8 +84,11 @@ class LostRecords {
   // Call after this replica has granted its vote in `epoch`.
   void VotedFor(const LogPosition& asker, Epoch epoch);
   // Returns true if this replica's log has no known loss, or if all voters have granted the pre-vote. If all have
-  // granted it, no voter has the lost records, so the function clears the lost end.
+  // granted it, no voter has the lost records, so the function clears the lost end. The result is always false while
+  // LacksCommitted is true.
   bool OthersHaveNoMore(const VoteTally& tally, const LogPosition& log_end);
+  // Call with the high watermark of each fetch response, even if the response brings no records.
+  void HeardOfCommit(Offset high_watermark) { committed_end_ = std::max(committed_end_, high_watermark); }
   // Call when the leader of `epoch` has committed up to `high_watermark`. `log` must be a prefix of the leader's log.
   void Followed(const ReplicaLog& log, Epoch epoch, Offset high_watermark);
 
@@ -91,6 +102,7 @@ class LostRecords {
  private:
   std::optional<LogPosition> lost_end_;
   bool blank_;                             // the log began empty, and hasn't caught up with a leader yet
+  Offset committed_end_ = Offset(0);       // the highest high watermark that a leader has sent
   std::optional<Epoch> there_since_;       // the epoch in which this replica became a founding member
   const bool ran_before_;                  // an earlier process ran on this disk, and may have been a founding member
   std::map<NodeId, LogPosition> others_;   // where the logs of the other voters end

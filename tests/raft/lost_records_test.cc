@@ -81,6 +81,26 @@ TEST_CASE("R-05: a restarted voter with an empty log may vote for the most up-to
   CHECK(VotesFor(one, EndAt(1, 4)) == ran_before);
 }
 
+// Nodes 1 and 3 may have committed ten records without node 2, before node 1 lost its disk. Node 2 would then elect
+// node 1 with four records. In a new cluster, nothing may be committed yet, and node 1 may be the only possible leader.
+TEST_CASE("R-05: a voter that began with an empty log doesn't campaign while it lacks committed records", "[raft]") {
+  const int64_t committed = GENERATE(0, 4, 10);
+  CAPTURE(committed);
+  OneCore one;
+  one.Follow(3, 1);
+  one.Receive(one.From(3, one.Push(OneCore::Log(0, 4, 1), committed)));
+  one.Sync();
+  REQUIRE(one.core->log_end() == EndAt(1, 4));
+  SECTION("the leader falls silent") {
+    REQUIRE(one.WaitForRole(ReplicaRole::kProspective));
+    one.Respond(2, VoteResponse{PeerError::kNone, one.core->epoch(), {}, true, true});
+  }
+  SECTION("the leader names the voter as its first successor") {
+    one.Request(3, EndEpochRequest{.epoch = Epoch(1), .preferred_successors = {OneCore::Key(1), OneCore::Key(2)}});
+  }
+  CHECK((one.core->role() == ReplicaRole::kCandidate) == (committed <= 4));
+}
+
 TEST_CASE("R-05: after losing its last records, a voter votes only for candidates that have those records", "[raft]") {
   OneCore one(
       {.log = OneCore::Log(0, 4, 2), .election = ElectionState{Epoch(2), {}, kNoNode}, .lost_end = EndAt(2, 5)});
