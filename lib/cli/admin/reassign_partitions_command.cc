@@ -370,16 +370,7 @@ void AddReassignPartitionsCommand(CLI::App* app, Context* context) {
   command->add_option("--throttle", args->throttle, "Copy at most this many bytes per second on each broker")
       ->type_name("BYTES")
       ->transform(WholeNumber(-1, INT64_MAX));
-  command
-      ->add_option_function<int64_t>(
-          "--timeout",
-          [connection = &args->connection](const int64_t& millis) {
-            connection->timeout_ms = millis;
-            connection->timeout_given = true;
-          },
-          "The same as --timeout-ms")
-      ->type_name("MS")
-      ->transform(WholeNumber(1, INT32_MAX));
+  AddKafkaTimeoutOption(command, &args->connection, "The same as --timeout-ms");
   command->add_flag("--additional", args->additional, "Start even if other reassignments are in progress");
   command->add_flag("--preserve-throttles", args->preserve_throttles, "Don't clear the throttles");
   command->add_flag("--disallow-replication-factor-change", args->keep_factor,

@@ -52,6 +52,20 @@ absl::string_view WithoutListenerName(absl::string_view address) {
   return is_name ? address.substr(end + 3) : address;
 }
 
+void AddTimeoutOptionTo(CLI::App* command, ConnectionArgs* args, const std::string& name,
+                        const std::string& description, int64_t millis_max) {
+  command
+      ->add_option_function<int64_t>(
+          name,
+          [args](const int64_t& millis) {
+            args->timeout_ms = millis;
+            args->timeout_given = true;
+          },
+          description)
+      ->type_name("MS")
+      ->transform(WholeNumber(1, millis_max));
+}
+
 void AddConnectionOptionsTo(CLI::App* command, ConnectionArgs* args, bool has_short_names) {
   const auto names = [has_short_names](const char* short_name, const char* name) {
     return has_short_names ? absl::StrCat(short_name, ",", name) : std::string(name);
@@ -66,16 +80,7 @@ void AddConnectionOptionsTo(CLI::App* command, ConnectionArgs* args, bool has_sh
       ->add_option(names("-c", "--command-config"), args->command_config,
                    "Properties of a Kafka client: its security, and default.api.timeout.ms")
       ->type_name("FILE");
-  command
-      ->add_option_function<int64_t>(
-          "--timeout-ms",
-          [args](const int64_t& millis) {
-            args->timeout_ms = millis;
-            args->timeout_given = true;
-          },
-          "How long to try [15000]")
-      ->type_name("MS")
-      ->transform(WholeNumber(1, kTimeoutMsMax));
+  AddTimeoutOptionTo(command, args, "--timeout-ms", "How long to try [15000]", kTimeoutMsMax);
 }
 
 }  // namespace
@@ -95,6 +100,10 @@ void AddBrokerOptions(CLI::App* command, ConnectionArgs* args) {
   const std::string description = command->get_option("--command-config")->get_description();
   command->remove_option(command->get_option("--command-config"));
   command->add_option("--command-config", args->more_configs, description)->type_name("FILE")->allow_extra_args(false);
+}
+
+void AddKafkaTimeoutOption(CLI::App* command, ConnectionArgs* args, const std::string& description) {
+  AddTimeoutOptionTo(command, args, "--timeout", description, INT32_MAX);
 }
 
 absl::StatusOr<Endpoint> ParseEndpoint(absl::string_view text, const std::string& option) {

@@ -36,6 +36,9 @@ void AddConnectionOptionsWithShortNames(CLI::App* command, ConnectionArgs* args)
 // The same for a command that needs brokers. It has no --bootstrap-controller.
 void AddBrokerOptions(CLI::App* command, ConnectionArgs* args);
 
+// Adds --timeout, which is the name that some of Kafka's tools have for --timeout-ms.
+void AddKafkaTimeoutOption(CLI::App* command, ConnectionArgs* args, const std::string& description);
+
 // Checks the arguments and reads --command-config: whom to ask, as whom, and for how long.
 absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, const ConnectionArgs& args);
 // The same, and makes the client. Nothing is sent yet.

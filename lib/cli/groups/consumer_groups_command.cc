@@ -393,16 +393,7 @@ void AddConsumerGroupsCommand(CLI::App* app, Context* context) {
           "Show each group's state; with --list, a value selects only the groups in these states")
       ->type_name("STATE,...")
       ->expected(0, 1);
-  command
-      ->add_option_function<int64_t>(
-          "--timeout",
-          [connection = &args->connection](const int64_t& millis) {
-            connection->timeout_ms = millis;
-            connection->timeout_given = true;
-          },
-          "How long to try [30000]")
-      ->type_name("MS")
-      ->transform(WholeNumber(1, INT32_MAX));
+  AddKafkaTimeoutOption(command, &args->connection, "How long to try [30000]");
   AddResetFlags(command, args.get());
   command->callback([args, context] { context->exit_code = RunGroups(*args, *context); });
 }
