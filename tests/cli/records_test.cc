@@ -1,5 +1,6 @@
 // Tests how console-producer parses a line, and how console-consumer prints a record. Also tests how both tools reject
 // an invalid command line. The expected texts come from Kafka 4.4's own tools.
+#include <csignal>
 #include <functional>
 #include <optional>
 #include <sstream>
@@ -330,6 +331,28 @@ TEST_CASE("console-producer is idempotent unless the user's settings rule that o
   const CommandResult refused = ProduceOneLine(cluster);
   CHECK(refused.exit_code == 1);
   CHECK_THAT(refused.err, Contains("Cluster authorization failed"));
+}
+
+TEST_CASE("console-producer stops on a signal in the middle of an endless line", "[cli]") {
+  constexpr int kReadsMax = 1000;
+  const RealCluster cluster({.nodes = 1});
+  cluster.Output("topics --create --topic mail --partitions 1");
+  SkippingClock clock;
+  std::ostringstream out, err;
+  Context context{&out, &err, PosixFileSystem(), SystemRandom(), &clock, nullptr, nullptr};
+  int reads = 0;
+  context.read_input = [&](char* to, size_t, absl::Duration) -> absl::StatusOr<std::optional<size_t>> {
+    if (++reads == 1) CHECK(std::raise(SIGTERM) == 0);  // the command has blocked the signal on this thread
+    clock.skipped += absl::Milliseconds(10);
+    *to = 'x';
+    return std::optional<size_t>(reads < kReadsMax ? 1 : 0);
+  };
+  const int exit_code = RunProgram({"quorate", "console-producer", "--topic", "mail", "--max-block-ms", "120000",
+                                    "--bootstrap-server", cluster->bootstrap_servers()},
+                                   &context);
+  CHECK(exit_code == 128 + SIGTERM);
+  CHECK(reads < kReadsMax);
+  CHECK(cluster.Output("get-offsets --topic mail") == "mail:0:0\n");
 }
 #endif
 

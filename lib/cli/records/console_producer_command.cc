@@ -184,11 +184,16 @@ void Flush(rd_kafka_t* client, Signals* signals) {
 // or a signal arrives.
 absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const Context& context, KafkaClient* client,
                      Signals* signals, Deliveries* done) {
-  LineReader lines(context.read_input);
+  Instant next_signal_check = context.clock->Now();
+  // The reader returns only at a line end or a pause, and an endless line has neither. So a due check counts as a
+  // pause.
+  LineReader lines([&](char* to, size_t size, absl::Duration timeout) -> absl::StatusOr<std::optional<size_t>> {
+    if (context.clock->Now() >= next_signal_check) return std::nullopt;
+    return context.read_input(to, size, timeout);
+  });
   const bool prompt = context.interactive && args.format == OutputFormat::kHuman;
   int64_t number = 0;
   bool requested = false;
-  Instant next_signal_check = context.clock->Now();
   while (signals->last_signal() == 0) {
     if (prompt && !std::exchange(requested, true)) *context.out << '>' << std::flush;
     absl::StatusOr<LineReader::Line> line = lines.Next(kSignalCheckInterval);
