@@ -354,6 +354,48 @@ TEST_CASE("console-producer stops on a signal in the middle of an endless line",
   CHECK(reads < kReadsMax);
   CHECK(cluster.Output("get-offsets --topic mail") == "mail:0:0\n");
 }
+
+TEST_CASE("console-producer says that it is waiting while it gets no producer id", "[cli]") {
+  const bool input_ends = GENERATE(false, true);
+  CAPTURE(input_ends);
+  const RealCluster cluster({.nodes = 1});
+  cluster.Output("topics --create --topic mail --partitions 1");
+  const RequestFailure no_id{
+      .api = KafkaApi::kInitProducerId, .error = kafka_errors::kCoordinatorLoadInProgress, .count = 1000};
+  REQUIRE(cluster->FailRequests(no_id).ok());
+
+  // The cluster recovers once the warning has appeared.
+  WatchedOutput printed;
+  const auto has_warned = [&] { return absl::StrContains(printed.str(), "isn't acknowledging records; waiting"); };
+  printed.on_flush = [&] {
+    if (has_warned()) cluster->ClearFailures();
+    return true;
+  };
+  std::ostream err(&printed);
+  err << std::unitbuf;
+  std::ostringstream out;
+  SkippingClock clock;
+  Context context{&out, &err, PosixFileSystem(), SystemRandom(), &clock, nullptr, nullptr};
+  int reads = 0;
+  context.read_input = [&](char* to, size_t, absl::Duration) -> absl::StatusOr<std::optional<size_t>> {
+    if (++reads == 3) {
+      CHECK_FALSE(has_warned());  // the earlier pauses had no record to wait for
+      *to = '\n';
+      return std::optional<size_t>(1);
+    }
+    clock.skipped += absl::Minutes(1);
+    if (reads < (input_ends ? 4 : 6)) return std::nullopt;
+    CHECK((input_ends || has_warned()));
+    return std::optional<size_t>(0);
+  };
+  const int exit_code =
+      RunProgram({"quorate", "console-producer", "--topic", "mail", "--max-block-ms", "120000", "--command-property",
+                  "delivery.timeout.ms=30000", "--bootstrap-server", cluster->bootstrap_servers()},
+                 &context);
+  CAPTURE(printed.str());
+  CHECK(has_warned());
+  CHECK(exit_code == 0);
+}
 #endif
 
 }  // namespace

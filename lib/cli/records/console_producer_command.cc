@@ -30,6 +30,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr absl::Duration kAutoCreationWait = absl::Seconds(3);  // how long to wait for a topic's auto-creation
+constexpr absl::Duration kSilentWaitMax = absl::Seconds(5);     // how long records may wait before the user is told
 constexpr int kPollMs = 10;
 constexpr size_t kReasonsMax = 5;
 constexpr int64_t kIdempotentRequestsMax = 5;  // the most requests that an idempotent producer may have in flight
@@ -81,6 +82,41 @@ struct Deliveries {
     span.first = span.first < 0 ? message->offset : std::min(span.first, message->offset);
     span.last = std::max(span.last, message->offset);
   }
+};
+
+// Warns once if records are waiting and none gets a result. librdkafka reports nothing while a broker holds a request,
+// as a broker without a quorum does with the request for a producer id.
+class StallWarning {
+ public:
+  StallWarning(const Context& context, rd_kafka_t* client, const Deliveries& done)
+      : context_(context), client_(client), done_(done), since_(context.clock->Now()) {
+    // A record that waits for its batch to fill isn't stalled.
+    std::array<char, 32> linger{};
+    size_t size = linger.size();
+    rd_kafka_conf_get(rd_kafka_conf(client), "queue.buffering.max.ms", linger.data(), &size);
+    if (double millis = 0; absl::SimpleAtod(linger.data(), &millis)) patience_ += absl::Milliseconds(millis);
+  }
+
+  void Check() {
+    const Instant now = context_.clock->Now();
+    const int64_t results = done_.written + done_.failed;
+    if (std::exchange(results_, results) != results || rd_kafka_outq_len(client_) == 0) {
+      since_ = now;
+    } else if (now >= since_ + patience_ && !std::exchange(warned_, true)) {
+      Warn(context_,
+           "the cluster isn't acknowledging records; waiting for it. Check that the brokers and a majority of the "
+           "controllers are alive");
+    }
+  }
+
+ private:
+  const Context& context_;
+  rd_kafka_t* const client_;
+  const Deliveries& done_;
+  Instant since_;  // the last check that found a new result, or no waiting record
+  absl::Duration patience_ = kSilentWaitMax;
+  int64_t results_ = 0;
+  bool warned_ = false;
 };
 
 absl::StatusOr<RecordReader> MakeReader(const ProducerArgs& args, const Context& context) {
@@ -135,7 +171,7 @@ bool WasSignalled(Signals* signals) {
 // Hands a record to librdkafka, which sends it in the background. Waits while librdkafka's buffer is full. A signal
 // ends the wait, and the record fails.
 void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_kafka_t* client, Signals* signals,
-          Deliveries* done) {
+          StallWarning* stall, Deliveries* done) {
   rd_kafka_headers_t* headers = nullptr;
   if (!record.headers.empty()) {
     headers = rd_kafka_headers_new(record.headers.size());
@@ -160,6 +196,7 @@ void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_
     const bool lacks_space = error == RD_KAFKA_RESP_ERR__QUEUE_FULL;
     if (lacks_space && !is_buffer_empty && !WasSignalled(signals)) {
       rd_kafka_poll(client, kPollMs);
+      stall->Check();
       is_buffer_empty = rd_kafka_outq_len(client) == 0;
       continue;
     }
@@ -170,10 +207,11 @@ void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_
 }
 
 // Waits until every record has been written or has failed. A signal ends the wait.
-void Flush(rd_kafka_t* client, Signals* signals) {
+void Flush(rd_kafka_t* client, Signals* signals, StallWarning* stall) {
   while (rd_kafka_flush(client, static_cast<int>(absl::ToInt64Milliseconds(kSignalCheckInterval))) !=
          RD_KAFKA_RESP_ERR_NO_ERROR) {
     if (signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop) return;
+    stall->Check();
     // librdkafka fails its queued records at a fatal error, but can miss one that is being queued at that moment.
     if (FatalErrorOf(client).has_value())
       rd_kafka_purge(client, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_NON_BLOCKING);
@@ -183,7 +221,7 @@ void Flush(rd_kafka_t* client, Signals* signals) {
 // Sends each input line as a record. Stops when the input ends, a line can't be parsed, the producer has a fatal error,
 // or a signal arrives.
 absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const Context& context, KafkaClient* client,
-                     Signals* signals, Deliveries* done) {
+                     Signals* signals, StallWarning* stall, Deliveries* done) {
   Instant next_signal_check = context.clock->Now();
   // The reader returns only at a line end or a pause, and an endless line has neither. So a due check counts as a
   // pause.
@@ -207,12 +245,13 @@ absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const
       requested = false;
       absl::StatusOr<InputRecord> record = reader.Read(line->text, ++number);
       if (!record.ok()) return record.status();
-      Send(*record, args.topic, number, client->handle(), signals, done);
-      if (args.sync) Flush(client->handle(), signals);
+      Send(*record, args.topic, number, client->handle(), signals, stall, done);
+      if (args.sync) Flush(client->handle(), signals, stall);
     }
     rd_kafka_poll(client->handle(), 0);
     if (const Instant now = context.clock->Now(); now >= next_signal_check) {
       if (WasSignalled(signals)) break;
+      stall->Check();
       next_signal_check = now + kSignalCheckInterval;
     }
   }
@@ -283,12 +322,13 @@ int RunProducer(const ProducerArgs& args, const Context& context) {
   if (absl::Status there = AwaitTopic(args, context, client->get()); !there.ok()) return Fail(context, there);
   auto signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());
-  const absl::Status read = SendAll(args, *reader, context, client->get(), signals->get(), &done);
+  StallWarning stall(context, (*client)->handle(), done);
+  const absl::Status read = SendAll(args, *reader, context, client->get(), signals->get(), &stall, &done);
   // Ctrl-C also ends the program that writes to the pipe, so the input may end while the signal is still pending. That
   // signal must not kill the process before its records are sent.
   WasSignalled(signals->get());
   (*signals)->LetTheNextOneKill();
-  Flush((*client)->handle(), signals->get());
+  Flush((*client)->handle(), signals->get(), &stall);
   const int exit_code = Report(args, context, done, read);
   return (*signals)->last_signal() != 0 ? 128 + (*signals)->last_signal() : exit_code;
 }
