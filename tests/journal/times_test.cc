@@ -1,4 +1,5 @@
 // A lookup by timestamp needs only a few reads, regardless of the log's length.
+#include "absl/strings/match.h"
 #include "journal/fixtures.h"
 #include "journal/segments/log_segment.h"
 
@@ -101,6 +102,26 @@ TEST_CASE("A corrupt time index is ignored", "[journal]") {
   for (size_t at = 11; at < index.size(); at += 12) index[at] = static_cast<char>(index[at] + 3);
   machine.files.SetContents(path, index);
   CHECK(Seek(&machine, 0, kBegin + 50) == Offset(0));
+}
+
+TEST_CASE("Appending to an index doesn't truncate the file, even if the largest timestamp stays the same",
+          "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  int truncations = 0;
+  machine.files.SetHook([&](const testing::FileCallInfo& info) {
+    if (info.call == testing::FileCall::kTruncate && absl::EndsWith(info.path, "index")) ++truncations;
+    return absl::OkStatus();
+  });
+  for (int64_t offset = 0; offset < 9; ++offset) {
+    REQUIRE(machine.Append(Key(0), MakeBatch(offset, 1, 1, 5000), offset) == absl::OkStatus());
+    if (offset % 3 == 2) machine.RunFor(absl::Seconds(15));
+  }
+  machine.files.SetHook(nullptr);
+  CHECK(truncations == 0);
+  CHECK(machine.files.Contents("/data/orders-0/00000000000000000000.index").size() == 8 * 8);
+  CHECK(machine.files.Contents("/data/orders-0/00000000000000000000.timeindex").size() == 12);
 }
 
 }  // namespace

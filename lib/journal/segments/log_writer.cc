@@ -22,6 +22,9 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kWriteBytes = 1u << 20;
+// A write of this size starts its own writeback. Otherwise the writes to many partitions would all reach the disk at
+// their common sync, and the journal's next sync would wait behind them. Smaller writes are cheaper in bulk.
+constexpr uint64_t kWriteOutBytesMin = 64u << 10;
 // Before it begins a segment, the writer syncs and closes its open files if there are at least this many.
 constexpr size_t kWrittenFilesMax = 16;
 
@@ -215,7 +218,7 @@ absl::Status LogWriter::WriteParts(uint64_t position) {
   if (position > written_out_) {
     if (absl::Status status = file_->StartWriteOut(written_out_, position - written_out_); !status.ok()) return status;
   }
-  return buffered_ < kWriteBytes ? absl::OkStatus() : file_->StartWriteOut(position, buffered_);
+  return buffered_ < kWriteOutBytesMin ? absl::OkStatus() : file_->StartWriteOut(position, buffered_);
 }
 
 absl::Status LogWriter::FlushLog() {
@@ -232,12 +235,9 @@ absl::Status LogWriter::FlushLog() {
   return absl::OkStatus();
 }
 
-absl::StatusOr<File*> LogWriter::OpenIndex(absl::string_view suffix, size_t entry_bytes, uint64_t* size) {
+absl::StatusOr<File*> LogWriter::OpenIndex(absl::string_view suffix) {
   absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(PathOf(suffix), OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
-  const absl::StatusOr<uint64_t> found = (*file)->Size();
-  if (!found.ok()) return found.status();
-  *size = *found / entry_bytes * entry_bytes;
   written_.push_back(*std::move(file));
   return written_.back().get();
 }
@@ -255,9 +255,11 @@ absl::Status LogWriter::FlushIndexes() {
 absl::Status LogWriter::FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries) {
   if (entries->empty()) return absl::OkStatus();
   QUORATE_INVARIANT(entries->size() % entry_bytes == 0, "bytes=", entries->size(), " entry=", entry_bytes);
-  uint64_t size = 0;
-  const absl::StatusOr<File*> file = OpenIndex(suffix, entry_bytes, &size);
+  const absl::StatusOr<File*> file = OpenIndex(suffix);
   if (!file.ok()) return file.status();
+  const absl::StatusOr<uint64_t> old_size = (*file)->Size();
+  if (!old_size.ok()) return old_size.status();
+  uint64_t size = *old_size / entry_bytes * entry_bytes;
   const size_t place_at = entry_bytes - sizeof(int32_t);
   const auto first_new = wire::ReadBigEndian<int32_t>(entries->data() + place_at);
   std::string last;
@@ -265,7 +267,10 @@ absl::Status LogWriter::FlushIndex(absl::string_view suffix, size_t entry_bytes,
     if (absl::Status status = (*file)->ReadAt(size - entry_bytes, entry_bytes, &last); !status.ok()) return status;
     if (last.size() == entry_bytes && wire::ReadBigEndian<int32_t>(last.data() + place_at) < first_new) break;
   }
-  if (absl::Status status = (*file)->Truncate(size); !status.ok()) return status;
+  // Truncate only if the write would leave stale entries behind. A truncation that frees a block waits for the disk.
+  if (*old_size > size + entries->size()) {
+    if (absl::Status status = (*file)->Truncate(size); !status.ok()) return status;
+  }
   if (absl::Status status = (*file)->WriteAt(size, {*entries}); !status.ok()) return status;
   entries->clear();
   return absl::OkStatus();
@@ -281,10 +286,9 @@ absl::Status LogWriter::Finish() {
 }
 
 absl::Status LogWriter::MakeIndexes() {
-  uint64_t size = 0;
-  const absl::StatusOr<File*> index = OpenIndex(kIndexSuffix, kIndexEntryBytes, &size);
+  const absl::StatusOr<File*> index = OpenIndex(kIndexSuffix);
   if (!index.ok()) return index.status();
-  return OpenIndex(kTimeIndexSuffix, kTimeIndexEntryBytes, &size).status();
+  return OpenIndex(kTimeIndexSuffix).status();
 }
 
 void LogWriter::RemoveAll() {

@@ -94,7 +94,7 @@ class LogWriter {
   absl::Status FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries);
   void AddIndexEntry(const wire::BatchHeader& header);
   void AddTimeEntry();
-  absl::StatusOr<File*> OpenIndex(absl::string_view suffix, size_t entry_bytes, uint64_t* size);
+  absl::StatusOr<File*> OpenIndex(absl::string_view suffix);
   [[nodiscard]] std::string PathOf(absl::string_view suffix) const;
 
   Options options_;
