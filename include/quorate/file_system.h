@@ -115,6 +115,9 @@ class FileSystem {
   }
   // Returns Unimplemented where direct I/O isn't available; the caller then uses WriteAt and Sync.
   virtual absl::StatusOr<std::unique_ptr<DirectIo>> NewDirectIo() { return absl::UnimplementedError("no direct I/O"); }
+  // Whether `path` is a regular file without another hard link. Only such a file may be overwritten instead of deleted,
+  // because a link may be somebody's backup. Returns false if in doubt.
+  virtual bool IsOnlyName(const std::string& /*path*/) { return false; }
 };
 
 }  // namespace quorate

@@ -230,15 +230,20 @@ class PosixDirectIo final : public DirectIo {
 
   static const std::string& PathOf(File* file) { return static_cast<PosixFile*>(file)->path(); }
 
-  // The kernel may refuse a direct write or cut it short, for example if the device has larger blocks. Such a write is
-  // repeated through the page cache, and the file stays there. A write that failed is never repeated, because the error
-  // may have come from its sync.
+  // Repeats a write that the kernel didn't start, or cut short. If the kernel refuses direct I/O, for example because
+  // the device has larger blocks, the write goes through the page cache, and the file stays there. A write that failed
+  // is never repeated, because the error may have come from its sync.
   absl::Status Complete(const Write& write, int64_t result) {
     if (result == static_cast<int64_t>(write.bytes.size())) return absl::OkStatus();
     if (result < 0 && result != -EINVAL && result != -EAGAIN) {
       return ErrnoError("direct write", PathOf(write.file), static_cast<int>(-result));
     }
-    if (result == -EINVAL) was_refused_ = true;
+    // Try again without the page cache first, because a socket may still be sending the range's old pages.
+    if (result != -EINVAL) {
+      const absl::Status again = write.file->WriteAt(write.offset, {write.bytes});
+      if (ErrnoOf(again) != EINVAL) return again.ok() ? write.file->Sync() : again;
+    }
+    was_refused_ = true;
     absl::Status status = Detach(write.file);
     if (status.ok()) status = write.file->WriteAt(write.offset, {write.bytes});
     return status.ok() ? write.file->Sync() : status;
@@ -311,6 +316,11 @@ absl::StatusOr<std::unique_ptr<File>> PosixFileSystemAdapter::CreatePrivate(cons
 }
 
 absl::StatusOr<std::unique_ptr<DirectIo>> PosixFileSystemAdapter::NewDirectIo() { return PosixDirectIo::Create(); }
+
+bool PosixFileSystemAdapter::IsOnlyName(const std::string& path) {
+  struct stat info {};
+  return RetryOnEintr([&] { return ::lstat(path.c_str(), &info); }) == 0 && S_ISREG(info.st_mode) && info.st_nlink == 1;
+}
 
 absl::StatusOr<std::vector<std::string>> PosixFileSystemAdapter::List(const std::string& directory) {
   DIR* stream = ::opendir(directory.c_str());

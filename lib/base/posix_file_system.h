@@ -47,6 +47,7 @@ class PosixFileSystemAdapter final : public FileSystem {
   absl::Status SyncAll(const std::string& directory) override;
   absl::StatusOr<std::unique_ptr<File>> CreatePrivate(const std::string& path) override;
   absl::StatusOr<std::unique_ptr<DirectIo>> NewDirectIo() override;
+  bool IsOnlyName(const std::string& path) override;
 
  private:
   // Opens a directory, at the price of the reserve if need be. Then `lock` is held, so that others wait their turn.

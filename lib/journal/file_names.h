@@ -6,6 +6,7 @@
 //   quorate-catalog.POSITION         see docs/internals/formats/catalog.md
 //   TOPIC-PARTITION/BASE.log, .index, .timeindex, partition.metadata       the same files as in Kafka
 //   TOPIC-PARTITION/OFFSET.note                              a producer snapshot
+//   TOPIC-PARTITION/BASE.log.deleted                         an expired segment that waits to be overwritten
 //   TOPIC-PARTITION.ID-delete                                a removed partition's directory, named as in Kafka
 //   TOPIC-PARTITION.ID-stray                                 a stray partition's directory, named as in Kafka
 //
@@ -30,6 +31,7 @@ inline constexpr absl::string_view kLogSuffix = ".log";
 inline constexpr absl::string_view kIndexSuffix = ".index";
 inline constexpr absl::string_view kTimeIndexSuffix = ".timeindex";
 inline constexpr absl::string_view kProducerSnapshotSuffix = ".note";
+inline constexpr absl::string_view kSpareSuffix = ".deleted";  // follows kLogSuffix
 
 std::string JoinPath(absl::string_view directory, absl::string_view name);
 

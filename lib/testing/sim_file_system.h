@@ -83,6 +83,7 @@ class SimFileSystem final : public FileSystem {
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) override;
   absl::Status SyncAll(const std::string& directory) override;
   absl::StatusOr<std::unique_ptr<DirectIo>> NewDirectIo() override;
+  bool IsOnlyName(const std::string& path) override { return Exists(path).value_or(false); }  // the disk has no links
 
   // ---- Faults. `n` counts from the next call, which is 1. ----
   void CrashAtCall(uint64_t n, CrashMoment moment);

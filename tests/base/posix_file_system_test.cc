@@ -66,6 +66,19 @@ std::string ReadAll(File& file) {
   return out;
 }
 
+TEST_CASE("a name is a file's only name unless there is a link") {
+  ScratchDirectory scratch;
+  FileSystem* files = PosixFileSystem();
+  REQUIRE(files->Open(scratch.At("file"), OpenMode::kCreate).ok());
+  REQUIRE(::symlink("file", scratch.At("symbolic").c_str()) == 0);
+  CHECK(files->IsOnlyName(scratch.At("file")));
+  CHECK_FALSE(files->IsOnlyName(scratch.At("symbolic")));
+  CHECK_FALSE(files->IsOnlyName(scratch.At("missing")));
+  CHECK_FALSE(files->IsOnlyName(scratch.path()));
+  REQUIRE(::link(scratch.At("file").c_str(), scratch.At("hard").c_str()) == 0);
+  CHECK_FALSE(files->IsOnlyName(scratch.At("file")));
+}
+
 TEST_CASE("direct I/O writes to many files at once, and readers of the page cache see the new bytes") {
   constexpr size_t kBlock = DirectIo::kBlockBytes;
   constexpr size_t kFiles = 70;  // more than one system call takes

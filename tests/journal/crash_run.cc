@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "journal/file_names.h"
 #include "quorate/status.h"
@@ -53,6 +54,10 @@ CrashRun::CrashRun(uint64_t seed, Options options)
   (void)disk_.CreateDirectories(kDataPath);
   (void)disk_.SyncDirectory("/");
   versions_.emplace_back();
+  disk_.SetHook([this](const testing::FileCallInfo& info) {
+    if (info.call == testing::FileCall::kRename && absl::EndsWith(info.path, kSpareSuffix)) ++recycled_;
+    return absl::OkStatus();
+  });
 }
 
 CrashRun::~CrashRun() { Stop(); }
@@ -81,7 +86,7 @@ void CrashRun::LiveAndDie() {
   if (started.ok()) {
     disk_.DisarmCrash();
     Check();
-    const uint64_t calls = 1 + Below(Below(2) == 0 ? 400 : options_.direct ? 1000 : 40);
+    const uint64_t calls = 1 + Below(Below(2) == 0 ? 400 : options_.direct ? 1000 : 40) * (options_.recycles ? 3 : 1);
     if (Below(6) == 0) {
       disk_.FailCall(calls);
     } else {
@@ -172,6 +177,11 @@ absl::Status CrashRun::Start() {
     options.direct_io = options_.direct_io;
     options.open_files = 24;  // enough for direct writes to three partitions
   }
+  if (options_.recycles) {
+    options.direct_bytes = 1;
+    options.settle_age = absl::ZeroDuration();
+    options.journal_retention = absl::Seconds(40);
+  }
   options.files = &files_;
   options.executors = &executors_;
   options.clock = &clock_;
@@ -179,7 +189,7 @@ absl::Status CrashRun::Start() {
   if (!opened.ok()) return opened.status();
   journal_ = *std::move(opened);
   SegmentLimits limits;
-  limits.segment_bytes = 20'000;
+  limits.segment_bytes = options_.recycles ? 10'000 : 20'000;
   limits.index_interval_bytes = 2000;
   for (int p = 0; p < kCrashPartitions; ++p) {
     for (uint64_t topic : {1, 2}) journal_->SetSegmentLimits(PartitionKey{Uuid(0, topic), p}, limits);
@@ -236,6 +246,7 @@ void CrashRun::Act() {
   const ModelState& now = versions_.back();
   PartitionKey key{Uuid(0, 1), partition};
   if (!now.contains(key)) key.topic = Uuid(0, 2);
+  if (options_.recycles && now.contains(key) && Below(4) != 0) return Below(8) == 0 ? ExpireHalf(key) : Append();
   const uint64_t what = Below(40);
   if (!now.contains(key) || what == 0) return CreateOrRemove(key);
   if (what < 28) return Append();
@@ -318,6 +329,13 @@ void CrashRun::Change(const PartitionKey& key) {
     default:
       journal_->RaiseWatermark(key, Offset(inside));
   }
+}
+
+void CrashRun::ExpireHalf(const PartitionKey& key) {
+  const ModelPartition& now = versions_.back().at(key);
+  const int64_t start = (now.start + now.end) / 2;
+  Next()[key].AdvanceLogStart(start);
+  journal_->AdvanceLogStart(key, Offset(start), Answered());
 }
 
 void CrashRun::Truncate(const PartitionKey& key) {

@@ -30,6 +30,7 @@ class CrashRun {
     bool corruption = false;         // the run ends by flipping a random bit on disk
     bool direct = false;             // busy partitions are written straight to their segments
     bool direct_io = false;          // with `direct`: these writes bypass the page cache
+    bool recycles = false;           // with `direct_io`: segments expire often enough to be recycled
   };
   CrashRun(uint64_t seed, Options options);
   ~CrashRun();
@@ -38,6 +39,7 @@ class CrashRun {
   std::string Run();
   [[nodiscard]] uint64_t crashes() const { return crashes_; }
   [[nodiscard]] uint64_t answers() const { return answers_; }
+  [[nodiscard]] uint64_t recycled() const { return recycled_; }  // the number of expired segments that were reused
 
  private:
   // Buffer slices that a read returned, and their contents at that time.
@@ -53,6 +55,7 @@ class CrashRun {
   void Append();
   void CreateOrRemove(const PartitionKey& key);
   void Change(const PartitionKey& key);
+  void ExpireHalf(const PartitionKey& key);
   void Truncate(const PartitionKey& key);
   void Advance();
   void ReadSomething();
@@ -89,6 +92,7 @@ class CrashRun {
   std::vector<Held> held_;
   uint64_t crashes_ = 0;
   uint64_t answers_ = 0;
+  uint64_t recycled_ = 0;
   int32_t epoch_ = 1;
   bool corrupt_ = false;  // a bit has been flipped, so a partition may report damage
   std::string error_;

@@ -15,13 +15,16 @@ uint64_t Seeds(uint64_t usual) {
 
 void RunAll(uint64_t seeds, CrashRun::Options options) {
   uint64_t answers = 0;
+  uint64_t recycled = 0;
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     CrashRun run(seed, options);
     INFO("seed " << seed);
     REQUIRE(run.Run() == "");
     answers += run.answers();
+    recycled += run.recycled();
   }
   CHECK(answers > seeds * 20);
+  if (options.recycles) CHECK(recycled > seeds);
 }
 
 TEST_CASE("All acknowledged appends and a prefix of the unacknowledged ones survive any crash", "[journal]") {
@@ -48,6 +51,12 @@ TEST_CASE("Writes that bypass the journal keep the same guarantees as writes to 
 TEST_CASE("Writes that bypass both the journal and the page cache keep the journal's guarantees", "[journal]") {
   SECTION("crashes") { RunAll(Seeds(20), {.direct = true, .direct_io = true}); }
   SECTION("a bit flips") { RunAll(Seeds(10), {.crashes = 3, .corruption = true, .direct = true, .direct_io = true}); }
+}
+
+TEST_CASE("Recycled segments keep the journal's guarantees", "[journal]") {
+  CrashRun::Options options{.direct = true, .direct_io = true, .recycles = true};
+  options.corruption = GENERATE(false, true);
+  RunAll(Seeds(8), options);
 }
 
 TEST_CASE("A flipped bit is reported, unless it hits an unacknowledged append", "[journal]") {

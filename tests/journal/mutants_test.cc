@@ -27,6 +27,7 @@ TEST_CASE("The randomized crash test finds each deliberate bug", "[journal]") {
   const CrashRun::Options direct{.direct = true};
   const CrashRun::Options lazy_direct{.flush = FlushMode::kNone, .direct = true};
   const CrashRun::Options direct_io{.direct = true, .direct_io = true};
+  const CrashRun::Options recycles{.direct = true, .direct_io = true, .recycles = true};
   struct Mutant {
     const char* id;
     const char* what;
@@ -48,6 +49,7 @@ TEST_CASE("The randomized crash test finds each deliberate bug", "[journal]") {
       {"J-extent-removal", "recovery replays a partition deletion on the recreated partition's directory", direct},
       {"J-extent-torn", "recovery accepts a torn direct write to a segment", lazy_direct},
       {"J-direct-io-flush", "a direct I/O write counts as durable while its batches are still buffered", direct_io},
+      {"J-spare-reader", "an expired segment is overwritten while a reader still refers to it", recycles},
   };
   for (const Mutant& mutant : mutants) {
     const testing::OneMutant switched_on(mutant.id);

@@ -57,6 +57,7 @@ class SendableFiles final : public FileSystem {
   absl::Status SyncDirectory(const std::string& path) override { return files_->SyncDirectory(path); }
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) override { return files_->FreeBytes(path); }
   absl::StatusOr<std::unique_ptr<DirectIo>> NewDirectIo() override { return files_->NewDirectIo(); }
+  bool IsOnlyName(const std::string& path) override { return !has_links && files_->IsOnlyName(path); }
   absl::Status SyncAll(const std::string& path) override {
     return common_sync ? files_->SyncAll(path) : absl::UnimplementedError("switched off");
   }
@@ -65,6 +66,7 @@ class SendableFiles final : public FileSystem {
   [[nodiscard]] size_t most_open() const { return most_open_; }
 
   bool common_sync = true;
+  bool has_links = false;  // every file appears to have another hard link
 
  private:
   FileSystem* const files_;

@@ -138,6 +138,7 @@ void PartitionLog::Truncate(const Change& change) {
   if (segments.size() != segments_before) roll = true;
   if (!segments.empty() && segments.back().base == change.segment_base &&
       segments.back().bytes > change.segment_bytes) {
+    segments.back().untruncated_bytes = std::max(segments.back().untruncated_bytes, segments.back().bytes);
     segments.back().bytes = change.segment_bytes;
     roll = truncate_later = true;
   }

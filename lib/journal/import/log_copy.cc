@@ -41,8 +41,10 @@ class LogScanner {
   // The result is valid until the next call, and is nullopt at the end. Fails with kCorruption if the next bytes aren't
   // a valid batch.
   absl::StatusOr<std::optional<wire::Batch>> Next();
-  // Whether only zeros follow the last batch returned.
-  bool IsAtZeroTail();
+  // Whether the last batch returned is followed only by zeros, or by kSegmentEndMark.
+  bool IsAtUnusedTail();
+  // Whether the file begins with an intact batch that ends before `offset`. Call it after the first Next has failed.
+  [[nodiscard]] bool BeginsBefore(Offset offset) const;
   [[nodiscard]] uint64_t position() const { return position_; }  // the file position after the last batch returned
 
  private:
@@ -86,8 +88,15 @@ absl::StatusOr<std::optional<wire::Batch>> LogScanner::Next() {
   return CorruptionError(path_, position_, "no batch begins here");
 }
 
-bool LogScanner::IsAtZeroTail() {
+bool LogScanner::BeginsBefore(Offset offset) const {
+  absl::string_view bytes = window_;
+  const std::optional<wire::Batch> batch = position_ == 0 ? wire::TakeBatch(&bytes) : std::nullopt;
+  return batch.has_value() && wire::HasRightCrc(batch->bytes) && batch->header.base_offset < offset.value();
+}
+
+bool LogScanner::IsAtUnusedTail() {
   std::string chunk;
+  if (file_->ReadAt(position_, kSegmentEndMark.size(), &chunk).ok() && chunk == kSegmentEndMark) return true;
   for (uint64_t at = position_; at < bytes_; at += kWindowBytes) {
     if (!file_->ReadAt(at, kWindowBytes, &chunk).ok()) return false;
     if (chunk.find_first_not_of('\0') != std::string::npos) return false;
@@ -142,7 +151,7 @@ class Copier {
   absl::Status FindFiles();
   [[nodiscard]] absl::StatusOr<Offset> ReadCheckpoint(absl::string_view name) const;
   absl::Status FindStart();
-  [[nodiscard]] bool MayEndInZeros(const LogSegment& source) const;
+  [[nodiscard]] bool MayEndEarly(const LogSegment& source) const;
   absl::Status MakeDirectory();
   absl::Status CopySegment(const LogSegment& source);
   absl::Status Check(const wire::Batch& batch, Offset segment_base, const std::string& path, uint64_t position);
@@ -236,12 +245,12 @@ absl::Status Copier::FindStart() {
   return absl::OkStatus();
 }
 
-// Returns true if zeros at the end of `source` are harmless. Kafka can preallocate a segment, and a crash then leaves
-// zeros after the last batch. But zeros may also have replaced records, so this function checks that no record is
-// missing:
+// Returns true if an unused tail of `source` is harmless. A segment can be preallocated or recycled, and a crash then
+// leaves zeros or old bytes after the last batch. But damage can look the same, so this function checks that no record
+// is missing:
 // * If another segment follows, the batches of `source` must end at that segment's base offset.
 // * If `source` is the last segment, its batches must reach the high watermark in Kafka's checkpoint file.
-bool Copier::MayEndInZeros(const LogSegment& source) const {
+bool Copier::MayEndEarly(const LogSegment& source) const {
   if (&source != &sources_.back()) return (&source + 1)->base == end_;
   const absl::StatusOr<Offset> committed = ReadCheckpoint(kWatermarksName);
   return committed.ok() && *committed <= std::max(end_, source.base);
@@ -296,7 +305,12 @@ absl::Status Copier::CopySegment(const LogSegment& source) {
   while (true) {
     const uint64_t position = scanner.position();
     const absl::StatusOr<std::optional<wire::Batch>> batch = scanner.Next();
-    if (!batch.ok() && MayEndInZeros(source) && scanner.IsAtZeroTail()) break;
+    // A crash can leave a recycled file with its new name, before its first write.
+    const bool may_be_unwritten = &source == &sources_.back() && source.base == end_;
+    if (!batch.ok() && MayEndEarly(source) &&
+        (scanner.IsAtUnusedTail() || (may_be_unwritten && scanner.BeginsBefore(sources_.front().base)))) {
+      break;
+    }
     if (!batch.ok()) return batch.status();
     if (!batch->has_value()) break;
     if (absl::Status status = Check(**batch, source.base, path, position); !status.ok()) return status;

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "journal/errors.h"
+#include "journal/segments/log_segment.h"
 #include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {
@@ -54,6 +55,14 @@ absl::StatusOr<std::unique_ptr<DirectIoAppender>> DirectIoAppender::Attach(Direc
       new DirectIoAppender(queue, file, end, allocates_ahead, std::move(last_block)));
 }
 
+absl::StatusOr<std::unique_ptr<DirectIoAppender>> DirectIoAppender::Recycle(DirectIoQueue* queue, File* file) {
+  const absl::StatusOr<uint64_t> size = file->Size();
+  if (!size.ok()) return size.status();
+  absl::StatusOr<std::unique_ptr<DirectIoAppender>> appender = Attach(queue, file, 0, /*allocates_ahead=*/true);
+  if (appender.ok()) (*appender)->allocated_ = (*appender)->old_end_ = *size;
+  return appender;
+}
+
 absl::Status DirectIoAppender::AllocateUpTo(uint64_t needed) {
   if (needed <= allocated_) return absl::OkStatus();
   const uint64_t ahead =
@@ -71,36 +80,50 @@ absl::Status DirectIoAppender::AllocateUpTo(uint64_t needed) {
 absl::Status DirectIoAppender::Append(absl::Span<const absl::string_view> parts) {
   uint64_t new_end = end_;
   for (const absl::string_view part : parts) new_end += part.size();
-  if (absl::Status status = AllocateUpTo(RoundUp(new_end, DirectIo::kBlockBytes)); !status.ok()) return status;
-  absl::string_view part;
-  while (end_ < new_end) {
+  const absl::string_view mark = new_end < old_end_ ? kSegmentEndMark : absl::string_view();
+  const uint64_t write_end = new_end + mark.size();
+  if (absl::Status status = AllocateUpTo(RoundUp(write_end, DirectIo::kBlockBytes)); !status.ok()) return status;
+  parts_.assign(1, last_block_);
+  parts_.insert(parts_.end(), parts.begin(), parts.end());
+  parts_.push_back(mark);
+  if (absl::Status status = QueueParts(end_ - last_block_.size(), new_end, write_end); !status.ok()) return status;
+  end_ = new_end;
+  return absl::OkStatus();
+}
+
+absl::Status DirectIoAppender::QueueParts(uint64_t offset, uint64_t new_end, uint64_t write_end) {
+  const size_t partial = new_end % DirectIo::kBlockBytes;
+  const uint64_t last_block_at = new_end - partial;
+  for (auto part = parts_.begin(); offset < write_end;) {
     const absl::StatusOr<absl::Span<char>> buffer = queue_->Reserve(file_);
     if (!buffer.ok()) return buffer.status();
-    const uint64_t offset = end_ - last_block_.size();
-    const size_t length = std::min<uint64_t>(new_end - offset, buffer->size());
-    for (size_t filled = last_block_.copy(buffer->data(), last_block_.size()); filled < length;) {
-      if (part.empty()) {
-        part = parts.front();
-        parts.remove_prefix(1);
-      }
-      const size_t copied = part.copy(buffer->data() + filled, length - filled);
-      part.remove_prefix(copied);
+    const size_t length = std::min<uint64_t>(write_end - offset, buffer->size());
+    for (size_t filled = 0; filled < length;) {
+      while (part->empty()) ++part;
+      const size_t copied = part->copy(buffer->data() + filled, length - filled);
+      part->remove_prefix(copied);
       filled += copied;
     }
     const size_t padded = RoundUp(length, DirectIo::kBlockBytes);
     std::memset(buffer->data() + length, 0, padded - length);
-    const size_t partial = length % DirectIo::kBlockBytes;
-    last_block_.assign(buffer->data() + length - partial, partial);
+    if (offset <= last_block_at && new_end <= offset + length) {
+      last_block_.assign(buffer->data() + (last_block_at - offset), partial);
+    }
     queue_->Push(file_, offset, padded);
-    end_ = offset + length;
+    offset += length;
   }
   return absl::OkStatus();
 }
 
 absl::Status DirectIoAppender::Detach() {
+  absl::Status status = DetachWithoutTruncating();
+  status.Update(file_->Truncate(end_));
+  return status;
+}
+
+absl::Status DirectIoAppender::DetachWithoutTruncating() {
   absl::Status status = queue_->Flush();
   status.Update(queue_->io().Detach(file_));
-  status.Update(file_->Truncate(end_));
   return status;
 }
 

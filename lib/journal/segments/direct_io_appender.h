@@ -6,7 +6,8 @@
 // detected before any byte is written.
 //
 // The padding and the preallocation make a file longer than its data. Detach() truncates the file. After a crash, the
-// background writer of segments (settler.h) truncates the file instead.
+// background writer of segments (settler.h) truncates the file instead. A recycled file (spare_segments.h) is longer
+// than its data from the start.
 //
 // Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_SEGMENTS_DIRECT_IO_APPENDER_H_
@@ -70,6 +71,9 @@ class DirectIoAppender {
   // DirectIoQueue::Flush syncs only the appended bytes. It doesn't sync the bytes that the file already has.
   static absl::StatusOr<std::unique_ptr<DirectIoAppender>> Attach(DirectIoQueue* queue, File* file, uint64_t end,
                                                                   bool allocates_ahead);
+  // Makes an appender that overwrites `file` from its start. Each append ends with kSegmentEndMark until the old
+  // contents are gone.
+  static absl::StatusOr<std::unique_ptr<DirectIoAppender>> Recycle(DirectIoQueue* queue, File* file);
   ~DirectIoAppender() { queue_->Cancel(file_); }
   DirectIoAppender(const DirectIoAppender&) = delete;
   DirectIoAppender& operator=(const DirectIoAppender&) = delete;
@@ -78,6 +82,12 @@ class DirectIoAppender {
   absl::Status Append(absl::Span<const absl::string_view> parts);
   // Flushes the queue, truncates the file to its data, and switches the file back to buffered I/O.
   absl::Status Detach();
+  // Like Detach, but the caller must truncate the file to end().
+  absl::Status DetachWithoutTruncating();
+
+  [[nodiscard]] DirectIoQueue* queue() const { return queue_; }
+  [[nodiscard]] uint64_t end() const { return end_; }
+  [[nodiscard]] bool has_old_bytes() const { return end_ < old_end_; }
 
  private:
   DirectIoAppender(DirectIoQueue* queue, File* file, uint64_t end, bool allocates_ahead, std::string last_block)
@@ -89,13 +99,18 @@ class DirectIoAppender {
         last_block_(std::move(last_block)) {}
 
   absl::Status AllocateUpTo(uint64_t needed);
+  // Queues the writes of parts_, which begin at the block boundary `offset`. The data ends at `new_end`, and the parts
+  // end at `write_end`.
+  absl::Status QueueParts(uint64_t offset, uint64_t new_end, uint64_t write_end);
 
   DirectIoQueue* const queue_;
   File* const file_;
   const bool allocates_ahead_;
-  uint64_t end_;            // the end of the data, including queued writes
-  uint64_t allocated_;      // the file has space up to this position
-  std::string last_block_;  // the data after the last block boundary
+  uint64_t end_;                          // the end of the data, including queued writes
+  uint64_t allocated_;                    // the file has space up to this position
+  uint64_t old_end_ = 0;                  // the size that a recycled file had at first
+  std::string last_block_;                // the data after the last block boundary
+  std::vector<absl::string_view> parts_;  // of the current append; kept to reuse the allocation
 };
 
 }  // namespace quorate::journal

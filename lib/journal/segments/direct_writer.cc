@@ -1,6 +1,7 @@
 #include "journal/segments/direct_writer.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -133,6 +134,8 @@ bool DirectWriter::CheckGrant(Stream* stream) {
     options.directory = JoinPath(options_.path, PartitionDirectoryName(log->topic, stream->key.partition));
     options.roll = log->roll;
     options.starts_write_out = false;
+    options.take_spare = [this, stream] { return TakeSpare(stream); };
+    options.truncate_later = std::bind_front(&SpareSegments::TruncateLater, &settler_->spares());
     stream->directory = options.directory;
     stream->writer = std::make_unique<LogWriter>(std::move(options), log->segments);
     stream->named_segments = log->segments.size();
@@ -158,6 +161,21 @@ bool DirectWriter::StaysBusy(Stream* stream, Instant now) const {
   return !stream->has_failed && now - stream->busy_at < kQuietTimeMax;
 }
 
+bool DirectWriter::MustDropOldBytes(const Stream& stream, Instant now) const {
+  const SpareSegments& spares = settler_->spares();
+  const bool has_old_bytes = stream.writer != nullptr && stream.writer->has_old_bytes();
+  if (has_old_bytes && (stream.old_bytes_deadline <= now || spares.IsSpaceShort())) return true;
+  return spares.MustRelease(stream.key);
+}
+
+std::optional<std::string> DirectWriter::TakeSpare(Stream* stream) {
+  if (stream->cached_until.has_value()) return std::nullopt;
+  std::optional<SpareSegments::Spare> spare = settler_->spares().OnRoll(stream->key);
+  if (!spare.has_value()) return std::nullopt;
+  stream->old_bytes_deadline = spare->deadline;
+  return std::move(spare->path);
+}
+
 absl::Status DirectWriter::Review() {
   const Instant now = options_.clock->Now();
   if (now < window_end_) return absl::OkStatus();
@@ -168,7 +186,7 @@ absl::Status DirectWriter::Review() {
     if (stream.state == State::kStopped) continue;
     if (stream.cached_until <= now) stream.cached_until.reset();
     if (read.contains(key)) stream.cached_until = now + kPageCacheTime;
-    if (!CheckGrant(&stream) || !StaysBusy(&stream, now)) {
+    if (!CheckGrant(&stream) || !StaysBusy(&stream, now) || MustDropOldBytes(stream, now)) {
       if (absl::Status status = Stop(&stream); !status.ok()) return status;
     } else if (stream.state == State::kRequested) {  // the settler hasn't handed over the segment yet; ask again
       catalog_->With([&stream = stream](Catalog& catalog) { catalog.direct_requests.insert(stream.key); });
@@ -244,6 +262,7 @@ absl::Status DirectWriter::WriteStream(Stream* stream, absl::FunctionRef<absl::S
 }
 
 absl::Status DirectWriter::ChooseIo(Stream* stream) {
+  if (stream->writer->has_old_bytes()) return absl::OkStatus();
   if (stream->cached_until.has_value()) return stream->writer->StopDirectIo();
   if (!may_use_direct_io_ || stream->state != State::kDirect || stream->writer->uses_direct_io())
     return absl::OkStatus();
@@ -393,6 +412,7 @@ absl::Status DirectWriter::Stop(Stream* stream) {
   const std::unique_ptr<LogWriter> writer = std::move(stream->writer);
   const State state = std::exchange(stream->state, State::kStopped);
   if (stream->copied_runs > 0) stream->has_failed = true;
+  if (writer != nullptr) stream->spare_bytes = settler_->spares().Release(stream->key);
   if (std::exchange(stream->needs_sync, false)) {
     if (absl::Status status = writer->SyncFiles(); !status.ok()) return status;
   }
@@ -424,6 +444,7 @@ void DirectWriter::StopDirectIo() {
     // An error is harmless: any preallocated space that remains is truncated when the journal is next opened.
     if (stream.writer != nullptr) stream.writer->StopDirectIo().IgnoreError();
   }
+  settler_->spares().TruncatePending().IgnoreError();
 }
 
 void DirectWriter::Release() {
@@ -436,9 +457,11 @@ void DirectWriter::Release() {
       if (log == nullptr) return;
       log->direct = log->wants_direct = false;
       if (stream.has_failed) log->settled_before = false;
-      if (log->settled_before) return;
+      if (log->settled_before && !stream.spare_bytes.has_value()) return;
       log->sweep = true;
-      catalog.Queue(stream.key, log, log->OldestPosition());
+      catalog.expired_bytes += stream.spare_bytes.value_or(0);
+      // The settler visits a partition only once the journal has passed its position, and an idle journal stands still.
+      catalog.Queue(stream.key, log, std::min(log->OldestPosition(), catalog.applied - 1));
     });
     return true;
   });

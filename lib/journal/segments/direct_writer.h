@@ -30,6 +30,9 @@
 // The bypass begins only after the stream has caught up. While a lagging consumer reads the partition's segments, the
 // stream writes through the page cache again, so that the consumer doesn't have to wait for the disk.
 //
+// With direct I/O, a stream overwrites its expired segments instead of creating new ones (spare_segments.h). In such a
+// segment, the stream keeps bypassing the page cache even if a consumer lags.
+//
 // Only the thread `quorate-journal` may call this class, unless a method's comment says otherwise. The class uses the
 // `quorate-sync` threads to sync several segments in parallel.
 //
@@ -107,6 +110,8 @@ class DirectWriter {
     State state = State::kRequested;
     Instant busy_at;                      // when the partition last had enough load to keep its stream
     std::optional<Instant> cached_until;  // if set, the stream writes through the page cache
+    Instant old_bytes_deadline;           // when a recycled active segment must be rid of its old bytes
+    std::optional<uint64_t> spare_bytes;  // set if the stopped stream may have left spares; their size
     std::string directory;
     std::unique_ptr<LogWriter> writer;  // set while the stream catches up or writes directly
     size_t copied_runs = 0;             // the number of runs already copied; 0 after the first extent
@@ -131,6 +136,8 @@ class DirectWriter {
   // Opens the writer if the settler has granted the segment. Returns false if the stream must stop.
   [[nodiscard]] bool CheckGrant(Stream* stream);
   [[nodiscard]] bool StaysBusy(Stream* stream, Instant now) const;
+  [[nodiscard]] bool MustDropOldBytes(const Stream& stream, Instant now) const;
+  std::optional<std::string> TakeSpare(Stream* stream);
 
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
@@ -145,7 +152,7 @@ class DirectWriter {
   absl::Status FallBack(Stream* stream, absl::Status error);
 
   // A stopped stream stays in streams_ until Release removes it.
-  static absl::Status Stop(Stream* stream);
+  absl::Status Stop(Stream* stream);
   // Removes the stopped streams, and gives their segments back to the settler. Skips streams that have pending extents.
   void Release();
 

@@ -75,6 +75,23 @@ void SliceFiles::Release(std::shared_ptr<File> file) {
   if (executor_ != nullptr) executor_->Post([file = std::move(file)]() mutable { file.reset(); });
 }
 
+std::shared_ptr<File> SegmentsInUse::Track(const Name& name, std::unique_ptr<File> file) {
+  {
+    const MutexLock lock(mutex_);
+    names_.insert(name);
+  }
+  return {file.release(), [self = shared_from_this(), name](File* tracked) {
+            const std::unique_ptr<File> closed(tracked);  // destroyed after unlocking, because closing can be slow
+            const MutexLock lock(self->mutex_);
+            self->names_.erase(self->names_.find(name));
+          }};
+}
+
+bool SegmentsInUse::Contains(const Name& name) const {
+  const MutexLock lock(mutex_);
+  return names_.contains(name);
+}
+
 namespace {
 
 constexpr int kAttempts = 16;              // a read is retried if its batches move to another file during the read
@@ -310,11 +327,12 @@ absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> LogReader::OpenSegment(const P
   std::string index_path;
   absl::StatusOr<std::unique_ptr<File>> index =
       OpenSegmentFile(files_, source.directory, source.bounds.segment, kIndexSuffix, &index_path);
+  // Track the file before the check below. If the segment expires after that check, IsOpen is then already true.
+  if (file.ok()) log->file = in_use_->Track({key, source.bounds.segment.base}, std::move(*file));
   // If the partition has changed since the catalog was read, the segment's path may now refer to another file.
   if (!StillThere(key, source)) return std::shared_ptr<OpenSegmentFiles>();
   if (!file.ok()) return file.status();
   if (IsOutOfDescriptors(index.status())) return index.status();
-  log->file = *std::move(file);
   if (index.ok()) log->index = *std::move(index);
   return log;
 }

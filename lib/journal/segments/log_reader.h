@@ -96,6 +96,22 @@ class SliceFiles : public std::enable_shared_from_this<SliceFiles> {
   Executor* executor_ QUORATE_GUARDED_BY(mutex_) = nullptr;
 };
 
+// Knows which segments readers have open, including those that only a BufferSlice still refers to.
+//
+// Thread-safe. The files keep this object alive.
+class SegmentsInUse : public std::enable_shared_from_this<SegmentsInUse> {
+ public:
+  using Name = std::pair<PartitionKey, Offset>;  // a segment's partition and base offset
+
+  // The segment is in use until the last copy of the result is destroyed.
+  std::shared_ptr<File> Track(const Name& name, std::unique_ptr<File> file);
+  [[nodiscard]] bool Contains(const Name& name) const;
+
+ private:
+  mutable Mutex mutex_;
+  std::multiset<Name> names_ QUORATE_GUARDED_BY(mutex_);
+};
+
 class LogReader {
  public:
   // `segments`, `catalog` and `damage` must outlive this object.
@@ -125,6 +141,8 @@ class LogReader {
   std::set<PartitionKey> TakeDirectPartitionsRead();
   // Whether any partition's segments were read within the last `time`.
   [[nodiscard]] bool WasSegmentReadWithin(absl::Duration time) const;
+  // Whether a reader has the segment's log file open. Once the catalog has dropped the segment, no new reader uses it.
+  [[nodiscard]] bool IsOpen(const PartitionKey& key, Offset base) const { return in_use_->Contains({key, base}); }
 
   // Closes the files that became obsolete when the catalog changed. A deleted file frees its space only once closed.
   void CloseObsoleteFiles();
@@ -183,6 +201,7 @@ class LogReader {
   const std::shared_ptr<BufferPool<std::string>> buffers_;  // pooled, because a new string would be zeroed first
   OpenFiles open_;
   const std::shared_ptr<SliceFiles> slice_files_ = std::make_shared<SliceFiles>();
+  const std::shared_ptr<SegmentsInUse> in_use_ = std::make_shared<SegmentsInUse>();
   mutable Mutex mutex_;
   std::optional<Instant> segment_read_at_ QUORATE_GUARDED_BY(mutex_);
   std::set<PartitionKey> direct_partitions_read_ QUORATE_GUARDED_BY(mutex_);

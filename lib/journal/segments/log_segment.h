@@ -12,11 +12,17 @@
 #include <optional>
 #include <string>
 
+#include "absl/strings/string_view.h"
 #include "base/little_endian.h"
 #include "quorate/file_system.h"
 #include "quorate/types.h"
 
 namespace quorate::journal {
+
+// In a recycled file (spare_segments.h), this mark separates the last batch from the file's old contents. The broker
+// knows the segment's size from the catalog, but an import has only the file. The leading zeros take the place of a
+// batch's offset and length, so other tools stop here as they do at preallocated space.
+inline constexpr absl::string_view kSegmentEndMark{"\0\0\0\0\0\0\0\0\0\0\0\0quorate: end of log\n", 32};
 
 // Describes the first `bytes` bytes of the file BASE.log. Anything after them in the file is ignored.
 struct LogSegment {
@@ -31,6 +37,7 @@ struct LogSegment {
 
   // ---- In memory only ----
   uint64_t unindexed = UINT64_MAX;  // bytes after the last index entry; UINT64_MAX: unknown
+  uint64_t untruncated_bytes = 0;   // the size before the first truncation, or 0; a reader may still use those bytes
   // The number of catalog files written before this segment was closed; UINT64_MAX while the segment is active. The
   // disk keeps only the two newest catalog files. Once `complete_at + 2` catalog files have been written, both files on
   // the disk were written after the segment was closed.

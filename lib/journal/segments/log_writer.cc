@@ -146,6 +146,7 @@ absl::Status LogWriter::BeginSegment(Offset base) {
   // The base offset is the file's name, so a repeated base offset would overwrite a segment.
   QUORATE_INVARIANT(log_.empty() || base > log_.back().base, "base=", base.value(),
                     " after=", log_.back().base.value());
+  DirectIoQueue* const queue = uses_direct_io() ? direct_io_->queue() : nullptr;
   if (file_ != nullptr) {
     AddTimeEntry();
     if (absl::Status status = FlushLog(); !status.ok()) return status;
@@ -173,14 +174,40 @@ absl::Status LogWriter::BeginSegment(Offset base) {
     const absl::Status removed = options_.files->Remove(PathOf(suffix));
     if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
   }
-  absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(PathOf(kLogSuffix), OpenMode::kCreate);
-  if (!file.ok()) return file.status();
-  written_.push_back(*std::move(file));
-  file_ = written_.back().get();
+  if (absl::Status status = CreateSegmentFile(queue); !status.ok()) return status;
   written_out_ = 0;
   timed_ = -1;
   roll_ = false;
   return absl::OkStatus();
+}
+
+absl::Status LogWriter::CreateSegmentFile(DirectIoQueue* queue) {
+  const std::optional<std::string> spare =
+      queue == nullptr || options_.take_spare == nullptr ? std::nullopt : options_.take_spare();
+  // A backup may have linked the spare since it was set aside. Removing one of two links is quick.
+  const bool recycles = spare.has_value() && options_.files->IsOnlyName(*spare);
+  if (spare.has_value() && !recycles) options_.files->Remove(*spare).IgnoreError();
+  absl::StatusOr<std::unique_ptr<File>> file =
+      recycles ? Recycle(*spare, queue) : options_.files->Open(PathOf(kLogSuffix), OpenMode::kCreate);
+  if (!file.ok()) return file.status();
+  written_.push_back(*std::move(file));
+  file_ = written_.back().get();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<File>> LogWriter::Recycle(const std::string& spare, DirectIoQueue* queue) {
+  const std::string path = PathOf(kLogSuffix);
+  if (absl::Status status = options_.files->Rename(spare, path); !status.ok()) return status;
+  absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(path, OpenMode::kReadWrite);
+  if (!file.ok()) return file;
+  absl::StatusOr<std::unique_ptr<DirectIoAppender>> appender = DirectIoAppender::Recycle(queue, file->get());
+  if (absl::IsUnimplemented(appender.status())) {  // the file is of no use without direct I/O
+    if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
+    return file;
+  }
+  if (!appender.ok()) return appender.status();
+  direct_io_ = *std::move(appender);
+  return file;
 }
 
 absl::Status LogWriter::ContinueSegment() {
@@ -320,7 +347,14 @@ absl::Status LogWriter::StartDirectIo(DirectIoQueue* queue) {
 }
 
 absl::Status LogWriter::StopDirectIo() {
-  return uses_direct_io() ? std::exchange(direct_io_, nullptr)->Detach() : absl::OkStatus();
+  if (!uses_direct_io()) return absl::OkStatus();
+  if (!has_old_bytes()) return std::exchange(direct_io_, nullptr)->Detach();
+  const uint64_t bytes = direct_io_->end();
+  absl::Status status = std::exchange(direct_io_, nullptr)->DetachWithoutTruncating();
+  const auto active = std::ranges::find(written_, std::exchange(file_, nullptr), &std::unique_ptr<File>::get);
+  options_.truncate_later(std::move(*active), bytes);
+  written_.erase(active);
+  return status;
 }
 
 absl::Status LogWriter::SyncFiles() {

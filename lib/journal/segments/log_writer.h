@@ -11,6 +11,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,11 @@ class LogWriter {
     // returns a queue to switch the segment to direct I/O, or null to keep using the page cache. If you set this
     // option, call StopDirectIo when you have finished writing.
     std::function<DirectIoQueue*(uint64_t bytes)> choose_direct_io = nullptr;
+    // Optional. The writer calls this function when it rolls a segment that uses direct I/O. The function may return
+    // the path of a file to recycle (spare_segments.h). The new segment then uses direct I/O from its first byte.
+    std::function<std::optional<std::string>()> take_spare = nullptr;
+    // Required with take_spare. Takes over a recycled file that still has old bytes after the first `bytes`.
+    std::function<void(std::unique_ptr<File> file, uint64_t bytes)> truncate_later = nullptr;
   };
   // `log` lists the partition's segments. The writer appends to the last of them.
   LogWriter(Options options, std::vector<LogSegment> log);
@@ -76,8 +82,11 @@ class LogWriter {
   // synced. `queue` must outlive this writer. To make these appends durable, call the queue's Flush instead of syncing
   // the file.
   absl::Status StartDirectIo(DirectIoQueue* queue);
+  // If has_old_bytes() is true, the file goes to Options::truncate_later, and nothing more may be appended to it.
   absl::Status StopDirectIo();
   [[nodiscard]] bool uses_direct_io() const { return direct_io_ != nullptr; }
+  // Whether the active segment is a recycled file that isn't fully overwritten yet.
+  [[nodiscard]] bool has_old_bytes() const { return uses_direct_io() && direct_io_->has_old_bytes(); }
 
   [[nodiscard]] File* active_file() const { return file_; }  // null before the first batch
   [[nodiscard]] const std::vector<LogSegment>& segments() const { return log_; }
@@ -89,6 +98,9 @@ class LogWriter {
  private:
   [[nodiscard]] bool MustRoll(const wire::Batch& batch) const;
   absl::Status ContinueSegment();  // opens the last segment; sets roll_ if it is missing or too short
+  // Makes the last segment's file. Recycles a spare if there is one, unless `queue` is null.
+  absl::Status CreateSegmentFile(DirectIoQueue* queue);
+  absl::StatusOr<std::unique_ptr<File>> Recycle(const std::string& spare, DirectIoQueue* queue);
   absl::Status WriteParts(uint64_t position);
   absl::Status FlushIndexes();
   absl::Status FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries);

@@ -24,6 +24,8 @@ bool IsNamed(const PartitionLog& log, const std::string& name) {
   if (name == kPartitionMetadataName) return true;
   // A running compaction or repair is still writing this file.
   if (log.pass != 0 && absl::EndsWith(name, absl::StrCat(".", log.pass, ".cleaned"))) return true;
+  // The DirectWriter may overwrite this file at its next roll (spare_segments.h).
+  if (log.direct && absl::EndsWith(name, kSpareSuffix)) return true;
   for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
     const std::optional<Offset> base = ParseOffsetFileName(name, suffix);
     if (!base.has_value()) continue;
@@ -151,7 +153,7 @@ absl::StatusOr<bool> PartitionDirectories::RenameCleaned(const PartitionKey& key
   return any;
 }
 
-absl::Status PartitionDirectories::Sweep(const PartitionKey& key, const PartitionLog& log, bool truncate) const {
+absl::Status PartitionDirectories::Sweep(const PartitionKey& key, const PartitionLog& log) const {
   const std::string directory = PathOf(key, log.topic);
   const absl::StatusOr<std::vector<std::string>> names = files_->List(directory);
   if (!names.ok()) return UnlessMissing(names.status());
@@ -159,9 +161,10 @@ absl::Status PartitionDirectories::Sweep(const PartitionKey& key, const Partitio
     if (IsNamed(log, name)) continue;
     if (absl::Status status = UnlessMissing(files_->Remove(JoinPath(directory, name))); !status.ok()) return status;
   }
-  for (size_t i = 0; truncate && i < log.segments.size(); ++i) {
-    if (absl::Status status = TruncateSegment(directory, log.segments[i], log.SegmentEnd(i)); !status.ok())
-      return status;
+  for (size_t i = 0; !log.direct && i < log.segments.size(); ++i) {
+    LogSegment kept = log.segments[i];
+    if (log.truncate_later) kept.bytes = std::max(kept.bytes, kept.untruncated_bytes);
+    if (absl::Status status = TruncateSegment(directory, kept, log.SegmentEnd(i)); !status.ok()) return status;
   }
   return absl::OkStatus();
 }

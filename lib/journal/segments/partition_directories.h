@@ -37,9 +37,9 @@ class PartitionDirectories {
   // Replaces the partition's directory with the directory `prepared`, which has the same parent. The replacement is
   // durable.
   absl::Status Replace(const PartitionKey& key, absl::string_view topic, const std::string& prepared) const;
-  // Removes the files that `log` doesn't list. With `truncate`, it also truncates each segment file to the size in
-  // `log`. The caller must then be sure that no reader needs the excess bytes.
-  absl::Status Sweep(const PartitionKey& key, const PartitionLog& log, bool truncate) const;
+  // Removes the files that `log` doesn't list. Unless `log.direct` is set, it also truncates each segment file to the
+  // size in `log`. With `log.truncate_later`, a file keeps its truncated batches, because a reader may need them.
+  absl::Status Sweep(const PartitionKey& key, const PartitionLog& log) const;
   // Renames a compaction's output over the old segments. Returns false if there was no output to rename.
   absl::StatusOr<bool> RenameCleaned(const PartitionKey& key, const PartitionLog& log) const;
   absl::Status Remove(const Removal& removal) const;

@@ -205,9 +205,10 @@ Settler::Settler(const JournalOptions& options, JournalSegments* segments, Share
       reader_(reader),
       executor_(executor),
       hooks_(std::move(hooks)),
+      spares_(options, reader),
       unusable_(options, catalog),
       catalogs_(std::move(catalogs)),
-      round_(options, catalog, reader, damage, &limits_) {}
+      round_(options, catalog, reader, damage, &limits_, &spares_) {}
 
 void Settler::Wake() {
   if (stopping_) return;
@@ -357,6 +358,8 @@ absl::Status Settler::CheckPinned() const {
 }
 
 absl::Status Settler::Work() {
+  // A removed partition gets no visit, and its recycled segment holds disk space while it is open.
+  if (absl::Status status = spares_.TruncatePending(); !status.ok()) return status;
   if (absl::Status status = round_.RemoveDirectories(); !status.ok()) return status;
   while (step_bytes_ < SettlerRound::kStepBytes && round_.sweep_time() < kSlowSweep) {
     if (!round_.visiting()) {

@@ -109,6 +109,7 @@ class Settler {
   void Stop();     // no further step begins
   void SetSegmentLimits(const PartitionKey& key, const SegmentLimits& limits) { limits_.Set(key, limits); }
   [[nodiscard]] SegmentLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
+  SpareSegments& spares() { return spares_; }
   void OnSegmentLimitsSet() {
     waits_for_limits_ = false;
     Wake();
@@ -192,6 +193,7 @@ class Settler {
   const Hooks hooks_;
 
   SegmentLimitsTable limits_;
+  SpareSegments spares_;
   UnusableDirectories unusable_;
   std::atomic<bool> awake_{false};           // a step is running or scheduled
   std::atomic<bool> waits_for_tick_{false};  // the settler is between rounds, and a timer will start the next step

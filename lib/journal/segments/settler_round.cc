@@ -86,6 +86,8 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   };
   std::optional<PartitionLog> log = copy_log();
   if (!log.has_value()) return absl::OkStatus();
+  // The partition's direct writes may have stopped just now, and left a recycled segment to truncate.
+  if (absl::Status status = spares_->TruncatePending(); !status.ok()) return status;
   // If `settled_before` is false, the visit must check the partition's directory and remove leftover bytes. Postpone
   // that work until the partition's direct writes have stopped.
   if (log->direct && !log->settled_before) {
@@ -122,9 +124,12 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   if (!renamed.ok()) return renamed.status();
   for (LogSegment& segment : log->segments) segment.pass = 0;
   if (!log->settled_before || log->sweep) {
-    const bool truncates = !log->truncate_later && !log->direct;
     const Instant began = options_.clock->Now();
-    if (absl::Status status = directories_.Sweep(key, *log, truncates); !status.ok()) return status;
+    if (log->direct && !log->segments.empty()) {
+      const std::string directory = directories_.PathOf(key, log->topic);
+      spares_->Collect(key, directory, log->segments.front().base, limits_->Of(key).segment_bytes);
+    }
+    if (absl::Status status = directories_.Sweep(key, *log); !status.ok()) return status;
     if (log->settled_before) sweep_time_ += options_.clock->Now() - began;
   }
   // Roll a new segment if the last segment is damaged, because a reader might not find batches after the damage.

@@ -38,6 +38,7 @@
 #include "journal/segments/log_reader.h"
 #include "journal/segments/log_writer.h"
 #include "journal/segments/partition_directories.h"
+#include "journal/segments/spare_segments.h"
 
 namespace quorate::journal {
 
@@ -66,12 +67,13 @@ class SettlerRound {
 
   // All arguments must outlive the round.
   SettlerRound(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader, DamageTracker* damage,
-               SegmentLimitsTable* limits)
+               SegmentLimitsTable* limits, SpareSegments* spares)
       : options_(options),
         catalog_(catalog),
         reader_(reader),
         damage_(damage),
         limits_(limits),
+        spares_(spares),
         directories_(options.files, options.path),
         may_use_direct_io_(options.direct_io),
         files_max_(FilesLimit()) {}
@@ -146,6 +148,7 @@ class SettlerRound {
   const LogReader* const reader_;
   DamageTracker* const damage_;
   SegmentLimitsTable* const limits_;
+  SpareSegments* const spares_;
   const PartitionDirectories directories_;
 
   bool may_use_direct_io_;
