@@ -43,7 +43,7 @@ class LogScanner {
   absl::StatusOr<std::optional<wire::Batch>> Next();
   // Whether the last batch returned is followed only by zeros, or by kSegmentEndMark.
   bool IsAtUnusedTail();
-  // Whether the file begins with an intact batch that ends before `offset`. Call it after the first Next has failed.
+  // Whether the file begins with an intact batch whose base offset is below `offset`. Call it after Next has failed.
   [[nodiscard]] bool BeginsBefore(Offset offset) const;
   [[nodiscard]] uint64_t position() const { return position_; }  // the file position after the last batch returned
 
