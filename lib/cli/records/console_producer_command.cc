@@ -105,7 +105,7 @@ class StallWarning {
     } else if (now >= since_ + patience_ && !std::exchange(warned_, true)) {
       Warn(context_,
            "the cluster isn't acknowledging records; waiting for it. Check that the brokers and a majority of the "
-           "controllers are alive");
+           "controllers are alive. To give up, press Ctrl-C twice");
     }
   }
 
