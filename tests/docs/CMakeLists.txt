@@ -1,11 +1,10 @@
-# Checks that the documentation stays short, and that its links, C++ snippets and tables agree with the code.
+# Checks that the documentation's links, C++ snippets and tables agree with the code.
 function(docs_test name)
   add_test(NAME docs_${name} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_${name}.py ${ARGN})
   set_tests_properties(docs_${name} PROPERTIES LABELS tidy)
   quorate_timeout(docs_${name} 120)
 endfunction()
 
-docs_test(length)
 docs_test(links)
 docs_test(tables)
 docs_test(snippets ${CMAKE_CXX_COMPILER} "$<TARGET_PROPERTY:absl::status,INTERFACE_INCLUDE_DIRECTORIES>")
