@@ -94,6 +94,7 @@ struct FetchRequest {
   uint32_t credit_bytes = 0;
   uint64_t read_round = 0;              // echo of the latest read round seen from this leader
   uint8_t priority = kPriorityDefault;  // the sender's; kPriorityNever: don't name it as a successor
+  bool repair = false;  // the sender knows that it has lost records that it acknowledged, and fetches them again
 };
 struct FetchResponse {
   PeerError error = PeerError::kNone;
@@ -147,6 +148,7 @@ struct SnapshotResponse {
 // "Who is there, and what do you speak?": a leader asks it of an endpoint before it commits it.
 struct ProbeRequest {
   Epoch epoch;
+  Bytes repair = {};  // not empty: a damaged member asks for a copy instead. Opaque to transports
 };
 struct ProbeResponse {
   PeerError error = PeerError::kNone;
@@ -154,6 +156,7 @@ struct ProbeResponse {
   LeaderInfo leader;
   int16_t kraft_version_min = 0;
   int16_t kraft_version_max = 0;
+  Bytes repair = {};  // the answer to ProbeRequest::repair; up to a little more than limits::kBatchBytesMax
 };
 
 // A replica asks the leader to change the voter set on its behalf: to join by itself (KIP-1186), or to make its new

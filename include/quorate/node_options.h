@@ -129,6 +129,9 @@ struct NodeOptions {
   // ---- Security (docs/manual/security.md) -------------------------------------------------------
   NodeSecurity security = {};
 
+  // quorate.quorum.scrub.interval.ms: as QuorumOptions::scrub_interval.
+  absl::Duration quorum_scrub_interval = absl::Minutes(10);
+
   [[nodiscard]] const std::string& metadata_dir() const {
     return metadata_log_dir.empty() && !log_dirs.empty() ? log_dirs.front() : metadata_log_dir;
   }

@@ -74,6 +74,8 @@ struct QuorumOptions {
   int32_t host_version = 0;
   // Client sessions that the quorum keeps (quorate/client_session.h). The leader's value applies.
   uint32_t sessions_max = 4096;
+  // The pause between two background checks of the log and the snapshots. 0: damage is found only when it is read.
+  absl::Duration scrub_interval = absl::Minutes(10);
 };
 
 // What the node runs on. Pointers outlive the node; unique_ptrs are the node's.
@@ -143,7 +145,8 @@ struct QuorumDescription {
   // timeouts.apply_stall on it is stuck.
   absl::Duration apply_age;
   bool apply_stalled = false;
-  absl::Status fault;  // why it halted; OK while it runs
+  absl::Status fault;       // why it halted; OK while it runs
+  std::string damage = {};  // what awaits repair in the log or the snapshots; empty: nothing
 };
 
 class QuorumNode {

@@ -60,6 +60,8 @@ struct LogBounds {
   LogPosition end = {};    // where it ends; = start when it is empty. Everything below is durable after Open
 };
 
+class LogRepair;  // quorate/log_repair.h
+
 class LogStore {
  public:
   using Done = absl::AnyInvocable<void(absl::Status) &&>;
@@ -100,6 +102,9 @@ class LogStore {
   // Whole batches from `from` (a batch boundary) on: at least one, then as many as fit into `max_bytes`.
   // Reads what was appended before this call, durable or not. OutOfRange below the start or at the end.
   virtual void Read(Offset from, size_t max_bytes, ReadDone done) = 0;
+
+  // Finds and repairs damage in this log, and lives as long as the store. Null: damage stops the node.
+  [[nodiscard]] virtual LogRepair* repair() { return nullptr; }
 };
 
 // ---- Snapshots -------------------------------------------------------------------------------------

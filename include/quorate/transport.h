@@ -95,6 +95,10 @@ class Transport {
 
   // Closes everything, waits for handler calls that run. Idempotent.
   virtual void Stop() = 0;
+
+  // Whether the fields named `repair` arrive (quorate/messages.h). If not, a damaged member gets no copy from its
+  // peers.
+  [[nodiscard]] virtual bool carries_repairs() const { return false; }
 };
 
 // ---- Requests with one answer: admin, broker and forwarded requests --------------------------------

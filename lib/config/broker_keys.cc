@@ -72,6 +72,8 @@ constexpr Key kBrokerRows[] = {
         "The shortest time that a follower waits for a silent leader."),
     Int("quorate.quorum.disk.stall.ms", "600", Bounds{1, kHour},
         "A leader resigns when a disk write has been in flight this long."),
+    Int("quorate.quorum.scrub.interval.ms", "600000", Bounds{0, INT32_MAX},
+        "The pause between two checks of the metadata log and its snapshots for damage; 0: no checks."),
     Int("quorate.quorum.apply.stall.ms", "30000", Bounds{0, kHour},
         "A leader hands its leadership over if applying records stalls for this long; 0: never."),
 

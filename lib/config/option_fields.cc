@@ -83,6 +83,7 @@ std::vector<Field> FieldsOf(NodeOptions& options) {
       {"quorate.leader.priority", &options.leader_priority},
       {"quorate.quorum.silence.min.ms", &options.timeouts.silence_min},
       {"quorate.quorum.disk.stall.ms", &options.timeouts.disk_stall},
+      {"quorate.quorum.scrub.interval.ms", &options.quorum_scrub_interval},
       {"quorate.quorum.apply.stall.ms", &options.timeouts.apply_stall},
       {"quorate.version.max", &options.quorate_version_max},
       {"metadata.log.dir", &options.metadata_log_dir},

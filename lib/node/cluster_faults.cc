@@ -135,6 +135,7 @@ class FaultyTransport final : public Transport {
     return inner_->Start(identity, handler);
   }
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
+  [[nodiscard]] bool carries_repairs() const override { return inner_->carries_repairs(); }
   void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
   void Send(Message message) override {
     if (!faults_->IsIsolated(self_) && !faults_->IsIsolated(message.to.id)) inner_->Send(std::move(message));

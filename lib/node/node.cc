@@ -223,6 +223,7 @@ absl::StatusOr<QuorumOptions> MakeQuorumOptions(const NodeOptions& options, cons
   quorum.priority = options.leader_priority;
   quorum.snapshots = options.snapshots;
   quorum.timeouts = options.timeouts;
+  quorum.scrub_interval = options.quorum_scrub_interval;
   if (absl::Status bad = quorum::ValidateOptions(quorum); !bad.ok()) return bad;
   // Needs the endpoints to join with, which are known when the ports are bound (NodeImpl::MakeEngine).
   quorum.auto_join = options.auto_join;

@@ -119,6 +119,10 @@ absl::Status ValidateOptions(const QuorumOptions& options) {
     problems.push_back(
         absl::StrCat("sessions_max is ", options.sessions_max, ", allowed are 1 to ", limits::kSessionsMax));
   }
+  if (options.scrub_interval < absl::ZeroDuration() || options.scrub_interval == absl::InfiniteDuration()) {
+    problems.push_back(absl::StrCat("scrub_interval is ", absl::FormatDuration(options.scrub_interval),
+                                    ", it must be finite and not negative (0: never)"));
+  }
   CheckVoters(options, &problems);
   CheckMembership(options, &problems);
   CheckTimeouts(options.timeouts, &problems);

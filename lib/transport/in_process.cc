@@ -267,6 +267,7 @@ size_t SizeOf(const Message& message) {
     for (const Batch& batch : fetch->batches) bytes += batch.size();
   }
   if (const auto* snapshot = std::get_if<SnapshotResponse>(&message.body)) bytes += snapshot->data.size();
+  if (const auto* probe = std::get_if<ProbeResponse>(&message.body)) bytes += probe->repair.size();
   return bytes;
 }
 
@@ -524,6 +525,7 @@ class InProcessTransport final : public Transport {
     return net_->Start(member_, identity, handler);
   }
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { net_->SetPeer(member_, peer, endpoint); }
+  [[nodiscard]] bool carries_repairs() const override { return true; }
   void ForgetPeer(NodeId peer) override { net_->ForgetPeer(member_, peer); }
   void Send(Message message) override { net_->Send(member_, std::move(message)); }
   void Stop() override { net_->Stop(member_); }

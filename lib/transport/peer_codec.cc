@@ -123,6 +123,7 @@ struct BodyWriter {
     to->set_credit_bytes(m.credit_bytes);
     to->set_read_round(m.read_round);
     to->set_priority(m.priority);
+    to->set_repair(m.repair);
   }
   void operator()(const FetchResponse& m) const {
     v1::FetchResponse* to = out->mutable_fetch_response();
@@ -163,12 +164,17 @@ struct BodyWriter {
     to->set_data_crc(m.data_crc);
     to->set_data(m.data.view().data(), m.data.size());
   }
-  void operator()(const ProbeRequest& m) const { out->mutable_probe_request()->set_epoch(m.epoch.value()); }
+  void operator()(const ProbeRequest& m) const {
+    v1::ProbeRequest* to = out->mutable_probe_request();
+    to->set_epoch(m.epoch.value());
+    to->set_repair(std::string(m.repair.view()));
+  }
   void operator()(const ProbeResponse& m) const {
     v1::ProbeResponse* to = out->mutable_probe_response();
     PutAnswer(m, to);
     to->set_kraft_version_min(m.kraft_version_min);
     to->set_kraft_version_max(m.kraft_version_max);
+    to->set_repair(std::string(m.repair.view()));
   }
   void operator()(const VoterChangeRequest& m) const {
     v1::VoterChangeRequest* to = out->mutable_voter_change_request();
@@ -241,6 +247,7 @@ bool Get(const v1::FetchRequest& from, FetchRequest* to) {
   to->read_round = from.read_round();
   if (!from.has_priority() || from.priority() > kPriorityMax) return false;
   to->priority = static_cast<uint8_t>(from.priority());
+  to->repair = from.repair();
   return true;
 }
 
@@ -294,6 +301,7 @@ bool Get(const v1::SnapshotResponse& from, SnapshotResponse* to) {
 }
 
 bool Get(const v1::ProbeResponse& from, ProbeResponse* to) {
+  to->repair = Bytes::FromString(from.repair());
   return GetAnswer(from, to) && from.has_kraft_version_min() && from.has_kraft_version_max() &&
          GetVersion(from.kraft_version_min(), &to->kraft_version_min) &&
          GetVersion(from.kraft_version_max(), &to->kraft_version_max);
@@ -368,7 +376,8 @@ bool GetBody(const v1::PeerMessage& from, MessageBody* to) {
     case v1::PeerMessage::kSnapshotResponse:
       return Get(from.snapshot_response(), &to->emplace<SnapshotResponse>());
     case v1::PeerMessage::kProbeRequest:
-      to->emplace<ProbeRequest>().epoch = Epoch(from.probe_request().epoch());
+      *to = ProbeRequest{.epoch = Epoch(from.probe_request().epoch()),
+                         .repair = Bytes::FromString(from.probe_request().repair())};
       return from.probe_request().has_epoch();
     case v1::PeerMessage::kProbeResponse:
       return Get(from.probe_response(), &to->emplace<ProbeResponse>());
