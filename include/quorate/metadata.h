@@ -46,7 +46,7 @@ namespace quorate {
 
 using TopicId = StrongUuid<struct TopicIdTag>;
 // One registration of a broker: the offset of the record that registered it, so that a later
-// registration of the same id always has a larger epoch (KIP-631).
+// registration of the same id always has a larger epoch (KIP-631). A quorum recovery adds a large number to it.
 using BrokerEpoch = StrongInt<struct BrokerEpochTag, int64_t>;
 inline constexpr BrokerEpoch kNoBrokerEpoch{-1};
 
@@ -68,13 +68,21 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 //   4: transactions
 //   5: ACLs, SCRAM users and client quotas
 //   6: busy partitions are written straight to their segments
+//   7: history ids, and the record of a quorum recovery
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
 inline constexpr int16_t kQuorateVersionMin = 0;
-inline constexpr int16_t kQuorateVersionMax = 6;
+inline constexpr int16_t kQuorateVersionMax = 7;
 // The first level whose records, messages and disk formats release 0.2 can't read.
 inline constexpr int16_t kQuorateVersionElr = 3;
 inline constexpr int16_t kQuorateVersionTransactions = 4;
 inline constexpr int16_t kQuorateVersionSecurity = 5;
+// The first level whose records release 0.3 can't read.
+inline constexpr int16_t kQuorateVersionHistory = 7;
+
+// A quorum recovery (quorate/quorum_recovery.h) sets this feature to level 1, because the restored settings may be
+// outdated. Brokers then delete nothing by themselves, and neither should an application's own data plane. The operator
+// confirms the settings by downgrading the feature to level 0.
+inline constexpr absl::string_view kUnconfirmedRecoveryFeature = "quorate.recovery.unconfirmed";
 
 struct BrokerEndpoint {
   Endpoint address;
@@ -188,6 +196,7 @@ class MetadataImage {
   [[nodiscard]] int16_t FeatureLevel(absl::string_view feature) const;
   // That of kQuorateVersionFeature.
   [[nodiscard]] int16_t quorate_version() const { return FeatureLevel(kQuorateVersionFeature); }
+  [[nodiscard]] bool has_unconfirmed_recovery() const { return FeatureLevel(kUnconfirmedRecoveryFeature) > 0; }
 
   [[nodiscard]] size_t broker_count() const;
   [[nodiscard]] size_t topic_count() const;

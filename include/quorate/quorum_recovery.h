@@ -10,7 +10,7 @@
 // The new quorum has one voter, and grows through AddVoter or auto_join. A member that still has the old log halts when
 // the new quorum contacts it, but keeps its files. Call RejoinQuorum on its directory to let it join.
 //
-// Link quorate::quorum. The functions block, and need executors with real threads. Each function fails with kInUse
+// Link quorate::quorum. The functions block, and do all work on the calling thread. Each function fails with kInUse
 // while a node is running on the directory. Each function also repairs a torn write at the end of the log, as a
 // starting node does.
 #ifndef QUORATE_QUORUM_RECOVERY_H_
@@ -21,6 +21,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "quorate/environment.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/types.h"
 
@@ -41,7 +42,12 @@ absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage);
 // Makes this replica the only voter, and commits its whole log, including records that the old quorum never committed.
 // Returns the new quorum's first epoch. After a crash, the directory holds either the old quorum or the new one. Call
 // FormNewQuorum on one directory only.
+//
+// On a Node's directory, the controller completes the recovery at its next start. It raises quorate.version to
+// kQuorateVersionHistory, or halts if quorate.version.max forbids that. See also kUnconfirmedRecoveryFeature.
 absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage);
+// The same with the caller's source of randomness, for repeatable tests.
+absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage, Random& random);
 
 // Empties this replica's log, so that the replica can copy the new quorum's log. `epoch` is the result of
 // FormNewQuorum. The old log and snapshots are saved in a subdirectory, and the function returns that subdirectory.

@@ -77,7 +77,7 @@ constexpr Key kBrokerRows[] = {
     Int("quorate.quorum.apply.stall.ms", "30000", Bounds{0, kHour},
         "A leader hands its leadership over if applying records stalls for this long; 0: never."),
 
-    Int("quorate.version.max", "6", Bounds{kQuorateVersionMin, kQuorateVersionMax},
+    Int("quorate.version.max", "7", Bounds{kQuorateVersionMin, kQuorateVersionMax},
         "The highest level of the feature quorate.version that this controller activates."),
 
     // ---- Data ----

@@ -16,10 +16,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "quorate/blocking.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorum/calling_thread.h"
 #include "quorum/recover.h"
 #include "raft/control_records.h"
 #include "raft/epoch_gaps.h"
@@ -43,6 +43,7 @@ class StoppedReplica {
   absl::Status Open(FileStorageOptions options) {
     if (options.files == nullptr) options.files = PosixFileSystem();
     if (options.log_sink == nullptr) options.log_sink = NullLogSink();
+    options.executors = &executors_;
     options_ = options;
     absl::StatusOr<std::unique_ptr<DataDirectory>> directory = DataDirectory::Open(std::move(options));
     if (!directory.ok()) return directory.status();
@@ -71,7 +72,7 @@ class StoppedReplica {
 
   absl::StatusOr<StoredQuorum> Inspect() {
     for (Offset next = log_start_; next < stored_.log_end.end;) {
-      const auto batches = Await<absl::StatusOr<std::vector<Batch>>>(
+      const auto batches = executors_.Await<absl::StatusOr<std::vector<Batch>>>(
           [&](auto done) { log_->Read(next, kRecoveryReadBytes, std::move(done)); });
       if (!batches.ok()) return batches.status();
       for (const Batch& batch : *batches) {
@@ -83,13 +84,13 @@ class StoppedReplica {
     return stored_;
   }
 
-  absl::StatusOr<Epoch> FormNewQuorum() {
+  absl::StatusOr<Epoch> FormNewQuorum(Random& random) {
     if (stored_.log_end.end == Offset(0)) {
       return RefuseRecovery("the log in ", options_.path, " is empty: choose a directory that has records");
     }
     // Randomize the epoch, because an operator may form two quorums from copies of one directory. Those quorums write
     // different records at the same offsets. A replica can detect this conflict only if the two epochs differ.
-    const auto jitter = static_cast<int64_t>(SystemRandom()->Below(raft::kLeftBehindEpochGap / 2));
+    const auto jitter = static_cast<int64_t>(random.Below(raft::kLeftBehindEpochGap / 2));
     const int64_t next = int64_t{stored_.epoch.value()} + raft::kRecoveryEpochGap - jitter;
     if (next + raft::kLeftBehindEpochGap > raft::kEpochJumpMax) {
       return RefuseRecovery("this quorum is in epoch ", stored_.epoch.value(),
@@ -105,7 +106,8 @@ class StoppedReplica {
     const absl::StatusOr<Batch> batch =
         Batch::Make({stored_.log_end.end, epoch, BatchKind::kControl, stored_.cluster_id.value().low(), 0}, views);
     if (!batch.ok()) return batch.status();
-    const auto appended = Await<absl::StatusOr<Offset>>([&](auto done) { log_->Append({*batch}, std::move(done)); });
+    const auto appended =
+        executors_.Await<absl::StatusOr<Offset>>([&](auto done) { log_->Append({*batch}, std::move(done)); });
     if (!appended.ok()) return appended.status();
     return epoch;
   }
@@ -178,7 +180,7 @@ class StoppedReplica {
   }
 
   absl::Status ResetLog(LogPosition start) {
-    return Await<absl::Status>([&](auto done) { log_->ResetTo(start, std::move(done)); });
+    return executors_.Await<absl::Status>([&](auto done) { log_->ResetTo(start, std::move(done)); });
   }
 
   // Copies the metadata log and its companion files, so that `to` is a usable data directory. A broker's partitions
@@ -210,6 +212,7 @@ class StoppedReplica {
     }
   }
 
+  quorum::CallingThread executors_;
   FileStorageOptions options_;
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<LogStore> log_;
@@ -227,9 +230,13 @@ absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage) 
 }
 
 absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage) {
+  return FormNewQuorum(std::move(storage), *SystemRandom());
+}
+
+absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage, Random& random) {
   StoppedReplica replica;
   if (absl::Status opened = replica.Open(std::move(storage)); !opened.ok()) return opened;
-  return replica.FormNewQuorum();
+  return replica.FormNewQuorum(random);
 }
 
 absl::StatusOr<std::string> RejoinQuorum(FileStorageOptions storage, Epoch epoch) {
