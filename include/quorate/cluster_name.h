@@ -7,7 +7,7 @@
 //   auto id = quorate::ParseClusterId("my-cluster");
 //   FormatDirectory(files, path, {.cluster_id = *id, …}, "my-cluster");
 //
-// Only the functions that take a FileSystem have side effects.
+// Only the functions that take a FileSystem or a Random have side effects.
 #ifndef QUORATE_CLUSTER_NAME_H_
 #define QUORATE_CLUSTER_NAME_H_
 
@@ -17,6 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "quorate/environment.h"
 #include "quorate/file_system.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/types.h"
@@ -31,6 +32,9 @@ absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text);
   constexpr uint64_t kVersionMask = 0xF000, kVersion8 = 0x8000;
   return (id.value().high() & kVersionMask) == kVersion8;
 }
+
+// Returns an id for storage that starts empty. Draw a new one each time, so that the quorum notices a lost disk.
+[[nodiscard]] DirectoryId NewDirectoryId(Random& random);
 
 // Like FormatDirectory in storage_adapters.h, but also stores the cluster name. `identity.cluster_id` must equal
 // ParseClusterId(cluster_name).

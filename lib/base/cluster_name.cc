@@ -3,6 +3,7 @@
 #include "absl/numeric/int128.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/random_uuid.h"
 #include "base/utf8.h"
 #include "quorate/status.h"
 
@@ -34,5 +35,7 @@ absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text) {
   return ClusterId(Uuid((absl::Uint128High64(hash) & ~kVersionMask) | kVersion8,
                         (absl::Uint128Low64(hash) & ~kVariantMask) | kVariant));
 }
+
+DirectoryId NewDirectoryId(Random& random) { return DirectoryId(RandomUuid(&random)); }
 
 }  // namespace quorate

@@ -9,8 +9,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/endpoint_text.h"
 #include "base/utf8.h"
-#include "config/endpoint_text.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "metadata/image_state.h"
@@ -87,7 +87,7 @@ namespace {
 
 bool IsLoopbackHost(const std::string& host) {
   return absl::EqualsIgnoreCase(host, "localhost") || host == "::1" ||
-         (absl::StartsWith(host, "127.") && config::IsIpv4Literal(host));
+         (absl::StartsWith(host, "127.") && IsIpv4Literal(host));
 }
 
 // Warns if a controller listener accepts SCRAM logins and there is no authorizer. As in Kafka, a SCRAM user is valid on
@@ -132,7 +132,7 @@ void WarnOfOpenListeners(const NodeOptions& options, LogSink& sink) {
   }
   const std::optional<TlsOptions>& http_tls = options.security.http_tls;
   if (!options.http_listener.empty() && !(http_tls.has_value() && http_tls->client_auth == TlsClientAuth::kRequired)) {
-    const absl::StatusOr<Endpoint> http = config::ParseAddress(options.http_listener, true);
+    const absl::StatusOr<Endpoint> http = ParseAddress(options.http_listener, true);
     if (http.ok() && !IsLoopbackHost(http->host)) open.push_back(absl::StrCat("HTTP://", http->Address()));
   }
   if (open.empty()) return;

@@ -10,8 +10,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/endpoint_text.h"
 #include "base/utf8.h"
-#include "config/endpoint_text.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "http/routes.h"
@@ -104,7 +104,7 @@ absl::Status Monitor::Start(bool has_sockets) {
   }
   WatchAfter(kWatchInterval);
   if (options_.http_listener.empty()) return absl::OkStatus();
-  absl::StatusOr<Endpoint> bind = config::ParseAddress(options_.http_listener, true);
+  absl::StatusOr<Endpoint> bind = ParseAddress(options_.http_listener, true);
   if (!bind.ok()) return bind.status();
   const http::Sources sources{.live = [this] { return sources_.node->status().fault; },
                               .ready = [this] { return Readiness(sources_.node->status()); },

@@ -1,12 +1,12 @@
-// File: config/endpoint_text.h
+// File: base/endpoint_text.h
 //
 // Kafka's spellings of addresses: "NAME://host:port" for listeners, "host:port" for servers, "id@host:port" for
 // voters; "[::1]:9092" for IPv6 literals. Errors are half-sentences that say what is wrong with the text, to be
 // put behind the key that it came from.
 //
 // Pure functions; any thread.
-#ifndef QUORATE_CONFIG_ENDPOINT_TEXT_H_
-#define QUORATE_CONFIG_ENDPOINT_TEXT_H_
+#ifndef QUORATE_BASE_ENDPOINT_TEXT_H_
+#define QUORATE_BASE_ENDPOINT_TEXT_H_
 
 #include <string>
 
@@ -14,7 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "quorate/types.h"
 
-namespace quorate::config {
+namespace quorate {
 
 // "host:port". An empty host is allowed only with `may_be_any`, as is port 0.
 absl::StatusOr<Endpoint> ParseAddress(absl::string_view text, bool may_be_any);
@@ -26,6 +26,6 @@ absl::StatusOr<Voter> ParseVoter(absl::string_view text, const std::string& list
 bool IsIpv4Literal(absl::string_view host);
 bool IsIpv6Literal(absl::string_view host);
 
-}  // namespace quorate::config
+}  // namespace quorate
 
-#endif  // QUORATE_CONFIG_ENDPOINT_TEXT_H_
+#endif  // QUORATE_BASE_ENDPOINT_TEXT_H_

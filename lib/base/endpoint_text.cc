@@ -1,4 +1,4 @@
-#include "config/endpoint_text.h"
+#include "base/endpoint_text.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -13,10 +13,10 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 
-namespace quorate::config {
+namespace quorate {
 namespace {
 
-absl::Status Invalid(absl::string_view message) {
+absl::Status BadAddress(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
 
@@ -42,7 +42,7 @@ bool IsIpv6Literal(absl::string_view host) {
 
 absl::StatusOr<Endpoint> ParseAddress(absl::string_view text, bool may_be_any) {
   const auto wrong = [&](absl::string_view what) {
-    return Invalid(absl::StrCat("'", text, "' ", what, " (host:port, or [address]:port for IPv6)"));
+    return BadAddress(absl::StrCat("'", text, "' ", what, " (host:port, or [address]:port for IPv6)"));
   };
   Endpoint endpoint;
   absl::string_view port_text;
@@ -81,17 +81,17 @@ absl::StatusOr<Endpoint> ParseAddress(absl::string_view text, bool may_be_any) {
 absl::StatusOr<Endpoint> ParseListener(absl::string_view text) {
   const size_t separator = text.find("://");
   if (separator == absl::string_view::npos) {
-    return Invalid(absl::StrCat("'", text, "' has no '://' (NAME://host:port)"));
+    return BadAddress(absl::StrCat("'", text, "' has no '://' (NAME://host:port)"));
   }
   const absl::string_view name = text.substr(0, separator);
   if (name.empty() || name.size() > limits::kListenerNameBytesMax ||
       !std::all_of(name.begin(), name.end(), IsNameChar)) {
-    return Invalid(absl::StrCat("'", text, "' must begin with a listener name of 1 to ", limits::kListenerNameBytesMax,
-                                " letters, digits, '_', '-' or '.'"));
+    return BadAddress(absl::StrCat("'", text, "' must begin with a listener name of 1 to ",
+                                   limits::kListenerNameBytesMax, " letters, digits, '_', '-' or '.'"));
   }
   absl::StatusOr<Endpoint> endpoint = ParseAddress(text.substr(separator + 3), true);
   if (!endpoint.ok()) {
-    return Invalid(absl::StrCat("'", text, "': ", endpoint.status().message()));
+    return BadAddress(absl::StrCat("'", text, "': ", endpoint.status().message()));
   }
   endpoint->listener = absl::AsciiStrToUpper(name);
   return endpoint;
@@ -101,12 +101,12 @@ absl::StatusOr<Voter> ParseVoter(absl::string_view text, const std::string& list
   const size_t at = text.find('@');
   int32_t id = 0;
   if (at == absl::string_view::npos || !absl::SimpleAtoi(text.substr(0, at), &id) || id < 0) {
-    return Invalid(absl::StrCat("'", text, "' must be id@host:port with a node id of 0 or more"));
+    return BadAddress(absl::StrCat("'", text, "' must be id@host:port with a node id of 0 or more"));
   }
   absl::StatusOr<Endpoint> endpoint = ParseAddress(text.substr(at + 1), false);
   if (!endpoint.ok()) return endpoint.status();
   if (IsAnyAddress(endpoint->host)) {
-    return Invalid(absl::StrCat("'", text, "' names an address that nobody can connect to; give the voter's own"));
+    return BadAddress(absl::StrCat("'", text, "' names an address that nobody can connect to; give the voter's own"));
   }
   endpoint->listener = listener;
   Voter voter;
@@ -115,4 +115,4 @@ absl::StatusOr<Voter> ParseVoter(absl::string_view text, const std::string& list
   return voter;
 }
 
-}  // namespace quorate::config
+}  // namespace quorate
