@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 set(application_version "${CMAKE_PROJECT_VERSION}")
-project(quorate VERSION 0.3.0 DESCRIPTION "Embedded consensus in the style of Kafka's KRaft" LANGUAGES CXX)
+project(quorate VERSION 0.4.0 DESCRIPTION "Embedded consensus in the style of Kafka's KRaft" LANGUAGES CXX)
 
 if(NOT PROJECT_IS_TOP_LEVEL AND application_version STREQUAL "")
   # CMake gives an application without a version that of the first project that has one.

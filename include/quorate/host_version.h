@@ -18,7 +18,8 @@
 //   const bool all_read_it = node->LowestHostVersion().version >= 2;
 //
 // Members exchange their versions when they connect. A member that sends no version, as quorate 0.1 does, counts as
-// version 0. docs/manual/embedding-a-quorum.md has the whole procedure ("Change your record format").
+// version 0. The leader notes the agreed version in the log, where it stands in for members that are down after a
+// restart. docs/manual/embedding-a-quorum.md has the whole procedure ("Change your record format").
 #ifndef QUORATE_HOST_VERSION_H_
 #define QUORATE_HOST_VERSION_H_
 
@@ -32,7 +33,7 @@ namespace quorate {
 // Holds the newest record version that one member can read. `source` says how this node learned that version.
 struct HostVersion {
   enum class Source : uint8_t {
-    kNotHeard,    // the member hasn't connected since this node started, and counts as version 0
+    kNotHeard,    // the member hasn't connected since this node started and no version was agreed; counts as 0
     kRemembered,  // the member reported the version, then disconnected; it may return with another version
     kConnected,   // the member reported the version on a connection that is still open
     kItself,      // the member is this node

@@ -20,6 +20,7 @@
 
 #include "absl/strings/string_view.h"
 #include "quorate/batch.h"
+#include "quorate/history.h"
 #include "quorate/types.h"
 #include "quorate/voter_change.h"
 
@@ -189,6 +190,8 @@ struct Message {
   IncarnationId request_incarnation;
   uint64_t request_id = 0;
   MessageBody body;
+  // The sender's. nullopt from a release before 0.4, and from a node whose store or transport lacks it.
+  std::optional<Standing> standing = {};
 
   // Responses travel back on the connection that brought the request.
   [[nodiscard]] bool IsResponse() const;

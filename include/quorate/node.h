@@ -130,6 +130,9 @@ struct NodeStatus {
   Leadership leadership;
   MetadataProvenance metadata;  // up to where image() knows the log
   absl::Status fault;           // why it halted; OK while it runs
+  // Why the quorum can't count on this node yet, even with a leader (QuorumDescription::not_ready); empty: it can.
+  std::string quorum_problem = {};
+  std::string history_conflict = {};  // as in QuorumDescription
 };
 
 class Node {

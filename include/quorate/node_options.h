@@ -132,6 +132,9 @@ struct NodeOptions {
   // quorate.quorum.scrub.interval.ms: as QuorumOptions::scrub_interval.
   absl::Duration quorum_scrub_interval = absl::Minutes(10);
 
+  // quorate.quorum.founding: whether empty controllers may found the quorum while others are silent.
+  Founding founding = Founding::kMajority;
+
   [[nodiscard]] const std::string& metadata_dir() const {
     return metadata_log_dir.empty() && !log_dirs.empty() ? log_dirs.front() : metadata_log_dir;
   }

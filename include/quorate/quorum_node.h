@@ -76,6 +76,8 @@ struct QuorumOptions {
   uint32_t sessions_max = 4096;
   // The pause between two background checks of the log and the snapshots. 0: damage is found only when it is read.
   absl::Duration scrub_interval = absl::Minutes(10);
+  // Whether empty members may found the quorum while some of the others are silent (quorate/history.h).
+  Founding founding = Founding::kMajority;
 };
 
 // What the node runs on. Pointers outlive the node; unique_ptrs are the node's.
@@ -147,6 +149,12 @@ struct QuorumDescription {
   bool apply_stalled = false;
   absl::Status fault;       // why it halted; OK while it runs
   std::string damage = {};  // what awaits repair in the log or the snapshots; empty: nothing
+  HistoryId history = {};   // the one that this node is bound to; zero: none yet
+  // Names the peers that belong to another history, and the way out. Empty if there are none.
+  std::string history_conflict = {};
+  // Empty once this node knows a leader, has caught up after an empty start, and votes if it is meant to. Otherwise the
+  // reason. Replace the next disk only when it is empty.
+  std::string not_ready = {};
 };
 
 class QuorumNode {

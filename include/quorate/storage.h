@@ -25,6 +25,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "quorate/batch.h"
+#include "quorate/history.h"
 #include "quorate/types.h"
 
 namespace quorate {
@@ -32,8 +33,9 @@ namespace quorate {
 // Epoch, vote and leader of one replica: Raft's currentTerm and votedFor.
 struct ElectionState {
   Epoch epoch = {};
-  ReplicaKey voted_for = {};  // id kNoNode: nobody in this epoch yet
-  NodeId leader = kNoNode;    // for information; a restarted leader never leads again in its epoch
+  ReplicaKey voted_for = {};     // id kNoNode: nobody in this epoch yet
+  NodeId leader = kNoNode;       // for information; a restarted leader never leads again in its epoch
+  StoredStanding standing = {};  // see ElectionStateStore::keeps_standing
   friend bool operator==(const ElectionState&, const ElectionState&) = default;
 };
 
@@ -53,6 +55,9 @@ class ElectionStateStore {
   virtual absl::StatusOr<std::optional<ElectionState>> Load() = 0;
   // `done(OK)` means: on disk. A vote leaves the node only after it.
   virtual void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
+  // Whether Load returns ElectionState::standing as it was stored. Otherwise the node can't tell a lost disk or another
+  // history from its own quorum, and logs that at each start (quorate/history.h).
+  [[nodiscard]] virtual bool keeps_standing() const { return false; }
 };
 
 struct LogBounds {

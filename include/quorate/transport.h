@@ -95,6 +95,8 @@ class Transport {
 
   // Closes everything, waits for handler calls that run. Idempotent.
   virtual void Stop() = 0;
+  // Whether Message::standing arrives as it was sent. See ElectionStateStore::keeps_standing.
+  [[nodiscard]] virtual bool carries_standing() const { return false; }
 
   // Whether the fields named `repair` arrive (quorate/messages.h). If not, a damaged member gets no copy from its
   // peers.

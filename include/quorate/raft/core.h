@@ -64,6 +64,10 @@ struct CoreConfig {
   QuorumTimeouts timeouts;
   uint32_t fetch_credit_bytes = 4u << 20;
   size_t tail_cache_bytes = 8u << 20;
+  // Enables the rules of quorate/history.h. The driver must then store ElectionState::standing, carry
+  // Message::standing, and obey holds_proposals() and Effects::forget_applied.
+  bool keeps_history = false;
+  Founding founding = Founding::kMajority;
 };
 
 // The state that Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.
@@ -93,6 +97,7 @@ struct RecoveredState {
   std::vector<VotersAt> voters;    // ascending; what the log says
   // The log ended here or later, and lost what was there (LogStore::lost_end).
   std::optional<LogPosition> lost_end = std::nullopt;
+  Offset first_data = kNoOffset;  // of the log's first record that isn't the quorum's own; kNoOffset: it has none
 };
 
 // ---- Effects, in the order in which a driver should begin them ------------------------------------
@@ -206,6 +211,18 @@ struct Effects {
   bool leadership_changed = false;       // role, epoch or known leader; look at the accessors
   // A rule that must hold doesn't: the node must stop. Every later event is ignored.
   std::optional<absl::Status> halt;
+  bool history_changed = false;  // look at history()
+  // The log had only the quorum's own records, and is emptied to join another history: apply from offset 0 again.
+  bool forget_applied = false;
+};
+
+// This replica's place in the quorum's history. The texts are as in QuorumDescription.
+struct HistoryStatus {
+  HistoryId id = {};
+  HistoryId parent = {};  // the history that `id` was recovered from, or zero
+  std::string conflict = {};
+  std::string not_ready = {};  // a missing leader isn't among its reasons
+  bool superseded = false;     // see StoredStanding; true once that is on disk
 };
 
 // The leader's view of another replica; for Describe.
@@ -308,6 +325,13 @@ class Core {
   virtual std::vector<ReplicaProgress> Progress() const = 0;  // leader: voters and observers
   // Batches from `from` on that are still in memory, at most `bytes_max` (but at least one). Empty: read the log.
   virtual std::vector<Batch> ReadTail(Offset from, size_t bytes_max) const = 0;
+  virtual HistoryStatus history() const { return {}; }
+  // Leader: proposals must wait, because a record of the quorum's own has to come first.
+  virtual bool holds_proposals() const { return false; }
+  // The host version that all voters could read when a leader last noted it in the log (quorate/host_version.h).
+  virtual int32_t agreed_host_version() const { return 0; }
+  // Leader: notes `version` in the log, if it differs from the agreed one.
+  virtual void AgreeOnHostVersion(int32_t /*version*/) {}
 };
 
 }  // namespace quorate::raft

@@ -1,0 +1,51 @@
+// File: quorate/history.h
+//
+// A quorum has one history. People type the cluster id, so it can't tell two foundings apart. The first leader
+// therefore draws a random history id, and members of different histories refuse each other.
+// docs/internals/history.md has the rules.
+//
+// Only an application with its own ElectionStateStore or Transport needs the two structs. It keeps or carries their
+// fields unchanged, and says so through keeps_standing() and carries_standing(). All types are plain values.
+#ifndef QUORATE_HISTORY_H_
+#define QUORATE_HISTORY_H_
+
+#include <cstdint>
+
+#include "quorate/types.h"
+
+namespace quorate {
+
+using HistoryId = StrongUuid<struct HistoryIdTag>;
+
+// When empty members found a quorum. In both modes they do so at once if every initial voter and bootstrap server
+// answers "empty", and never after one of them has reported a history.
+enum class Founding : uint8_t {
+  kMajority,  // a majority founds after a short wait; if a silent member has records, there are two histories then
+  kAll,       // they wait for every answer
+};
+
+// What a replica remembers of its place in a history.
+struct StoredStanding {
+  HistoryId history = {};         // the history that it is bound to; zero: none yet
+  HistoryId founding = {};        // the history whose founding it took part in, while it is blank
+  bool blank = false;             // it started empty, and hasn't caught up with a leader yet
+  bool heard_of_history = false;  // it is blank and knows that the quorum exists, so it never founds one
+  bool superseded = false;        // it founded alone, and then the quorum of its lost disk reached it
+  friend bool operator==(const StoredStanding&, const StoredStanding&) = default;
+};
+
+// What a replica tells its peers in each message.
+struct Standing {
+  HistoryId history = {};  // the stored one, or else the one that its log names
+  HistoryId founding = {};
+  uint32_t initial_voters = 0;  // a digest of the node ids of its initial voters; 0: it has none
+  bool bound = false;           // `history` is committed, and this replica never leaves it
+  bool has_data = false;        // its log has records of the application, or it has a snapshot
+  bool blank = false;
+  bool heard_of_history = false;
+  friend bool operator==(const Standing&, const Standing&) = default;
+};
+
+}  // namespace quorate
+
+#endif  // QUORATE_HISTORY_H_
