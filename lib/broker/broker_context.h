@@ -148,6 +148,8 @@ struct BrokerContext {
   // Whether the metadata identifies lossy leader elections: those that may have lost committed records, such as unclean
   // elections. True once the feature quorate.version has reached the level kQuorateVersionElr.
   std::atomic<bool> knows_lossy_elections{false};
+  std::atomic<int32_t> recovery_epoch{0};            // see ReplicaOptions::recovery_epoch
+  std::atomic<bool> saw_superseded_metadata{false};  // see Replicas::AwaitRegistration
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
 

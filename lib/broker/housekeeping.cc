@@ -49,7 +49,7 @@ void Housekeeping::CheckSome(std::shared_ptr<std::vector<journal::KnownPartition
     if (std::exchange(topic, TopicId(known.key.topic)) != TopicId(known.key.topic)) {
       settings = table_->SettingsIn(*image, topic);
     }
-    if (settings.has_value()) Check(*image, known, *settings);
+    if (settings.has_value() && !image->has_unconfirmed_recovery()) Check(*image, known, *settings);
     partitions->pop_back();
   }
   lease_->WhenCurrent([self = shared_from_this(), partitions = std::move(partitions)]() mutable {
@@ -178,7 +178,7 @@ void Housekeeping::Compact(const journal::PartitionKey& key, const partition::Se
 
 bool Housekeeping::MayCompact(const TopicId& topic, const partition::Settings& settings) const {
   const MetadataImagePtr image = lease_->CurrentImage();
-  if (image == nullptr) return false;
+  if (image == nullptr || image->has_unconfirmed_recovery()) return false;
   const std::optional<partition::Settings> now = table_->SettingsIn(*image, topic);
   return now.has_value() && now->compact && now->min_compaction_lag <= settings.min_compaction_lag &&
          now->delete_retention <= settings.delete_retention && ProducerExpiration(*now) <= ProducerExpiration(settings);

@@ -24,6 +24,7 @@
 #include "broker/serve/offset_handlers.h"
 #include "broker/serve/produce_handler.h"
 #include "broker/serve/producer_id_pool.h"
+#include "metadata/records.h"
 #include "quorate/environment.h"
 #include "wire/errors.h"
 #include "wire/messages/log_offsets.h"
@@ -229,6 +230,7 @@ class NodeReplicas final : public Replicas {
 
   void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) override;
   void OnSettingsChanged() override;
+  void AwaitRegistration() override { context_->saw_superseded_metadata = true; }
   void SetBrokerEpoch(BrokerEpoch epoch) override;
   void OnControllerChanged() override;
   void Stop(absl::AnyInvocable<void()> done) override;
@@ -417,6 +419,7 @@ void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t versio
 
 void NodeReplicas::OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) {
   context_->knows_lossy_elections = image->quorate_version() >= kQuorateVersionElr;
+  context_->recovery_epoch = metadata::LastRecovery(*image).leader_epoch;
   table_->OnMetadata(std::move(image), delta);
   strays_->OnMetadata();
   if (groups_ != nullptr) groups_->OnMetadata(delta);

@@ -104,6 +104,7 @@ void Partition::Prepare(const PartitionInfo& partition, std::vector<partition::P
                         std::optional<partition::IsrProposal> proposed) {
   if (proposed.has_value()) replica_.InheritProposal(*std::move(proposed));
   replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
+  replica_.SetRecoveryEpoch(context_->recovery_epoch);
   replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);
   effects_.clear();  // The replica takes up its role only once the log is open.
 }
@@ -121,6 +122,7 @@ void Partition::Assign(const PartitionInfo& partition, std::vector<partition::Pe
   Enter([this, partition, peers = std::move(peers)]() mutable {
     if (closed_) return;
     replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
+    replica_.SetRecoveryEpoch(context_->recovery_epoch);
     // A partition with a single replica doesn't need its log before the first request.
     if (partition.replicas.size() > 1) OpenLog();
     replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);
@@ -233,20 +235,42 @@ void Partition::CarryOutChange(const partition::LogChange& change) {
                      written([clock, offset](Replica& r, Effects* out) { r.OnDurable(clock->Now(), offset, out); }));
       return;
     case Kind::kTruncate:
-      // A follower may also truncate at its log end, to forget an empty epoch or to reload its producer state. Such a
-      // truncation drops no records, so it isn't logged.
-      if (offset < stored_end_) LogTruncation("this replica drops the records from this offset on", offset);
       state_ = State::kOpening;
-      journal->Truncate(key(), offset,
-                        [self = shared_from_this(), generation = generation_](const absl::StatusOr<Offset>& end) {
-                          self->Enter([&partition = *self, generation, status = end.status()] {
-                            if (generation != partition.generation_ || partition.closed_) return;
-                            if (!status.ok()) return partition.Fail(status);
-                            partition.ReadLog();
-                          });
-                        });
-      return;
+      return change.sets_aside ? SetTailAside(offset) : Truncate(offset);
   }
+}
+
+void Partition::SetTailAside(Offset offset) {
+  auto done = [self = shared_from_this(), generation = generation_, offset,
+               epoch = replica_.assignment().leader_epoch](absl::StatusOr<std::string> path) {
+    self->Enter([&partition = *self, generation, offset, epoch, path = std::move(path)] {
+      if (generation != partition.generation_ || partition.closed_) return;
+      if (!path.ok()) return partition.Fail(path.status());
+      partition.context_->log_sink->Write(
+          LogLevel::kWarning, "broker",
+          absl::StrCat("event=tail_set_aside topic=", partition.topic_, " partition=", partition.id_.partition,
+                       " offset=", offset.value(), " path=", *path,
+                       " remedy=\"the leader lacks these records from before the quorum recovery; to get them back, "
+                       "move the directory out of log.dirs and use quorate storage import-partition\""));
+      // The copy can take long, and another leader may have these records.
+      epoch == partition.replica_.assignment().leader_epoch ? partition.Truncate(offset) : partition.ReadLog();
+    });
+  };
+  context_->journal->CopyAside(key(), topic_, {offset, stored_end_}, std::move(done));
+}
+
+void Partition::Truncate(Offset offset) {
+  // A follower may also truncate at its log end, to forget an empty epoch or to reload its producer state. Such a
+  // truncation drops no records, so it isn't logged.
+  if (offset < stored_end_) LogTruncation("this replica drops the records from this offset on", offset);
+  context_->journal->Truncate(key(), offset,
+                              [self = shared_from_this(), generation = generation_](const absl::StatusOr<Offset>& end) {
+                                self->Enter([&partition = *self, generation, status = end.status()] {
+                                  if (generation != partition.generation_ || partition.closed_) return;
+                                  if (!status.ok()) return partition.Fail(status);
+                                  partition.ReadLog();
+                                });
+                              });
 }
 
 void Partition::LogTruncation(absl::string_view effect, Offset offset) {

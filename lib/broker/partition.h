@@ -165,6 +165,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   bool StopIfBroken();
   void StoreNow();
   void CarryOutChange(const partition::LogChange& change);
+  void SetTailAside(Offset offset);
+  void Truncate(Offset offset);
   void ArmTimer();
 
   void OpenLog();

@@ -336,8 +336,9 @@ bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& in
 // may have been reassigned while this broker was down.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
   const bool may_have_moved = level_ >= metadata::kQuorateVersionReassignments && image_->broker_count() > 1;
-  const bool waits = !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self &&
-                     (info.replicas.size() > 1 || may_have_moved);
+  const bool may_be_outdated =
+      context_->saw_superseded_metadata || (level_ >= kDormancyLevel && (info.replicas.size() > 1 || may_have_moved));
+  const bool waits = !registered_ && info.leader == context_->options.self && may_be_outdated;
   waited_to_lead_ = waited_to_lead_ || waits;
   return waits;
 }

@@ -183,6 +183,9 @@ class Replicas {
   virtual void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) = 0;
   // Call it when topic settings have changed. The replicas then read them again.
   virtual void OnSettingsChanged() = 0;
+  // Call it before passing metadata that a quorum recovery has superseded. Even a sole broker then leads nothing until
+  // it has registered.
+  virtual void AwaitRegistration() = 0;
   // Sets this broker's epoch. Pass kNoBrokerEpoch while the broker is unregistered or shutting down. The broker then
   // proposes no ISR changes.
   virtual void SetBrokerEpoch(BrokerEpoch epoch) = 0;

@@ -18,6 +18,7 @@
 #include "controller/isr.h"
 #include "controller/leader_elections.h"
 #include "controller/new_partitions.h"
+#include "controller/recovery.h"
 #include "controller/registry.h"
 #include "controller/requests.h"
 #include "controller/sessions.h"
@@ -40,7 +41,7 @@ absl::Status Inactive() {
 // Whether a registration has the epoch that its place in the log gives it, or amends one that has.
 absl::Status CheckBrokerEpoch(const metadata::Record& record, Offset offset, const MetadataImage& image) {
   const auto* registration = std::get_if<metadata::RegisterBrokerRecord>(&record);
-  if (registration == nullptr || registration->broker.epoch.value() == offset.value()) return absl::OkStatus();
+  if (registration == nullptr || registration->broker.epoch == BrokerEpochAt(image, offset)) return absl::OkStatus();
   const BrokerInfo* existing = image.FindBroker(registration->broker.id);
   if (existing != nullptr && existing->epoch == registration->broker.epoch) return absl::OkStatus();
   return MakeError(
@@ -244,7 +245,7 @@ absl::StatusOr<Decision<Response>> Controller::Make(const RequestContext& ctx, D
   return decision;
 }
 
-absl::StatusOr<Decision<BootstrapResponse>> Controller::Bootstrap(const RequestContext& ctx) {
+absl::StatusOr<Decision<BootstrapResponse>> Controller::Bootstrap(const RequestContext& ctx, bool recovers) {
   return Make<BootstrapResponse>(ctx, [&](Draft& draft) -> absl::StatusOr<BootstrapResponse> {
     if (draft.image().FeatureLevel(kMetadataVersionFeature) == 0) {
       draft.Add(metadata::FeatureLevelRecord{std::string(kMetadataVersionFeature), config_.bootstrap_metadata_version});
@@ -258,6 +259,10 @@ absl::StatusOr<Decision<BootstrapResponse>> Controller::Bootstrap(const RequestC
         }
       }
       if (absl::Status status = draft.Settle(); !status.ok()) return status;
+    }
+    if (recovers) {
+      if (absl::Status status = RecordRecovery(config_, epoch_, random_, draft); !status.ok()) return status;
+      return BootstrapResponse{};
     }
     sweeper_.Decide(draft);
     return BootstrapResponse{};
@@ -482,6 +487,9 @@ void Controller::Note(const metadata::Record& record) {
     may_shut_down_ = may_shut_down_ || state->in_controlled_shutdown.value_or(false);
   } else if (const auto* removal = std::get_if<metadata::UnregisterBrokerRecord>(&record)) {
     NoteBroker(removal->broker);
+  } else if (std::holds_alternative<metadata::RecoveryRecord>(record)) {
+    sessions_.Clear();
+    sweeper_.Begin(*uncommitted_);
   }
 }
 

@@ -81,7 +81,9 @@ class Controller {
   [[nodiscard]] const MetadataImagePtr& uncommitted() const { return uncommitted_; }
 
   // The first records of a new cluster, and what a former controller left half done; mostly none.
-  absl::StatusOr<Decision<BootstrapResponse>> Bootstrap(const RequestContext& ctx);
+  // `recovers`: the log has had no metadata record since a quorum recovery (controller/recovery.h). The controller must
+  // then decide nothing else until the log has taken these records.
+  absl::StatusOr<Decision<BootstrapResponse>> Bootstrap(const RequestContext& ctx, bool recovers = false);
 
   // While inactive these answer NOT_CONTROLLER.
   absl::StatusOr<Decision<BrokerRegistrationResponse>> RegisterBroker(const BrokerRegistrationRequest& request,

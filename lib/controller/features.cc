@@ -28,6 +28,9 @@ std::string ReasonAgainst(const RequestedFeature& requested, const MetadataImage
     return absl::StrCat("It can't be changed: its level is ", kTransactionLevel, " once quorate.version reaches ",
                         kQuorateVersionTransactions, ".");
   }
+  if (requested.name == kUnconfirmedRecoveryFeature) {
+    return requested.level > present ? "Only a quorum recovery sets it." : "";
+  }
   if (requested.name != kMetadataVersionFeature && requested.name != kQuorateVersionFeature) {
     return "The controller does not support this feature.";
   }

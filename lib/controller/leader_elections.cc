@@ -39,8 +39,9 @@ absl::Status NotNeeded() {
 absl::Status ElectOne(const PartitionId& id, const PartitionInfo& current, bool unclean, const LogReports& reports,
                       Draft& draft) {
   const MetadataImage& image = draft.image();
-  const PartitionTarget target{current.isr, unclean ? ElectionMode::kUnclean : ElectionMode::kPreferred, std::nullopt,
-                               kNoNode, reports.BestActive(image, id, current)};
+  PartitionTarget target{current.isr, unclean ? ElectionMode::kUnclean : ElectionMode::kPreferred, std::nullopt,
+                         kNoNode, reports.BestActive(image, id, current)};
+  target.by_operator = true;
   const auto can_lead = [&](NodeId replica) {
     return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
   };

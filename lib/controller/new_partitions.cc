@@ -128,7 +128,11 @@ absl::Status AddPartitions(const RequestedGrowth& requested, Random& random, Dra
     partitions.push_back(*std::move(partition));
   }
   int32_t index = present;
+  const int32_t recovery_epoch = metadata::LastRecovery(image).leader_epoch;
   for (PartitionInfo& partition : partitions) {
+    // The history that a quorum recovery lost may have had this partition, and brokers may still hold its log.
+    if (recovery_epoch > 0)
+      partition.leader_epoch = partition.lossy_leader_epoch = partition.partition_epoch = recovery_epoch + 1;
     draft.Add(metadata::PartitionRecord{{topic->id, index++}, std::move(partition)});
   }
   return absl::OkStatus();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "controller/configs.h"
+#include "controller/recovery.h"
 
 namespace quorate::controller {
 namespace {
@@ -53,7 +54,7 @@ ReplicaList EligibleBeside(const ReplicaList& isr, const PartitionInfo& current,
 }  // namespace
 
 PartitionRules RulesOf(const MetadataImage& image, const TopicId& topic) {
-  return {image.quorate_version(), MinIsrOf(image, topic)};
+  return {image.quorate_version(), MinIsrOf(image, topic), metadata::LastRecovery(image).leader_epoch};
 }
 
 ReplicaList InReplicaOrder(const ReplicaList& replicas, const ReplicaList& members) {
@@ -76,7 +77,11 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   std::erase(isr, target.distrusted);
   std::erase(elr, target.distrusted);
   LeaderRecoveryState recovery = target.recovery.value_or(current.recovery);
-  const Election election = Elect(current, isr, elr, target.best_log, target.mode, acceptable);
+  // After a quorum recovery, unclean.leader.election.enable would elect whichever backup starts first.
+  const bool waits =
+      target.mode == ElectionMode::kUnclean && !target.by_operator && AwaitsFirstLeader(current, rules.recovery_epoch);
+  const ElectionMode mode = waits ? ElectionMode::kOnline : target.mode;
+  const Election election = Elect(current, isr, elr, target.best_log, mode, acceptable);
   const bool lossy = election.unclean || election.recovered;
   if (election.unclean) recovery = LeaderRecoveryState::kRecovering;
   if (election.leader != kNoNode) {

@@ -37,12 +37,14 @@ struct PartitionTarget {
   NodeId distrusted = kNoNode;                  // may have lost records, so it leaves the ISR and the ELR
   NodeId best_log = kNoNode;          // for kUnclean and kRecovery: the replica with the best log, if one is known
   bool cancels_reassignment = false;  // the adding replicas go, and the removing ones stay
+  bool by_operator = false;           // an operator has asked for this election
 };
 
 // The part of the metadata that the rules depend on.
 struct PartitionRules {
   int16_t level = 0;  // of quorate.version
   size_t min_isr = 1;
+  int32_t recovery_epoch = 0;  // RecoveryRecord::leader_epoch
 };
 PartitionRules RulesOf(const MetadataImage& image, const TopicId& topic);
 

@@ -13,6 +13,7 @@
 #include "controller/configs.h"
 #include "controller/errors.h"
 #include "controller/isr.h"
+#include "controller/recovery.h"
 #include "controller/requests.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
@@ -41,6 +42,10 @@ bool OthersKnowOfShutdown(const MetadataImage& image, const Sessions& sessions, 
   return all;
 }
 
+bool HasAppliedRegistration(const BrokerHeartbeatRequest& request, const MetadataImage& image) {
+  return BrokerEpochAt(image, request.current_metadata_offset) >= request.epoch;
+}
+
 BrokerState NextState(const BrokerInfo& broker, const BrokerHeartbeatRequest& request, const MetadataImage& image,
                       const Sessions& sessions) {
   const bool leads = image.LeaderCount(broker.id) > 0;
@@ -51,8 +56,7 @@ BrokerState NextState(const BrokerInfo& broker, const BrokerHeartbeatRequest& re
       // What it led in its former life gets another leader, or at least another leader epoch, before it may lead again.
       if (leads) return BrokerState::kFenced;
       // Its own registration record must be applied, and so the clean-up of its former life (fault F-B03).
-      return request.current_metadata_offset.value() >= broker.epoch.value() ? BrokerState::kUnfenced
-                                                                             : BrokerState::kFenced;
+      return HasAppliedRegistration(request, image) ? BrokerState::kUnfenced : BrokerState::kFenced;
     case BrokerState::kUnfenced:
       if (request.want_fence) return request.want_shut_down ? BrokerState::kShutdownNow : BrokerState::kFenced;
       if (!request.want_shut_down) return BrokerState::kUnfenced;
@@ -165,6 +169,7 @@ absl::Status CheckFeatures(const BrokerRegistrationRequest& request, const Metad
   }
   absl::Status status;
   image.ForEachFeature([&](absl::string_view name, int16_t level) {
+    if (name == kUnconfirmedRecoveryFeature) return true;  // comes with a level of quorate.version
     auto range = ranges.find(std::string(name));
     const int16_t min = range == ranges.end() ? int16_t{0} : range->second.min;
     const int16_t max = range == ranges.end() ? int16_t{0} : range->second.max;
@@ -279,6 +284,7 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
     if (!(broker == *existing)) draft.Add(metadata::RegisterBrokerRecord{broker});
     return BrokerRegistrationResponse{broker.epoch};
   }
+  if (absl::Status status = CheckPreviousEpoch(request, draft); !status.ok()) return status;
   // Its former life is over, and with it, perhaps, that of others that died together with it.
   FenceSilent(config, reports, now, sessions, draft);
   if (in_session) {
@@ -302,7 +308,7 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
                        draft.image().IsrCount(request.broker), " ISRs, and is being taken out of them; try again."));
     }
   }
-  broker.epoch = BrokerEpoch(draft.next_offset().value());
+  broker.epoch = BrokerEpochAt(draft.image(), draft.next_offset());
   sessions.SetMetadataOffset(request.broker, kNoOffset);
   draft.Add(metadata::RegisterBrokerRecord{broker});
   return BrokerRegistrationResponse{broker.epoch};
@@ -345,7 +351,7 @@ absl::StatusOr<BrokerHeartbeatResponse> Heartbeat(const BrokerHeartbeatRequest& 
     sessions.SetShutdownOffset(current.id, fits ? draft.next_offset() - 1 : kStillLeaving);
   }
   BrokerHeartbeatResponse response;
-  response.is_caught_up = request.current_metadata_offset.value() >= current.epoch.value();
+  response.is_caught_up = HasAppliedRegistration(request, image);
   response.is_fenced = goes;
   response.should_shut_down = next == BrokerState::kShutdownNow;
   return response;

@@ -9,6 +9,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/strings/str_cat.h"
 #include "controller/partition_change.h"
+#include "controller/recovery.h"
 #include "controller/registry.h"
 #include "metadata/version_gate.h"
 
@@ -47,7 +48,10 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
   const ReplicaLog* best_log = reports.Find(image, id, partition, best);
   ReplicaList silent;
   ReplicaList better;
+  // After a quorum recovery, the operator unregisters the brokers that won't return.
+  const bool is_first = AwaitsFirstLeader(partition, metadata::LastRecovery(image).leader_epoch);
   for (const NodeId replica : partition.replicas) {
+    if (is_first && image.FindBroker(replica) == nullptr) continue;
     const ReplicaLog* log = reports.Find(image, id, partition, replica);
     if (log == nullptr) {
       silent.push_back(replica);

@@ -272,6 +272,13 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts) {
   CheckPartitions(facts, &problems);
   CheckLeaders(facts, &problems);
   CheckCertificates(facts, &problems);
+  if (facts.unconfirmed_recovery) {
+    problems.push_back(
+        {"recovery_unconfirmed",
+         "retention, compaction and the removal of replicas are paused, because a quorum recovery may have restored "
+         "outdated settings",
+         "Check the topics' and brokers' configs, the ACLs and the users, then run quorate cluster confirm-recovery"});
+  }
   if (const std::vector<std::string>& ids = facts.long_transactions; !ids.empty()) {
     problems.push_back(
         {"transaction_open",

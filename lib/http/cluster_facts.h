@@ -26,10 +26,22 @@
 namespace quorate::http {
 
 // The kinds of problem, most severe first.
-inline constexpr absl::string_view kProblemKinds[] = {
-    "unreachable",  "no_quorum",        "partitions_offline",      "leader_lacks_records", "under_min_isr",
-    "disk_offline", "disk_full",        "broker_fenced",           "broker_silent",        "voter_lost",
-    "disk_low",     "under_replicated", "internal_topic_replicas", "transaction_open",     "certificate_expiring"};
+inline constexpr absl::string_view kProblemKinds[] = {"unreachable",
+                                                      "no_quorum",
+                                                      "partitions_offline",
+                                                      "leader_lacks_records",
+                                                      "under_min_isr",
+                                                      "disk_offline",
+                                                      "disk_full",
+                                                      "broker_fenced",
+                                                      "broker_silent",
+                                                      "voter_lost",
+                                                      "disk_low",
+                                                      "under_replicated",
+                                                      "internal_topic_replicas",
+                                                      "transaction_open",
+                                                      "certificate_expiring",
+                                                      "recovery_unconfirmed"};
 
 enum class PartitionHealth : uint8_t { kOk, kUnderReplicated, kUnderMinIsr, kOffline };
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr);
@@ -111,6 +123,7 @@ struct ClusterFacts {
   // Partitions, such as "orders-3", in which a long transaction holds back consumers. Each broker checks the partitions
   // that it leads, and reports at most one of them.
   std::vector<std::string> held_partitions = {};
+  bool unconfirmed_recovery = false;  // see kUnconfirmedRecoveryFeature
 };
 
 // Returns true if `replica` hasn't fetched from the quorum's leader for a few seconds. IsSilent compares only

@@ -430,6 +430,40 @@ absl::Status DiskJournal::MoveAside(const PartitionKey& key) {
   return PartitionDirectories(options_.files, options_.path).MakeStray(key, *topic);
 }
 
+void DiskJournal::CopyAside(PartitionKey key, std::string topic, OffsetRange range, PathDone done) {
+  ContinueCopy(std::make_shared<StrayCopy>(options_.files, options_.path, key, std::move(topic), range),
+               std::move(done));
+}
+
+// Each step is a task of its own, so that other reads and a shutdown needn't wait for the whole copy.
+void DiskJournal::ContinueCopy(std::shared_ptr<StrayCopy> copy, PathDone done) {
+  const size_t lane = reader_.LaneOf(copy->key(), copy->next());
+  Done stepped = [this, copy, done = std::move(done)](absl::Status status) mutable {
+    if (!status.ok()) return std::move(done)(std::move(status));
+    if (copy->is_complete()) return std::move(done)(copy->Finish());
+    ContinueCopy(std::move(copy), std::move(done));
+  };
+  RunOnReader(lane, std::move(stepped), [this, lane, copy] {
+    absl::Status status = CopySome(lane, *copy);
+    if (!status.ok()) copy->Discard().IgnoreError();
+    return status;
+  });
+}
+
+absl::Status DiskJournal::CopySome(size_t lane, StrayCopy& copy) {
+  constexpr size_t kCopyBytes = 1u << 20;
+  copy.Skip(DamagedRanges(copy.key()));
+  if (copy.is_complete()) return absl::OkStatus();
+  const absl::StatusOr<std::vector<BufferSlice>> slices = ReadAnywhere(lane, copy.key(), copy.next(), kCopyBytes);
+  if (!slices.ok()) return slices.status();
+  if (!space_->HasFreeSpaceFor(SizeOf(*slices))) {
+    return MakeError(
+        Reason::kDiskFull, Outcome::kNotApplied,
+        absl::StrCat(options_.path, " has no room for a copy of the records that the leader lacks: free some space"));
+  }
+  return copy.Append(*slices);
+}
+
 void DiskJournal::SweepStrays(StrayVisitor is_due, Done done) {
   const bool is_posted = queue_.RunUnlessStopping([&] {
     settle_executor_->Post([this, is_due = std::move(is_due), done = std::move(done)]() mutable {
@@ -448,7 +482,8 @@ std::vector<KnownPartition> DiskJournal::Partitions() const {
     out.reserve(catalog.partitions.size());
     for (const auto& [key, log] : catalog.partitions) {
       out.push_back({key, log.topic, log.start, log.high_watermark, log.end, log.TotalBytes(), !log.damage.empty(),
-                     log.UndamagedEnd(), log.LastBatchEpoch()});
+                     log.UndamagedEnd(), log.LastBatchEpoch(),
+                     log.epochs.empty() ? Epoch(-1) : log.epochs.back().epoch});
     }
     return out;
   });

@@ -31,6 +31,7 @@
 #include "journal/segments/repairer.h"
 #include "journal/segments/scrubber.h"
 #include "journal/segments/settler.h"
+#include "journal/segments/stray_copy.h"
 #include "journal/wal/journal_segments.h"
 #include "journal/wal/recovery.h"
 #include "journal/wal/write_loop.h"
@@ -84,6 +85,7 @@ class DiskJournal final : public Journal {
   [[nodiscard]] absl::Duration WriteAge() const override { return queue_.WriteAge(); }
   void AllowReserve(PartitionKey key) override;
   [[nodiscard]] absl::Status CheckAppendTo(PartitionKey key) const override;
+  void CopyAside(PartitionKey key, std::string topic, OffsetRange range, PathDone done) override;
   void SetAside(std::vector<PartitionKey> keys, Done done) override;
   void SweepStrays(StrayVisitor is_due, Done done) override;
   void Settle(absl::Duration limit, Done done) override;
@@ -129,6 +131,8 @@ class DiskJournal final : public Journal {
   void SaveDamage(const PartitionKey& key);
   // Gives the partition's directory the suffix "-stray", which marks a partition that is no longer assigned to this
   // broker. Fails if the partition still has data in the journal. Runs on the settler's thread.
+  void ContinueCopy(std::shared_ptr<StrayCopy> copy, PathDone done);
+  absl::Status CopySome(size_t lane, StrayCopy& copy);
   absl::Status MoveAside(const PartitionKey& key);
 
   const JournalOptions options_;

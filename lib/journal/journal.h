@@ -124,10 +124,11 @@ struct KnownPartition {
   Offset start;
   Offset high_watermark;
   Offset end;
-  uint64_t bytes = 0;            // size of all batches, in segments and in the journal
-  bool damaged = false;          // Journal::Open(key) returns the details
-  Offset undamaged_end = {};     // the first damaged offset, or else the end
-  Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1 if there is none
+  uint64_t bytes = 0;              // size of all batches, in segments and in the journal
+  bool damaged = false;            // Journal::Open(key) returns the details
+  Offset undamaged_end = {};       // the first damaged offset, or else the end
+  Epoch last_epoch = Epoch(-1);    // the leader epoch of the last batch, damaged or not; -1 if there is none
+  Epoch newest_epoch = Epoch(-1);  // the same, or a later epoch that has no batch yet
 };
 
 // A partition directory that was copied in from elsewhere. It holds records, but the catalog doesn't list it.
@@ -251,6 +252,7 @@ class Journal {
  public:
   using Done = absl::AnyInvocable<void(absl::Status) &&>;
   using OffsetDone = absl::AnyInvocable<void(absl::StatusOr<Offset>) &&>;
+  using PathDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
   using StateDone = absl::AnyInvocable<void(absl::StatusOr<PartitionState>) &&>;
   using ReadDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<BufferSlice>>) &&>;
 
@@ -399,6 +401,9 @@ class Journal {
   // Like Remove, but the records stay on disk, in directories named TOPIC-PARTITION.ID-stray. The partitions must not
   // be in use. After an error, try again with the partitions that the journal still has.
   virtual void SetAside(std::vector<PartitionKey> keys, Done done) = 0;
+  // Copies the readable batches of `range` to a new stray directory, and returns its path once the copy is durable. The
+  // range must be on disk, and must not be truncated meanwhile. `done` doesn't run in call order.
+  virtual void CopyAside(PartitionKey key, std::string topic, OffsetRange range, PathDone done) = 0;
   // Calls `is_due` for each stray directory, on the settler's thread, and deletes the directory if `is_due` returns
   // true.
   using StrayVisitor = std::function<bool(const PartitionKey& key, const std::string& path)>;

@@ -112,6 +112,9 @@ class RoutingJournal final : public Journal {
   // ---- Calls that change the routes ----
   void Create(PartitionKey key, std::string topic, Done done) override;
   void Remove(PartitionKey key, Done done) override;
+  void CopyAside(PartitionKey key, std::string topic, OffsetRange range, PathDone done) override {
+    Of(key)->CopyAside(key, std::move(topic), range, std::move(done));
+  }
   void SetAside(std::vector<PartitionKey> keys, Done done) override;
 
   // ---- Calls that go to all directories ----

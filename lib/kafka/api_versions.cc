@@ -55,6 +55,10 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
     response->finalized_features.push_back({std::string(name), level, level});
     return true;
   });
+  // Clients show only the features that are listed as supported.
+  if (image->has_unconfirmed_recovery()) {
+    response->supported_features.push_back({std::string(kUnconfirmedRecoveryFeature), 1, 1});
+  }
   // Java producers use the feature transaction.version to choose their transaction protocol. The metadata log has no
   // record for that feature, so its level is derived from quorate.version.
   if (image->quorate_version() >= kQuorateVersionTransactions) {

@@ -56,6 +56,30 @@ MetadataDigest HashFeature(absl::string_view name, int16_t level) {
   return EntryHash(EntryKind::kFeature).Add(name).Add(static_cast<uint64_t>(level)).Finish();
 }
 
+// ---- Recovery -------------------------------------------------------------------------------------------------------
+
+absl::Status RecoverySection::Apply(const RecoveryRecord& record, const ImageState& image, Changes*) {
+  if (record.leader_epoch <= last_.leader_epoch || record.broker_epoch_base <= last_.broker_epoch_base ||
+      record.next_producer_id <= image.producer_ids().next()) {
+    return Contradiction("a recovery reuses epochs or producer ids");
+  }
+  last_ = record;
+  return absl::OkStatus();
+}
+
+std::optional<Record> RecoverySection::Cursor::Next(const ImageState& image) {
+  if (std::exchange(done_, true) || image.recovery().last() == RecoveryRecord()) return std::nullopt;
+  return image.recovery().last();
+}
+
+// Without a recovery, the digest equals that of the releases that lack this section.
+MetadataDigest RecoverySection::digest() const {
+  if (last_ == RecoveryRecord()) return {};
+  EntryHash hash(EntryKind::kRecovery);
+  hash.Add(static_cast<uint64_t>(last_.leader_epoch)).Add(static_cast<uint64_t>(last_.broker_epoch_base));
+  return hash.Add(static_cast<uint64_t>(last_.next_producer_id)).Finish();
+}
+
 // ---- Brokers --------------------------------------------------------------------------------------------------------
 
 void BrokersSection::Changes::Describe(const ImageState&, MetadataDelta* delta) const {
@@ -119,6 +143,22 @@ absl::Status BrokersSection::Apply(const BrokerRegistrationChangeRecord& record,
   return absl::OkStatus();
 }
 
+// The brokers stay listed, so that elections wait for their logs. But no process holds their new epoch or incarnation,
+// so each must register again.
+absl::Status BrokersSection::Apply(const RecoveryRecord& record, const ImageState&, Changes* changes) {
+  const Registrations before = registrations_;
+  before.ForEach([&](NodeId, const std::shared_ptr<const BrokerInfo>& registered) {
+    BrokerInfo broker = *registered;
+    broker.epoch = BrokerEpoch(record.broker_epoch_base);
+    broker.incarnation = IncarnationId();
+    broker.fenced = true;
+    broker.in_controlled_shutdown = false;
+    Put(std::move(broker), changes);
+    return true;
+  });
+  return absl::OkStatus();
+}
+
 std::optional<Record> BrokersSection::Cursor::Next(const ImageState& image) {
   const BrokerInfo* next = nullptr;
   const auto take = [&](NodeId id, const std::shared_ptr<const BrokerInfo>& broker) {
@@ -171,9 +211,13 @@ absl::Status ProducerIdsSection::Apply(const ProducerIdsRecord& record, const Im
   return absl::OkStatus();
 }
 
+absl::Status ProducerIdsSection::Apply(const RecoveryRecord& record, const ImageState& image, Changes* changes) {
+  return Apply(ProducerIdsRecord{kNoNode, kNoBrokerEpoch, record.next_producer_id}, image, changes);
+}
+
 std::optional<Record> ProducerIdsSection::Cursor::Next(const ImageState& image) {
   const int64_t next = image.producer_ids().next();
-  if (done_ || next == 0) return std::nullopt;
+  if (done_ || next == image.recovery().last().next_producer_id) return std::nullopt;
   done_ = true;
   return ProducerIdsRecord{kNoNode, kNoBrokerEpoch, next};
 }

@@ -1,8 +1,8 @@
 // File: metadata/cluster_sections.h
 //
 // The metadata image is an immutable view of the metadata at one offset, and consists of sections. This file has the
-// sections that describe the cluster as a whole: features, brokers and producer ids. Each class implements the
-// interface in section.h. A section's Cursor returns its contents as records, one at a time, for a snapshot.
+// sections that describe the cluster as a whole: features, recovery, brokers and producer ids. Each class implements
+// the interface in section.h. A section's Cursor returns its contents as records, one at a time, for a snapshot.
 #ifndef QUORATE_METADATA_CLUSTER_SECTIONS_H_
 #define QUORATE_METADATA_CLUSTER_SECTIONS_H_
 
@@ -62,6 +62,40 @@ class FeaturesSection {
 
 MetadataDigest HashFeature(absl::string_view name, int16_t level);
 
+// ---- Recovery -------------------------------------------------------------------------------------------------------
+//
+// The newest quorum recovery. A snapshot has its record before the brokers and topics, so loading it resets none of
+// them.
+//
+// Thread contract: any thread may call the const methods.
+
+class RecoverySection {
+ public:
+  using Applied = RecordTypes<RecoveryRecord>;
+  using Written = RecordTypes<RecoveryRecord>;
+
+  // The other sections describe what a recovery changes.
+  struct Changes {
+    void Describe(const ImageState& /*after*/, MetadataDelta* /*delta*/) const {}
+  };
+
+  class Cursor {
+   public:
+    std::optional<Record> Next(const ImageState& image);
+
+   private:
+    bool done_ = false;
+  };
+
+  absl::Status Apply(const RecoveryRecord& record, const ImageState& image, Changes* changes);
+
+  [[nodiscard]] const RecoveryRecord& last() const { return last_; }
+  [[nodiscard]] MetadataDigest digest() const;
+
+ private:
+  RecoveryRecord last_;
+};
+
 // ---- Brokers --------------------------------------------------------------------------------------------------------
 //
 // The registered brokers, and whether each is fenced (KIP-631).
@@ -70,7 +104,8 @@ MetadataDigest HashFeature(absl::string_view name, int16_t level);
 
 class BrokersSection {
  public:
-  using Applied = RecordTypes<RegisterBrokerRecord, UnregisterBrokerRecord, BrokerRegistrationChangeRecord>;
+  using Applied =
+      RecordTypes<RegisterBrokerRecord, UnregisterBrokerRecord, BrokerRegistrationChangeRecord, RecoveryRecord>;
   using Written = RecordTypes<RegisterBrokerRecord>;
 
   struct Changes {
@@ -90,6 +125,7 @@ class BrokersSection {
   absl::Status Apply(const RegisterBrokerRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const UnregisterBrokerRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const BrokerRegistrationChangeRecord& record, const ImageState& image, Changes* changes);
+  absl::Status Apply(const RecoveryRecord& record, const ImageState& image, Changes* changes);
 
   using Registrations = PersistentMap<NodeId, std::shared_ptr<const BrokerInfo>>;
   [[nodiscard]] const Registrations& registrations() const { return registrations_; }
@@ -116,7 +152,7 @@ MetadataDigest HashBroker(const BrokerInfo& broker);
 
 class ProducerIdsSection {
  public:
-  using Applied = RecordTypes<ProducerIdsRecord>;
+  using Applied = RecordTypes<ProducerIdsRecord, RecoveryRecord>;
   using Written = RecordTypes<ProducerIdsRecord>;
 
   struct Changes {
@@ -133,6 +169,7 @@ class ProducerIdsSection {
   };
 
   absl::Status Apply(const ProducerIdsRecord& record, const ImageState& image, Changes* changes);
+  absl::Status Apply(const RecoveryRecord& record, const ImageState& image, Changes* changes);
 
   [[nodiscard]] int64_t next() const { return next_; }  // the first unallocated id; 0 if no block was allocated
   [[nodiscard]] MetadataDigest digest() const;

@@ -30,7 +30,8 @@ enum class EntryKind : uint64_t {
   kProducerIds,
   kAcl,
   kClientQuota,
-  kScramCredential
+  kScramCredential,
+  kRecovery
 };
 
 // Hashes one entry, field by field. Each field is framed by its own length or width, so that

@@ -165,6 +165,7 @@ absl::Status CheckImage(const MetadataImage& image, CheckMoment moment) {
   });
   if (absl::Status status = CheckConfigs(image, derived); !status.ok()) return status;
   AddTo(derived.digest, image.state().producer_ids().digest());
+  AddTo(derived.digest, image.state().recovery().digest());
   DeriveSecurityDigest(image, derived);
   size_t brokers = 0;
   image.ForEachBroker([&](const BrokerInfo& broker) {
@@ -255,6 +256,10 @@ absl::Status HistoryChecker::Observe(const MetadataImagePtr& image, const Metada
       ++changed;
       if (!std::binary_search(delta.partitions.begin(), delta.partitions.end(), id)) {
         status = Broken(absl::StrCat("the delta leaves out partition ", Show(id)));
+      } else if (before && LastRecovery(*last_) != LastRecovery(*image)) {
+        if (after.leader_epoch <= before->leader_epoch || after.partition_epoch <= before->partition_epoch) {
+          status = Broken(absl::StrCat("a recovery reuses an epoch of partition ", Show(id)));
+        }
       } else if (before) {
         status = CheckChange(id, *before, after);
       }

@@ -34,8 +34,8 @@ struct SectionList {
 };
 
 // In the order in which snapshots have them: a reader must know the features first, and a topic before its configs.
-using ImageSections = SectionList<FeaturesSection, BrokersSection, TopicsSection, ConfigsSection, ProducerIdsSection,
-                                  AclsSection, QuotasSection, ScramSection>;
+using ImageSections = SectionList<FeaturesSection, RecoverySection, BrokersSection, TopicsSection, ConfigsSection,
+                                  ProducerIdsSection, AclsSection, QuotasSection, ScramSection>;
 
 template <typename Variant>
 inline constexpr bool kEachRecordHasASection = false;
@@ -48,6 +48,7 @@ struct ImageState {
   ImageSections::Sections sections;
 
   [[nodiscard]] const FeaturesSection& features() const { return std::get<FeaturesSection>(sections); }
+  [[nodiscard]] const RecoverySection& recovery() const { return std::get<RecoverySection>(sections); }
   [[nodiscard]] const BrokersSection& brokers() const { return std::get<BrokersSection>(sections); }
   [[nodiscard]] const TopicsSection& topics() const { return std::get<TopicsSection>(sections); }
   [[nodiscard]] const ConfigsSection& configs() const { return std::get<ConfigsSection>(sections); }

@@ -392,6 +392,20 @@ absl::StatusOr<Record> FromProto(const v1::ScramCredentialRecord& from) {
   return record;
 }
 
+void ToProto(const RecoveryRecord& record, v1::Record* out) {
+  v1::RecoveryRecord* to = out->mutable_recovery();
+  to->set_leader_epoch(record.leader_epoch);
+  to->set_broker_epoch_base(record.broker_epoch_base);
+  to->set_next_producer_id(record.next_producer_id);
+}
+
+absl::StatusOr<Record> FromProto(const v1::RecoveryRecord& from) {
+  if (from.leader_epoch() <= 0 || from.broker_epoch_base() <= 0 || from.next_producer_id() <= 0) {
+    return Malformed("a recovery with a number that isn't positive");
+  }
+  return RecoveryRecord{from.leader_epoch(), from.broker_epoch_base(), from.next_producer_id()};
+}
+
 void ToProto(const NoOpRecord&, v1::Record* out) { out->mutable_no_op(); }
 
 absl::StatusOr<Record> FromProto(const v1::Record& from) {
@@ -424,6 +438,8 @@ absl::StatusOr<Record> FromProto(const v1::Record& from) {
       return FromProto(from.client_quota());
     case v1::Record::kScramCredential:
       return FromProto(from.scram_credential());
+    case v1::Record::kRecovery:
+      return FromProto(from.recovery());
     case v1::Record::VALUE_NOT_SET:
       break;
   }
@@ -438,7 +454,7 @@ absl::string_view RecordName(const Record& record) {
       "TopicRecord",           "RemoveTopicRecord",      "PartitionRecord",
       "PartitionChangeRecord", "FeatureLevelRecord",     "NoOpRecord",
       "ConfigRecord",          "ProducerIdsRecord",      "AclRecord",
-      "ClientQuotaRecord",     "ScramCredentialRecord"};
+      "ClientQuotaRecord",     "ScramCredentialRecord",  "RecoveryRecord"};
   static_assert(std::size(kNames) == std::variant_size_v<Record>);
   return kNames[record.index()];
 }

@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "metadata/image_state.h"
 
 namespace quorate::metadata {
 
@@ -18,5 +19,7 @@ std::optional<NodeId> BrokerOf(const ConfigResource& resource) {
 ConfigResource ResourceOf(NodeId broker) {
   return {ConfigResourceType::kBroker, broker == kNoNode ? "" : absl::StrCat(broker.value())};
 }
+
+const RecoveryRecord& LastRecovery(const MetadataImage& image) { return image.state().recovery().last(); }
 
 }  // namespace quorate::metadata

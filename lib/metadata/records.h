@@ -20,7 +20,8 @@
 
 namespace quorate::metadata {
 
-// A broker in its new registration. The broker epoch is the offset of this record.
+// A broker in its new registration. The broker epoch is the offset of this record, plus
+// RecoveryRecord::broker_epoch_base.
 struct RegisterBrokerRecord {
   BrokerInfo broker;
   friend bool operator==(const RegisterBrokerRecord&, const RegisterBrokerRecord&) = default;
@@ -150,14 +151,27 @@ struct ScramCredentialRecord {
   friend bool operator==(const ScramCredentialRecord&, const ScramCredentialRecord&) = default;
 };
 
+// The first record after a quorum recovery (controller/recovery.h). It fences every broker, and leaves every partition
+// without leader, ISR and ELR. Its numbers are above all that the lost part of the log can have handed out.
+struct RecoveryRecord {
+  int32_t leader_epoch = 0;       // becomes each partition's leader epoch, lossy leader epoch and partition epoch
+  int64_t broker_epoch_base = 0;  // becomes each broker's epoch; a later registration adds its offset to it
+  int64_t next_producer_id = 0;
+  friend bool operator==(const RecoveryRecord&, const RecoveryRecord&) = default;
+};
+
+// Returns the image's newest RecoveryRecord. All its numbers are 0 if there was no recovery.
+const RecoveryRecord& LastRecovery(const MetadataImage& image);
+
 // Moves the log without changing anything (KIP-835).
 struct NoOpRecord {
   friend bool operator==(const NoOpRecord&, const NoOpRecord&) = default;
 };
 
-using Record = std::variant<RegisterBrokerRecord, UnregisterBrokerRecord, BrokerRegistrationChangeRecord, TopicRecord,
-                            RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, FeatureLevelRecord, NoOpRecord,
-                            ConfigRecord, ProducerIdsRecord, AclRecord, ClientQuotaRecord, ScramCredentialRecord>;
+using Record =
+    std::variant<RegisterBrokerRecord, UnregisterBrokerRecord, BrokerRegistrationChangeRecord, TopicRecord,
+                 RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, FeatureLevelRecord, NoOpRecord,
+                 ConfigRecord, ProducerIdsRecord, AclRecord, ClientQuotaRecord, ScramCredentialRecord, RecoveryRecord>;
 
 // "PartitionChangeRecord", for messages.
 absl::string_view RecordName(const Record& record);

@@ -111,6 +111,23 @@ absl::Status TopicsSection::Apply(const PartitionChangeRecord& record, const Ima
   return absl::OkStatus();
 }
 
+absl::Status TopicsSection::Apply(const RecoveryRecord& record, const ImageState&, Changes* changes) {
+  PartitionInfo info;
+  for (Slot slot = 0; slot < partitions.size(); ++slot) {
+    if (partitions[slot].free()) continue;
+    const PartitionId id = IdOf(partitions[slot]);
+    partitions[slot].UnpackInto(info);
+    info.leader = kNoNode;
+    info.isr.clear();
+    info.elr.clear();
+    info.recovery = LeaderRecoveryState::kRecovered;
+    info.leader_epoch = info.lossy_leader_epoch = info.partition_epoch = record.leader_epoch;
+    if (absl::Status status = ChangePartition(id, info); !status.ok()) return status;
+    if (changes != nullptr) changes->partitions.push_back(id);
+  }
+  return absl::OkStatus();
+}
+
 std::optional<Slot> TopicsSection::SlotOf(const TopicId& id) {
   if (id == last_topic_ && !id.is_zero()) return last_slot_;
   const std::optional<Slot> slot = FindTopicSlot(id);

@@ -24,7 +24,7 @@ void SortUnique(std::vector<PartitionId>& partitions);
 
 class TopicsSection final : public TopicsState {
  public:
-  using Applied = RecordTypes<TopicRecord, RemoveTopicRecord, PartitionRecord, PartitionChangeRecord>;
+  using Applied = RecordTypes<TopicRecord, RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, RecoveryRecord>;
   using Written = RecordTypes<TopicRecord, PartitionRecord>;
 
   struct Changes {
@@ -53,6 +53,7 @@ class TopicsSection final : public TopicsState {
   absl::Status Apply(const RemoveTopicRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const PartitionRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const PartitionChangeRecord& record, const ImageState& image, Changes* changes);
+  absl::Status Apply(const RecoveryRecord& record, const ImageState& image, Changes* changes);
 
   [[nodiscard]] const MetadataDigest& digest() const { return digest_sum; }
 

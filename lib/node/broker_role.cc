@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/records.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -21,6 +22,7 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
   broker.heartbeat_interval = options_.broker_heartbeat_interval;
   broker.session_timeout = options_.broker_session_timeout;
   broker.initial_registration_timeout = options_.initial_registration_timeout;
+  broker.must_stay_fenced = [data = parts_.data] { return data->is_ahead_of_metadata(); };
   broker::LifecycleListener listener;
   listener.on_change = [this](const broker::LifecycleStatus& now) { OnBrokerStatus(now); };
   listener.on_failed = [this](absl::Status why) { parts_.halt(std::move(why)); };
@@ -51,7 +53,7 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   isr_keeper_->OnMetadata(image, delta);
   parts_.data->OnMetadata(image, delta);
   log_reporter_->OnMetadata(image, delta);
-  lifecycle_->OnMetadata(image->provenance().end);
+  lifecycle_->OnMetadata(image->provenance().end, metadata::LastRecovery(*image).broker_epoch_base);
   if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
     parts_.executor->Post([this] { ChooseIsrOwner(); });
   }

@@ -605,6 +605,11 @@ void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   if (listening_) return;
   const BrokerInfo* self = image.FindBroker(given_.options->id);
   if (self == nullptr || self->epoch.value() != epoch_) return;
+  if (is_ahead_of_metadata_) return;
+  if (absl::Status ahead = caught_up_ ? absl::OkStatus() : CheckLeaderEpochs(); !ahead.ok()) {
+    is_ahead_of_metadata_ = true;
+    return Fail(std::move(ahead));
+  }
   const bool was_caught_up = caught_up_.exchange(true);
   // Running with an offline directory needs a minimum quorate.version. The cluster's version is unknown at startup, so
   // check it here.
@@ -616,6 +621,24 @@ void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   }
   if (!was_caught_up && failed_directories_ > 0) ReportFailedDirectories();
   Listen();
+}
+
+// A log can have a later leader epoch than current metadata only if the metadata has gone back in time. Such a replica
+// can't lead. Once elections had caught up with its epoch, it would take other records of that epoch for its own.
+absl::Status DataPlane::CheckLeaderEpochs() const {
+  const std::vector<journal::KnownPartition> stored = journal_->Partitions();
+  const MetadataImagePtr image = given_.requests->Image();  // read second, so that it is no older than the logs
+  for (const journal::KnownPartition& log : stored) {
+    const std::optional<PartitionInfo> info = image->FindPartition(TopicId(log.key.topic), log.key.partition);
+    if (!info.has_value() || !info->HasReplica(given_.options->id) || log.newest_epoch.value() <= info->leader_epoch)
+      continue;
+    return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                     absl::StrCat("the log of ", log.topic, "-", log.key.partition, " has leader epoch ",
+                                  log.newest_epoch.value(), ", but the metadata is only at epoch ", info->leader_epoch,
+                                  ", so it is older than the records. Stop all nodes and run quorate storage "
+                                  "recover-quorum, or give this broker an empty disk"));
+  }
+  return absl::OkStatus();
 }
 
 void DataPlane::Listen() {

@@ -121,6 +121,8 @@ class DataPlane {
   [[nodiscard]] broker::ConsumerChannel* consumers();
   [[nodiscard]] const std::shared_ptr<broker::PeerContact>& contact() const { return contact_; }
   [[nodiscard]] absl::Duration JournalWriteAge() const;
+  // Whether a stored log has a later leader epoch than the metadata. The data plane has then failed.
+  [[nodiscard]] bool is_ahead_of_metadata() const { return is_ahead_of_metadata_; }
 
  private:
   class ProducerIds;
@@ -138,6 +140,7 @@ class DataPlane {
   [[nodiscard]] bool MayBeNode(const CallContext& context) const;
   void ListenIfCaughtUp(const MetadataImage& image);
   void Listen();
+  [[nodiscard]] absl::Status CheckLeaderEpochs() const;
   [[nodiscard]] std::vector<kafka::LogDir> DescribeDirectories() const;
   [[nodiscard]] http::DiskFacts DescribeDisk(const std::string& path) const;
 
@@ -158,6 +161,7 @@ class DataPlane {
   std::weak_ptr<LogReporter> log_reporter_;  // set before the first call to OnMetadata
   std::atomic<int16_t> quorate_version_{0};
   std::atomic<bool> caught_up_{false};  // whether this broker has replayed its own registration
+  std::atomic<bool> is_ahead_of_metadata_{false};
   std::atomic<size_t> failed_directories_{0};
   std::unique_ptr<journal::Journal> journal_;
   std::unique_ptr<net::IoThreads> threads_;               // null if no port speaks Kafka's protocol

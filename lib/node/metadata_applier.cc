@@ -7,6 +7,7 @@
 #include "metadata/image_snapshot.h"
 #include "node/stored_metadata.h"
 #include "quorate/status.h"
+#include "raft/epoch_gaps.h"
 
 namespace quorate::node {
 namespace {
@@ -39,6 +40,10 @@ std::optional<absl::StatusOr<metadata::BuiltImage>> ReplayChunk(const quorum::Co
   return std::move(builder).Build({chunk.end(), chunk.batches.back().epoch()});
 }
 
+bool HasRecoveryBetween(Epoch earlier, Epoch later) {
+  return later.value() - earlier.value() >= raft::kLeftBehindEpochGap;
+}
+
 }  // namespace
 
 void MetadataApplier::Commit(quorum::CommittedChunk chunk) {
@@ -66,6 +71,20 @@ void MetadataApplier::Begin() {
   });
 }
 
+// FormNewQuorum knows nothing of metadata, so its only mark is a gap in the log's epochs. The controller's first batch
+// after that gap has the RecoveryRecord. A gap that an earlier release has written past needs none any more.
+void MetadataApplier::NoteRecovery(const quorum::CommittedChunk& chunk) {
+  Epoch last = slot_->Load()->provenance().epoch;
+  for (const Batch& batch : chunk.batches) {
+    if (HasRecoveryBetween(std::exchange(last, batch.epoch()), batch.epoch())) recovery_due_ = true;
+    if (batch.kind() == BatchKind::kData) recovery_due_ = false;
+  }
+}
+
+bool MetadataApplier::PredatesRecovery(const MetadataImage& image) const {
+  return recovery_due_ || HasRecoveryBetween(image.provenance().epoch, engine_->epoch());
+}
+
 void MetadataApplier::Show(const WorkPtr& work, absl::StatusOr<metadata::BuiltImage> next) {
   if (!IsFirst(work)) return;
   if (!next.ok()) {
@@ -75,6 +94,7 @@ void MetadataApplier::Show(const WorkPtr& work, absl::StatusOr<metadata::BuiltIm
   }
   append_time_ms_ = work->chunk.batches.back().header().append_time_ms;
   if (IsFailingOver(*slot_->Load(), *next->image)) busy_until_ = engine_->Now() + kBusyAfterSlice;
+  NoteRecovery(work->chunk);
   slot_->Store(next->image);
   events_.on_image(next->image, std::move(next->delta));
   Answer(work);
@@ -127,6 +147,11 @@ void MetadataApplier::FailAll(const absl::Status& why) {
 }
 
 void MetadataApplier::Capture(quorum::CaptureDone done) {
+  // A snapshot would hide the gap in the epochs from the next start.
+  if (recovery_due_) {
+    return std::move(done)(
+        MakeError(Reason::kOverloaded, Outcome::kNotApplied, "the controller has yet to record the quorum's recovery"));
+  }
   // An image ends with a chunk, so that it is always that of a batch boundary (M-21).
   MetadataImagePtr image = slot_->Load();
   quorum::CapturedState captured;
@@ -157,6 +182,7 @@ void MetadataApplier::Replace(Loaded loaded) {
     return;
   }
   append_time_ms_ = loaded.append_time_ms;
+  recovery_due_ = false;
   MetadataImagePtr old = slot_->Load();
   slot_->Store(*loaded.image);
   MetadataDelta delta;

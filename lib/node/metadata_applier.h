@@ -116,6 +116,11 @@ class MetadataApplier final : public quorum::CommitSink {
   void LeadershipChanged(const Leadership& leadership) override { events_.on_leadership(leadership); }
   void Halted(const absl::Status& cause) override;
 
+  // Whether the applied log has a quorum recovery, and no metadata record after it.
+  [[nodiscard]] bool recovery_due() const { return recovery_due_; }
+  // Whether the image is older than the record of the quorum's last recovery.
+  [[nodiscard]] bool PredatesRecovery(const MetadataImage& image) const;
+
   // The engine was closed, but not destroyed: ends the calls whose commit was still to be applied. Blocks for the
   // worker.
   void Close();
@@ -134,6 +139,7 @@ class MetadataApplier final : public quorum::CommitSink {
   };
 
   void Begin();
+  void NoteRecovery(const quorum::CommittedChunk& chunk);
   void Show(const WorkPtr& work, absl::StatusOr<metadata::BuiltImage> next);
   void Answer(const WorkPtr& work);
   // Whoever is told of an image, or answered, may stop this node.
@@ -150,6 +156,7 @@ class MetadataApplier final : public quorum::CommitSink {
   std::optional<Loaded> loaded_;  // takes its place when nothing waits any more
   int64_t append_time_ms_ = 0;    // of the last batch in the image
   Instant busy_until_;
+  bool recovery_due_ = false;
 };
 
 }  // namespace quorate::node

@@ -193,6 +193,7 @@ http::Snapshot Monitor::TakeSnapshot(absl::Duration wait_max) {
   snapshot.facts = OwnFacts(status, snapshot.own_quorum);
   snapshot.facts.brokers = BrokersOf(*snapshot.image);
   snapshot.facts.partitions = PartitionsOf(*snapshot.image);
+  snapshot.facts.unconfirmed_recovery = snapshot.image->has_unconfirmed_recovery();
   AddSurvey(wait_max, &snapshot);
   snapshot.problems = http::FindProblems(snapshot.facts);
   snapshot.time = dependencies_.clock->WallNow();
@@ -354,6 +355,7 @@ void Monitor::Watch() {
     const MetadataImagePtr image = sources_.node->image();
     facts.brokers = BrokersOf(*image);
     facts.partitions = PartitionsOf(*image);
+    facts.unconfirmed_recovery = image->has_unconfirmed_recovery();
   }
   const absl::Duration scan = dependencies_.clock->Now() - began;
   LogProblems(http::FindProblems(facts), status.active_controller);
@@ -583,6 +585,9 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin) {
   } else if (facts.leader.ok()) {
     facts.reached = topics.status();
   }
+  const absl::StatusOr<std::vector<FeatureDescription>> features = admin.DescribeFeatures();
+  facts.unconfirmed_recovery = features.ok() && std::ranges::count(*features, std::string(kUnconfirmedRecoveryFeature),
+                                                                   &FeatureDescription::name) > 0;
   node::SurveyBrokers(admin, &facts);
   facts.now = SystemClock()->WallNow();
   return http::FindProblems(facts);

@@ -370,6 +370,9 @@ absl::Status NodeImpl::Serve() {
 void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
   engine_->versions().Require(image->quorate_version());
   access_.OnImage(*image, delta);
+  active_controller_.SetRecoveryDue(applier_.recovery_due());
+  const bool is_superseded = applier_.PredatesRecovery(*image);
+  if (is_superseded && broker_ != nullptr) data_->replicas()->AwaitRegistration();
   if (delta.everything) {
     active_controller_.OnLoaded(image);
   } else {
@@ -377,7 +380,7 @@ void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
   }
   if (broker_ != nullptr) broker_->OnMetadata(image, delta);
   tls_.OnImage(*image);
-  hub_.Publish(image, std::move(delta));
+  hub_.Publish(image, std::move(delta), is_superseded);
   if (scram_users_->BeginsPublishing(*image)) hub_.Add(scram_users_);
   if (image->provenance().epoch != noted_epoch_) {
     noted_epoch_ = image->provenance().epoch;

@@ -51,11 +51,12 @@ void PublisherHub::Open() {
   Schedule();
 }
 
-void PublisherHub::Publish(MetadataImagePtr image, MetadataDelta delta) {
+void PublisherHub::Publish(MetadataImagePtr image, MetadataDelta delta, bool withheld) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (stopped_) return;
     newest_ = std::move(image);
+    withheld_ = withheld;
     if (entries_.empty() || !open_) return;  // whoever comes is shown everything
     if (pending_.has_value()) {
       MergeDelta(&*pending_, delta);
@@ -126,8 +127,8 @@ void PublisherHub::Deliver() {
     image = newest_;
     // Not what is newest after the publishers ran: it may rest on an image that they haven't seen (I-23).
     watchers_.Set(leadership_);
-    delta = std::exchange(pending_, std::nullopt);
-    if (open_) entries.assign(entries_.begin(), entries_.end());
+    if (!withheld_) delta = std::exchange(pending_, std::nullopt);
+    if (open_ && !withheld_) entries.assign(entries_.begin(), entries_.end());
   }
   MetadataDelta everything;
   everything.base = MetadataImage::Empty();

@@ -50,7 +50,8 @@ class PublisherHub {
 
   // This node knows by now all that was committed before it came back. So does one that leads.
   void Open();
-  void Publish(MetadataImagePtr image, MetadataDelta delta);
+  // Publishers never see an image that is `withheld`. They get its changes with the next image.
+  void Publish(MetadataImagePtr image, MetadataDelta delta, bool withheld = false);
   void SetLeadership(const Leadership& leadership);
 
   uint64_t Watch(quorum::LeadershipWatchers::Watcher watcher);
@@ -88,6 +89,7 @@ class PublisherHub {
   mutable std::mutex mutex_;  // guards all below
   std::condition_variable finished_;
   bool scheduled_ = false;
+  bool withheld_ = false;
   bool open_ = false;
   bool stopped_ = false;
   MetadataImagePtr newest_ = MetadataImage::Empty();

@@ -36,6 +36,8 @@ struct ReplicaOptions {
   // shorter timeout. The object must outlive the replica. If this is null, no timeout is shortened.
   StallCounts* stalls = nullptr;
   bool disk_hangs = false;  // a write to one of this broker's disks has taken longer than silence.max
+  // The leader epoch at which the last quorum recovery continued; 0 if there was none.
+  int32_t recovery_epoch = 0;
 };
 
 struct OffsetRange {
@@ -78,6 +80,7 @@ struct LogChange {
   Kind kind = Kind::kStartEpoch;
   int32_t epoch = -1;
   Offset offset = kNoOffset;
+  bool sets_aside = false;  // for kTruncate: save a copy of the dropped records first
   friend bool operator==(const LogChange&, const LogChange&) = default;
 };
 

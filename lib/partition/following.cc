@@ -159,10 +159,23 @@ void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects
   }
   history_matches_ = false;
   repaired_ = {};
+  if (SetAsideOldHistory(std::max(offset, log_.start()), out)) return;
   if (offset >= log_.start()) return log_.Truncate(offset, out);
   // The two logs diverge below this log's start offset, so no record can be kept. Start again with an empty log at the
   // leader's log start offset.
   log_.Reset(std::max(leader_start, Offset(0)), out);
+}
+
+bool Following::SetAsideOldHistory(Offset offset, Effects* out) {
+  // A topic that was created after the recovery has lower epochs, and no old history.
+  if (assignment_.leader_epoch < options_.recovery_epoch) return false;
+  const auto is_new = [&](const EpochStart& each) {
+    return each.epoch >= options_.recovery_epoch && each.start <= offset;
+  };
+  if (options_.recovery_epoch == 0 || offset >= log_.end() || std::ranges::any_of(log_.epochs().entries(), is_new))
+    return false;
+  log_.Truncate(offset, out, /*sets_aside=*/true);
+  return true;
 }
 
 void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
@@ -173,6 +186,10 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Off
   if (leader_end < log_.end()) {
     Discard(now, leader_end, leader_start, out);
   } else if (log_.end() < leader_start) {
+    // The logs can't be compared. Unless this one has records of the new history, the leader may never have had its
+    // records.
+    const bool may_differ = !history_matches_ && log_.epochs().last_epoch() < options_.recovery_epoch;
+    if (may_differ && SetAsideOldHistory(log_.start(), out)) return;
     log_.Reset(leader_start, out);
     history_matches_ = true;
   } else {

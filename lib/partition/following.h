@@ -57,6 +57,9 @@ class Following {
   // Call it when the leader lacks the records at and after `offset`. Drops those records from this log, unless they may
   // be the last copy of committed data.
   void Discard(Instant now, Offset offset, Offset leader_start, Effects* out);
+  // Truncates at `offset` and keeps a copy, if that drops records from before the last quorum recovery. Otherwise does
+  // nothing, and returns false.
+  bool SetAsideOldHistory(Offset offset, Effects* out);
 
   // ---- Repair of a damaged log ----
   // Returns the first damaged range that this leader may still be able to supply.

@@ -145,14 +145,14 @@ void LogState::OnStartDurable(Offset start) {
   epochs_.AdvanceLogStart(durable_start_);
 }
 
-void LogState::Truncate(Offset offset, Effects* out) {
+void LogState::Truncate(Offset offset, Effects* out, bool sets_aside) {
   QUORATE_INVARIANT(open_, "offset=", offset.value());
   QUORATE_INVARIANT(offset >= start_ && offset <= end_, "offset=", offset.value(), " start=", start_.value(),
                     " end=", end_.value());
   open_ = false;
   // Lower the high watermark now; Open lowers it further if the log's new end is below `offset`.
   high_watermark_ = std::min(high_watermark_, offset);
-  out->log.push_back({.kind = LogChange::Kind::kTruncate, .offset = offset});
+  out->log.push_back({.kind = LogChange::Kind::kTruncate, .offset = offset, .sets_aside = sets_aside});
 }
 
 void LogState::Reset(Offset offset, Effects* out) {

@@ -89,7 +89,7 @@ class LogState {
   void SetWatermark(Offset offset, Effects* out);
   void AdvanceLogStart(Offset offset, Effects* out);
   void OnStartDurable(Offset start);
-  void Truncate(Offset offset, Effects* out);
+  void Truncate(Offset offset, Effects* out, bool sets_aside = false);
   void Reset(Offset offset, Effects* out);
 
   // Replaces the list of damaged offset ranges. The ranges are clipped to the log's start and end.

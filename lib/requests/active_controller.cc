@@ -57,12 +57,22 @@ void ActiveController::Claim(Epoch epoch, const MetadataImagePtr& committed) {
   Log(LogLevel::kInfo, absl::StrCat("event=controller_claimed node=", self_.value(), " epoch=", epoch.value(),
                                     " metadata_end=", committed->provenance().end.value(),
                                     " quorate_version=", committed->quorate_version()));
-  absl::StatusOr<controller::Decision<controller::BootstrapResponse>> first = controller_.Bootstrap(Context());
+  absl::StatusOr<controller::Decision<controller::BootstrapResponse>> first =
+      controller_.Bootstrap(Context(), recovery_due_);
+  if (!first.ok() && recovery_due_) {
+    Renounce(first.status());
+    return engine_->Halt(first.status());
+  }
   if (!first.ok()) {
     HaltIfCorrupt(first.status());
     return;
   }
-  if (!first->records.empty()) Carry(std::move(first->records), first->number, [](absl::Status) {});
+  if (!first->records.empty()) {
+    Carry(std::move(first->records), first->number, [this, epoch](const absl::Status& carried) {
+      // No other decision may overtake the record of a recovery.
+      if (!carried.ok() && recovery_due_) OnProposalFailed(epoch, carried);
+    });
+  }
   ArmTimer();
 }
 

@@ -72,6 +72,8 @@ class ActiveController {
   // should the impossible happen, no decision outlives the image that it was made on.
   void OnLoaded(const MetadataImagePtr& committed);
   void OnHalted();
+  // Whether the next claim must record a quorum recovery (controller/recovery.h).
+  void SetRecoveryDue(bool due) { recovery_due_ = due; }
 
   // [any] A broker's heartbeat counts from its arrival, not from its turn.
   void NoteContact(const controller::BrokerHeartbeatRequest& heartbeat);
@@ -191,6 +193,7 @@ class ActiveController {
   std::mutex contacts_mutex_;                  // guards the one below
   absl::btree_map<NodeId, Contact> contacts_;  // since TakeContacts
   bool reclaim_ = false;
+  bool recovery_due_ = false;
   Instant last_write_;
   Instant tick_not_before_;  // the log refused what came of the last one
   Instant version_due_;      // when to ask next whether quorate.version may rise

@@ -267,6 +267,11 @@ std::vector<DecisionLine> DescribeDecision(const MetadataImage& before, absl::Sp
     } else if (const auto* gone = std::get_if<metadata::UnregisterBrokerRecord>(&record)) {
       lines.push_back(
           {LogLevel::kInfo, absl::StrCat("event=fencing broker=", gone->broker.value(), " state=unregistered")});
+    } else if (const auto* recovery = std::get_if<metadata::RecoveryRecord>(&record)) {
+      lines.push_back(
+          {LogLevel::kWarning, absl::StrCat("event=recovery_recorded leader_epoch=", recovery->leader_epoch,
+                                            " effect=\"each partition waits for the logs of its replicas; retention "
+                                            "and compaction wait for quorate cluster confirm-recovery\"")});
     }
   }
   partitions.AppendTo(&lines);

@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "base/invariant.h"
+#include "metadata/records.h"
 
 namespace quorate::transactions {
 namespace {
@@ -200,7 +201,10 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
     Abort(now, at, /*may_continue=*/continues, out);
     return RespondWithError(call, wire::kConcurrentTransactions, out);
   }
-  if (IsExhausted(transaction)) {
+  // A quorum recovery may have restored an older state than the partitions have. They would then know the next epochs
+  // of this producer id, and take new batches for duplicates.
+  const bool predates_recovery = transaction.producer_id < metadata::LastRecovery(*image_).next_producer_id;
+  if (IsExhausted(transaction) || predates_recovery) {
     const std::optional<int64_t> id = TakeProducerId(&call, out);
     if (!id.has_value()) return;
     ReplaceProducerId(*id, &transaction);

@@ -456,6 +456,9 @@ TEST_CASE("nothing is deleted while the metadata may be stale", "[housekeeping]"
     table.broker.has_quorum = false;
     table.broker.Start();
   }
+  SECTION("a quorum recovery is unconfirmed") {
+    table.broker.Apply({metadata::FeatureLevelRecord{std::string(kUnconfirmedRecoveryFeature), 1}});
+  }
   SECTION("the broker is not registered") { table.broker.replicas->SetBrokerEpoch(kNoBrokerEpoch); }
   table.Wait(absl::Seconds(2));
   table.Change([&](partition::Settings& now) {
@@ -466,6 +469,7 @@ TEST_CASE("nothing is deleted while the metadata may be stale", "[housekeeping]"
   CHECK(table.Bytes() == before);
   table.broker.has_quorum = true;
   table.broker.unapplied_metadata = 0;
+  table.broker.Apply({metadata::FeatureLevelRecord{std::string(kUnconfirmedRecoveryFeature), 0}});
   table.broker.replicas->SetBrokerEpoch(table.broker.epoch);
   table.Wait(absl::Minutes(6));
   CHECK(table.Bytes() < before / 3);
@@ -537,6 +541,12 @@ TEST_CASE("a stray log is renamed with all its data, and deleted after the delay
   table.broker.Start();
   table.Wait(absl::Minutes(50));
   CHECK(StrayBytes(table) == before);
+  if (GENERATE(false, true)) {  // an unconfirmed quorum recovery holds the deletion up
+    table.broker.Apply({metadata::FeatureLevelRecord{std::string(kUnconfirmedRecoveryFeature), 1}});
+    table.Wait(absl::Hours(1));
+    CHECK(StrayBytes(table) == before);
+    table.broker.Apply({metadata::FeatureLevelRecord{std::string(kUnconfirmedRecoveryFeature), 0}});
+  }
   table.Wait(absl::Minutes(20));
   CHECK(StrayBytes(table) == 0);
   CHECK(Values(table.broker.ReadNow(kTopicName, 0).records) == std::vector<std::string>{"new"});

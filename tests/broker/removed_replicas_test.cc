@@ -56,6 +56,16 @@ TEST_CASE("A removed replica keeps its log if the replica returns during the del
   CHECK_FALSE(cluster.DeletesLog(3));
 }
 
+TEST_CASE("A removed replica's log stays until a quorum recovery is confirmed") {
+  MovingPartition cluster;
+  cluster.controller().quorum().Commit({metadata::FeatureLevelRecord{std::string(kUnconfirmedRecoveryFeature), 1}});
+  cluster.MoveTo({1, 2});
+  CHECK_FALSE(cluster.DeletesLog(3));
+  cluster.controller().quorum().Commit({metadata::FeatureLevelRecord{std::string(kUnconfirmedRecoveryFeature), 0}});
+  cluster.controller().Publish();
+  CHECK(cluster.DeletesLog(3));
+}
+
 TEST_CASE("An idle throttle earns credit for at most one burst, and a new rate also applies to bytes already charged") {
   Throttle throttle;
   const Instant start = Instant() + absl::Hours(1);

@@ -89,6 +89,60 @@ TEST_CASE("After two of three voters lose their disks, recovery reports the lost
       absl::Seconds(60)));
 }
 
+// 1. Node 1 stops, and nodes 2 and 3 accept a record without it. Then their site is lost.
+// 2. The quorum is recovered from node 1, which accepts other records at the same offsets.
+// 3. The site returns, and its nodes rejoin.
+TEST_CASE("Rejoined replicas get the new records, and their old tail can be imported", "[cluster][recovery]") {
+  namespace fs = std::filesystem;
+  LostMajority cluster;
+  const auto run = [&](const std::string& command, int exit_code = 0) {
+    return cluster.Run(cluster.Client(command, 1), exit_code);
+  };
+  const auto write = [&](const std::string& value, int id) {
+    cluster.Run("echo " + value + " | " + cluster.Client("console-producer --topic t", id));
+  };
+  const std::string read = "console-consumer --partition 0 --offset earliest ";
+  for (int id : {1, 2, 3}) cluster.Start(id);
+  REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
+  run("topics --create --topic t --replica-assignment 2:3:1");
+  run("topics --create --topic rescued --replica-assignment 3");
+  REQUIRE(cluster.WaitUntilKnown("rescued", {1, 2, 3}));
+  write("first", 1);
+  cluster.Kill(1);
+  write("old", 2);
+  for (int id : {2, 3}) cluster.Kill(id);
+
+  const std::string held = cluster.WriteConfig("held", 1, cluster.data(1), "quorate.version.max=6\n");
+  CHECK_THAT(cluster.Run(Program() + " storage recover-quorum --execute -c " + held, 1),
+             Contains("Remove that setting"));
+  const std::string formed = cluster.Recover(1, "--execute");
+  const size_t flag = formed.find("--rejoin ");
+  cluster.Start(1);
+  REQUIRE(cluster.WaitUntilInService({1}));
+  CHECK_THAT(run("health", 1), Contains("partitions_offline") && Contains("quorate cluster confirm-recovery"));
+  for (int id : {2, 3}) run(absl::StrCat("cluster unregister --id ", id));
+  write("new", 1);
+  write("newer", 1);
+  for (int id : {2, 3}) {
+    cluster.Recover(id, formed.substr(flag, formed.find('\n', flag) - flag));
+    cluster.Start(id);
+  }
+  REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
+  run("cluster confirm-recovery");
+  run("health --wait 60");
+  run("leader-election --election-type preferred --all-topic-partitions");
+  CHECK_THAT(run(read + "--topic t --max-messages 3"), Contains("first\nnew\nnewer\n"));
+
+  REQUIRE(cluster.Stop(3).has_value());
+  for (const fs::directory_entry& entry : fs::directory_iterator(cluster.data(3))) {
+    if (entry.path().string().ends_with("-stray")) fs::copy(entry.path(), cluster.path("tail"));
+  }
+  cluster.Run(absl::StrCat(Program(), " storage import-partition ", cluster.path("tail"),
+                           " --topic rescued --partition 0 -c ", cluster.config(3)));
+  cluster.Start(3);
+  CHECK_THAT(run(read + "--topic rescued --max-messages 1"), Contains("old\n"));
+}
+
 // 1. Topic "early" is created on broker 4 alone, and broker 4's disk is backed up.
 // 2. Topic "late" is created, also on broker 4 alone.
 // 3. All nodes are killed, and broker 4's disk is restored from the backup.

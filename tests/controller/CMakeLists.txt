@@ -3,5 +3,5 @@ quorate_test(controller
           leader_balance_test.cc leader_elections_test.cc new_partitions_test.cc placement_test.cc power_cut_test.cc
           producer_ids_test.cc registry_test.cc sessions_test.cc topics_test.cc partition_sweeper_test.cc version_test.cc
           log_recovery_test.cc offsets_replicas_test.cc
-          reassignments_test.cc security_test.cc
+          reassignments_test.cc recovery_test.cc security_test.cc
   DEPENDS quorate::controller)

@@ -63,6 +63,15 @@ class Cluster {
     REQUIRE(Take(controller_.Bootstrap(ctx())).ok());
   }
 
+  // The first leader of a recovered quorum, which has skipped `gap` epochs.
+  absl::Status Recover(int32_t gap = 1 << 19) {
+    controller_.Renounce();
+    epoch_ = Epoch(epoch_.value() + gap);
+    ++end_;
+    controller_.Claim(image_, epoch_, now_);
+    return Take(controller_.Bootstrap(ctx(), /*recovers=*/true)).status();
+  }
+
   // Commits a decision and returns its response.
   template <typename Response>
   absl::StatusOr<Response> Take(absl::StatusOr<Decision<Response>> decision) {

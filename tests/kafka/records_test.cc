@@ -61,6 +61,7 @@ class EchoingReplicas final : public broker::Replicas {
   }
   void OnMetadata(MetadataImagePtr, const MetadataDelta&) override {}
   void OnSettingsChanged() override {}
+  void AwaitRegistration() override {}
   void SetBrokerEpoch(BrokerEpoch) override {}
   void OnControllerChanged() override {}
   void Stop(absl::AnyInvocable<void()> done) override { done(); }

@@ -44,6 +44,7 @@ std::vector<Record> OneOfEach() {
       TopicRecord{topic, "email.send"},
       RemoveTopicRecord{topic},
       PartitionRecord{{topic, 0}, info},
+      RecoveryRecord{1 << 25, int64_t{1} << 47, int64_t{1} << 42},
       PartitionRecord{{topic, 99999}, leaderless},
       PartitionChangeRecord{{topic, 1}, Nodes({2}), kNoNode, std::nullopt, std::nullopt},
       PartitionChangeRecord{
@@ -127,6 +128,7 @@ TEST_CASE("F-P12: golden bytes of frame version 1") {
        "016a110a0161120022016b290000000000000040"},
       {ScramCredentialRecord{"a", ScramMechanism::kSha256, {{"s", std::string(32, 'D'), std::string(32, 'U'), 4096}}},
        "0172510a016110011a4a0a01731220" + std::string(64, '4') + "1a20" + std::string(64, '5') + "208020"},
+      {RecoveryRecord{1, 2, 3}, "017a06080110021803"},
       {UnregisterBrokerRecord{NodeId(3), BrokerEpoch(41)}, "01120408031029"},
       {BrokerRegistrationChangeRecord{NodeId(3), BrokerEpoch(41), false, true}, "011a080803102918002001"},
       {PartitionRecord{{topic, 2}, PartitionInfo{Nodes({3, 1}), Nodes({1}), NodeId(1), 4, 9}},

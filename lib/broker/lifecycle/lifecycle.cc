@@ -79,12 +79,13 @@ void Lifecycle::Start() {
   });
 }
 
-void Lifecycle::OnMetadata(Offset end) {
+void Lifecycle::OnMetadata(Offset end, int64_t epoch_base) {
   metadata_end_.store(end.value());
+  epochs_end_.store(epoch_base + end.value());
   // Sequentially consistent on both sides: either we see what is awaited, or OnRegistered sees the new end.
-  if (end.value() < awaited_end_.load()) return;
+  if (epoch_base + end.value() < awaited_end_.load()) return;
   Post([](Lifecycle& self) {
-    if (self.awaited_end_.load() > self.metadata_end_.load()) return;
+    if (self.awaited_end_.load() > self.epochs_end_.load()) return;
     self.awaited_end_.store(INT64_MAX);
     self.HurryUp();
   });
@@ -196,7 +197,8 @@ void Lifecycle::SendHeartbeat() {
   heartbeat.epoch = status_.epoch;
   heartbeat.current_metadata_offset = Offset(metadata_end_.load() - 1);
   heartbeat.want_shut_down = status_.state == BrokerState::kPendingControlledShutdown;
-  heartbeat.want_fence = !ready_ && !heartbeat.want_shut_down;
+  const bool may_serve = ready_ && !(options_.must_stay_fenced && options_.must_stay_fenced());
+  heartbeat.want_fence = !may_serve && !heartbeat.want_shut_down;
   channel_->SendHeartbeat(
       heartbeat, RequestTimeout(), [self = shared_from_this()](absl::StatusOr<BrokerHeartbeatResponse> reply) mutable {
         self->Post([reply = std::move(reply)](Lifecycle& me) mutable { me.OnHeartbeatReply(std::move(reply)); });
@@ -390,8 +392,7 @@ void Lifecycle::Report() {
 void Lifecycle::Log(LogLevel level, absl::string_view line) { log_sink_->Write(level, "broker", line); }
 
 bool Lifecycle::IsCaughtUp() const {
-  // The registration is the record at offset `epoch`.
-  return status_.epoch != kNoBrokerEpoch && metadata_end_.load() > status_.epoch.value();
+  return status_.epoch != kNoBrokerEpoch && epochs_end_.load() > status_.epoch.value();
 }
 
 absl::Duration Lifecycle::RequestTimeout() const {

@@ -25,6 +25,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -55,6 +56,8 @@ struct LifecycleOptions {
   absl::Duration session_timeout = absl::Milliseconds(9000);
   // Without a registration by then, on_failed is called; trying goes on.
   absl::Duration initial_registration_timeout = absl::Seconds(60);
+  // Asked before each heartbeat; may be null.
+  std::function<bool()> must_stay_fenced = nullptr;
 };
 
 struct LifecycleStatus {
@@ -80,8 +83,8 @@ class Lifecycle : public std::enable_shared_from_this<Lifecycle> {
   // Begins to register.
   void Start();
   // This node has applied the metadata up to `end`. One thread at a time; costs an atomic store unless this is what
-  // the broker waits for.
-  void OnMetadata(Offset end);
+  // the broker waits for. `epoch_base` is RecoveryRecord::broker_epoch_base as of `end`.
+  void OnMetadata(Offset end, int64_t epoch_base = 0);
   // Tells the controller now how far our metadata are: a broker that leaves may go once all others know it.
   void ReportMetadata();
   // Another controller is active, or one is known again.
@@ -132,7 +135,9 @@ class Lifecycle : public std::enable_shared_from_this<Lifecycle> {
   LifecycleListener listener_;
 
   std::atomic<int64_t> metadata_end_{0};
-  // The end of metadata that holds our registration, while we wait for it; else out of reach.
+  // The applied metadata has all registrations with a lower broker epoch.
+  std::atomic<int64_t> epochs_end_{0};
+  // The value of epochs_end_ that includes our registration, while we wait for it; else out of reach.
   std::atomic<int64_t> awaited_end_{INT64_MAX};
 
   // ---- On the executor only. ----

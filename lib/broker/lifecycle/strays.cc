@@ -97,7 +97,7 @@ bool Strays::IsDue(const journal::PartitionKey& key, const std::string& path) {
             "event=stray_directory path=", path, " deleted_in=", is_kept ? "never" : absl::FormatDuration(delay),
             " remedy=\"to get the records back, move it out of log.dirs and use quorate storage import-partition\""));
   }
-  if (now - found->second < delay) {
+  if (now - found->second < delay || image->has_unconfirmed_recovery()) {
     some_wait_ = some_wait_ || !is_kept;
     return false;
   }
@@ -133,7 +133,7 @@ void RemovedReplicas::Check() {
   absl::erase_if(due_at_, [this](const auto& entry) { return !table_->HasRemoved(entry.first); });
   int removals = 0;
   for (const auto& [id, due_at] : due_at_) {
-    if (image == nullptr || removals == kRemovalsPerCheck) break;
+    if (image == nullptr || image->has_unconfirmed_recovery() || removals == kRemovalsPerCheck) break;
     const std::optional<PartitionInfo> info = image->FindPartition(id.topic, id.partition);
     if (now < due_at || !info.has_value() || info->HasReplica(context_->options.self)) continue;
     if (info->leader == kNoNode || info->isr.size() < info->replicas.size()) continue;

@@ -1,5 +1,5 @@
-// `quorate cluster` is the counterpart of kafka-cluster.sh. It shows the cluster id and the nodes' endpoints, and
-// unregisters brokers.
+// `quorate cluster` is the counterpart of kafka-cluster.sh. It shows the cluster id and the nodes' endpoints,
+// unregisters brokers, and confirms a quorum recovery.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>
@@ -17,6 +17,7 @@
 #include "cli/common/hidden_topics.h"
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
+#include "quorate/metadata.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -135,6 +136,19 @@ int Unregister(const ClusterArgs& args, const Context& context) {
   return kExitOk;
 }
 
+int ConfirmRecovery(const ClusterArgs& args, const Context& context) {
+  const auto admin = Connect(context, args.connection);
+  if (!admin.ok()) return Fail(context, admin.status());
+  const FeatureChange change{.name = std::string(kUnconfirmedRecoveryFeature), .level = 0, .allow_downgrade = true};
+  if (absl::Status done = (*admin)->UpdateFeatures({change}, false); !done.ok()) return Fail(context, done);
+  if (args.format == OutputFormat::kJson) {
+    WriteJson(*context.out, Json{{"confirmed", true}});
+  } else {
+    *context.out << "The settings are confirmed. Retention, compaction and the removal of replicas are on.\n";
+  }
+  return kExitOk;
+}
+
 }  // namespace
 
 void AddClusterCommand(CLI::App* app, Context* context) {
@@ -162,6 +176,8 @@ void AddClusterCommand(CLI::App* app, Context* context) {
       ->type_name("N")
       ->required()
       ->transform(WholeNumber(0, INT32_MAX));
+  add("confirm-recovery", "After recover-quorum: accept the restored settings, and resume retention and compaction",
+      &ConfirmRecovery);
 }
 
 }  // namespace quorate::cli

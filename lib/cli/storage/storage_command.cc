@@ -240,11 +240,21 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
     return Fail(context, absl::StrCat("node ", best.options.id.value(), " has the best log, but isn't a controller"),
                 "Give it the controller role and a controller listener, or leave it out and accept the larger loss");
   }
+  if (best.options.quorate_version_max < kQuorateVersionHistory) {
+    return Fail(context,
+                absl::StrCat("a recovery raises quorate.version to ", kQuorateVersionHistory,
+                             ", but quorate.version.max is ", best.options.quorate_version_max),
+                "Remove that setting, install this release on all nodes, and repeat the command. Nothing was changed");
+  }
   const absl::StatusOr<Epoch> epoch = FormNewQuorum(best.storage);
   if (!epoch.ok()) return Fail(context, epoch.status());
   out << "\nNode " << best.options.id.value() << " is the only voter of a new quorum, from epoch " << epoch->value()
       << " on. Start it first.\nOn each survivor that isn't listed above, run: quorate storage recover-quorum -c FILE "
-      << "--rejoin " << epoch->value() << "\n";
+      << "--rejoin " << epoch->value() << "\n"
+      << "Each partition waits for all its brokers, and then the best log leads. For a broker that won't return, run: "
+         "quorate cluster unregister --id N\n"
+      << "Retention and compaction pause until you have checked the restored settings. Then run: quorate cluster "
+         "confirm-recovery\n";
   const absl::Status rejoined = RejoinSurvivors(absl::MakeConstSpan(*survivors).subspan(1), *epoch, out);
   return rejoined.ok() ? kExitOk : Fail(context, rejoined);
 }

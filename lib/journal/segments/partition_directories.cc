@@ -209,13 +209,19 @@ absl::Status PartitionDirectories::MakeStray(const PartitionKey& key, absl::stri
   const absl::StatusOr<Uuid> owner = TopicOf(directory);
   if (!owner.ok()) return owner.status();
   if (*owner != key.topic && !owner->is_zero()) return absl::OkStatus();
+  return RenameToStray(directory, key, topic).status();
+}
+
+absl::StatusOr<std::string> PartitionDirectories::RenameToStray(const std::string& directory, const PartitionKey& key,
+                                                                absl::string_view topic) const {
   for (int copy = 0;; ++copy) {
     const std::string stray = JoinPath(path_, StrayDirectoryName(topic, key, copy));
     const absl::StatusOr<bool> taken = files_->Exists(stray);
     if (!taken.ok()) return taken.status();
     if (*taken) continue;
     if (absl::Status status = UnlessMissing(files_->Rename(directory, stray)); !status.ok()) return status;
-    return files_->SyncDirectory(path_);
+    if (absl::Status status = files_->SyncDirectory(path_); !status.ok()) return status;
+    return stray;
   }
 }
 

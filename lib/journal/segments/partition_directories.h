@@ -46,6 +46,10 @@ class PartitionDirectories {
   // A stray is a partition that is still on disk, but isn't assigned to this broker any more. This method renames the
   // partition's directory, if it exists, to TOPIC-PARTITION.ID-stray. The rename is durable.
   absl::Status MakeStray(const PartitionKey& key, absl::string_view topic) const;
+  // Gives `directory` the partition's next unused stray name, and returns the new path. The rename is durable.
+  absl::StatusOr<std::string> RenameToStray(const std::string& directory, const PartitionKey& key,
+                                            absl::string_view topic) const;
+  absl::Status RemoveWhole(const std::string& directory) const;
   absl::StatusOr<std::vector<UnlistedPartition>> FindUnlisted(const Catalog& catalog) const;
   // Deletes each stray directory for which `is_due` returns true.
   absl::Status SweepStrays(const Journal::StrayVisitor& is_due) const;
@@ -57,7 +61,6 @@ class PartitionDirectories {
   absl::Status SetAside(const std::string& directory, const Uuid& owner) const;
   [[nodiscard]] absl::StatusOr<std::unique_ptr<File>> WriteMetadata(const std::string& directory,
                                                                     const Uuid& topic) const;
-  absl::Status RemoveWhole(const std::string& directory) const;
   absl::Status TruncateSegment(const std::string& directory, const LogSegment& segment, Offset end) const;
 
   FileSystem* const files_;
