@@ -123,16 +123,21 @@ TEST_CASE("Rejoined replicas get the new records, and their old tail can be impo
   for (int id : {2, 3}) run(absl::StrCat("cluster unregister --id ", id));
   write("new", 1);
   write("newer", 1);
-  for (int id : {2, 3}) {
+  const auto rejoin = [&](int id) {
     cluster.Recover(id, formed.substr(flag, formed.find('\n', flag) - flag));
     cluster.Start(id);
-  }
-  REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
-  run("cluster confirm-recovery");
-  run("health --wait 60");
-  run("leader-election --election-type preferred --all-topic-partitions");
+    REQUIRE(cluster.WaitUntilInService({id}));
+  };
+  rejoin(2);
+  const std::string elect = cluster.Client("leader-election --election-type preferred --topic t --partition 0", 1);
+  REQUIRE(WaitUntil([&] { return RunCommand({"/bin/sh", "-c", elect}).exit_code == 0; }, absl::Seconds(60)));
   CHECK_THAT(run(read + "--topic t --max-messages 3"), Contains("first\nnew\nnewer\n"));
 
+  // When node 3 returns, the leader's log begins after the end of node 3's log. So node 3 sets all of its log aside.
+  REQUIRE(cluster.Admin({1})->DeleteRecords({{{"t", 0}, 3}}).value().at(0).status.ok());
+  rejoin(3);
+  run("cluster confirm-recovery");
+  run("health --wait 60");
   REQUIRE(cluster.Stop(3).has_value());
   for (const fs::directory_entry& entry : fs::directory_iterator(cluster.data(3))) {
     if (entry.path().string().ends_with("-stray")) fs::copy(entry.path(), cluster.path("tail"));
@@ -140,7 +145,7 @@ TEST_CASE("Rejoined replicas get the new records, and their old tail can be impo
   cluster.Run(absl::StrCat(Program(), " storage import-partition ", cluster.path("tail"),
                            " --topic rescued --partition 0 -c ", cluster.config(3)));
   cluster.Start(3);
-  CHECK_THAT(run(read + "--topic rescued --max-messages 1"), Contains("old\n"));
+  CHECK_THAT(run(read + "--topic rescued --max-messages 2"), Contains("first\nold\n"));
 }
 
 // 1. Topic "early" is created on broker 4 alone, and broker 4's disk is backed up.
