@@ -59,7 +59,7 @@ FileLogStore::~FileLogStore() {
 }
 
 absl::StatusOr<LogBounds> FileLogStore::Open(absl::FunctionRef<absl::Status(const Batch&)> visit) {
-  absl::StatusOr<RecoveredLog> log = RecoverLog(place_, visit);
+  absl::StatusOr<RecoveredLog> log = RecoverLog(place_, visit, repair_.TakeWholeFrom());
   dead_ = log.status();
   if (!log.ok()) {
     place_.hold->ledger().NoteTrouble();
@@ -141,6 +141,8 @@ void FileLogStore::RunGroup(absl::Span<Call> calls) {
       absl::StatusOr<Offset> result = durable_end_;
       if (!append->refusal.ok()) result = append->refusal;
       std::move(append->done)(std::move(result));
+    } else if (auto* repair = std::get_if<RepairCall>(&call)) {
+      (void)Die(std::move(repair->job)(&*log_));
     } else {
       auto& read = std::get<ReadCall>(call);
       std::move(read.done)(ReadNow(read.from, read.max_bytes));
@@ -172,6 +174,8 @@ void FileLogStore::Fail(Call& call, const absl::Status& status) {
     std::move(append->done)(status);
   } else if (auto* surgery = std::get_if<SurgeryCall>(&call)) {
     std::move(surgery->done)(status);
+  } else if (auto* repair = std::get_if<RepairCall>(&call)) {
+    (void)std::move(repair->job)(status);
   } else {
     std::move(std::get<ReadCall>(call).done)(status);
   }
@@ -288,7 +292,10 @@ bool FileLogStore::CanPostponeRoll(const absl::Status& error) {
 
 absl::Status FileLogStore::Truncate(Offset new_end) {
   if (new_end == log_->end.position.end) return absl::OkStatus();
-  const absl::StatusOr<LogBoundary> boundary = FindInLog(*log_, new_end);
+  absl::StatusOr<LogBoundary> boundary = FindInLog(*log_, new_end);
+  if (ReasonOf(boundary.status()) == Reason::kCorruption) {
+    if (const std::optional<LogBoundary> found = FindBehindDamage(place_, *log_, new_end)) boundary = *found;
+  }
   if (!boundary.ok()) return boundary.status();
   durable_end_ = new_end;
   return Die(TruncateLog(place_, *boundary, &*log_));
@@ -329,7 +336,11 @@ absl::StatusOr<std::vector<Batch>> FileLogStore::ReadNow(Offset from, size_t max
   for (--at; at != segments.end(); ++at) {
     if ((*at)->empty()) continue;
     const Offset begin = out.empty() ? from : (*at)->base();
-    if (absl::Status status = (*at)->Read(begin, &bytes_left, &out); !status.ok()) return status;
+    if (absl::Status status = (*at)->Read(begin, &bytes_left, &out); !status.ok()) {
+      // The batches before the damage may be the last copies. The next read reports the damage.
+      if (out.empty() || ReasonOf(status) != Reason::kCorruption) return status;
+      break;
+    }
     if (bytes_left == 0) break;
   }
   return out;

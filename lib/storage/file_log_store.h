@@ -27,6 +27,7 @@
 
 #include "quorate/environment.h"
 #include "quorate/storage.h"
+#include "storage/file_log_repair.h"
 #include "storage/log_recovery.h"
 #include "storage/log_surgery.h"
 #include "storage/segment.h"
@@ -50,6 +51,7 @@ class FileLogStore final : public LogStore {
   void TrimPrefix(LogPosition start, Done done) override;
   void ResetTo(LogPosition start, Done done) override;
   void Read(Offset from, size_t max_bytes, ReadDone done) override;
+  [[nodiscard]] LogRepair* repair() override { return &repair_; }
 
  private:
   struct AppendCall {
@@ -69,7 +71,10 @@ class FileLogStore final : public LogStore {
     size_t max_bytes = 0;
     ReadDone done;
   };
-  using Call = std::variant<AppendCall, SurgeryCall, ReadCall>;
+  struct RepairCall {
+    FileLogRepair::Job job;
+  };
+  using Call = std::variant<AppendCall, SurgeryCall, ReadCall, RepairCall>;
 
   void Enqueue(Call call);
   // From here on: on the log's thread, or in Open and the destructor, when that thread doesn't run.
@@ -98,6 +103,7 @@ class FileLogStore final : public LogStore {
 
   const LogPlace place_;
   Clock* const clock_;
+  FileLogRepair repair_{place_, [this](FileLogRepair::Job job) { Enqueue(RepairCall{std::move(job)}); }};
 
   std::optional<LogPosition> lost_end_;  // set by Open
 

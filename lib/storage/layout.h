@@ -8,6 +8,8 @@
 //   *.checkpoint, *.part      snapshots (see below)                docs/internals/formats/snapshot.md
 //   starts                    how the last starts ended                    start_ledger.h
 //   lost-tail                 where the log ended before it lost records   lost_tail.h
+//   accept-loss               an operator gives up damaged records         docs/internals/repair.md
+//   *.log.cut-at-<offset>     the segments as they were before that
 //   scram-users               a copy of the SCRAM credentials, if any      node/scram_users.h
 //   .lock                     held while the directory is in use
 //   *.tmp                     files under construction: worthless after a crash, removed at the next start
@@ -39,6 +41,7 @@ inline constexpr absl::string_view kCheckpointName = "checkpoint";
 inline constexpr absl::string_view kLockName = ".lock";
 inline constexpr absl::string_view kStartsName = "starts";
 inline constexpr absl::string_view kLostTailName = "lost-tail";
+inline constexpr absl::string_view kAcceptLossName = "accept-loss";
 inline constexpr absl::string_view kPreparedSegmentName = "next-segment.tmp";
 inline constexpr absl::string_view kTemporarySuffix = ".tmp";
 inline constexpr absl::string_view kRecordsPrefix = "quorate-";

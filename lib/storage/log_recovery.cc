@@ -117,13 +117,11 @@ SegmentScan ScanSegment(const Bytes& contents, const FrameCodec& codec, const Ch
 
 namespace {
 
-// A segment may outgrow its configured size by one batch; whatever is larger than this isn't ours.
-constexpr uint64_t kSegmentFileBytesMax = 2ull << 30;
-
 class Recovery {
  public:
-  Recovery(const LogPlace& place, SlotFile checkpoint_file, const LogCheckpoint& checkpoint)
-      : place_(place), checkpoint_file_(std::move(checkpoint_file)), checkpoint_(checkpoint) {}
+  Recovery(const LogPlace& place, SlotFile checkpoint_file, const LogCheckpoint& checkpoint,
+           std::optional<Offset> whole_from)
+      : place_(place), checkpoint_file_(std::move(checkpoint_file)), checkpoint_(checkpoint), whole_from_(whole_from) {}
 
   absl::StatusOr<RecoveredLog> Run(absl::FunctionRef<absl::Status(const Batch&)> visit) {
     if (absl::Status status = ListSegments(); !status.ok()) return status;
@@ -131,12 +129,16 @@ class Recovery {
     if (absl::Status status = FinishReset(); !status.ok()) return status;
     if (absl::Status status = RemoveTrimmedSegments(); !status.ok()) return status;
     if (absl::Status status = RemoveTruncatedSegments(); !status.ok()) return status;
+    if (whole_from_.has_value() && checkpoint_.log_start.end > *whole_from_) {
+      return CorruptionError(place_.directory, "no snapshot reaches the start of the log");
+    }
     for (size_t i = 0; i < bases_.size(); ++i) {
       const bool is_last = i + 1 == bases_.size();
       if (absl::Status status = RecoverSegment(bases_[i], is_last, visit); !status.ok()) return status;
     }
     if (absl::Status status = MoveCheckpoint(); !status.ok()) return status;
     if (absl::Status status = ForgetIfRegained(); !status.ok()) return status;
+    if (absl::Status status = ForgetAcceptedLoss(); !status.ok()) return status;
     return RecoveredLog{std::move(segments_), end_, std::move(checkpoint_file_), checkpoint_, lost_end_};
   }
 
@@ -154,6 +156,7 @@ class Recovery {
     if (!names.ok()) return names.status();
     for (const std::string& name : *names) {
       if (absl::StartsWith(name, kRecordsPrefix)) continue;
+      loss_accepted_ = loss_accepted_ || name == kAcceptLossName;
       if (absl::EndsWith(name, kTemporarySuffix) && !absl::EndsWith(name, kSnapshotTemporarySuffix)) {
         if (absl::Status status = place_.files->Remove(PathOf(name)); !status.ok()) return status;
       } else if (std::optional<Offset> base = ParseSegmentName(name); base.has_value()) {
@@ -173,6 +176,7 @@ class Recovery {
   absl::Status RememberLost(const Loaded& loaded) {
     if (!loaded.scan.lost_end.has_value() || loaded.scan.lost_end <= lost_end_) return absl::OkStatus();
     QUORATE_MARK("C-02");
+    if (whole_from_.has_value()) return CorruptionError(loaded.path, Where(loaded.scan) + loaded.scan.problem);
     lost_end_ = loaded.scan.lost_end;
     place_.log_sink->Write(
         LogLevel::kError, "storage",
@@ -188,6 +192,13 @@ class Recovery {
     if (!lost_end_.has_value() || end_.position < *lost_end_) return absl::OkStatus();
     lost_end_.reset();
     return ForgetLostEnd(place_.files, place_.directory);
+  }
+
+  // The operator's decision must not apply to later damage.
+  absl::Status ForgetAcceptedLoss() {
+    if (!loss_accepted_) return absl::OkStatus();
+    if (absl::Status status = place_.files->Remove(PathOf(kAcceptLossName)); !status.ok()) return status;
+    return place_.files->SyncDirectory(place_.directory);
   }
 
   // Finishes a reset that was promised. What the old log held doesn't count any more, whole or in part.
@@ -376,6 +387,8 @@ class Recovery {
   const LogPlace& place_;
   SlotFile checkpoint_file_;
   LogCheckpoint checkpoint_;
+  const std::optional<Offset> whole_from_;
+  bool loss_accepted_ = false;
   bool promised_ = false;  // a reset was, and is done
   std::vector<Offset> bases_;
   Offset mark_;  // the largest synced_through seen
@@ -387,7 +400,8 @@ class Recovery {
 
 }  // namespace
 
-absl::StatusOr<RecoveredLog> RecoverLog(const LogPlace& place, absl::FunctionRef<absl::Status(const Batch&)> visit) {
+absl::StatusOr<RecoveredLog> RecoverLog(const LogPlace& place, absl::FunctionRef<absl::Status(const Batch&)> visit,
+                                        std::optional<Offset> whole_from) {
   const std::string path = JoinPath(place.directory, kCheckpointName);
   absl::StatusOr<SlotFile> file = SlotFile::Open(place.files, path, kCheckpointMagic, place.directory_id);
   if (!file.ok()) return file.status();
@@ -397,7 +411,7 @@ absl::StatusOr<RecoveredLog> RecoverLog(const LogPlace& place, absl::FunctionRef
   }
   absl::StatusOr<LogCheckpoint> checkpoint = ParseCheckpoint(file->value(), path);
   if (!checkpoint.ok()) return checkpoint.status();
-  return Recovery(place, *std::move(file), *checkpoint).Run(visit);
+  return Recovery(place, *std::move(file), *checkpoint, whole_from).Run(visit);
 }
 
 }  // namespace quorate::storage

@@ -40,6 +40,9 @@
 
 namespace quorate::storage {
 
+// A segment may outgrow its configured size by one batch; whatever is larger than this isn't ours.
+inline constexpr uint64_t kSegmentFileBytesMax = 2ull << 30;
+
 struct LogPlace {
   FileSystem* files = nullptr;
   std::string directory;
@@ -60,7 +63,9 @@ struct RecoveredLog {
   std::optional<LogPosition> lost_end = std::nullopt;  // the log is shorter than it was (lost_tail.h)
 };
 
-absl::StatusOr<RecoveredLog> RecoverLog(const LogPlace& place, absl::FunctionRef<absl::Status(const Batch&)> visit);
+// `whole_from` is the argument of LogRepair::OpenOnlyIfWhole.
+absl::StatusOr<RecoveredLog> RecoverLog(const LogPlace& place, absl::FunctionRef<absl::Status(const Batch&)> visit,
+                                        std::optional<Offset> whole_from);
 
 }  // namespace quorate::storage
 

@@ -65,6 +65,8 @@ absl::Status TruncateLog(const LogPlace& place, const LogBoundary& boundary, Rec
 
 absl::Status CheckTrim(const RecoveredLog& log, LogPosition start) {
   const absl::StatusOr<LogBoundary> boundary = FindInLog(log, start.end);
+  // Damage must not keep a snapshot from replacing it.
+  if (ReasonOf(boundary.status()) == Reason::kCorruption) return absl::OkStatus();
   if (!boundary.ok()) return boundary.status();
   const Epoch epoch = boundary->at.chain.position.epoch;
   if (epoch == start.epoch) return absl::OkStatus();

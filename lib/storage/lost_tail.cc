@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <utility>
 
 #include "base/crc32c.h"
 #include "base/little_endian.h"
@@ -55,7 +56,8 @@ bool IsSectorWritten(absl::string_view file, uint64_t begin, uint64_t end, uint6
 }
 
 // Returns the batch at [begin, end) with one corrupt byte repaired, or nullopt if it has more damage.
-std::optional<std::string> RepairOneByte(absl::string_view file, uint64_t begin, uint64_t end) {
+std::optional<std::string> RepairOneByte(absl::string_view file, uint64_t begin, uint64_t end,
+                                         bool may_be_torn = true) {
   const absl::string_view batch = file.substr(begin, end - begin);
   std::string whole(batch);
   uint32_t difference = Crc32c(batch.substr(kCoveredFrom)) ^ ReadLittleEndian<uint32_t>(batch.data() + kSumAt);
@@ -68,7 +70,7 @@ std::optional<std::string> RepairOneByte(absl::string_view file, uint64_t begin,
     const uint32_t rest = difference ^ kCrc.effect[wrong];
     if (rest == 0) {
       const bool by_chance = batch.size() > kByteRepairBytesMax && std::popcount(wrong) > 1;
-      if (by_chance || !IsSectorWritten(file, begin, end, begin + at)) return std::nullopt;
+      if (by_chance || (may_be_torn && !IsSectorWritten(file, begin, end, begin + at))) return std::nullopt;
       whole[at] = static_cast<char>(whole[at] ^ wrong);
       return whole;
     }
@@ -120,6 +122,17 @@ std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec
   if (!batch.has_value()) return std::nullopt;
   return LogPosition{Epoch(ReadLittleEndian<int32_t>(batch->data() + kEpochAt)),
                      chain.position.end + ReadLittleEndian<uint32_t>(batch->data() + kRecordCountAt)};
+}
+
+std::optional<Batch> ReconstructBatch(absl::string_view damaged) {
+  if (damaged.size() < Batch::kHeaderBytes) return std::nullopt;
+  std::optional<std::string> whole = RepairOneByte(damaged, 0, damaged.size(), /*may_be_torn=*/false);
+  if (!whole.has_value()) return std::nullopt;
+  WriteLittleEndian(Batch::kMagic, whole->data());
+  WriteLittleEndian(static_cast<uint32_t>(whole->size()), whole->data() + sizeof(Batch::kMagic));
+  WriteLittleEndian(Crc32c(absl::string_view(*whole).substr(kCoveredFrom)), whole->data() + kSumAt);
+  const absl::StatusOr<Batch> batch = Batch::Parse(Bytes::FromString(*std::move(whole)));
+  return batch.ok() ? std::make_optional(*batch) : std::nullopt;
 }
 
 absl::StatusOr<std::optional<LogPosition>> LoadLostEnd(FileSystem* files, const std::string& directory,

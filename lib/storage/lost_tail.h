@@ -11,7 +11,8 @@
 // only a single byte is wrong, the batch must have been written completely. The batch's CRC shows whether exactly one
 // byte is wrong.
 //
-// Recovery truncates the batch in both cases. But a corrupt batch may have been committed, so this replica must
+// A corrupt batch may have been committed, so a member first asks its peers for a copy (quorum/start_repair.h). If it
+// can't ask, recovery truncates the batch in both cases, and this replica must
 // remember the loss. Before truncating, recovery saves the log end in a small file. Two restrictions then apply: this
 // replica doesn't campaign, and it doesn't vote for a candidate whose log lacks the batch (R-05, raft/lost_records.cc).
 // The restrictions end when this replica's log reaches the saved end again, or when all other voters confirm that they
@@ -35,6 +36,10 @@ namespace quorate::storage {
 // complete frame that was corrupted later, returns the log's end including that frame.
 std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec& codec, uint64_t position,
                                          const ChainEnd& chain);
+
+// Returns the batch that `damaged` probably was, if one wrong byte explains its checksum. Garbage does that too, with a
+// chance that grows with its size. So the result only identifies the batch, and never replaces it.
+std::optional<Batch> ReconstructBatch(absl::string_view damaged);
 
 // Returns the log end that RememberLostEnd saved in an earlier run, or nullopt. Fails with kCorruption if the file
 // is damaged.

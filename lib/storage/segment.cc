@@ -32,6 +32,18 @@ void Segment::Add(const Batch& batch) {
   end_position_ += FrameBytes(batch.size());
 }
 
+void Segment::AddGap(uint64_t bytes, Offset end) {
+  end_ = end;
+  end_position_ += bytes;
+  index_.push_back(IndexEntry{end_, end_position_});
+}
+
+void Segment::ForgetFrames() {
+  end_ = base();
+  end_position_ = SegmentHeader::kBytes;
+  index_.clear();
+}
+
 uint64_t Segment::Locate(Offset offset) const {
   auto after = std::upper_bound(index_.begin(), index_.end(), offset,
                                 [](Offset wanted, const IndexEntry& entry) { return wanted < entry.offset; });

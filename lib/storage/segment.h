@@ -42,6 +42,7 @@ class Segment {
   [[nodiscard]] const ChainEnd& start() const { return start_; }
   [[nodiscard]] Offset end() const { return end_; }
   [[nodiscard]] uint64_t end_position() const { return end_position_; }
+  [[nodiscard]] uint64_t capacity() const { return capacity_; }
   [[nodiscard]] const FrameCodec& codec() const { return codec_; }
   [[nodiscard]] bool empty() const { return end_ == base(); }
   // Whether a frame of this many bytes may go here. An empty segment takes any, so that a batch larger than a
@@ -55,6 +56,10 @@ class Segment {
 
   // Notes a frame that is being written (or was found) at the end.
   void Add(const Batch& batch);
+  // Notes damaged bytes at the end, which held the offsets up to `end`. Reads of later offsets don't pass over them.
+  void AddGap(uint64_t bytes, Offset end);
+  void ForgetFrames();
+  absl::Status ReadHead(uint64_t bytes, std::string* out) const { return file_->ReadAt(0, bytes, out); }
   absl::Status Write(uint64_t position, absl::Span<const absl::string_view> pieces) {
     return file_->WriteAt(position, pieces);
   }

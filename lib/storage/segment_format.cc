@@ -52,6 +52,11 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
   return out;
 }
 
+bool IsSegmentHeaderIntact(absl::string_view block) {
+  return block.size() >= SegmentHeader::kBytes &&
+         ReadLittleEndian<uint32_t>(block.data() + kHeaderCrcAt) == Crc32c(block.substr(0, kHeaderCrcAt));
+}
+
 absl::StatusOr<SegmentHeader> ParseSegmentHeader(absl::string_view block, ClusterId cluster, DirectoryId directory,
                                                  Offset base, absl::string_view path) {
   if (block.size() < SegmentHeader::kBytes) {

@@ -45,6 +45,8 @@ struct SegmentHeader {
 };
 
 std::string EncodeSegmentHeader(const SegmentHeader& header);
+// Whether `block` begins with a header whose checksum is right, whoever it belongs to.
+bool IsSegmentHeaderIntact(absl::string_view block);
 // kCorruption (naming `path`) unless `block` is the header of the segment with this base in this directory.
 absl::StatusOr<SegmentHeader> ParseSegmentHeader(absl::string_view block, ClusterId cluster, DirectoryId directory,
                                                  Offset base, absl::string_view path);
