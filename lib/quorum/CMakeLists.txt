@@ -3,5 +3,6 @@ quorate_room(quorum
           host_version.cc log_driver.cc peer_links.cc pending.cc pending_reads.cc
           quorum_node.cc recover.cc snapshot_driver.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc
           session_table.cc watchers.cc
+          damaged_log.cc log_healer.cc repair_link.cc scrubber.cc snapshot_copy.cc start_repair.cc
   COLD_SOURCES quorum_recovery.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

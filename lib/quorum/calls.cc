@@ -129,6 +129,9 @@ absl::Status Calls::Refusal() const {
   if (context_.stopping || context_.stopped) {
     return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is shutting down");
   }
+  if (context_.core == nullptr && !context_.damage.empty()) {
+    return MakeError(Reason::kNoLeader, Outcome::kNotApplied, health_.NoLeaderText());
+  }
   if (context_.core == nullptr)
     return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was not started");
   if (context_.core->role() == ReplicaRole::kLeader) return absl::OkStatus();

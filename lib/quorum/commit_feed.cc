@@ -75,6 +75,11 @@ void CommitFeed::ReadCommittedFromLog() {
     context_.RunUnlessStopped([this, committed, generation, batches = std::move(batches)]() mutable {
       // Ignore the result, even an error, if a snapshot has replaced the log during the read (M-22).
       if (generation != feed_generation_) return;
+      if (ReasonOf(batches.status()) == Reason::kCorruption && context_.heal(handed_out_)) {
+        return context_.RunLater(context_.options.timeouts.request / 8, [this, generation] {
+          if (generation == feed_generation_) reading_committed_ = false;
+        });
+      }
       reading_committed_ = false;
       batches.ok() ? HandOut(*std::move(batches), committed) : context_.halt(batches.status());
     });

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <system_error>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
+#include "base/threads.h"
 #include "quorate/raft/observer.h"
 #include "quorum/commit_feed.h"
 #include "quorum/engine_context.h"
@@ -62,6 +64,8 @@ QuorumDescription DescribeQuorum(const EngineContext& context, const CommitFeed&
   out.cluster_id = context.options.cluster_id;
   out.self = context.options.self;
   out.fault = context.fault;
+  out.damage = context.damage.empty() ? context.snapshot_damage : context.damage;
+  if (!context.fault.ok()) out.role = ReplicaRole::kHalted;
   if (context.core == nullptr) return out;
   out.role = context.fault.ok() ? context.core->role() : ReplicaRole::kHalted;
   out.is_voter = context.core->is_voter();
@@ -91,6 +95,7 @@ Engine::Engine(QuorumOptions options, QuorumDependencies dependencies, CommitSin
           std::move(options), std::move(dependencies), sink, [this] { Flush(); },
           [this](absl::Status cause) { Halt(std::move(cause)); }),
       snapshot_schedule_(context_.options.snapshots, Now()) {
+  context_.heal = [this](Offset from) { return healer_.ReadFailed(from); };
   if (context_.snapshots == nullptr) {
     snapshot_schedule_.Disable(
         MakeError(Reason::kRefused, Outcome::kNotApplied, "this node has no store for snapshots, so it takes none"));
@@ -110,6 +115,7 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   // In two statements: which argument of a call comes first is up to the compiler, and runs must not be.
   const uint64_t incarnation_high = context_.dependencies.random->Next();
   config.incarnation = IncarnationId(Uuid(incarnation_high, context_.dependencies.random->Next()));
+  if (link_.identity().has_value()) config.incarnation = link_.identity()->incarnation;  // a repair came first
   config.may_vote = context_.options.may_vote;
   config.priority = context_.options.priority;
   config.advertised_endpoints = context_.options.advertised_endpoints;
@@ -130,9 +136,46 @@ absl::Status Engine::Start() {
   context_.strand.RunAndWait([&] { refusal = BeginStart(); });
   if (!refusal.ok()) return refusal;
   SnapshotStore* store = context_.snapshots == nullptr ? nullptr : context_.snapshots->store();
-  absl::StatusOr<RecoveredStores> recovered =
-      RecoverStores(context_.options.cluster_id, context_.dependencies.log.get(),
-                    context_.dependencies.election_state.get(), store, context_.dependencies.log_sink.get(), &ending_);
+  StoreRecovery stores({context_.options.cluster_id, context_.dependencies.log.get(),
+                        context_.dependencies.election_state.get(), store, context_.dependencies.log_sink.get(),
+                        &ending_, context_.options.initial_voters, &context_.metrics.repairs});
+  if (std::optional<absl::StatusOr<RecoveredStores>> opened = stores.Open()) return Join(*std::move(opened));
+  if (!StartRepair::IsPossible(context_, stores)) return Join(stores.OpenWithoutCopies());
+  context_.strand.RunAndWait([&] { refusal = BeginRepair(std::move(stores)); });
+  return refusal;
+}
+
+// Start doesn't wait for the repair: the peers that have the copies may be started by the same thread.
+absl::Status Engine::BeginRepair(StoreRecovery stores) {
+  if (context_.stopping || context_.stopped) return calls_.Refusal();
+  context_.damage = stores.Damage();
+  try {
+    start_repair_ = std::make_unique<StartRepair>(context_, link_, std::move(stores),
+                                                  [this](absl::StatusOr<RecoveredStores> recovered) {
+                                                    const absl::Status joined = Join(std::move(recovered));
+                                                    if (!joined.ok() && !ending_)
+                                                      context_.strand.Run([this, joined] { Halt(joined); });
+                                                  });
+  } catch (const std::system_error& error) {
+    return NoThreadError(error);
+  }
+  const absl::Status started = link_.Start(IdentityOf(MakeCoreConfig()));
+  if (started.ok()) start_repair_->Begin();
+  return started;
+}
+
+void Engine::OnRepairMessage(Message message) {
+  context_.strand.Run([this, message = std::move(message)]() mutable {
+    if (context_.runs()) return healer_.Receive(message);
+    if (!context_.stopped && start_repair_ != nullptr) start_repair_->Receive(std::move(message));
+  });
+}
+
+TransportIdentity Engine::IdentityOf(const raft::CoreConfig& config) {
+  return {config.cluster_id, config.self, config.incarnation, peers_.versions().own(), context_.options.host_version};
+}
+
+absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
   if (!recovered.ok()) return recovered.status();
   raft::RecoveredState& state = recovered->state;
   if (context_.snapshots != nullptr) {
@@ -174,8 +217,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   }
   if (!context_.fault.ok()) return context_.fault;
   raft::CoreConfig config = MakeCoreConfig();
-  const TransportIdentity identity{config.cluster_id, config.self, config.incarnation, peers_.versions().own(),
-                                   context_.options.host_version};
+  const TransportIdentity identity = IdentityOf(config);
   const std::optional<raft::RecoveredState::Snapshot> snapshot = recovered.snapshot;
   context_.core = raft::Core::Make(std::move(config), std::move(recovered), context_.dependencies.random);
   if (snapshot.has_value()) {
@@ -185,7 +227,9 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   }
   // Both in one task: what the transport says meanwhile waits behind it. The core doesn't hear before its start, and
   // a connection that it never heard of is one whose break means nothing to it.
-  absl::Status started = context_.dependencies.transport->Start(identity, &peers_);
+  absl::Status started = link_.Start(identity);
+  context_.damage.clear();
+  scrubber_.Schedule();
   if (started.ok()) context_.core->Start(Now());
   return started;
 }
@@ -260,6 +304,7 @@ void Engine::Flush() {
     do {
       PerformEffects(TakeEffects());
     } while (calls_.AppendProposals());
+    healer_.AfterEvents();
     calls_.ExpireCalls();
     feed_.FeedSink();
     UpdateLeadership();
@@ -455,6 +500,7 @@ void Engine::Close() {
       if (!context_.stopped) FinishShutdown(absl::OkStatus());
     });
     const std::lock_guard<std::mutex> starting(starting_);
+    start_repair_.reset();
     context_.dependencies.transport->Stop();
     if (context_.snapshots != nullptr) context_.snapshots->Stop();  // no host's code runs there any more
     context_.dependencies.log.reset();

@@ -17,6 +17,7 @@
 #define QUORATE_QUORUM_ENGINE_H_
 
 #include <atomic>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -33,9 +34,14 @@
 #include "quorum/engine_context.h"
 #include "quorum/health.h"
 #include "quorum/log_driver.h"
+#include "quorum/log_healer.h"
 #include "quorum/peer_links.h"
+#include "quorum/recover.h"
+#include "quorum/repair_link.h"
+#include "quorum/scrubber.h"
 #include "quorum/snapshot_driver.h"
 #include "quorum/snapshot_schedule.h"
+#include "quorum/start_repair.h"
 
 namespace quorate::quorum {
 
@@ -106,6 +112,10 @@ class Engine final {
 
  private:
   absl::Status BeginStart();  // an error: it was started, or shut down, before
+  absl::Status BeginRepair(StoreRecovery stores);
+  absl::Status Join(absl::StatusOr<RecoveredStores> recovered);  // off the strand
+  void OnRepairMessage(Message message);                         // [any]
+  TransportIdentity IdentityOf(const raft::CoreConfig& config);
   absl::Status StartCore(raft::RecoveredState recovered);
   raft::CoreConfig MakeCoreConfig() const;
   void AdvanceShutdown();
@@ -129,6 +139,11 @@ class Engine final {
   Calls calls_{context_, peers_, health_, log_};
   CommitFeed feed_{context_, snapshot_schedule_, calls_};
   SnapshotDriver snapshot_driver_{context_, snapshot_schedule_, log_, feed_};
+  RepairLink link_{context_.dependencies.transport.get(), &peers_,
+                   [this](Message message) { OnRepairMessage(std::move(message)); }};
+  LogHealer healer_{context_, link_, feed_, snapshot_driver_};
+  Scrubber scrubber_{context_, healer_, snapshot_driver_};
+  std::unique_ptr<StartRepair> start_repair_;  // null unless the stores needed copies to open
 
   Leadership leadership_;  // as last told to the sink
   Epoch counted_epoch_;    // the last one whose leader the metrics have counted

@@ -24,6 +24,9 @@ void QuorumMetrics::Collect(const QuorumDescription& quorum, MetricsBuilder* out
     out->Gauge("quorate_quorum_voter_lag_records", "Committed records that a voter lacks; only on the leader.", lag,
                {{"voter", absl::StrCat(voter.key.id.value())}});
   }
+  out->Gauge("quorate_quorum_damaged", "1 while damage in the log or a snapshot awaits repair.",
+             !quorum.damage.empty());
+  out->Counter("quorate_quorum_repairs_total", "Repairs of this node's log and snapshots.", repairs);
   out->Counter("quorate_quorum_leader_changes_total", "New leaders that this node has seen.", leader_changes);
   out->Histogram("quorate_quorum_commit_duration_seconds", "From a proposal to its commit, on the leader.",
                  commit_duration);
@@ -58,6 +61,10 @@ void EngineContext::RunUnlessStopped(Task task) {
   strand.Run([this, task = std::move(task)]() mutable {
     if (runs()) std::move(task)();
   });
+}
+
+void EngineContext::RunLater(absl::Duration delay, Task task) {
+  timer->PostAt(Now() + delay, [this, task = std::move(task)]() mutable { RunUnlessStopped(std::move(task)); });
 }
 
 }  // namespace quorate::quorum

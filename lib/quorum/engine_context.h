@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -100,6 +101,7 @@ struct QuorumMetrics {
   LatencyHistogram commit_duration;
   LatencyHistogram append_duration;
   EventCounter leader_changes;
+  EventCounter repairs;
 
   void Collect(const QuorumDescription& quorum, MetricsBuilder* out) const;
 };
@@ -121,6 +123,7 @@ struct EngineContext {
   [[nodiscard]] bool runs() const { return !stopped && core != nullptr; }
   // Runs `task` on the strand. Skips the task if the engine isn't running when the task's turn comes.
   void RunUnlessStopped(Task task);
+  void RunLater(absl::Duration delay, Task task);  // likewise
 
   const QuorumOptions options;
   QuorumDependencies dependencies;
@@ -133,6 +136,10 @@ struct EngineContext {
 
   QuorumMetrics metrics;
   absl::Status fault;
+  std::string damage;  // in the log, or whatever keeps the core from starting; it awaits repair
+  std::string snapshot_damage;
+  // Reports a read of the log that met damage. Returns true if a repair is attempted, so that the read may be repeated.
+  absl::AnyInvocable<bool(Offset)> heal;
   bool stopping = false;  // ShutdownAsync was called: no new calls are accepted
   bool stopped = false;   // every call is completed; late callbacks are ignored
 };

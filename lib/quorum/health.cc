@@ -12,6 +12,7 @@
 namespace quorate::quorum {
 
 std::string Health::NoLeaderText() const {
+  if (context_.core == nullptr && !context_.damage.empty()) return "no leader is known: " + context_.damage;
   if (context_.core == nullptr) return "no leader is known: this node was not started";
   const std::vector<Voter>& voters = context_.core->voters();
   if (voters.empty()) {

@@ -23,12 +23,15 @@ void LogDriver::Store(raft::Effects& effects) {
 
 void LogDriver::ReadForFollowers(const raft::Effects& effects) {
   for (const raft::ReadLog& read : effects.read_log) {
-    context_.dependencies.log->Read(read.from, read.bytes_max,
-                                    [this, id = read.id](absl::StatusOr<std::vector<Batch>> batches) {
-                                      context_.RunUnlessStopped([this, id, batches = std::move(batches)]() mutable {
-                                        context_.core->LogRead(context_.Now(), id, std::move(batches));
-                                      });
-                                    });
+    context_.dependencies.log->Read(
+        read.from, read.bytes_max, [this, id = read.id, from = read.from](absl::StatusOr<std::vector<Batch>> batches) {
+          context_.RunUnlessStopped([this, id, from, batches = std::move(batches)]() mutable {
+            // An empty result ends the follower's session, and its next fetch repeats the read.
+            if (ReasonOf(batches.status()) == Reason::kCorruption && context_.heal(from))
+              batches = std::vector<Batch>();
+            context_.core->LogRead(context_.Now(), id, std::move(batches));
+          });
+        });
   }
 }
 

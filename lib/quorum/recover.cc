@@ -16,11 +16,6 @@ namespace {
 
 using Snapshot = raft::RecoveredState::Snapshot;
 
-struct BadSnapshot {
-  LogPosition id;
-  absl::Status why;
-};
-
 bool IsSet(const std::atomic<bool>* flag) { return flag != nullptr && *flag; }
 
 absl::Status GivenUp() {
@@ -28,12 +23,13 @@ absl::Status GivenUp() {
 }
 
 absl::StatusOr<Snapshot> Verify(SnapshotStore* store, ClusterId cluster, LogPosition id,
-                                const std::atomic<bool>* give_up) {
+                                const std::atomic<bool>* give_up, std::vector<DamagedLog::VotersAt>* voters) {
   absl::StatusOr<std::unique_ptr<SnapshotReader>> reader = store->OpenReader(id);
   if (!reader.ok()) return reader.status();
   absl::StatusOr<std::unique_ptr<SnapshotFileReader>> file = SnapshotFileReader::Open(
       *std::move(reader), id, cluster, store->NameOf(id), std::make_shared<std::atomic<bool>>(false));
   if (!file.ok()) return file.status();
+  if ((*file)->head().voters.offset != kNoOffset) voters->push_back((*file)->head().voters);
   while (true) {
     if (IsSet(give_up)) return GivenUp();
     absl::StatusOr<std::optional<absl::string_view>> record = (*file)->Next();
@@ -42,50 +38,36 @@ absl::StatusOr<Snapshot> Verify(SnapshotStore* store, ClusterId cluster, LogPosi
   }
 }
 
-absl::Status Hole(const raft::RecoveredState& state, const SnapshotStore* store, const std::vector<BadSnapshot>& bad) {
-  std::string found;
-  if (bad.empty()) {
-    found = store == nullptr ? "this node keeps no snapshots" : "there is no snapshot that reaches it";
-  }
-  for (const BadSnapshot& each : bad) {
-    absl::StrAppend(&found, found.empty() ? "" : "; ", store->NameOf(each.id), " is unusable (", each.why.message(),
-                    ")");
-  }
-  return MakeError(
-      Reason::kCorruption, Outcome::kNotApplied,
-      absl::StrCat("the log begins at offset ", state.log.start.end.value(),
-                   " and what came before it is lost: ", found,
-                   ". Restore the file, or replace this node's disk: move the data directory away, format a new one, "
-                   "and let the node join again under its new directory id"));
-}
-
 }  // namespace
 
 absl::StatusOr<RecoveredStores> RecoverStores(ClusterId cluster, LogStore* log, ElectionStateStore* election_state,
                                               SnapshotStore* snapshots, LogSink* log_sink,
                                               const std::atomic<bool>* give_up) {
-  absl::StatusOr<std::optional<ElectionState>> election = election_state->Load();
-  if (!election.ok()) return election.status();
-  raft::Recovery recovery;
-  absl::StatusOr<LogBounds> bounds =
-      log->Open([&](const Batch& batch) { return IsSet(give_up) ? GivenUp() : recovery.Visit(batch); });
-  if (!bounds.ok()) return bounds.status();
-  RecoveredStores out;
-  out.state = recovery.Finish(*bounds, *election);
+  StoreRecovery stores({cluster, log, election_state, snapshots, log_sink, give_up});
+  std::optional<absl::StatusOr<RecoveredStores>> opened = stores.Open();
+  return opened.has_value() ? *std::move(opened) : stores.OpenWithoutCopies();
+}
 
-  SnapshotStore::Contents contents;
-  if (snapshots != nullptr) {
-    absl::StatusOr<SnapshotStore::Contents> opened = snapshots->Open();
-    if (!opened.ok()) return opened.status();
-    contents = *std::move(opened);
-  }
-  std::vector<BadSnapshot> bad;
-  out.snapshots = contents.snapshots;
-  while (!out.snapshots.empty() && !out.state.snapshot.has_value()) {
-    const LogPosition newest = out.snapshots.back();
-    absl::StatusOr<Snapshot> verified = Verify(snapshots, cluster, newest, give_up);
+StoreRecovery::StoreRecovery(Parts parts) : parts_(std::move(parts)) {}
+
+absl::Status StoreRecovery::Load() {
+  absl::StatusOr<std::optional<ElectionState>> election = parts_.election_state->Load();
+  if (!election.ok()) return election.status();
+  election_ = *election;
+  if (parts_.snapshots == nullptr) return absl::OkStatus();
+  absl::StatusOr<SnapshotStore::Contents> opened = parts_.snapshots->Open();
+  if (!opened.ok()) return opened.status();
+  contents_ = *std::move(opened);
+  return FindSnapshot();
+}
+
+absl::Status StoreRecovery::FindSnapshot() {
+  for (snapshot_.reset(); !contents_.snapshots.empty(); contents_.snapshots.pop_back()) {
+    const LogPosition newest = contents_.snapshots.back();
+    absl::StatusOr<Snapshot> verified =
+        Verify(parts_.snapshots, parts_.cluster, newest, parts_.give_up, &snapshot_voters_);
     if (verified.ok()) {
-      out.state.snapshot = *std::move(verified);
+      snapshot_ = *std::move(verified);
       break;
     }
     if (ReasonOf(verified.status()) == Reason::kUnsupportedVersion) {
@@ -95,16 +77,145 @@ absl::StatusOr<RecoveredStores> RecoverStores(ClusterId cluster, LogStore* log, 
     }
     // A disk that can't be read now may be readable later: only what is certainly wrong is given up.
     if (ReasonOf(verified.status()) != Reason::kCorruption) return verified.status();
-    bad.push_back({newest, verified.status()});
-    out.snapshots.pop_back();
+    bad_.push_back({newest, verified.status()});
   }
+  return absl::OkStatus();
+}
+
+absl::Status StoreRecovery::AddSnapshot(LogPosition id) {
+  std::erase_if(bad_, [id](const BadSnapshot& each) { return each.id == id; });
+  contents_.snapshots.push_back(id);
+  if (absl::Status found = FindSnapshot(); !found.ok()) return found;
+  return lacks_prefix() ? Hole(damaged_.survey.begin) : absl::OkStatus();
+}
+
+std::optional<absl::StatusOr<RecoveredStores>> StoreRecovery::Open() {
+  if (!std::exchange(loaded_, true)) {
+    if (absl::Status loaded = Load(); !loaded.ok()) return loaded;
+  }
+  LogRepair* const repair = parts_.log->repair();
+  if (repair == nullptr) return OpenLog();
+  const LogPosition covered = snapshot().id;
+  while (true) {
+    repair->OpenOnlyIfWhole(covered.end);
+    absl::StatusOr<RecoveredStores> opened = OpenLog();
+    if (log_is_open_ || ReasonOf(opened.status()) != Reason::kCorruption) return opened;
+    if (absl::Status surveyed = Survey(); !surveyed.ok()) {
+      return ReasonOf(surveyed) == Reason::kCorruption ? opened.status() : surveyed;
+    }
+    const LogSurvey& survey = damaged_.survey;
+    if (lacks_prefix()) return std::nullopt;
+    if (survey.gaps.empty()) return OpenLog();
+    const Offset gap = survey.gaps.front().begin;
+    const bool replaced = covered.end > survey.end || damaged_.Has(covered) == Holds::kNo;
+    absl::Status changed;
+    if (replaced || gap < covered.end) {
+      changed = replaced ? repair->Clear(covered) : repair->MoveStart(covered);
+      if (changed.ok()) NoteRepair(gap, "a snapshot");
+    } else if (survey.loss_accepted) {
+      changed = Cut({.why = "an operator has accepted the loss"});
+    } else {
+      return std::nullopt;
+    }
+    if (!changed.ok()) return changed;
+  }
+}
+
+absl::Status StoreRecovery::Survey() {
+  const LogSurvey before = std::exchange(damaged_, {}).survey;
+  damaged_.NoteVoters({kNoOffset, parts_.initial_voters, {}});
+  for (const DamagedLog::VotersAt& voters : snapshot_voters_) damaged_.NoteVoters(voters);
+  absl::StatusOr<LogSurvey> survey = parts_.log->repair()->Survey(
+      [&](const Batch& batch) { return IsSet(parts_.give_up) ? GivenUp() : damaged_.Visit(batch); });
+  if (!survey.ok()) return survey.status();
+  damaged_.survey = *std::move(survey);
+  if (!before.gaps.empty()) return absl::OkStatus();  // the same repair goes on
+  if (damaged_.survey.repaired) NoteRepair(damaged_.survey.begin, "what this node has");
+  if (!damaged_.survey.gaps.empty()) {
+    parts_.log_sink->Write(LogLevel::kError, "quorum", absl::StrCat("event=log_damaged cause=\"", Damage(), "\""));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status StoreRecovery::Cut(const DamagedLog::GiveUp& verdict) {
+  const Offset at = damaged_.survey.gaps.front().begin;
+  if (absl::Status cut = parts_.log->repair()->Cut(at, verdict.lost_end); !cut.ok()) return cut;
+  if (parts_.repairs != nullptr) parts_.repairs->Add();
+  parts_.log_sink->Write(LogLevel::kWarning, "quorum",
+                         absl::StrCat("event=damaged_records_cut offset=", at.value(),
+                                      " end=", damaged_.survey.end.value(), " cause=\"", verdict.why, "\""));
+  return absl::OkStatus();
+}
+
+void StoreRecovery::NoteRepair(Offset at, absl::string_view source) const {
+  if (parts_.repairs != nullptr) parts_.repairs->Add();
+  parts_.log_sink->Write(LogLevel::kWarning, "quorum", RepairedEvent(at, source));
+}
+
+std::string StoreRecovery::BadSnapshots() const {
+  std::string found;
+  for (const BadSnapshot& each : bad_) {
+    absl::StrAppend(&found, found.empty() ? "" : "; ", parts_.snapshots->NameOf(each.id), " is unusable (",
+                    each.why.message(), ")");
+  }
+  return found;
+}
+
+absl::Status StoreRecovery::Hole(Offset start) const {
+  std::string found = BadSnapshots();
+  if (found.empty()) {
+    found = parts_.snapshots == nullptr ? "this node keeps no snapshots" : "there is no snapshot that reaches it";
+  }
+  return MakeError(
+      Reason::kCorruption, Outcome::kNotApplied,
+      absl::StrCat("the log begins at offset ", start.value(), " and what came before it is lost: ", found,
+                   ". Restore the file, or replace this node's disk: move the data directory away, format a new one, "
+                   "and let the node join again under its new directory id"));
+}
+
+std::string StoreRecovery::Damage() const {
+  if (lacks_prefix()) return absl::StrCat("no intact snapshot reaches offset ", damaged_.survey.begin.value());
+  std::string text = DescribeGap(damaged_.survey.gaps.front());
+  for (const BadSnapshot& each : bad_)
+    absl::StrAppend(&text, ", and ", parts_.snapshots->NameOf(each.id), " is damaged");
+  return text;
+}
+
+std::string StoreRecovery::Remedy() const {
+  return absl::StrCat(
+      "The files are kept. If the quorum works without this node, replace this node's disk. If no copy exists, restore "
+      "a backup; or, to lose these records and all later ones, stop the node, ",
+      damaged_.survey.how_to_accept_loss, ", and run quorate storage recover-quorum or call FormNewQuorum");
+}
+
+absl::StatusOr<RecoveredStores> StoreRecovery::OpenWithoutCopies() {
+  if (lacks_prefix()) return Hole(damaged_.survey.begin);
+  absl::StatusOr<RecoveredStores> opened = OpenLog();
+  if (ReasonOf(opened.status()) != Reason::kCorruption) return opened;
+  return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                   absl::StrCat(Damage(), ", and no snapshot covers them. ", Remedy()));
+}
+
+absl::StatusOr<RecoveredStores> StoreRecovery::OpenLog() {
+  LogStore* const log = parts_.log;
+  SnapshotStore* const snapshots = parts_.snapshots;
+  const SnapshotStore::Contents& contents = contents_;
+  raft::Recovery recovery;
+  absl::StatusOr<LogBounds> bounds =
+      log->Open([&](const Batch& batch) { return IsSet(parts_.give_up) ? GivenUp() : recovery.Visit(batch); });
+  if (!bounds.ok()) return bounds.status();
+  log_is_open_ = true;
+  RecoveredStores out;
+  out.state = recovery.Finish(*bounds, election_, snapshot_);
+  out.snapshots = contents.snapshots;
   const LogPosition snapshot = out.state.snapshot.has_value() ? out.state.snapshot->info.id : LogPosition();
-  if (out.state.log.start.end > snapshot.end) return Hole(out.state, snapshots, bad);
-  for (const BadSnapshot& each : bad) {
-    log_sink->Write(LogLevel::kError, "snapshot",
-                    absl::StrCat("event=bad_snapshot_removed file=", snapshots->NameOf(each.id), " cause=\"",
-                                 each.why.message(), "\" instead=\"the one before it and the log\""));
+  if (out.state.log.start.end > snapshot.end) return Hole(out.state.log.start.end);
+  for (const BadSnapshot& each : bad_) {
+    parts_.log_sink->Write(LogLevel::kError, "snapshot",
+                           absl::StrCat("event=bad_snapshot_removed file=", snapshots->NameOf(each.id), " cause=\"",
+                                        each.why.message(), "\" instead=\"the one before it and the log\""));
     if (absl::Status removed = snapshots->Remove(each.id); !removed.ok()) return removed;
+    if (parts_.repairs != nullptr) parts_.repairs->Add();
   }
 
   const absl::StatusOr<bool> reset = recovery.MustReset(*bounds, snapshot);

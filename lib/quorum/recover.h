@@ -3,7 +3,8 @@
 // Snapshots are looked at from the newest to the oldest, and the first that passes every check is the one to go on
 // from. A bad one is as good as none (F-D03): the one before it and the log from there say the same, because the log is
 // only trimmed to the end of the snapshot before the newest. Only when the log doesn't reach back that far
-// either is there something missing, and then the node must not start: a log with a hole is not a shorter log.
+// either is there something missing, and then the node needs a copy: a log with a hole is not a shorter log.
+// Damage in the log is dropped if the snapshot covers it.
 //
 // Blocks; used once, before anything else touches the stores.
 #ifndef QUORATE_QUORUM_RECOVER_H_
@@ -11,12 +12,15 @@
 
 #include <atomic>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/metrics.h"
 #include "quorate/log_sink.h"
 #include "quorate/raft/core.h"
 #include "quorate/storage.h"
+#include "quorum/damaged_log.h"
 
 namespace quorate::quorum {
 
@@ -32,6 +36,62 @@ struct RecoveredStores {
 absl::StatusOr<RecoveredStores> RecoverStores(ClusterId cluster, LogStore* log, ElectionStateStore* election_state,
                                               SnapshotStore* snapshots, LogSink* log_sink,
                                               const std::atomic<bool>* give_up = nullptr);
+
+// The steps of RecoverStores, for a caller that can fetch copies between them (start_repair.h).
+class StoreRecovery {
+ public:
+  struct Parts {
+    ClusterId cluster = {};
+    LogStore* log = nullptr;
+    ElectionStateStore* election_state = nullptr;
+    SnapshotStore* snapshots = nullptr;
+    LogSink* log_sink = nullptr;
+    const std::atomic<bool>* give_up = nullptr;
+    std::vector<Voter> initial_voters = {};
+    EventCounter* repairs = nullptr;
+  };
+  explicit StoreRecovery(Parts parts);
+
+  // Repairs what needs no copy, and opens the log. nullopt: a copy is needed. It may then be called again.
+  std::optional<absl::StatusOr<RecoveredStores>> Open();
+
+  // ---- After Open has returned nullopt ----
+  // Succeeds only if the damage is in the last write, which is then cut (storage/lost_tail.h).
+  absl::StatusOr<RecoveredStores> OpenWithoutCopies();
+  absl::Status AddSnapshot(LogPosition id);
+  absl::Status Cut(const DamagedLog::GiveUp& verdict);
+  void NoteRepair(Offset at, absl::string_view source) const;
+  // No intact snapshot reaches the log's start. Otherwise the log has a gap.
+  [[nodiscard]] bool lacks_prefix() const { return damaged_.survey.begin > snapshot().id.end; }
+  [[nodiscard]] const DamagedLog& log() const { return damaged_; }
+  [[nodiscard]] SnapshotInfo snapshot() const { return snapshot_.has_value() ? snapshot_->info : SnapshotInfo(); }
+  [[nodiscard]] ElectionState election() const { return election_.value_or(ElectionState()); }
+  [[nodiscard]] std::string Damage() const;
+  [[nodiscard]] std::string Remedy() const;
+
+ private:
+  struct BadSnapshot {
+    LogPosition id;
+    absl::Status why;
+  };
+
+  absl::Status Load();
+  absl::Status FindSnapshot();
+  absl::Status Survey();
+  absl::StatusOr<RecoveredStores> OpenLog();
+  [[nodiscard]] std::string BadSnapshots() const;
+  [[nodiscard]] absl::Status Hole(Offset start) const;
+
+  Parts parts_;
+  bool loaded_ = false;
+  std::optional<ElectionState> election_;
+  SnapshotStore::Contents contents_;  // without the bad ones
+  std::optional<raft::RecoveredState::Snapshot> snapshot_;
+  std::vector<BadSnapshot> bad_;
+  std::vector<DamagedLog::VotersAt> snapshot_voters_;  // also from the intact head of a bad snapshot
+  bool log_is_open_ = false;
+  DamagedLog damaged_;
+};
 
 }  // namespace quorate::quorum
 

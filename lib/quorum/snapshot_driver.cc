@@ -14,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "base/retry.h"
 #include "base/simulation.h"
 
 namespace quorate::quorum {
@@ -32,6 +33,7 @@ bool SnapshotDriver::MayTakeSnapshot() const {
 }
 
 void SnapshotDriver::AdvanceSnapshots() {
+  if (damaged_end_ > Offset(0)) ReplaceDamaged();
   // Postpone the next scheduled snapshot while a follower downloads a snapshot from this node. The download counts as
   // active for a while after each request, because the follower's disk may be slow to write the chunk.
   const std::optional<Instant> asked_at = context_.core->snapshot_asked_at();
@@ -135,12 +137,17 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
     return;
   }
   for (const raft::ReadSnapshotChunk& read : effects.read_snapshot) {
-    context_.snapshots->ReadChunk(read.snapshot, read.position, read.bytes_max,
-                                  [this, id = read.id](absl::StatusOr<raft::SnapshotChunk> chunk) {
-                                    context_.RunUnlessStopped([this, id, chunk = std::move(chunk)]() mutable {
-                                      context_.core->SnapshotChunkRead(context_.Now(), id, std::move(chunk));
-                                    });
-                                  });
+    context_.snapshots->ReadChunk(
+        read.snapshot, read.position, read.bytes_max,
+        [this, id = read.id, file = read.snapshot](absl::StatusOr<raft::SnapshotChunk> chunk) {
+          context_.RunUnlessStopped([this, id, file, chunk = std::move(chunk)]() mutable {
+            if (absl::IsNotFound(chunk.status()) || ReasonOf(chunk.status()) == Reason::kCorruption) {
+              CheckSnapshot(file);
+              chunk = absl::NotFoundError("the snapshot is gone");
+            }
+            context_.core->SnapshotChunkRead(context_.Now(), id, std::move(chunk));
+          });
+        });
   }
   if (effects.abandon_snapshot) context_.snapshots->Abandon();
   if (effects.write_snapshot.has_value()) {
@@ -167,22 +174,6 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   }
 }
 
-// Verifies this node's own snapshot file. The check runs when a follower has downloaded the whole snapshot, and then
-// starts the download again. The follower has probably found its copy corrupt. The cause may be the follower's disk,
-// but it may also be this node's file (F-D03).
-void SnapshotDriver::CheckSnapshot(LogPosition id) {
-  context_.snapshots->Check(id, [this, id](absl::Status found) {
-    context_.RunUnlessStopped([this, id, found = std::move(found)] {
-      if (found.ok() || !context_.fault.ok()) return;
-      context_.Log(LogLevel::kError, "snapshot",
-                   absl::StrCat("event=snapshot_damaged end=", id.end.value(), " epoch=", id.epoch.value(), " cause=\"",
-                                found.message(), "\" next=\"serves the previous snapshot, and takes a new one\""));
-      context_.core->SnapshotDamaged(context_.Now(), id);
-      snapshot_schedule_.Request(context_.Now(), [](const absl::StatusOr<LogPosition>&) {});
-    });
-  });
-}
-
 void SnapshotDriver::LogRefusedSnapshot(const SnapshotInfo& info, const absl::Status& why) {
   refused_snapshots_.Holds(context_.Now(), [&](absl::string_view lasts) {
     context_.Log(LogLevel::kWarning, "snapshot",
@@ -203,6 +194,84 @@ void SnapshotDriver::LogOvertaken(const raft::OvertakenDownload& download) {
                               ours ? "downloads a newer snapshot" : "waits longer before it takes the next snapshot",
                               "\"", lasts));
   });
+}
+
+// ---- Repairs (F-D03) ---------------------------------------------------------------------------------
+
+void SnapshotDriver::CheckSnapshot(LogPosition id) {
+  if (checking_.insert(id).second) CheckSnapshot(id, absl::ZeroDuration(), [this, id](bool) { checking_.erase(id); });
+}
+
+void SnapshotDriver::CheckSnapshot(LogPosition id, absl::Duration pause, absl::AnyInvocable<void(bool) &&> done) {
+  auto checked = [this, id, done = std::move(done)](absl::Status found) mutable {
+    context_.RunUnlessStopped([this, id, found = std::move(found), done = std::move(done)]() mutable {
+      if (!context_.fault.ok()) return;
+      if (ReasonOf(found) == Reason::kCorruption) {
+        context_.Log(
+            LogLevel::kError, "snapshot",
+            absl::StrCat("event=snapshot_damaged end=", id.end.value(), " epoch=", id.epoch.value(), " cause=\"",
+                         found.message(), "\" next=\"serves it no more, and takes a new one if it was the newest\""));
+        context_.core->SnapshotDamaged(context_.Now(), id);
+        context_.snapshot_damage = absl::StrCat("the snapshot up to offset ", id.end.value(), " is damaged or missing");
+        damaged_end_ = std::max(damaged_end_, id.end);
+      }
+      std::move(done)(found.ok());
+    });
+  };
+  context_.snapshots->Check(id, std::move(checked), pause);
+}
+
+void SnapshotDriver::ReplaceDamaged() {
+  if (context_.core->snapshot().end < damaged_end_) return RequestForRepair();
+  context_.Log(LogLevel::kWarning, "snapshot",
+               absl::StrCat("event=snapshot_replaced end=", damaged_end_.value(),
+                            " by=", context_.core->snapshot().end.value()));
+  damaged_end_ = Offset(0);
+  context_.snapshot_damage.clear();
+  context_.metrics.repairs.Add();
+  context_.snapshots->RemoveDamaged();
+}
+
+void SnapshotDriver::RequestForRepair() {
+  if (!MayTakeSnapshot() || std::exchange(requested_for_repair_, true)) return;
+  snapshot_schedule_.Request(context_.Now(), [this](const absl::StatusOr<LogPosition>& taken) {
+    absl::Duration pause = context_.options.timeouts.request;
+    if (taken.ok()) {
+      failed_for_repair_ = 0;
+    } else {
+      pause = ExponentialBackoff(SnapshotSchedule::kRetryMin, SnapshotSchedule::kRetryMax, failed_for_repair_++);
+    }
+    context_.RunLater(pause, [this] { requested_for_repair_ = false; });
+  });
+}
+
+void SnapshotDriver::Cover(Offset offset) {
+  const LogPosition id = context_.core->snapshot();
+  if (id.end <= offset) return RequestForRepair();
+  if (std::exchange(covering_, true)) return;
+  // R-03: the snapshot becomes the only one, and may have rotted too.
+  CheckSnapshot(id, absl::ZeroDuration(), [this, id](bool intact) {
+    covering_ = false;
+    if (intact && id == context_.core->snapshot() && !feed_.loading()) TrimTo({.id = id});
+  });
+}
+
+bool SnapshotDriver::MaySkipTo(LogPosition id) const {
+  const raft::Core& core = *context_.core;
+  // A leader owes its proposals their results, which a snapshot doesn't have.
+  return context_.snapshots != nullptr && MayTakeSnapshot() && core.role() != ReplicaRole::kLeader &&
+         !feed_.Applying() && id.end > feed_.applied_end() &&
+         id.end <= std::min(core.high_watermark(), core.durable_end());
+}
+
+void SnapshotDriver::SkipTo(const SnapshotInfo& info) {
+  TrimTo(info);
+  if (context_.core->snapshot() == info.id) feed_.Install(info.id);
+}
+
+void SnapshotDriver::TrimTo(const SnapshotInfo& info) {
+  context_.core->SnapshotTaken(context_.Now(), info, info.id);
+  if (context_.core->log_start() == info.id) log_.TrimLog(info.id);
 }
 
 }  // namespace quorate::quorum

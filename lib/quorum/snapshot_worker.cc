@@ -125,11 +125,12 @@ absl::StatusOr<std::unique_ptr<SnapshotFileReader>> SnapshotWorker::OpenFile(Log
   return SnapshotFileReader::Open(*std::move(reader), id, cluster_, store_->NameOf(id), stopping_);
 }
 
-void SnapshotWorker::ReadBack(SnapshotInfo expected, Done<absl::StatusOr<SnapshotInfo>> done) {
+void SnapshotWorker::ReadBack(SnapshotInfo expected, Done<absl::StatusOr<SnapshotInfo>> done, absl::Duration pause) {
   absl::StatusOr<std::unique_ptr<SnapshotFileReader>> file = OpenFile(expected.id);
   if (!file.ok()) return std::move(done)(file.status());
   auto job = std::make_unique<VerifyJob>();
   job->expected = expected;
+  job->pause = pause;
   job->file = *std::move(file);
   job->done = std::move(done);
   VerifySlice(std::move(job));
@@ -153,7 +154,10 @@ void SnapshotWorker::VerifySlice(std::unique_ptr<VerifyJob> job) {
     }
     return std::move(job->done)(info);
   }
-  executor_->Post([this, job = std::move(job)]() mutable { VerifySlice(std::move(job)); });
+  const absl::Duration pause = job->pause;
+  Task next = [this, job = std::move(job)]() mutable { VerifySlice(std::move(job)); };
+  if (pause == absl::ZeroDuration()) return executor_->Post(std::move(next));
+  executor_->PostAt(clock_->Now() + pause, std::move(next));
 }
 
 void SnapshotWorker::OpenRecords(LogPosition id, Done<absl::StatusOr<std::unique_ptr<SnapshotFileReader>>> done) {
@@ -222,21 +226,55 @@ absl::StatusOr<raft::SnapshotChunk> SnapshotWorker::ReadChunkNow(LogPosition id,
   return chunk;
 }
 
-void SnapshotWorker::Check(LogPosition id, Done<absl::Status> done) {
-  executor_->Post([this, id, done = std::move(done)]() mutable {
-    const auto known = verified_.find(id);
-    if (known == verified_.end()) return std::move(done)(absl::OkStatus());
-    ReadBack(known->second, [this, id, publication = files_[id],
-                             done = std::move(done)](const absl::StatusOr<SnapshotInfo>& found) mutable {
-      // A disk that can't be read now may be readable later: only what is certainly wrong is given up.
-      if (ReasonOf(found.status()) != Reason::kCorruption || !IsStill(id, publication) || stopping_->load()) {
-        return std::move(done)(absl::OkStatus());
+void SnapshotWorker::Check(LogPosition id, Done<absl::Status> done, absl::Duration pause) {
+  executor_->Post([this, id, pause, done = std::move(done)]() mutable {
+    if (!files_.contains(id) || damaged_.contains(id)) return std::move(done)(GivenUp("it isn't in use"));
+    auto judge = [this, id, publication = files_[id],
+                  done = std::move(done)](const absl::StatusOr<SnapshotInfo>& read) mutable {
+      if (!IsStill(id, publication) || damaged_.contains(id)) return std::move(done)(GivenUp("it isn't in use"));
+      absl::Status found = read.status();
+      if (absl::IsNotFound(found)) {
+        found = MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat(store_->NameOf(id), " is missing"));
       }
-      readers_.erase(id);
-      RemoveNow(id);
-      std::move(done)(found.status());
-    });
+      // A disk that can't be read now may be readable later: only what is certainly wrong is given up.
+      if (ReasonOf(found) == Reason::kCorruption) {
+        readers_.erase(id);
+        verified_.erase(id);
+        damaged_.insert(id);
+      }
+      std::move(done)(std::move(found));
+    };
+    const auto known = verified_.find(id);
+    ReadBack(known == verified_.end() ? SnapshotInfo{id, 0, 0} : known->second, std::move(judge), pause);
   });
+}
+
+void SnapshotWorker::RemoveDamaged() {
+  executor_->Post([this] {
+    for (const LogPosition id : std::exchange(damaged_, {})) RemoveNow(id);
+  });
+}
+
+void SnapshotWorker::WriteCopy(uint64_t position, raft::SnapshotChunk chunk, Done<absl::StatusOr<bool>> done) {
+  executor_->Post([this, position, chunk = std::move(chunk), done = std::move(done)]() mutable {
+    const SnapshotInfo info = chunk.info;
+    if (const auto known = verified_.find(info.id); known != verified_.end()) {
+      if (known->second != info) return std::move(done)(GivenUp("this node has another one of that name"));
+    } else {
+      const absl::StatusOr<bool> complete = copy_.Write(store_.get(), position, chunk);
+      if (!complete.value_or(false)) return std::move(done)(complete);
+      Published(info.id);
+    }
+    auto verified = [done = std::move(done)](const absl::StatusOr<VotersAt>& voters) mutable {
+      voters.ok() ? std::move(done)(true) : std::move(done)(voters.status());
+    };
+    if (verified_.contains(info.id)) return verified(VotersIn(info.id));
+    VerifyReceived(std::make_unique<ReceivedJob>(ReceivedJob{info, std::move(verified)}));
+  });
+}
+
+void SnapshotWorker::DiscardCopy() {
+  executor_->Post([this] { copy_.Discard(); });
 }
 
 void SnapshotWorker::CloseIdleReaders() {

@@ -21,6 +21,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -30,6 +31,7 @@
 #include "quorate/raft/core.h"
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
+#include "quorum/snapshot_copy.h"
 #include "quorum/snapshot_file.h"
 
 namespace quorate::quorum {
@@ -59,8 +61,14 @@ class SnapshotWorker {
   // A piece for a follower. NotFound: there is no such snapshot (any more).
   void ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max, Done<absl::StatusOr<raft::SnapshotChunk>> done);
 
-  // Reads one back that may have rotted since it was verified. kCorruption: it had, and was removed.
-  void Check(LogPosition id, Done<absl::Status> done);
+  // Reads one back that may have rotted since it was verified, with `pause` after each slice. kCorruption: it has, or
+  // its file is gone; it is handed out no more, but stays until RemoveDamaged. Another error: nothing was found out.
+  void Check(LogPosition id, Done<absl::Status> done, absl::Duration pause = absl::ZeroDuration());
+  void RemoveDamaged();
+
+  // A piece of a peer's snapshot, for a repair. True: the file is complete and verified.
+  void WriteCopy(uint64_t position, raft::SnapshotChunk chunk, Done<absl::StatusOr<bool>> done);
+  void DiscardCopy();
 
   // A piece from the leader, and what follows from it.
   void WriteChunk(raft::WriteSnapshotChunk chunk, Done<absl::Status> done);
@@ -91,6 +99,7 @@ class SnapshotWorker {
   };
   struct VerifyJob {
     SnapshotInfo expected;  // digest 0: whatever it is
+    absl::Duration pause;
     std::unique_ptr<SnapshotFileReader> file;
     Done<absl::StatusOr<SnapshotInfo>> done;
   };
@@ -113,7 +122,8 @@ class SnapshotWorker {
   absl::StatusOr<bool> WriteSome(WriteJob& job);  // true: that was all
   void FinishWrite(std::unique_ptr<WriteJob> job);
   void VerifySlice(std::unique_ptr<VerifyJob> job);
-  void ReadBack(SnapshotInfo expected, Done<absl::StatusOr<SnapshotInfo>> done);
+  void ReadBack(SnapshotInfo expected, Done<absl::StatusOr<SnapshotInfo>> done,
+                absl::Duration pause = absl::ZeroDuration());
   absl::StatusOr<std::unique_ptr<SnapshotFileReader>> OpenFile(LogPosition id);
   absl::StatusOr<raft::SnapshotChunk> ReadChunkNow(LogPosition id, uint64_t position, uint32_t bytes_max);
   absl::StatusOr<CachedReader*> ReaderOf(LogPosition id);
@@ -124,7 +134,10 @@ class SnapshotWorker {
   void FinishReceived(std::unique_ptr<ReceivedJob> job);
   void VerifyReceived(std::unique_ptr<ReceivedJob> job);
   // There is a file of that name from now on.
-  uint64_t Published(LogPosition id) { return files_[id] = ++publications_; }
+  uint64_t Published(LogPosition id) {
+    damaged_.erase(id);
+    return files_[id] = ++publications_;
+  }
   bool IsStill(LogPosition id, uint64_t publication) const;
   void RemoveNow(LogPosition id);
   void CloseIdleReaders();
@@ -140,6 +153,8 @@ class SnapshotWorker {
   std::map<LogPosition, uint64_t> files_;  // finished ones, and the numbers of their publications
   uint64_t publications_ = 0;
   std::map<LogPosition, SnapshotInfo> verified_;  // those that may be handed out
+  std::set<LogPosition> damaged_;
+  SnapshotCopyWriter copy_;
   std::optional<Receiving> receiving_;
   uint64_t abandoned_ = 0;  // how often
   std::map<LogPosition, CachedReader> readers_;

@@ -25,7 +25,8 @@ FetchRequest LeaderLink::FetchFrom(uint64_t session) const {
           .high_watermark = state_.high_watermark,
           .credit_bytes = 0,
           .read_round = 0,
-          .priority = candidacy_.Priority()};
+          .priority = candidacy_.Priority(),
+          .repair = state_.lost_records.Lacks({state_.log.end().epoch, state_.log.durable_end()})};
 }
 
 void LeaderLink::SendFetch(Follower& role) {

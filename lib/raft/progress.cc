@@ -45,6 +45,11 @@ bool Progress::WentBack(const Message& message, const FetchRequest& request, uin
   if (session_ == 0 || request.durable_end >= durable_end_) return false;
   // A request of the same session may have been overtaken by a later one: only a new one proves a regression.
   if (incarnation_ == message.from_incarnation && session_ == request.session) return false;
+  // a replica that knows of its loss votes as if it had the records, so it may fetch them again.
+  if (request.repair) {
+    durable_end_ = request.durable_end;
+    return false;
+  }
   refused_life_ = message.from_incarnation;
   doubted_ = true;
   adopted_round_ = round;

@@ -66,6 +66,8 @@ bool Snapshots::CheckRecovered() {
 LogPosition Snapshots::snapshot() const { return kept_.empty() ? LogPosition() : kept_.front().id; }
 
 void Snapshots::SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to) {
+  // The driver drops a damaged part of the log that the newest snapshot covers.
+  if (info.id == snapshot() && trim_to == info.id) state_.log.TrimTo(trim_to);
   // One that was installed meanwhile may be newer; and the same one twice changes nothing (M-23).
   if (info.id.end <= snapshot().end) return;
   const bool trims = trim_to.end > state_.log.start().end;
@@ -87,7 +89,7 @@ void Snapshots::SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to) {
 
 void Snapshots::SnapshotDamaged(LogPosition id) {
   // The one before it is offered from now on, and the log from there; if there is none, nothing is, until the next.
-  std::erase_if(kept_, [id](const SnapshotInfo& info) { return info.id == id; });
+  std::erase_if(kept_, [&](const SnapshotInfo& info) { return info.id == id || info.id.end < state_.log.start().end; });
 }
 
 // ---- Handing them out ---------------------------------------------------------------------------------

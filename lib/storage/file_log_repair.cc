@@ -276,7 +276,7 @@ absl::Status FileLogRepair::Cut(Offset end, std::optional<LogPosition> lost_end)
   if (!log.ok()) return log.status();
   const auto lost_before = LoadLostEnd(place_.files, place_.directory, place_.directory_id);
   absl::Status status = lost_before.status();
-  if (status.ok() && log->loss_accepted) status = log->SetAside(end);
+  if (status.ok()) status = log->SetAside(end);
   if (status.ok() && lost_end > *lost_before) {
     status = RememberLostEnd(place_.files, place_.directory, place_.directory_id, *lost_end);
   }

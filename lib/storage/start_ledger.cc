@@ -107,6 +107,7 @@ void StartLedger::Write(const StartRecord& record) {
 void StartLedger::NoteRecovered() {
   std::lock_guard<std::mutex> lock(mutex_);
   mine_.phase = StartRecord::Phase::kRunning;
+  trouble_ = false;  // an earlier attempt may have found damage, which is repaired now
   Write(mine_);
 }
 
