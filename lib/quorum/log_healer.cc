@@ -231,7 +231,8 @@ void LogHealer::Answer(const Message& message, RepairResponse response) {
   response.epoch = core.epoch();
   response.leads = core.role() == ReplicaRole::kLeader;
   if (response.request.anchor.has_value()) response.anchor = Has(*response.request.anchor);
-  if (core.log_end().end > Offset(0) && core.missing_records().empty()) response.log_end = core.log_end();
+  const bool is_blank = core.log_end().end == Offset(0) || !core.history().not_ready.empty();
+  if (response.leads || (!is_blank && core.missing_records().empty())) response.log_end = core.log_end();
   response.voters = core.VotersAsOf(core.log_end().end);
   response.snapshot = core.snapshot();
   link_.Answer(message, std::move(response));

@@ -1,5 +1,5 @@
-// One flipped bit in what was acknowledged (F-D02): the node that has it refuses, with file and offset; it neither cuts
-// its log nor passes the bytes on, and the others go on without it.
+// One flipped bit in what was acknowledged (F-D02): the node that has it repairs it; it neither cuts its log nor passes
+// the bytes on.
 #include <filesystem>
 #include <iostream>
 
@@ -33,8 +33,7 @@ struct Damage {
   std::string file;
   uint64_t byte = 0;
   int bit = 0;
-  uint64_t frame = 0;    // where the frame begins that holds it
-  std::string reported;  // how a start says so
+  std::string reported;  // how the node says so; empty for a header, which needs no copy
   void Toggle() const { FlipBit(file, byte, bit); }
 };
 
@@ -54,28 +53,26 @@ Damage ChooseDamage(Xoshiro& random, const std::string& segment, Part part) {
   constexpr uint64_t kBatchHeaderBytes = 32;
   const uint64_t begin[] = {0, 0, kFrameHeaderBytes, kFrameHeaderBytes + kBatchHeaderBytes, frame.bytes};
   damage.byte = frame.position + begin[part] + random.Below(begin[part + 1] - begin[part]);
-  damage.frame = frame.position;
-  damage.reported = absl::StrCat("at byte ", frame.position, " (offset ", frame.base_offset, ")");
+  if (part != kFrameHeader) damage.reported = absl::StrCat(segment, " at byte ", frame.position);
   return damage;
 }
 
-// Starts a node whose log is damaged, and checks how it refuses.
-void RequireRefusal(Hosts& hosts, int id, const Damage& damage) {
-  const std::string damaged = testing::ReadText(damage.file);
-  const size_t logged = testing::ReadText(hosts.log(id)).size();
-  hosts.Start(id);
-  const std::optional<testing::ProcessEnd> end = hosts.WaitForEnd(id, absl::Seconds(30));
-  const std::string said = testing::ReadText(hosts.log(id)).substr(logged);
+// `logged` is the size of the node's output before it could find the damage.
+void RequireRepair(Hosts& hosts, int id, const Damage& damage, size_t logged) {
+  std::string said;
+  const bool repaired = testing::WaitUntil(
+      [&] {
+        said = testing::ReadText(hosts.log(id)).substr(logged);
+        return said.find("event=log_repaired") != std::string::npos;
+      },
+      absl::Seconds(30));
   INFO("byte " << damage.byte << ", bit " << damage.bit << " of " << damage.file << "\n" << said);
-  REQUIRE(end);
-  REQUIRE(end->exit_code == 1);
-  REQUIRE(said.find(absl::StrCat("error: ", damage.file)) != std::string::npos);
+  REQUIRE(repaired);
   REQUIRE(said.find(damage.reported) != std::string::npos);
-  REQUIRE(said.find("Remedy") != std::string::npos);
-  REQUIRE((testing::ReadText(damage.file) == damaged));
+  REQUIRE(said.find("event=damaged_records_cut") == std::string::npos);
 }
 
-TEST_CASE("A bit that flipped in a closed segment keeps a stopped node from starting (F-D02)", "[blackbox]") {
+TEST_CASE("A bit that flipped in a closed segment is repaired when its node starts (F-D02)", "[blackbox]") {
   const int rounds = LongForm() ? 60 : 8;
   constexpr uint64_t kSeed = 20261125;
   Hosts hosts(Flags());
@@ -93,15 +90,15 @@ TEST_CASE("A bit that flipped in a closed segment keeps a stopped node from star
       const Damage damage =
           ChooseDamage(random, segments[random.Below(segments.size() - 1)], static_cast<Part>(round % kParts));
       damage.Toggle();
-      RequireRefusal(hosts, victim, damage);
-      load.RequireProgress(20);
-      damage.Toggle();
+      const size_t logged = testing::ReadText(hosts.log(victim)).size();
       hosts.Start(victim);
+      RequireRepair(hosts, victim, damage, logged);
+      load.RequireProgress(20);
       hosts.WaitUntilServing({victim});
     }
   }
   RequireSound(hosts, history);
-  std::cout << "bit rot at rest: " << rounds << " bits, each refused with file and offset\n";
+  std::cout << "bit rot at rest: " << rounds << " bits, each repaired\n";
   hosts.Passed();
 }
 
@@ -126,21 +123,9 @@ bool DamageUnderTheLeader(Hosts& hosts, History& history, Xoshiro& random) {
   }
   const size_t logged = testing::ReadText(hosts.log(leader)).size();
   hosts.Start(follower);
-  const std::optional<testing::ProcessEnd> end = hosts.WaitForEnd(leader, absl::Seconds(30));
-  const std::string said = testing::ReadText(hosts.log(leader)).substr(logged);
-  INFO("byte " << damage.byte << ", bit " << damage.bit << " of " << damage.file << "\n" << said);
-  REQUIRE(end);
-  REQUIRE(end->exit_code == 2);
-  REQUIRE(said.find(absl::StrCat(damage.file, ": at byte ", damage.frame)) != std::string::npos);
-  // The other one has it whole.
-  hosts.WaitUntilServing({follower, witness});
+  RequireRepair(hosts, leader, damage, logged);
+  hosts.WaitUntilServing({leader, follower, witness});
   load.RequireProgress(50);
-  RequireRefusal(hosts, leader, damage);
-  load.Stop();
-  RequireSound(hosts, history, {follower, witness});
-  damage.Toggle();
-  hosts.Start(leader);
-  hosts.WaitUntilServing({leader});
   return true;
 }
 

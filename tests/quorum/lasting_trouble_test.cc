@@ -78,14 +78,14 @@ TEST_CASE("R-05: a voter with a corrupt last batch doesn't vote for a candidate 
   const std::string segment = storage::JoinPath("/data", storage::SegmentName(Offset(0)));
   const std::string bytes = files.Contents(segment);
   const size_t end = bytes.find_last_not_of('\0');
-  // `back` selects the byte to corrupt. 0 is in the last record's payload, 29 is in that record's epoch, and 55 is in
-  // the checksum of the previous log frame.
-  const size_t back = GENERATE(0, 29, 55);
+  // `back` selects the byte to corrupt. 0 is in the last record's payload, 29 is in that record's epoch, and 45 is in
+  // its batch's checksum.
+  const size_t back = GENERATE(0, 29, 45);
   INFO(back << " bytes before the end");
   files.FlipBit(segment, (end - back) * 8 + 1);
   REQUIRE(cluster.Start(cluster.lagging).ok());
   REQUIRE(cluster.Start(cluster.follower).ok());
-  CHECK(cluster.CountLogged(cluster.follower, "event=last_batch_damaged") == 1);
+  CHECK(cluster.CountLogged(cluster.follower, "event=log_damaged") == 1);
   for (int restart = 0; restart < 2; ++restart) {
     CHECK_FALSE(cluster.Await([&] { return cluster.Leader() != 0; }, absl::Seconds(30)));
     cluster.Crash(cluster.follower);
