@@ -43,6 +43,7 @@ class Batch {
   void Work() {
     while (const std::optional<uint64_t> seed = TakeSeed()) {
       SimulationPlan plan = DrawPlan(*seed);
+      if (arguments_.rot) DrawRot(&plan);
       if (arguments_.static_voters) DrawStaticVoters(&plan);
       if (arguments_.lasting) DrawLasting(&plan);
       if (arguments_.sessions) DrawSessions(&plan);

@@ -40,6 +40,7 @@ int Main(int argc, char** argv) {
              "write few plans that together reach what the seeds reached into this folder");
   parser.Add("--replay", &arguments.replay, "run the plans in these files");
   parser.Add("!--no-shrink", &arguments.shrink, "report failures as they were drawn");
+  parser.Add("--rot", &arguments.rot, "logs and snapshots are damaged again and again");
   parser.Add("--hashes", &arguments.hashes, "print the trace hash of each seed");
   parser.Add("--sessions", &arguments.sessions, "clients repeat their proposals in sessions");
   parser.Add("--static", &arguments.static_voters, "the voters are static, and lose many disks");

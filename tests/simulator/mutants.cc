@@ -58,6 +58,7 @@ const std::vector<Mutant>& Mutants() {
       {"M-38", "a node of another cluster is listened to", "I-01 I-06 I-13 I-14 I-30"},
       {"M-39", "a node whose files are missing begins anew", "I-03 I-12"},
       {"M-40", "a snapshot carries the newest voter set, committed or not", ""},
+      {"H-04", "damage in the log stops a member, although a copy exists", "I-28 I-30 I-31"},
       {"R-01", "a write is reported before it is synced", "I-12 I-28"},
       {"R-02", "a snapshot is renamed before it is synced", ""},
       {"R-03", "the log is trimmed before the snapshot is verified", ""},

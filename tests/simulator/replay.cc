@@ -10,7 +10,7 @@
 namespace quorate::testing::simulator {
 
 std::string ReplayCommand(const Arguments& arguments, uint64_t seed) {
-  return absl::StrCat("quorate-sim --seeds ", seed, "..", seed,
+  return absl::StrCat("quorate-sim --seeds ", seed, "..", seed, arguments.rot ? " --rot" : "",
                       arguments.mutant.empty() ? "" : absl::StrCat(" --mutant ", arguments.mutant),
                       arguments.canary ? " --canary" : "", arguments.lasting ? " --lasting" : "",
                       arguments.sessions ? " --sessions" : "", arguments.static_voters ? " --static" : "", " --trace");

@@ -92,6 +92,7 @@ Cluster::Cluster(Scheduler* scheduler, const SimulationPlan& plan, Subject subje
       random_(plan.seed * 31 + 1),
       cluster_id_(Uuid(0xc1, plan.seed + 100)) {
   const auto count = static_cast<int>(config_.voters + config_.observers);
+  for (const FaultAction& fault : plan.faults) scrubs_ = scrubs_ || fault.kind == FaultKind::kBitFlip;
   SimNetwork::Hooks hooks;
   hooks.on_send = [this](int node, const Message& message) { return Sends(node, message); };
   // The last place is for a node that isn't ours (quorum_faults.h).
@@ -164,6 +165,7 @@ QuorumOptions Cluster::OptionsOf(const Node& node) const {
   options.advertised_endpoints = {node.endpoint};
   options.priority = node.priority;
   options.timeouts = node.timeouts;
+  if (scrubs_) options.scrub_interval = absl::Milliseconds(5 * config_.fetch_timeout);
   return options;
 }
 
@@ -234,6 +236,8 @@ absl::Status Cluster::Launch(Node* node) {
   dependencies.snapshots = WatchSnapshotStore(std::move(stores->snapshots), referee_, index);
   dependencies.transport = network_->MakeTransport(index, node->endpoint);
   if (subject_.transport) dependencies.transport = subject_.transport(std::move(dependencies.transport));
+  node->heals = dependencies.log->repair() != nullptr && dependencies.snapshots != nullptr &&
+                dependencies.transport != nullptr && dependencies.transport->carries_repairs();
   dependencies.state_machine = node->state.get();
   dependencies.clock = node->machine.clock();
   dependencies.random = &node->random;
@@ -406,7 +410,7 @@ void Cluster::Halted(int index, uint64_t life, const absl::Status& cause) {
   if (cause.message().empty() || !DetailOf(cause).has_value()) {
     referee_->Fail("I-30", absl::StrCat("node ", index, " stopped itself without saying why: ", cause.ToString()));
   }
-  if (node.rot.has_value() && ReasonOf(cause) == Reason::kCorruption) {
+  if (node.rot.has_value() && !node.heals && ReasonOf(cause) == Reason::kCorruption) {
     node.excuse = "its disk rots";
   }
   if (node.excuse.empty()) {

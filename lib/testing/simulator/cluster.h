@@ -63,6 +63,7 @@ class Cluster {
     Scheduler::EventId restart = Scheduler::kNoEvent;
     // Why it may stop by itself; empty: it may not.
     std::string excuse;
+    bool heals = false;  // its stores and its transport can repair its log
     std::optional<Rot> rot;
     std::optional<LostFiles> lost_files;
     bool lost = false;           // its disk went back in time: nothing more is expected of it
@@ -140,6 +141,7 @@ class Cluster {
   Referee* const referee_;
   Xoshiro random_;
   AnswerTable answers_;
+  bool scrubs_ = false;  // only where files rot: it costs many events
   bool healing_ = false;
   std::function<void(const std::string&)> trace_;
   ClusterId cluster_id_;

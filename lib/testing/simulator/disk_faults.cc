@@ -6,6 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
+#include "testing/simulator/record_rot.h"
 
 namespace quorate::testing::simulator {
 
@@ -40,6 +41,7 @@ bool DiskFaults::DoToDisk(const FaultAction& fault, int index) {
       target_.After(fault.a, index, [this, index] { target_.cluster->At(index).files.SetQuotaBytes(UINT64_MAX); });
       return true;
     case FaultKind::kRollBack: {
+      if (!CheckRepaired(target_.cluster, index).ok()) return false;
       // Save the disk as a power cut would leave it now. The rollback restores this copy later.
       SimDisk disk = node.files.SaveDisk();
       disk.Crash(Survival::kNone, &target_.random);
@@ -54,6 +56,8 @@ bool DiskFaults::DoToDisk(const FaultAction& fault, int index) {
       return true;
     }
     case FaultKind::kBitFlip:
+      if (node.heals && fault.b % 4 != 0) return RotMembers(fault, index);
+      [[fallthrough]];
     case FaultKind::kTornSlot:
     case FaultKind::kLoseFiles:
     case FaultKind::kReplaceDisk:
@@ -64,6 +68,19 @@ bool DiskFaults::DoToDisk(const FaultAction& fault, int index) {
     default:
       return false;
   }
+}
+
+// Damages one member or all. Each keeps running, or finds the damage at its next start.
+bool DiskFaults::RotMembers(const FaultAction& fault, int index) {
+  Xoshiro lots(static_cast<uint64_t>(fault.b));
+  const bool all = lots.Below(2) == 0;
+  bool any = false;
+  for (int i = 0; i < target_.cluster->size(); ++i) {
+    if (i != index && !all) continue;
+    for (uint64_t n = 1 + lots.Below(3); n > 0; --n) any = RotRecords(target_.cluster, i, &lots) || any;
+    if (lots.Below(2) == 0) target_.cluster->Kill(i, Survival::kRandom, true, absl::Milliseconds(fault.a + 1));
+  }
+  return any;
 }
 
 // Whether the cluster would survive the permanent loss of this disk's contents.
@@ -104,7 +121,8 @@ void DiskFaults::OnBurial(int index) {
   Xoshiro lots(damage.lot);
   switch (*damage.kind) {
     case FaultKind::kBitFlip:
-      if (!node.rot.has_value()) node.rot = RotABit(&node.files, "/data", &lots);
+      if (!node.rot.has_value()) node.rot = RotABit(&node.files, "/data", &lots, node.heals);
+      RotRecords(target_.cluster, index, &lots);
       if (node.rot.has_value())
         target_.cluster->Trace(index, absl::StrCat("rots: ", node.rot->path, " bit ", node.rot->bit));
       return;

@@ -32,6 +32,7 @@ class DiskFaults {
   // Makes the `nth` upcoming file system call on node `index` fail. `what` selects the calls that are counted: 0 for
   // all calls, 1 for writes, 2 for syncs and 3 for reads.
   void FailACall(int index, int64_t nth, int64_t what);
+  bool RotMembers(const FaultAction& fault, int index);
   bool MayLose(int index);
 
   FaultTarget& target_;

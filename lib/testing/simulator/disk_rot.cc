@@ -60,28 +60,6 @@ struct Region {
   uint64_t end = 0;
 };
 
-struct Frame {
-  uint64_t position = 0;
-  uint64_t bytes = 0;
-  int64_t end_offset = 0;
-};
-
-// The frames of a segment, found as a stranger would: by their magic number and a batch that parses behind it.
-std::vector<Frame> FramesOf(const std::string& bytes, int64_t* synced_through) {
-  std::vector<Frame> frames;
-  uint64_t at = storage::SegmentHeader::kBytes;
-  while (at + FrameHeader::kBytes + Batch::kHeaderBytes <= bytes.size()) {
-    const char* header = bytes.data() + at;
-    if (ReadLittleEndian<uint32_t>(header) != FrameHeader::kMagic) break;
-    absl::StatusOr<Batch> batch = Batch::Parse(Bytes::FromString(bytes.substr(at + FrameHeader::kBytes)));
-    if (!batch.ok()) break;
-    *synced_through = std::max(*synced_through, static_cast<int64_t>(ReadLittleEndian<uint64_t>(header + 16)));
-    frames.push_back({at, FrameHeader::kBytes + batch->size(), batch->end_offset().value()});
-    at += storage::FrameBytes(batch->size());
-  }
-  return frames;
-}
-
 // Of a file with two slots, those that may rot: both when they hold the same value, else the older one.
 std::vector<Region> SlotsOf(const std::string& path, const std::string& bytes) {
   constexpr uint64_t kSlotBytes = 512;
@@ -114,6 +92,22 @@ Rot Flip(SimFileSystem* files, const Region& region, Random* random) {
 
 }  // namespace
 
+std::vector<Frame> FramesOf(const std::string& bytes, int64_t* synced_through) {
+  std::vector<Frame> frames;
+  uint64_t at = storage::SegmentHeader::kBytes;
+  while (at + FrameHeader::kBytes + Batch::kHeaderBytes <= bytes.size()) {
+    const char* header = bytes.data() + at;
+    if (ReadLittleEndian<uint32_t>(header) != FrameHeader::kMagic) break;
+    absl::StatusOr<Batch> batch = Batch::Parse(Bytes::FromString(bytes.substr(at + FrameHeader::kBytes)));
+    if (!batch.ok()) break;
+    *synced_through = std::max(*synced_through, static_cast<int64_t>(ReadLittleEndian<uint64_t>(header + 16)));
+    frames.push_back({at, FrameHeader::kBytes + batch->size(), batch->base_offset().value(),
+                      batch->end_offset().value(), *synced_through});
+    at += storage::FrameBytes(batch->size());
+  }
+  return frames;
+}
+
 void Rot::UndoOn(SimFileSystem* files) const {
   absl::StatusOr<bool> exists = files->Exists(path);
   if (!exists.ok() || !*exists) return;
@@ -121,7 +115,7 @@ void Rot::UndoOn(SimFileSystem* files) const {
   if (bit / 8 < bytes.size() && bytes[bit / 8] == flipped) files->FlipBit(path, bit);
 }
 
-std::optional<Rot> RotABit(SimFileSystem* files, const std::string& directory, Random* random) {
+std::optional<Rot> RotABit(SimFileSystem* files, const std::string& directory, Random* random, bool spare_records) {
   absl::StatusOr<std::vector<std::string>> names = files->List(directory);
   if (!names.ok()) return std::nullopt;
   std::vector<Region> regions;
@@ -131,6 +125,7 @@ std::optional<Rot> RotABit(SimFileSystem* files, const std::string& directory, R
     const std::string path = JoinPath(directory, name);
     absl::StatusOr<bool> is_directory = files->IsDirectory(path);
     if (!is_directory.ok() || *is_directory) continue;
+    if (spare_records && (storage::ParseSegmentName(name) || storage::ParseSnapshotName(name))) continue;
     const std::string bytes = files->Contents(path);
     if (storage::ParseSegmentName(name).has_value()) {
       segments.emplace_back(path, FramesOf(bytes, &synced_through));

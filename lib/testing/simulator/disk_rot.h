@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "testing/sim_file_system.h"
 
@@ -31,6 +32,17 @@ struct LostFiles {
 // there is nothing of that.
 std::optional<LostFiles> LoseFiles(SimFileSystem* files, const std::string& directory, uint64_t lot);
 
+struct Frame {
+  uint64_t position = 0;
+  uint64_t bytes = 0;
+  int64_t base_offset = 0;
+  int64_t end_offset = 0;
+  int64_t synced_through = 0;
+};
+
+// The frames of a segment, found as a stranger would: by their magic number and a batch that parses behind it.
+std::vector<Frame> FramesOf(const std::string& bytes, int64_t* synced_through);
+
 struct Rot {
   std::string path;
   uint64_t bit = 0;
@@ -41,7 +53,9 @@ struct Rot {
 };
 
 // Flips a bit somewhere in `directory`. nullopt: nothing there could be told from a torn write, or it isn't ours.
-std::optional<Rot> RotABit(SimFileSystem* files, const std::string& directory, Random* random);
+// `spare_records` leaves the log and the snapshots to record_rot.h.
+std::optional<Rot> RotABit(SimFileSystem* files, const std::string& directory, Random* random,
+                           bool spare_records = false);
 
 // The same in one of the two slots of the election state: always to be repaired from the other (F-D04).
 std::optional<Rot> RotASlot(SimFileSystem* files, const std::string& directory, Random* random);

@@ -256,7 +256,15 @@ void DiskChecks::LogOpened(int node, const LogBounds& bounds, const std::vector<
     return evidence_.Fail("I-11", absl::StrCat("the log of node ", node, " begins at offset ", start.value(),
                                                ", which isn't a boundary between committed batches"));
   }
-  const Offset promised = replica.durable;
+  Offset promised = replica.durable;
+  if (std::exchange(replica.damaged_since_open, false)) {
+    // a repair may give up uncommitted batches, and may begin the log at a peer's snapshot.
+    for (const LogEntry& entry : replica.log.entries()) {
+      const std::optional<Epoch> by = evidence_.history.CommittedBy(entry);
+      if (!by.has_value() || *by > replica.epoch) promised = std::min(promised, entry.base);
+    }
+    replica.voter_records.clear();
+  }
   const std::optional<uint64_t> promised_chain = replica.log.ChainAt(promised);
   replica.log.Reset(start, *chain);
   if (start == Offset(0)) replica.voter_records.clear();
@@ -396,6 +404,10 @@ bool CommitChecks::CommittedIsSafeWithout(const std::set<ReplicaKey>& without) c
   // Losing a replica before the first commit is unsafe, because the other voters might be unable to elect a leader. A
   // voter that began with an empty log may withhold its vote until it has caught up with a leader.
   if (evidence_.history.committed().empty()) return false;
+  // A repair may need any replica's copy or answer.
+  for (const auto& [key, replica] : evidence_.replicas) {
+    if (!replica->damage.empty()) return false;
+  }
   const auto votes = [](const Replica& replica) {
     return replica.core == nullptr || replica.core->missing_records().empty();
   };

@@ -55,6 +55,9 @@ struct Replica {
   Epoch epoch;                        // the replica's highest observed epoch
   std::vector<std::pair<Offset, raft::VoterSet>> voter_records;
   raft::VoterSet initial_voters;
+  // The ranges of offsets whose copy on this disk is damaged, until the repair is seen (record_rot.h).
+  std::vector<std::pair<Offset, Offset>> damage;
+  bool damaged_since_open = false;
   // The fields below describe the replica's current process (its incarnation).
   bool alive = false;
   Epoch epoch_at_start;

@@ -70,10 +70,10 @@ void MixBody(const MessageBody& body, Digest* out) {
             *out << m.error << m.epoch << m.leader << m.snapshot << m.position << m.total << m.digest << m.data_crc
                  << BytesDigest(m.data.view());
           },
-          [&](const ProbeRequest& m) { *out << m.epoch; },
+          [&](const ProbeRequest& m) { *out << m.epoch << BytesDigest(m.repair.view()); },
           [&](const ProbeResponse& m) {
             *out << m.error << m.epoch << m.leader << static_cast<uint64_t>(m.kraft_version_min)
-                 << static_cast<uint64_t>(m.kraft_version_max);
+                 << static_cast<uint64_t>(m.kraft_version_max) << BytesDigest(m.repair.view());
           },
           [&](const VoterChangeRequest& m) {
             *out << m.epoch << static_cast<uint64_t>(m.change.kind) << m.change.voter.key

@@ -100,7 +100,7 @@ enum class FaultKind : uint8_t {
   kDiskStall,    // no I/O completes for a
   kDiskError,    // its a-th call of kind b fails: 0 any, 1 write, 2 sync, 3 read
   kDiskFull,     // a: for how long; b: bytes that are left
-  kBitFlip,      // its machine dies, and wakes up with a flipped bit in a file. a: how long; b: the lot
+  kBitFlip,      // its files rot, or those of all nodes; some of these restart. a: how long they are down; b: the lot
   kTornSlot,     // the same with one copy of its election state overwritten
   kRollBack,     // its machine dies, and wakes up with an older disk (F-P11). a: how long
   kClockRate,    // its clocks run at a per mille of their rate; for b
@@ -170,6 +170,8 @@ struct SimulationPlan {
 SimulationPlan DrawPlan(uint64_t seed);
 // Adds trouble that stays while the quorum is asked whether it lives, to about half of the plans.
 void DrawLasting(SimulationPlan* plan);
+// Adds many faults of the kind kBitFlip.
+void DrawRot(SimulationPlan* plan);
 // Gives the clients sessions; in half of the plans so few that they expire.
 void DrawSessions(SimulationPlan* plan);
 // Makes the quorum static, and replaces many of its disks.

@@ -214,6 +214,15 @@ void DrawLasting(SimulationPlan* plan) {
   config.event_us = lots.Between(1, std::clamp<int64_t>(beat_us / others / 12, 1, 2'000));
 }
 
+void DrawRot(SimulationPlan* plan) {
+  Lots lots(plan->seed * 0x9e3779b97f4a7c15 + 0x407);
+  for (int64_t at = 0; (at += lots.Between(1, plan->config.duration / 8)) < plan->config.duration;) {
+    AddFault(&lots, plan->config, FaultKind::kBitFlip, at, &plan->faults);
+  }
+  std::stable_sort(plan->faults.begin(), plan->faults.end(),
+                   [](const FaultAction& x, const FaultAction& y) { return x.at < y.at; });
+}
+
 void DrawSessions(SimulationPlan* plan) {
   Lots lots(plan->seed * 0x9e3779b97f4a7c15 + 0x5e55);
   plan->config.sessions = lots.Half() ? lots.Between(1, plan->config.clients) : 64;

@@ -60,6 +60,7 @@ void Referee::ForgetDisk(const ReplicaKey& key) {
   replica->log.Reset(Offset(0), 0);
   replica->durable = replica->on_disk = replica->reset_to = Offset(0);
   replica->persisted.reset();
+  replica->damage.clear();
   replica->voter_records.clear();
 }
 
@@ -205,7 +206,7 @@ void Referee::CheckPositions(const Replica& replica, const raft::Core& core) {
   const Offset snapshot = core.snapshot().end;
   const Offset high = core.high_watermark();
   const Offset end = core.log_end().end;
-  if ((start > Offset(0) && snapshot < start) || snapshot > high || start > high || high > end ||
+  if ((snapshot < start && !replica.damaged_since_open) || snapshot > high || start > high || high > end ||
       core.durable_end() > end) {
     Fail("I-11", absl::StrCat("node ", replica.node, ": log start ", start.value(), ", snapshot ", snapshot.value(),
                               ", high watermark ", high.value(), ", durable ", core.durable_end().value(), ", log end ",
@@ -237,6 +238,7 @@ class LogSpy final : public LogStore {
   }
 
   [[nodiscard]] std::optional<LogPosition> lost_end() const override { return store_->lost_end(); }
+  [[nodiscard]] LogRepair* repair() override { return store_->repair(); }
   [[nodiscard]] std::string place() const override { return store_->place(); }
 
   void Append(std::vector<Batch> batches, AppendDone done) override {

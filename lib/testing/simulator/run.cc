@@ -21,6 +21,7 @@
 #include "testing/simulator/judge.h"
 #include "testing/simulator/message_digest.h"
 #include "testing/simulator/nemesis.h"
+#include "testing/simulator/record_rot.h"
 #include "testing/simulator/referee.h"
 
 namespace quorate::testing::simulator {
@@ -38,6 +39,7 @@ void AuditDisk(Cluster* cluster, int node);
 
 void AuditDisk(Cluster* cluster, int index) {
   Cluster::Node& node = cluster->At(index);
+  if (!CheckRepaired(cluster, index).ok()) return;
   if (!node.up || node.dying || node.process == nullptr || node.rot.has_value()) return;
   const HooksPause pause;  // what is read here is no step of the library under test
   Xoshiro random(node.life);
@@ -240,6 +242,7 @@ class OneRun {
     ScheduleAudit();
     RunFor(absl::Milliseconds(plan_.config.duration));
     if (Fine()) Heal();
+    if (Fine()) AwaitRepairs();
     if (Fine()) StayQuiet();
     if (Fine()) CheckEqual();
     if (Fine()) Judge();
@@ -353,6 +356,7 @@ class OneRun {
   }
 
   void Heal() {
+    for (int i = 0; i < cluster_.size(); ++i) (void)CheckRepaired(&cluster_, i);
     lasting_.BuryAMinority();
     nemesis_.End();
     lasting_.Begin();
@@ -383,6 +387,15 @@ class OneRun {
     }
   }
 
+  void AwaitRepairs() {
+    // A pass of the scrubber has a pause and a read for each of many small segments.
+    const absl::Duration time = absl::Seconds(30) + 10 * (HealTime(plan_.config.timeout_spread) + lasting_.Delay());
+    for (int i = 0; i < cluster_.size(); ++i) {
+      if (RunUntil([&] { return CheckRepaired(&cluster_, i).ok(); }, time)) continue;
+      return referee_.Fail("I-31", absl::StrCat("node ", i, " doesn't repair ", CheckRepaired(&cluster_, i).message()));
+    }
+  }
+
   std::string Who() {
     std::string text = ":";
     for (int i = 0; i < cluster_.size(); ++i) {
@@ -395,7 +408,8 @@ class OneRun {
       const QuorumDescription now = node.process->Describe();
       absl::StrAppend(&text, " is ", ToString(now.role), " in epoch ", now.epoch.value(), ", leader ",
                       now.leader.value(), ", log ", now.log_start.value(), "..", now.log_end.value(), ", committed ",
-                      now.high_watermark.value(), ", ", now.voters.size(), " voters;");
+                      now.high_watermark.value(), ", ", now.voters.size(), " voters", now.damage.empty() ? "" : ", ",
+                      now.damage, ";");
     }
     return text;
   }
