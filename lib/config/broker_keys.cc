@@ -65,6 +65,8 @@ constexpr Key kBrokerRows[] = {
         "The backoff before a quorum request is retried."),
     Boolean("controller.quorum.auto.join.enable", "false",
             "Whether a controller that is not a voter adds itself as one."),
+    Text("quorate.quorum.founding", "majority", "majority, all",
+         "Who must answer before empty controllers found a quorum: a majority of the voters, or every listed node."),
     Boolean("quorate.peer.tcp.enable", "true", "Whether nodes talk over quorate's TCP protocol instead of gRPC."),
     Int("quorate.leader.priority", "10", Bounds{0, 10},
         "This controller's priority in elections; 0: it leads only as a last resort."),

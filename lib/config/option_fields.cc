@@ -79,6 +79,7 @@ std::vector<Field> FieldsOf(NodeOptions& options) {
       {"controller.quorum.request.timeout.ms", &options.timeouts.request},
       {"controller.quorum.retry.backoff.ms", &options.timeouts.retry_backoff},
       {"controller.quorum.auto.join.enable", &options.auto_join},
+      {"quorate.quorum.founding", &options.founding},
       {"quorate.peer.tcp.enable", &options.peer_tcp},
       {"quorate.leader.priority", &options.leader_priority},
       {"quorate.quorum.silence.min.ms", &options.timeouts.silence_min},
@@ -110,6 +111,7 @@ absl::Status SetField(const Field& field, absl::string_view text) {
   if (absl::Status bad = CheckValue(key, text); !bad.ok()) return bad;
   text = absl::StripAsciiWhitespace(text);
   std::visit(Overloaded{[&](std::string* value) { *value = std::string(text); },
+                        [&](Founding* value) { *value = text == "all" ? Founding::kAll : Founding::kMajority; },
                         [&](DataFlush* value) { *value = text == "none" ? DataFlush::kNone : DataFlush::kJournal; },
                         [&](absl::Duration* value) {
                           const int64_t number = ParseNumber(key, text).value_or(0);
@@ -128,6 +130,8 @@ std::string TextOf(const Field& field) {
   if (const auto* flag = std::get_if<bool*>(&field.value)) return **flag ? "true" : "false";
   if (const auto* flush = std::get_if<DataFlush*>(&field.value))
     return **flush == DataFlush::kNone ? "none" : "journal";
+  if (const auto* founding = std::get_if<Founding*>(&field.value))
+    return **founding == Founding::kAll ? "all" : "majority";
   return absl::StrCat(NumberOf(field));
 }
 

@@ -23,7 +23,8 @@ namespace quorate::config {
 
 struct Field {
   absl::string_view key;
-  std::variant<bool*, uint8_t*, int16_t*, int32_t*, uint64_t*, absl::Duration*, std::string*, DataFlush*> value;
+  std::variant<bool*, uint8_t*, int16_t*, int32_t*, uint64_t*, absl::Duration*, std::string*, DataFlush*, Founding*>
+      value;
   absl::Duration unit = absl::Milliseconds(1);  // the unit in which the key gives a duration
 };
 

@@ -26,22 +26,12 @@
 namespace quorate::http {
 
 // The kinds of problem, most severe first.
-inline constexpr absl::string_view kProblemKinds[] = {"unreachable",
-                                                      "no_quorum",
-                                                      "partitions_offline",
-                                                      "leader_lacks_records",
-                                                      "under_min_isr",
-                                                      "disk_offline",
-                                                      "disk_full",
-                                                      "broker_fenced",
-                                                      "broker_silent",
-                                                      "voter_lost",
-                                                      "disk_low",
-                                                      "under_replicated",
-                                                      "internal_topic_replicas",
-                                                      "transaction_open",
-                                                      "certificate_expiring",
-                                                      "recovery_unconfirmed"};
+inline constexpr absl::string_view kProblemKinds[] = {
+    "unreachable",          "history_conflict",        "no_quorum",        "partitions_offline",
+    "leader_lacks_records", "under_min_isr",           "disk_offline",     "disk_full",
+    "broker_fenced",        "broker_silent",           "voter_lost",       "disk_low",
+    "under_replicated",     "internal_topic_replicas", "transaction_open", "certificate_expiring",
+    "recovery_unconfirmed"};
 
 enum class PartitionHealth : uint8_t { kOk, kUnderReplicated, kUnderMinIsr, kOffline };
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr);
@@ -124,6 +114,9 @@ struct ClusterFacts {
   // that it leads, and reports at most one of them.
   std::vector<std::string> held_partitions = {};
   bool unconfirmed_recovery = false;  // see kUnconfirmedRecoveryFeature
+  // The nodes' NodeStatus::quorum_problem and NodeStatus::history_conflict, where those aren't empty.
+  std::vector<std::string> unready_nodes = {};
+  std::vector<std::string> history_conflicts = {};
 };
 
 // Returns true if `replica` hasn't fetched from the quorum's leader for a few seconds. IsSilent compares only

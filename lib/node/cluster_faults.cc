@@ -131,6 +131,7 @@ class FaultyTransport final : public Transport {
   FaultyTransport(ClusterFaults* faults, NodeId self, std::unique_ptr<Transport> inner)
       : faults_(faults), self_(self), inner_(std::move(inner)) {}
 
+  [[nodiscard]] bool carries_standing() const override { return inner_->carries_standing(); }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     return inner_->Start(identity, handler);
   }

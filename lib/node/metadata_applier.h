@@ -88,6 +88,7 @@ struct ApplierEvents {
   absl::AnyInvocable<void(const MetadataImagePtr&, MetadataDelta)> on_image;
   absl::AnyInvocable<void(const Leadership&)> on_leadership;
   absl::AnyInvocable<void(const absl::Status&)> on_halted;
+  absl::AnyInvocable<void(const raft::HistoryStatus&)> on_history = [](const raft::HistoryStatus&) {};
 };
 
 class MetadataApplier final : public quorum::CommitSink {
@@ -114,6 +115,7 @@ class MetadataApplier final : public quorum::CommitSink {
   // At once: a controller that leads no more must not go on while there is something to apply. Whoever leads is told so
   // when all that is before it is applied; that is the engine's part.
   void LeadershipChanged(const Leadership& leadership) override { events_.on_leadership(leadership); }
+  void HistoryChanged(const raft::HistoryStatus& status) override { events_.on_history(status); }
   void Halted(const absl::Status& cause) override;
 
   // Whether the applied log has a quorum recovery, and no metadata record after it.

@@ -153,7 +153,11 @@ std::optional<Endpoint> Monitor::http_endpoint() const {
 absl::Status Monitor::Readiness(const NodeStatus& status) const {
   if (!status.fault.ok()) return status.fault;
   if (!status.running) return absl::UnavailableError("the node is starting");
-  if (status.leadership.leader == kNoNode) return absl::UnavailableError("the quorum has no leader");
+  if (status.leadership.leader == kNoNode) {
+    return absl::UnavailableError(status.history_conflict.empty() ? "the quorum has no leader"
+                                                                  : status.history_conflict);
+  }
+  if (!status.quorum_problem.empty()) return absl::UnavailableError(status.quorum_problem);
   if (!options_.is_broker || status.broker == BrokerState::kRunning) return absl::OkStatus();
   return absl::UnavailableError(absl::StrCat("the broker's state is ", ToString(status.broker)));
 }
@@ -161,8 +165,10 @@ absl::Status Monitor::Readiness(const NodeStatus& status) const {
 http::ClusterFacts Monitor::OwnFacts(const NodeStatus& status, const QuorumDescription& quorum) const {
   http::ClusterFacts facts;
   if (status.running && quorum.leader == kNoNode) {
-    facts.leader = absl::UnavailableError(absl::StrCat("node ", options_.id.value(), " knows of no leader"));
+    facts.leader = absl::UnavailableError(quorum.not_ready);
   }
+  if (quorum.leader != kNoNode && !status.quorum_problem.empty()) facts.unready_nodes = {status.quorum_problem};
+  if (!status.history_conflict.empty()) facts.history_conflicts = {status.history_conflict};
   if (quorum.role == ReplicaRole::kLeader) facts.quorum = quorum;
   facts.disks = sources_.disks();
   facts.certificates = sources_.certificates();
@@ -237,6 +243,8 @@ void Monitor::AddSurvey(absl::Duration wait_max, http::Snapshot* snapshot) {
   facts.damaged_leaders = survey_.damaged_leaders;
   facts.refusing_leaders = survey_.refusing_leaders;
   facts.held_partitions = survey_.held_partitions;
+  if (facts.unready_nodes.empty()) facts.unready_nodes = survey_.unready_nodes;
+  if (facts.history_conflicts.empty()) facts.history_conflicts = survey_.history_conflicts;
   if (!facts.quorum.has_value() && survey_.quorum.has_value() && survey_.quorum->epoch == snapshot->own_quorum.epoch) {
     facts.quorum = survey_.quorum;
   }
@@ -411,6 +419,8 @@ int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* fac
     const std::string value = config.value.value_or("");
     if (config.key == "quorate.data.reserve.bytes" && !absl::SimpleAtoi(value, &reserve)) reserve = 0;
     if (config.key == kHeldPartitionKey) facts->held_partitions.push_back(value);
+    if (config.key == kQuorumProblemKey) facts->unready_nodes.push_back(value);
+    if (config.key == kHistoryConflictKey) facts->history_conflicts.push_back(value);
     if (const auto certificate = ParseCertificateConfig(broker, config.key, value)) {
       facts->certificates.push_back(*certificate);
     }

@@ -45,6 +45,9 @@ namespace quorate::node {
 // Each broker checks only the partitions that it leads. The broker looks at each partition's producer state, and
 // doesn't query the transaction coordinators. So it also finds a transaction that no coordinator knows about.
 inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
+// Read-only configs with the texts of NodeStatus, present while those aren't empty.
+inline constexpr char kQuorumProblemKey[] = "quorate.quorum.problem";
+inline constexpr char kHistoryConflictKey[] = "quorate.history.conflict";
 
 // Queries the unfenced brokers. Records their disks in `facts`, and whether each broker responded.
 //

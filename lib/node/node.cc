@@ -222,6 +222,7 @@ absl::StatusOr<QuorumOptions> MakeQuorumOptions(const NodeOptions& options, cons
   quorum.may_vote = options.is_controller;
   quorum.priority = options.leader_priority;
   quorum.snapshots = options.snapshots;
+  quorum.founding = options.founding;
   quorum.timeouts = options.timeouts;
   quorum.scrub_interval = options.quorum_scrub_interval;
   if (absl::Status bad = quorum::ValidateOptions(quorum); !bad.ok()) return bad;

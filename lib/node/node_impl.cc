@@ -110,7 +110,8 @@ NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOpt
                ApplierEvents{
                    [this](const MetadataImagePtr& image, MetadataDelta delta) { OnImage(image, std::move(delta)); },
                    [this](const Leadership& leadership) { OnLeadership(leadership); },
-                   [this](const absl::Status& cause) { OnHalted(cause); }},
+                   [this](const absl::Status& cause) { OnHalted(cause); },
+                   [this](const raft::HistoryStatus& history) { OnHistory(history); }},
                dependencies_.executors->MakeSerial("quorate-image")) {
   status_.Update([&](NodeStatus& status) {
     status.id = options_.id;
@@ -264,6 +265,9 @@ absl::Status NodeImpl::OpenDataPlane() {
 // The parts that producers and consumers in this process need. They use them only while the node runs.
 config::Values NodeImpl::DescribeOwnConfigs() const {
   config::Values configs = tls_.DescribeCertificates();
+  const NodeStatus own = status_.Get();
+  if (!own.quorum_problem.empty()) configs.emplace(kQuorumProblemKey, own.quorum_problem);
+  if (!own.history_conflict.empty()) configs.emplace(kHistoryConflictKey, own.history_conflict);
   const MetadataImagePtr current = image();
   const absl::Time long_ago = dependencies_.clock->WallNow() - http::kLongTransaction;
   for (const PartitionId& id : broker_metrics_->OpenSince(absl::ToUnixMillis(long_ago))) {
@@ -412,6 +416,17 @@ void NodeImpl::OnLeadership(const Leadership& leadership) {
     status.leadership = leadership;
     status.active_controller = active;
   });
+}
+
+void NodeImpl::OnHistory(const raft::HistoryStatus& history) {
+  status_.Update([&](NodeStatus& status) {
+    status.quorum_problem = history.not_ready;
+    status.history_conflict = history.conflict;
+  });
+  // A running broker would go on accepting records without a controller. After a restart it never registers.
+  if (history.superseded && status_.Get().broker == BrokerState::kRunning) {
+    HaltBecause(MakeError(Reason::kWrongCluster, Outcome::kUnknown, history.conflict));
+  }
 }
 
 void NodeImpl::OnHalted(const absl::Status& cause) {

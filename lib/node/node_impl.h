@@ -91,6 +91,7 @@ class NodeImpl final : public Node {
   void OnImage(const MetadataImagePtr& image, MetadataDelta delta);
   void AwaitPresent();
   void OnLeadership(const Leadership& leadership);
+  void OnHistory(const raft::HistoryStatus& history);
   void OnHalted(const absl::Status& cause);
   // ---- Elsewhere
   // No record can be kept here any more: what this broker leads is handed over, and the node halts.

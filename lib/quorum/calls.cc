@@ -185,7 +185,10 @@ void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
                                      ", but this node leads epoch ", context_.core->epoch().value()));
   }
   if (refusal.ok()) refusal = CheckTimeout(proposal.timeout);
-  if (refusal.ok() && proposal.host_version > 0) refusal = peers_.CheckReaders(proposal.host_version);
+  if (refusal.ok() && proposal.host_version > 0) {
+    refusal = peers_.CheckReaders(proposal.host_version);
+    if (proposal.host_version > context_.core->agreed_host_version()) peers_.AgreeOnHostVersion();
+  }
   if (refusal.ok()) {
     waiter->record_count = proposal.records.size();
     waiter->records = std::move(proposal.records);
@@ -254,7 +257,8 @@ void Calls::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
 // appends the proposals. If the transfer succeeds, LeadershipLost fails the proposals, and their callers resend them to
 // the new leader.
 bool Calls::MayAppend() const {
-  return context_.fault.ok() && context_.core->role() == ReplicaRole::kLeader && !context_.core->transferring();
+  return context_.fault.ok() && context_.core->role() == ReplicaRole::kLeader && !context_.core->transferring() &&
+         !context_.core->holds_proposals();
 }
 
 // Appends the queued proposals as one batch. Returns true if there are effects to perform now.

@@ -87,7 +87,20 @@ void CommitFeed::ReadCommittedFromLog() {
   context_.dependencies.log->Read(handed_out_, kChunkBytes, std::move(read));
 }
 
+void CommitFeed::Rewind() {
+  ++feed_generation_;
+  reading_committed_ = false;
+  handed_out_ = applied_end_ = Offset(0);
+  rewound_chunks_ = chunks_in_flight_;
+  if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
+}
+
 void CommitFeed::Applied(Offset end) {
+  if (rewound_chunks_ > 0) {
+    --rewound_chunks_;
+    --chunks_in_flight_;
+    return;
+  }
   if (!QUORATE_INVARIANT(chunks_in_flight_ > 0 && end > applied_end_, "applied=", end.value(),
                          " before=", applied_end_.value(), " chunks=", chunks_in_flight_)) {
     return;

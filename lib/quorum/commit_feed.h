@@ -32,6 +32,8 @@ class CommitFeed {
   void WatchApply();
   void Install(LogPosition snapshot);
   void Loaded(LogPosition position);
+  // Starts again at offset 0. The sink has seen only the quorum's own records, so its state stays valid.
+  void Rewind();
   // Describes the feed's state, for a bug report.
   [[nodiscard]] std::string FeedText() const;
   [[nodiscard]] bool Applying() const { return chunks_in_flight_ > 0 || loading_; }
@@ -56,6 +58,7 @@ class CommitFeed {
   Offset high_watermark_in_batch_ = kNoOffset;
   Offset applied_end_;
   int chunks_in_flight_ = 0;
+  int rewound_chunks_ = 0;      // those in flight that are from before Rewind
   Instant apply_moved_at_;      // when the sink last started or finished a piece of work
   bool apply_stalled_ = false;  // the value that was last reported to the core and the sink
   bool reading_committed_ = false;

@@ -86,6 +86,10 @@ QuorumDescription DescribeQuorum(const EngineContext& context, const CommitFeed&
   if (context.fault.ok()) out.apply_age = feed.ApplyAge();
   out.apply_stalled = feed.apply_stalled();
   if (const std::vector<Voter>* committed = context.core->committed_voters()) out.committed_voters = *committed;
+  raft::HistoryStatus history = context.core->history();
+  out.history = history.id;
+  out.history_conflict = std::move(history.conflict);
+  out.not_ready = std::move(history.not_ready);
   DescribeReplicas(context, &out);
   return out;
 }
@@ -126,6 +130,9 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.timeouts = context_.options.timeouts;
   config.fetch_credit_bytes = context_.options.fetch_credit_bytes;
   config.tail_cache_bytes = context_.options.tail_cache_bytes;
+  config.keeps_history =
+      context_.dependencies.election_state->keeps_standing() && context_.dependencies.transport->carries_standing();
+  config.founding = context_.options.founding;
   return config;
 }
 
@@ -217,6 +224,16 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   }
   if (!context_.fault.ok()) return context_.fault;
   raft::CoreConfig config = MakeCoreConfig();
+  if (!config.keeps_history) {
+    constexpr absl::string_view kCause =
+        "the election state store or the transport lacks the standing (quorate/history.h)";
+    if (config.founding == Founding::kAll) {
+      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("founding is kAll, but ", kCause));
+    }
+    context_.Log(LogLevel::kWarning, "quorum",
+                 absl::StrCat("event=history_unprotected cause=\"", kCause,
+                              "\" effect=\"members with empty disks can fork or erase this quorum\""));
+  }
   const TransportIdentity identity = IdentityOf(config);
   const std::optional<raft::RecoveredState::Snapshot> snapshot = recovered.snapshot;
   context_.core = raft::Core::Make(std::move(config), std::move(recovered), context_.dependencies.random);
@@ -273,13 +290,20 @@ void Engine::TakeSnapshot(SnapshotDone done) {
 
 HostVersion Engine::LowestHostVersion() {
   HostVersion lowest;
-  context_.strand.RunAndWait([&] { lowest = peers_.FindLowestHostVersion(); });
+  context_.strand.RunAndWait([&] {
+    lowest = peers_.FindLowestHostVersion();
+    if (context_.runs()) peers_.AgreeOnHostVersion();  // the caller may write that version next
+  });
   return lowest;
 }
 
 QuorumDescription Engine::Describe() {
   QuorumDescription out;
-  context_.strand.RunAndWait([&] { out = DescribeQuorum(context_, feed_); });
+  context_.strand.RunAndWait([&] {
+    out = DescribeQuorum(context_, feed_);
+    if (out.leader == kNoNode)
+      out.not_ready = out.fault.ok() ? health_.NoLeaderText() : std::string(out.fault.message());
+  });
   return out;
 }
 
@@ -353,7 +377,13 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   log_.ReadForFollowers(effects);
   snapshot_driver_.PerformSnapshotEffects(effects);
   if (effects.refused_life.has_value()) health_.LogRefusedLife(*effects.refused_life);
+  if (effects.forget_applied) feed_.Rewind();
   calls_.Complete(effects);
+  if (effects.history_changed && context_.fault.ok()) {
+    const raft::HistoryStatus history = context_.core->history();
+    health_.LogHistory(history);
+    context_.sink->HistoryChanged(history);
+  }
   if (effects.halt.has_value()) Halt(*std::move(effects.halt));
 }
 
@@ -409,6 +439,7 @@ void Engine::OnTimer() {
   const Instant now = Now();
   context_.core->Tick(now);
   health_.WatchDisk();  // no event says that nothing happens
+  peers_.AgreeOnHostVersion();
   calls_.OnTime(now);
   snapshot_schedule_.Expire(now);
 }

@@ -87,6 +87,8 @@ class CommitSink {
   // Reports the newest leadership. The call is ordered after all earlier Commit calls. On a new leader,
   // `leadership.is_self` stays false until the node has applied the records of earlier epochs.
   virtual void LeadershipChanged(const Leadership& leadership) = 0;
+  // Reports that the node's place in the quorum's history may have changed.
+  virtual void HistoryChanged(const raft::HistoryStatus& /*status*/) {}
   // Reports that the node has halted itself. The sink gets no further calls.
   virtual void Halted(const absl::Status& cause) = 0;
 };

@@ -97,6 +97,21 @@ void Health::LogRefusedLife(const raft::RefusedLife& life) {
   });
 }
 
+void Health::LogHistory(const raft::HistoryStatus& status) {
+  const raft::HistoryStatus before = std::exchange(history_logged_, status);
+  if (status.id != before.id && !status.id.is_zero()) {
+    context_.Log(LogLevel::kInfo, "quorum",
+                 absl::StrCat("event=history id=", status.id.ToString(),
+                              status.parent.is_zero() ? "" : " recovered_from=" + status.parent.ToString()));
+  }
+  if (status.not_ready != before.not_ready && !status.not_ready.empty() && context_.core->leader().id != kNoNode) {
+    context_.Log(LogLevel::kInfo, "quorum", absl::StrCat("event=not_ready cause=\"", status.not_ready, "\""));
+  }
+  if (status.conflict == before.conflict) return;
+  if (status.conflict.empty()) return context_.Log(LogLevel::kInfo, "quorum", "event=conflict_ended");
+  context_.Log(LogLevel::kError, "quorum", absl::StrCat("event=history_conflict cause=\"", status.conflict, "\""));
+}
+
 void Health::LeaderIsKnown() {
   if (leaderless_.holds()) leaderless_.Ends(context_.Now(), [](absl::string_view) {});
 }

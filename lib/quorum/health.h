@@ -26,6 +26,7 @@ class Health {
   void WatchLeaderless(const Leadership& before);
   void WatchDisk();
   void LogRefusedLife(const raft::RefusedLife& life);
+  void LogHistory(const raft::HistoryStatus& status);
   // Ends the repeated "no leader" warnings. This method logs nothing, because the engine logs the new leader itself.
   void LeaderIsKnown();
   void AfterEvents();
@@ -41,6 +42,7 @@ class Health {
   LastingCondition leaderless_;
   LastingCondition slow_disk_;
   LastingCondition refused_incarnations_;
+  raft::HistoryStatus history_logged_;
 };
 
 }  // namespace quorate::quorum

@@ -93,7 +93,8 @@ HostVersion PeerLinks::FindLowestHostVersion() const {
     for (const Voter& voter : voters) {
       const NodeId id = voter.key.id;
       if (id == context_.options.self.id) continue;
-      const std::optional<int32_t> said = versions_.HostVersionOf(id);
+      std::optional<int32_t> said = versions_.HostVersionOf(id);
+      if (!said.has_value() && context_.core->agreed_host_version() > 0) said = context_.core->agreed_host_version();
       if (said.value_or(0) >= lowest.version) continue;
       lowest = {said.value_or(0), id, HostVersion::Source::kNotHeard};
       if (said.has_value()) {
@@ -105,6 +106,10 @@ HostVersion PeerLinks::FindLowestHostVersion() const {
   // Also check the last committed voter set. An uncommitted change may be rolled back, which brings those voters back.
   if (const std::vector<Voter>* committed = context_.core->committed_voters()) consider(*committed);
   return lowest;
+}
+
+void PeerLinks::AgreeOnHostVersion() {
+  if (context_.core->role() == ReplicaRole::kLeader) context_.core->AgreeOnHostVersion(FindLowestHostVersion().version);
 }
 
 absl::Status PeerLinks::CheckReaders(int32_t host_version) const {

@@ -75,6 +75,8 @@ class PeerLinks final : public PeerHandler {
   // Applies the peer address changes and sends the messages that `effects` lists.
   void Send(raft::Effects& effects);
   [[nodiscard]] HostVersion FindLowestHostVersion() const;
+  // On the leader: has the log note the lowest host version, so that a restart doesn't forget it.
+  void AgreeOnHostVersion();
   [[nodiscard]] absl::Status CheckReaders(int32_t host_version) const;
   [[nodiscard]] LeastVersion FindLeastVersion() const;
   [[nodiscard]] bool IsConnected(NodeId peer) const { return connected_.contains(peer); }

@@ -16,13 +16,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/calling_thread.h"
 #include "quorum/recover.h"
 #include "raft/control_records.h"
 #include "raft/epoch_gaps.h"
+#include "raft/quorum_notes.h"
 #include "storage/identity_files.h"
 #include "storage/layout.h"
 #include "storage/lost_tail.h"
@@ -49,17 +49,18 @@ class StoppedReplica {
     if (!directory.ok()) return directory.status();
     directory_ = *std::move(directory);
     log_ = directory_->MakeLogStore();
-    const std::unique_ptr<ElectionStateStore> election = directory_->MakeElectionStateStore();
+    election_ = directory_->MakeElectionStateStore();
     const std::unique_ptr<SnapshotStore> snapshots = directory_->MakeSnapshotStore();
     const DirectoryIdentity& identity = directory_->identity();
     const absl::StatusOr<quorum::RecoveredStores> stores = quorum::RecoverStores(
-        identity.cluster_id, log_.get(), election.get(), snapshots.get(), options_.log_sink.get());
+        identity.cluster_id, log_.get(), election_.get(), snapshots.get(), options_.log_sink.get());
     if (!stores.ok()) return stores.status();
     const raft::RecoveredState& state = stores->state;
     stored_.cluster_id = identity.cluster_id;
     stored_.replica = {identity.node_id, identity.directory_id};
     stored_.log_end = state.log.end;
-    stored_.epoch = std::max(state.log.end.epoch, state.election.value_or(ElectionState()).epoch);
+    vote_ = state.election.value_or(ElectionState());
+    stored_.epoch = std::max(state.log.end.epoch, vote_.epoch);
     if (!state.voters.empty()) {
       voters_ = state.voters.back();
     } else if (state.snapshot.has_value()) {
@@ -101,7 +102,7 @@ class StoppedReplica {
     const ReplicaKey& self = stored_.replica;
     const std::vector<std::string> records = {raft::EncodeControlRecord(raft::LeaderChange{self.id, {self}, {self}}),
                                               raft::EncodeControlRecord(raft::KRaftVersion{raft::kKRaftVersion}),
-                                              raft::EncodeControlRecord(SoleVoter())};
+                                              raft::EncodeControlRecord(SoleVoter(random))};
     const std::vector<absl::string_view> views(records.begin(), records.end());
     const absl::StatusOr<Batch> batch =
         Batch::Make({stored_.log_end.end, epoch, BatchKind::kControl, stored_.cluster_id.value().low(), 0}, views);
@@ -150,12 +151,16 @@ class StoppedReplica {
       if (status.ok() && is_snapshot) status = files->Remove(storage::JoinPath(options_.path, name));
     }
     if (status.ok()) status = files->SyncDirectory(options_.path);
+    // The binding ends last, so that the replica refuses the new history while any of the old one is left.
+    vote_.standing = {.blank = true, .heard_of_history = true};
+    if (status.ok())
+      status = executors_.Await<absl::Status>([&](auto done) { election_->Store(vote_, std::move(done)); });
     if (!status.ok()) return status;
     return kept;
   }
 
  private:
-  // Returns a voter set that has only this replica.
+  // Returns a voter set that has only this replica, and that starts a new history.
   //
   // The other voters go into the list of removed voters, by node id only. A node in controller.quorum.voters becomes a
   // voter again automatically only if the log shows that it was a voter before. These entries provide that
@@ -163,7 +168,7 @@ class StoppedReplica {
   //
   // The entries must have no directory id. An entry with a directory id would keep that replica from rejoining
   // automatically.
-  raft::VotersRecord SoleVoter() const {
+  raft::VotersRecord SoleVoter(Random& random) const {
     raft::VotersRecord record{{Voter{.key = stored_.replica}}, voters_.removed};
     std::erase(record.removed, stored_.replica);
     for (const Voter& voter : voters_.voters) {
@@ -175,7 +180,9 @@ class StoppedReplica {
         record.removed.push_back(seat);
       }
     }
-    while (record.removed.size() > limits::kRemovedVotersMax) record.removed.erase(record.removed.begin());
+    raft::QuorumNotes notes = raft::NotesIn(record.removed);
+    notes.parent = std::exchange(notes.history, raft::DrawHistoryId(raft::HistoryOrigin::kRecovered, &random));
+    record.removed = raft::WithNotes(std::move(record.removed), notes);
     return record;
   }
 
@@ -216,6 +223,8 @@ class StoppedReplica {
   FileStorageOptions options_;
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<LogStore> log_;
+  std::unique_ptr<ElectionStateStore> election_;
+  ElectionState vote_;
   StoredQuorum stored_;
   raft::RecoveredState::VotersAt voters_;
   Offset log_start_;

@@ -10,6 +10,7 @@
 #include "quorate/raft/recovery.h"
 #include "quorate/status.h"
 #include "quorum/snapshot_file.h"
+#include "raft/quorum_notes.h"
 
 namespace quorate::quorum {
 namespace {
@@ -36,6 +37,18 @@ absl::StatusOr<Snapshot> Verify(SnapshotStore* store, ClusterId cluster, LogPosi
     if (!record.ok()) return record.status();
     if (!record->has_value()) return Snapshot{(*file)->info(), (*file)->head().voters};
   }
+}
+
+// The log would be reset to a snapshot of another history, or continue it. A recovered history also owns its ancestors'
+// snapshots, and doesn't know them all.
+absl::Status CheckHistory(const Snapshot& snapshot, const ElectionState& election, const SnapshotStore& store) {
+  const HistoryId ours = election.standing.history, theirs = raft::NotesIn(snapshot.voters.removed).history;
+  if (ours.is_zero() || theirs.is_zero() || ours == theirs || raft::OriginOf(ours) == raft::HistoryOrigin::kRecovered) {
+    return absl::OkStatus();
+  }
+  return MakeError(Reason::kWrongCluster, Outcome::kNotApplied,
+                   absl::StrCat(store.NameOf(snapshot.info.id), " is from history ", theirs.ToString(),
+                                ", and this directory belongs to history ", ours.ToString(), ": move that file away"));
 }
 
 }  // namespace
@@ -67,6 +80,8 @@ absl::Status StoreRecovery::FindSnapshot() {
     absl::StatusOr<Snapshot> verified =
         Verify(parts_.snapshots, parts_.cluster, newest, parts_.give_up, &snapshot_voters_);
     if (verified.ok()) {
+      const absl::Status own = CheckHistory(*verified, election_.value_or(ElectionState()), *parts_.snapshots);
+      if (!own.ok()) return own;
       snapshot_ = *std::move(verified);
       break;
     }

@@ -11,7 +11,15 @@ bool Candidacy::MayLead() const {
   // if no other voter takes the lead (see IsLastResort). But a sole voter campaigns at once, whatever its priority.
   const bool willing = Priority() != kPriorityNever || state_.voters_in_force().IsSoleVoter(state_.config.self);
   const bool may = state_.config.may_vote && willing && CountsInQuorum();
-  return may && !state_.shutting_down;
+  return may && !state_.shutting_down && HasStanding();
+}
+
+// M-42: an empty candidate founds a quorum. A blank replica whose partial log names it as the sole voter has nobody to
+// confirm that this log is complete.
+bool Candidacy::HasStanding() const {
+  if (!state_.stored.blank) return !state_.stored.superseded;
+  if (state_.log_is_empty()) return state_.may_found;
+  return state_.voters_in_force().size() > 1 || !state_.MayHaveLostDisk(state_.standing());
 }
 
 bool Candidacy::CountsInQuorum() const {
@@ -24,7 +32,7 @@ bool Candidacy::CountsInQuorum() const {
 }
 
 bool Candidacy::IsLastResort() const {
-  return !MayLead() && state_.config.may_vote && CountsInQuorum() && !state_.shutting_down;
+  return !MayLead() && state_.config.may_vote && CountsInQuorum() && !state_.shutting_down && HasStanding();
 }
 
 void Candidacy::CampaignAtLatest(int timeouts) {

@@ -96,6 +96,7 @@ class Candidacy {
   PastRounds& past_rounds() { return past_rounds_; }
 
  private:
+  bool HasStanding() const;
   bool CountsInQuorum() const;  // true for a voter, and for a former voter until its removal is committed
 
   CoreState& state_;

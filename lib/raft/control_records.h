@@ -61,6 +61,8 @@ std::string SessionRecordPrefix(SessionRecordType type);
 std::optional<SessionRecordType> SessionRecordTypeOf(absl::string_view record);
 // Whether this is a control batch of such records.
 bool CarriesProposals(const Batch& batch);
+// Whether the batch has records of the application.
+inline bool CarriesData(const Batch& batch) { return batch.kind() == BatchKind::kData || CarriesProposals(batch); }
 
 // Checks every record of a control batch and returns the voter sets in it, each with its record's offset. A data
 // batch has none. Errors as above, with offset and remedy; also for a kraft.version that this build doesn't support.

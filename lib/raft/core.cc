@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
@@ -69,7 +70,7 @@ class CoreImpl final : public Core {
   const LeaderInfo& leader() const override { return state_.LeaderForPeers(); }
   LogPosition log_start() const override { return state_.log.start(); }
   LogPosition snapshot() const override { return protocol_.snapshots.snapshot(); }
-  std::string missing_records() const override { return state_.lost_records.Describe(state_.log.end(), state_.epoch); }
+  std::string missing_records() const override;
   std::optional<Instant> snapshot_asked_at() const override;
   LogPosition log_end() const override { return state_.log.end(); }
   Offset durable_end() const override { return state_.log.durable_end(); }
@@ -89,6 +90,12 @@ class CoreImpl final : public Core {
   std::vector<ReplicaProgress> Progress() const override;
   std::vector<Batch> ReadTail(Offset from, size_t bytes_max) const override {
     return state_.log.tail().Read(from, bytes_max);
+  }
+  HistoryStatus history() const override;
+  bool holds_proposals() const override;
+  int32_t agreed_host_version() const override { return state_.voters_in_force().notes().host_version; }
+  void AgreeOnHostVersion(int32_t version) override {
+    if (Leader* role = state_.As<Leader>()) role->host_version = version;
   }
 
  private:
@@ -112,6 +119,7 @@ class CoreImpl final : public Core {
     friend bool operator==(const Seen&, const Seen&) = default;
   };
   Seen seen_;
+  bool awaited_seat_ = false;
 };
 
 std::unique_ptr<Core> Core::Make(CoreConfig config, RecoveredState recovered, Random* random) {
@@ -142,12 +150,18 @@ void CoreImpl::Start(Instant now) {
   state_.life = Life::kRuns;
   protocol_.snapshot_fetch.AbandonIfCommitted();
   if (!protocol_.snapshots.CheckRecovered()) return;
+  protocol_.history.Start();
   // M-02: whatever this node was, it comes back without a role. Had it led its stored epoch, it may have forgotten
   // records of it that were not synced; leading it again could put other records at the same (epoch, offset).
   const bool led = state_.voted_for.id == state_.config.self.id && state_.log.end().epoch == state_.epoch;
   if (led) QUORATE_MARK("C-19");
   if (state_.log.end().epoch > state_.epoch) roles_.EnterEpoch(state_.log.end().epoch, ReplicaKey(), LeaderInfo());
   roles_.BecomeUnattached(state_.epoch);
+  if (state_.config.keeps_history) {
+    UpdatePeers();
+    protocol_.founding.Step();
+    state_.effects.history_changed = true;
+  }
   if (protocol_.candidacy.MayLead() && state_.voters_in_force().IsSoleVoter(state_.config.self)) {
     if (state_.lost_records.Lacks(state_.log.end())) {
       return roles_.HaltWith(
@@ -183,6 +197,8 @@ bool CoreImpl::Begin(Instant now) {
 }
 
 void CoreImpl::RunTimers() {
+  if (state_.now >= protocol_.founding.deadline()) protocol_.founding.Step();
+  if (state_.now >= protocol_.history.deadline()) protocol_.history.RunTimers();
   if (state_.now >= protocol_.candidacy.last_resort_at() && !state_.SaysNothingNew()) {
     protocol_.candidacy.CancelLastResort();
     const bool waits = state_.As<Unattached>() != nullptr || state_.As<Follower>() != nullptr;
@@ -193,8 +209,9 @@ void CoreImpl::RunTimers() {
 
 Instant CoreImpl::NextDeadline() const {
   if (state_.life == Life::kHalted) return Instant::Infinite();
-  return std::min(std::visit([this](const auto& role) { return protocol_.DeadlineOf(role); }, state_.role),
-                  protocol_.transfers.TransferDeadline());
+  return std::min({std::visit([this](const auto& role) { return protocol_.DeadlineOf(role); }, state_.role),
+                   protocol_.transfers.TransferDeadline(), protocol_.founding.deadline(),
+                   protocol_.history.deadline()});
 }
 
 bool CoreImpl::IsForUs(const Message& message) const {
@@ -210,6 +227,11 @@ bool CoreImpl::IsForUs(const Message& message) const {
 void CoreImpl::Receive(Instant now, const Message& message) {
   if (!Begin(now) || !IsForUs(message)) return;
   if (HaltIfLeftBehind(message)) return;
+  if (state_.config.keeps_history) {
+    const bool counts = protocol_.history.Screen(message);
+    if (state_.stored.blank) protocol_.founding.Step();
+    if (!counts) return;
+  }
   state_.leader.Spoke(state_.now, message.from.id, message.from_incarnation);
   if (message.IsResponse()) {
     // F-N08: an answer to a previous life of ours, or to somebody else.
@@ -237,6 +259,8 @@ void CoreImpl::PeerConnected(Instant now, NodeId peer) {
   const bool matters = voter != nullptr || peer == state_.leader.id() || peer < kNoNode;
   state_.peers.Connected(peer, matters);
   if (!matters) return;
+  protocol_.founding.PeerConnected(peer);
+  protocol_.history.CheckPeersNow();
   // Messages that the broken connection swallowed are sent again at once, and not at the next timer.
   if (Follower* follower = state_.As<Follower>()) {
     if (peer != state_.leader.id() || !follower->session.has_value()) return;
@@ -279,10 +303,11 @@ void CoreImpl::ElectionStateStored(Instant now, uint64_t sequence) {
   state_.outbox.Stored(sequence);
   const std::optional<Instant> since = state_.disk_wait.storing_since();
   state_.disk_wait.Stored(sequence);
+  protocol_.history.Stored();
   if (since.has_value() && !state_.SaysNothingNew()) protocol_.elections.GoOnWithElection(state_.now - *since);
   // M-01: our own vote counts like any other, once it is on disk.
   if (Candidate* role = state_.As<Candidate>(); role != nullptr && state_.outbox.IsStored(role->own_vote_store)) {
-    role->round.tally.Record(state_.config.self, true);
+    protocol_.elections.RecordOwnVote(role->round);
     protocol_.elections.CountVotes(*role);
   }
 }
@@ -318,6 +343,7 @@ void CoreImpl::ApplyStalled(Instant now, bool stalled) {
 void CoreImpl::SnapshotTaken(Instant now, const SnapshotInfo& info, LogPosition trim_to) {
   if (!Begin(now)) return;
   const LogPosition start = state_.log.start();
+  state_.log.SnapshotTaken();
   protocol_.snapshots.SnapshotTaken(info, trim_to);
   if (Leader* role = state_.As<Leader>(); role != nullptr && state_.log.start() != start)
     protocol_.leading.OfferSnapshot(*role);
@@ -379,6 +405,11 @@ void CoreImpl::TransferLeadership(Instant now, uint64_t id, std::optional<NodeId
 
 Effects CoreImpl::TakeEffects() {
   if (state_.life != Life::kHalted) {
+    if (state_.config.keeps_history) {
+      protocol_.history.Settle();
+      const bool awaits_seat = protocol_.joining.AwaitsSeat();
+      state_.effects.history_changed |= std::exchange(awaited_seat_, awaits_seat) != awaits_seat;
+    }
     if (Leader* role = state_.As<Leader>()) protocol_.membership.StepVoterChange(*role);
     protocol_.transfers.StepTransfer();
     // Reads, pushes and peers are settled here and not in each event: what several events brought leaves together.
@@ -440,6 +471,36 @@ Peers::Addresses CoreImpl::WantedPeers() const {
 }
 
 // ---- Looking. A halted replica shows what it knew in its last role. --------------------------------------
+
+std::string CoreImpl::missing_records() const {
+  std::vector<std::string> reasons = {protocol_.history.DescribeConflict(), protocol_.founding.Describe(),
+                                      protocol_.history.DescribeBlankVoters()};
+  if (!state_.config.keeps_history || state_.lost_records.Lacks(state_.log.end())) {
+    reasons.push_back(state_.lost_records.Describe(state_.log.end(), state_.epoch));
+  }
+  std::erase(reasons, "");
+  return absl::StrJoin(reasons, "; ");
+}
+
+HistoryStatus CoreImpl::history() const {
+  HistoryStatus status{.conflict = protocol_.history.DescribeConflict(),
+                       .superseded = protocol_.history.on_disk().superseded};
+  if (state_.is_bound()) status.id = state_.history();
+  if (const QuorumNotes& notes = state_.voters_in_force().notes(); notes.history == status.id)
+    status.parent = notes.parent;
+  const std::string node = absl::StrCat("node ", state_.config.self.id.value(), " ");
+  if (state_.stored.blank || protocol_.history.on_disk().blank) {
+    status.not_ready = node + "started empty, and hasn't caught up with a leader yet";
+  } else if (state_.config.keeps_history && protocol_.joining.AwaitsSeat()) {
+    status.not_ready = node + protocol_.joining.DescribeWait();
+  }
+  return status;
+}
+
+bool CoreImpl::holds_proposals() const {
+  const Leader* role = state_.As<Leader>();
+  return role != nullptr && (protocol_.history.IsFounding() || role->host_version.value_or(0) > agreed_host_version());
+}
 
 Offset CoreImpl::epoch_start() const {
   const auto* role = std::get_if<Leader>(&state_.role);

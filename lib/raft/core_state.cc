@@ -1,17 +1,43 @@
 #include "raft/core_state.h"
 
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 
 namespace quorate::raft {
+namespace {
 
-CoreState::CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* random)
+uint32_t DigestOfIds(const VoterSet& voters) {
+  std::string ids;
+  for (const Voter& voter : voters.voters()) absl::StrAppend(&ids, voter.key.id.value(), ",");
+  return ids.empty() ? 0 : Crc32c(ids) | 1;
+}
+
+}  // namespace
+
+CoreState::CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* source)
     : config(std::move(core_config)),
-      timing(config.timeouts, random),
+      timing(config.timeouts, source),
+      random(source),
+      initial_voters_digest(DigestOfIds(VoterSet(config.initial_voters))),
       outbox({config.cluster_id, config.self, config.incarnation}),
       log(recovered, VoterSet(config.initial_voters), config.tail_cache_bytes),
       high_watermark(recovered.log.start.end),
       lost_records(recovered),
-      leader(config.self.id, timing) {}
+      leader(config.self.id, timing) {
+  if (!config.keeps_history) return;
+  if (recovered.election.has_value()) stored = recovered.election->standing;
+  outbox.StampWith([this] { return standing(); });
+}
+
+Standing CoreState::standing() const {
+  return {.history = history(),
+          .founding = stored.founding,
+          .initial_voters = initial_voters_digest,
+          .bound = is_bound(),
+          .has_data = log.has_data(),
+          .blank = stored.blank,
+          .heard_of_history = stored.heard_of_history};
+}
 
 std::vector<ReplicaKey> CoreState::OtherVoters() const {
   std::vector<ReplicaKey> keys;
@@ -55,7 +81,7 @@ Instant* CoreState::ElectionDeadline() {
 void CoreState::StoreElection() {
   const uint64_t sequence = outbox.BeginStore();
   disk_wait.Storing(now, sequence);
-  effects.store = StoreElectionState{ElectionState{epoch, voted_for, leader.id()}, sequence};
+  effects.store = StoreElectionState{election_state(), sequence};
 }
 
 // The leader is addressed by its node id alone, without a directory id. If the leader has replaced its disk, this

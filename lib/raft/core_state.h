@@ -37,7 +37,7 @@ namespace quorate::raft {
 enum class Life : uint8_t { kNew, kRuns, kHalted };
 
 struct CoreState {
-  CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* random);
+  CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* source);
 
   // ---- The role ----
   // Returns the current role if its type is R, and otherwise null. A halted replica has no role.
@@ -58,10 +58,22 @@ struct CoreState {
   ElectionRound* Round();  // null unless an election round is running
   // The deadline of the next election step; null if the current role has no such deadline.
   Instant* ElectionDeadline();
+  ElectionState election_state() const { return {epoch, voted_for, leader.id(), stored}; }
   void StoreElection();
   // Returns true while a new epoch or vote is being written to disk. During that time, no new message can be sent, and
   // the election timer is suspended.
   bool SaysNothingNew() const { return disk_wait.storing_since().has_value(); }
+
+  // ---- The history (history.h) ----
+  bool log_is_empty() const { return log.end_offset() == Offset(0); }
+  // A blank replica without records has nothing to keep, so it may still join another history.
+  bool is_bound() const { return !stored.history.is_zero() && !(stored.blank && log_is_empty()); }
+  HistoryId history() const { return stored.history.is_zero() ? log.voters().notes().history : stored.history; }
+  Standing standing() const;
+  // Whether `replica` may have lost records of this replica's history: it is blank, and had no part in the founding.
+  bool MayHaveLostDisk(const Standing& replica) const {
+    return replica.blank && !log_is_empty() && (replica.founding.is_zero() || replica.founding != history());
+  }
 
   // ---- The voters ----
   const VoterSet& voters_in_force() const { return log.voters(); }
@@ -92,6 +104,8 @@ struct CoreState {
 
   const CoreConfig config;
   const Timing timing;
+  Random* const random;
+  const uint32_t initial_voters_digest;
   bool shutting_down = false;
   Life life = Life::kNew;
   Instant now;
@@ -105,6 +119,8 @@ struct CoreState {
   ReplicaKey voted_for;
   Offset high_watermark;
   LostRecords lost_records;
+  StoredStanding stored;   // all false and zero unless config.keeps_history
+  bool may_found = false;  // FoundingSurvey's verdict
   DiskWait disk_wait;
 
   Role role;

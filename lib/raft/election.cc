@@ -27,6 +27,11 @@ void Elections::AskForVotes(ElectionRound& round) {
   }
 }
 
+void Elections::Record(ElectionRound& round, const ReplicaKey& voter, bool granted, const Standing& standing) const {
+  round.tally.Record(voter, granted, state_.MayHaveLostDisk(standing));
+  if (KnowsOfHistory(standing)) round.tally.NoteHistory();
+}
+
 void Elections::CountRound() {
   if (Prospective* role = state_.As<Prospective>()) return CountPreVotes(*role);
   if (Candidate* role = state_.As<Candidate>()) CountVotes(*role);
@@ -156,7 +161,7 @@ void Elections::On(const Message& message, const VoteResponse& response) {
   round = state_.Round();  // the answer may have ended it
   if (round == nullptr || message.request_id != round->request_id || response.error != PeerError::kNone) return;
   if (response.pre_vote != (state_.As<Prospective>() != nullptr)) return;
-  round->tally.Record(message.from, response.granted);
+  Record(*round, message.from, response.granted, message.standing.value_or(Standing()));
   CountRound();
 }
 
@@ -187,13 +192,14 @@ void Elections::On(const Message& message, const VoteRequest& request) {
     // M-08: nothing is written, no timer and no last-contact time moves.
     Prospective* const rival = state_.As<Prospective>();
     if (rival != nullptr && RanksBefore(message.from, request.log_end)) rival->saw_better_asker = true;
-    granted = GrantsPreVote(request);
+    granted = GrantsPreVote(request) && !history_.RefusesVote(message, request.log_end);
   } else {
     const bool voted_before = state_.voted_for.id != kNoNode;
-    granted = GrantsVote(message, request);
+    granted = GrantsVote(message, request) && (voted_before || !history_.RefusesVote(message, request.log_end));
     if (granted && !voted_before) {
       state_.voted_for = message.from;
       state_.lost_records.VotedFor(request.log_end, state_.epoch);
+      history_.VotedFor(message, request.log_end);
       state_.StoreElection();
       candidacy_.CancelLastResort();
       candidacy_.CampaignAtLatest(kOthersFirst);
@@ -217,7 +223,7 @@ bool Elections::GrantsPreVote(const VoteRequest& request) const {
     QUORATE_MARK("C-17");
     return false;  // M-08: liveness alone would let a stale log disturb for ever
   }
-  return !state_.lost_records.IsBlankBefore(request.log_end) && MissesLeader();
+  return MissesLeader();
 }
 
 bool Elections::MissesLeader() const {

@@ -11,6 +11,7 @@
 #include "raft/candidacy.h"
 #include "raft/core_state.h"
 #include "raft/discovery.h"
+#include "raft/history.h"
 #include "raft/leader_link.h"
 #include "raft/roles.h"
 
@@ -18,11 +19,13 @@ namespace quorate::raft {
 
 class Elections {
  public:
-  Elections(CoreState& state, Roles& roles, Candidacy& candidacy, LeaderLink& link, Discovery& discovery)
-      : state_(state), roles_(roles), candidacy_(candidacy), link_(link), discovery_(discovery) {}
+  Elections(CoreState& state, Roles& roles, Candidacy& candidacy, LeaderLink& link, Discovery& discovery,
+            History& history)
+      : state_(state), roles_(roles), candidacy_(candidacy), link_(link), discovery_(discovery), history_(history) {}
 
   ElectionRound NewRound();
   void AskForVotes(ElectionRound& round);
+  void RecordOwnVote(ElectionRound& round) const { Record(round, state_.config.self, true, state_.standing()); }
   void CountRound();
   void CountPreVotes(Prospective& role);
   void CountVotes(Candidate& role);
@@ -42,12 +45,14 @@ class Elections {
   void On(const Message& message, const EndEpochResponse& response);
   void On(const Message& message, const EndEpochRequest& request);
   // Call it when the application's state machine gets stuck or recovers. A stuck replica has election priority 0.
+  // Also call it when CoreState::may_found changes.
   void PriorityChanged();
 
  private:
   // Returns the unreachable nodes, plus the leader if it has been silent for too long. An election doesn't wait for
   // their votes.
   std::set<NodeId> OutOfReach() const;
+  void Record(ElectionRound& round, const ReplicaKey& voter, bool granted, const Standing& standing) const;
   void PreElectionFailed();
   bool IsUpToDate(const LogPosition& asker) const;
   bool GrantsPreVote(const VoteRequest& request) const;
@@ -61,6 +66,7 @@ class Elections {
   Candidacy& candidacy_;
   LeaderLink& link_;
   Discovery& discovery_;
+  History& history_;
 };
 
 }  // namespace quorate::raft

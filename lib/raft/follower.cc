@@ -104,6 +104,10 @@ void Following::On(const Message& message, const FetchResponse& response) {
       link_.HeardLeader(*role);
       state_.window.OnSessionResponse();
       state_.lost_records.HeardOfCommit(response.high_watermark);
+      if (message.standing.has_value()) {
+        if (history_.Follow(*message.standing, /*is_served=*/bytes > 0)) snapshot_fetch_.ForgetDownload();
+        joining_.NoteLeadersList(message.standing->initial_voters);
+      }
       return OnSessionPush(*role, response);
     case PeerError::kFencedReplica:
       return roles_.HaltWith(
@@ -201,6 +205,7 @@ bool Following::ConflictsBelowHighWatermark(const Batch& batch) {
 void Following::RaiseHighWatermark(Offset leader_high_watermark) {
   // M-18: never over what was validated against this leader, and all of our log was: its session is open.
   state_.lost_records.Followed(state_.log, state_.epoch, leader_high_watermark);
+  history_.NoteCommitted(leader_high_watermark);
   const Offset reached = std::min(leader_high_watermark, state_.log.end_offset());
   if (reached <= state_.high_watermark) return;
   state_.high_watermark = reached;

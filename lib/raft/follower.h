@@ -9,6 +9,7 @@
 #include "raft/candidacy.h"
 #include "raft/core_state.h"
 #include "raft/discovery.h"
+#include "raft/history.h"
 #include "raft/joining.h"
 #include "raft/leader_link.h"
 #include "raft/reads.h"
@@ -20,7 +21,7 @@ namespace quorate::raft {
 class Following {
  public:
   Following(CoreState& state, Roles& roles, Candidacy& candidacy, LeaderLink& link, Discovery& discovery,
-            Joining& joining, Reads& reads, SnapshotFetch& snapshot_fetch)
+            Joining& joining, Reads& reads, SnapshotFetch& snapshot_fetch, History& history)
       : state_(state),
         roles_(roles),
         candidacy_(candidacy),
@@ -28,7 +29,8 @@ class Following {
         discovery_(discovery),
         joining_(joining),
         reads_(reads),
-        snapshot_fetch_(snapshot_fetch) {}
+        snapshot_fetch_(snapshot_fetch),
+        history_(history) {}
 
   void On(const Message& message, const BeginEpochRequest& request);
   void RunTimersOf(Follower& role);
@@ -55,6 +57,7 @@ class Following {
   Joining& joining_;
   Reads& reads_;
   SnapshotFetch& snapshot_fetch_;
+  History& history_;
 };
 
 }  // namespace quorate::raft

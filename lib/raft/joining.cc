@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+
 namespace quorate::raft {
 
 // The configuration names this node by its id alone, and the log shows that an earlier disk of it has voted. A node
-// that merely lists itself has no seat.
+// that merely lists itself has no seat, unless the leader was started with the same list: then the quorum is to grow.
 const Voter* Joining::StaticSeat() const {
   const ReplicaKey& self = state_.config.self;
   const VoterSet& voters = state_.voters_in_force();
@@ -14,6 +16,7 @@ const Voter* Joining::StaticSeat() const {
       voters.FindById(self.id) != nullptr || std::any_of(voters.removed().begin(), voters.removed().end(),
                                                          [&](const ReplicaKey& key) { return key.id == self.id; });
   for (const Voter& voter : state_.config.initial_voters) {
+    if (leader_has_same_list_ && voter.key.Matches(self)) return &voter;
     if (has_voted && voter.key.id == self.id && voter.key.directory.is_zero()) return &voter;
   }
   return nullptr;
@@ -49,9 +52,40 @@ std::optional<VoterChange> Joining::WishedChange() const {
   return wish;
 }
 
+void Joining::NoteLeadersList(uint32_t initial_voters) {
+  const bool same = initial_voters == state_.initial_voters_digest;
+  if (std::exchange(leader_has_same_list_, same) != same) state_.peers.Recheck();
+}
+
+bool Joining::AwaitsSeat() const {
+  const ReplicaKey& self = state_.config.self;
+  if (!state_.config.may_vote) return false;
+  if (state_.is_voter()) {
+    const VoterSet* before = state_.log.voters_before(state_.high_watermark);
+    return before != nullptr && !before->Contains(self);
+  }
+  if (state_.voters_in_force().WasRemoved(self)) return false;
+  return state_.config.auto_join || state_.voters_in_force().FindById(self.id) != nullptr ||
+         std::ranges::any_of(state_.config.initial_voters, [&](const Voter& v) { return v.key.id == self.id; });
+}
+
+std::string Joining::DescribeWait() const {
+  if (state_.is_voter() || wish_.change.has_value()) return "doesn't vote yet: it has asked the leader to add it";
+  if (const Voter* lost = state_.voters_in_force().FindById(state_.config.self.id)) {
+    return absl::StrCat("doesn't vote, because the voter set has its earlier directory ",
+                        lost->key.directory.ToString(),
+                        ": remove that voter and add this node (quorate metadata-quorum remove-controller and "
+                        "add-controller, or RemoveVoter and AddVoter)");
+  }
+  return "is configured as a voter, but the quorum was founded without it, so it only observes: add it (quorate "
+         "metadata-quorum add-controller, or AddVoter), or restart the voters with the same list if they have a static "
+         "one";
+}
+
 void Joining::UpdateWish() {
   std::optional<VoterChange> change = WishedChange();
   if (change == wish_.change) return;
+  state_.effects.history_changed = true;  // DescribeWait depends on the wish
   const Instant ask_at = change.has_value() ? state_.now + state_.timing.Resend() : Instant::Infinite();
   wish_ = Wish{.change = std::move(change), .ask_at = ask_at};
 }

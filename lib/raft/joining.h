@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "raft/core_state.h"
 #include "raft/roles.h"
@@ -35,6 +36,10 @@ class Joining {
   void SendWish();
   void On(const Message& message, const VoterChangeResponse& response);
   const Wish& wish() const { return wish_; }
+  void NoteLeadersList(uint32_t initial_voters);  // from the leader's Standing
+  // Whether this replica is meant to vote, and isn't in the committed voter set.
+  bool AwaitsSeat() const;
+  std::string DescribeWait() const;  // a clause about this node; call it while AwaitsSeat()
 
  private:
   const Voter* StaticSeat() const;
@@ -44,6 +49,7 @@ class Joining {
   Roles& roles_;
 
   Wish wish_;
+  bool leader_has_same_list_ = false;
 };
 
 }  // namespace quorate::raft

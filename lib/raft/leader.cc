@@ -10,6 +10,7 @@
 #include "base/invariant.h"
 #include "base/simulation.h"
 #include "raft/control_records.h"
+#include "raft/readmission.h"
 
 namespace quorate::raft {
 namespace {
@@ -60,8 +61,8 @@ void Leading::AppendLeaderChange(Leader& role, const std::vector<ReplicaKey>& gr
   if (!state_.log.has_voters_record()) {
     // The first leader writes the configured voters down; from here on the log says who votes (KIP-853).
     records.push_back(EncodeControlRecord(KRaftVersion{kKRaftVersion}));
-    records.push_back(
-        EncodeControlRecord(VotersRecord{state_.voters_in_force().voters(), state_.voters_in_force().removed()}));
+    const QuorumNotes notes{.history = state_.is_bound() ? state_.history() : state_.stored.founding};
+    records.push_back(EncodeControlRecord(VotersRecord{state_.voters_in_force().voters(), WithNotes({}, notes)}));
   }
   const std::vector<absl::string_view> views(records.begin(), records.end());
   absl::StatusOr<Offset> appended = AppendAsLeader(role, BatchKind::kControl, views, /*wall_ms=*/0);
@@ -122,6 +123,9 @@ void Leading::On(const Message& message, const FetchRequest& request) {
     return refuse(PeerError::kWrongVoter);
   }
   if (replica->Refuses(message.from_incarnation)) return refuse(PeerError::kFencedReplica);
+  if (message.standing.has_value() && !Readmit(state_, *role, message, request, *replica)) {
+    return AskForProof(*role, message, request, *replica);
+  }
 
   replica->priority = request.priority;
   // F-D12: a record that waits for a possible successor to appear doesn't wait for that successor's disk.

@@ -15,7 +15,10 @@ LostRecords::LostRecords(const RecoveredState& recovered)
   // If the present disk holds a vote from epoch E, any replacement happened no later than epoch E. The replica then
   // assumes that any lost records are from epochs before E.
   const std::optional<ElectionState>& election = recovered.election;
-  if (blank_ && election.has_value() && election->voted_for.id != kNoNode) there_since_ = election->epoch;
+  if (!election.has_value()) return;
+  if (blank_ && election->voted_for.id != kNoNode && !election->standing.heard_of_history)
+    there_since_ = election->epoch;
+  blank_ = blank_ || election->standing.blank;
 }
 
 bool LostRecords::IsBlankBefore(const LogPosition& asker) const {
@@ -25,7 +28,7 @@ bool LostRecords::IsBlankBefore(const LogPosition& asker) const {
 }
 
 bool LostRecords::MayHaveForgotten(const LogPosition& log_end, const LogPosition& asker) const {
-  const bool forgotten = (Lacks(log_end) && asker < *lost_end_) || IsBlankBefore(asker);
+  const bool forgotten = Lacks(log_end) && asker < *lost_end_;
   if (forgotten) QUORATE_MARK("C-03");
   return forgotten;
 }
@@ -50,7 +53,7 @@ void LostRecords::VotedFor(const LogPosition& asker, Epoch epoch) {
 bool LostRecords::OthersHaveNoMore(const VoteTally& tally, const LogPosition& log_end) {
   if (LacksCommitted(log_end)) return false;
   if (!Lacks(log_end)) return true;
-  const bool all = tally.Granting().size() == tally.size();
+  const bool all = tally.Granting().size() == tally.size() && !tally.HasBlankGrant();
   if (all) lost_end_.reset();
   return all;
 }

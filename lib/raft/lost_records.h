@@ -18,13 +18,15 @@
 //   because its log is longer. So the grants show that no voter has the batch. A majority of grants isn't enough. For
 //   example, A and B commit the batch without C, and A loses it. A and C are a majority, but B still has the batch.
 //
-// Case 2: the disk was replaced, and the new disk was formatted with the old identity. The replica doesn't know what it
+// Case 2 applies to candidates whose messages carry no standing; history.h has the rules for all others.
+// The disk was replaced, and the new disk was formatted with the old identity. The replica doesn't know what it
 // acknowledged before. It can't even distinguish itself from a member of a new cluster. So every blank replica votes
 // only for candidates with empty logs. In a new cluster, all logs are empty, so a first leader can be elected. In an
 // established cluster, the voters that have records refuse a candidate with an empty log.
 //
 // A replica stops being blank once it has caught up to a leader's high watermark. That leader must already have
-// committed a record in its own epoch. A replica also stops being blank if it restarts with a non-empty log.
+// committed a record in its own epoch. A replica also stops being blank if it restarts with a non-empty log, unless its
+// store keeps the standing.
 //
 // A candidate counts its own vote. So a blank replica doesn't become a candidate while its log ends before a high
 // watermark that a leader has sent it. Such a log lacks committed records, so the rule prevents no safe election. The
@@ -76,7 +78,7 @@ class LostRecords {
   // Whether this replica must refuse the candidate because this replica is blank. Returns false if the candidate's log
   // is empty.
   [[nodiscard]] bool IsBlankBefore(const LogPosition& asker) const;
-  // Whether this replica may have lost records that the candidate lacks. If so, this replica must refuse its vote.
+  // Whether the candidate's log ends before this replica's lost end. If so, this replica must refuse its vote.
   [[nodiscard]] bool MayHaveForgotten(const LogPosition& log_end, const LogPosition& asker) const;
 
   // Records the log end from another replica's vote or pre-vote request. Call only while listens_to_askers() is true.

@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/invariant.h"
 #include "base/overloaded.h"
 #include "base/simulation.h"
 #include "quorate/kafka_errors.h"
@@ -79,7 +80,8 @@ MembershipView Membership::LookAtVoters(const Leader& role) const {
   MembershipView view;
   view.voters = &state_.voters_in_force();
   view.leader_ready = state_.high_watermark > role.epoch_start;
-  view.voters_committed = state_.committed_voters() == nullptr;
+  const std::vector<Voter>* committed = state_.committed_voters();
+  view.voters_committed = committed == nullptr || *committed == view.voters->voters();  // new notes change no voter
   view.running = role.change.has_value() ? &role.change->change : nullptr;
   if (!state_.leader.endpoints().empty()) view.listener = state_.leader.endpoints().front().listener;
   for (const Voter& voter : state_.voters_in_force().voters()) {
@@ -152,8 +154,26 @@ void Membership::StepVoterChange(Leader& role) {
     QUORATE_MARK("C-14");
     return roles_.BecomeResigned(role, /*requested=*/true);
   }
+  UpdateNotes(role);
   NameContestedSeat(role);
   UpdateSelf(role);
+}
+
+// Notes the agreed host version, and gives an id to a history that an earlier release has founded.
+void Membership::UpdateNotes(Leader& role) {
+  const VoterSet& voters = state_.voters_in_force();
+  const bool lacks_id = state_.config.keeps_history && voters.notes().history.is_zero();
+  const int32_t host_version = role.host_version.value_or(voters.notes().host_version);
+  if (!lacks_id && host_version == voters.notes().host_version) return;
+  if (state_.high_watermark <= role.epoch_start || state_.committed_voters() != nullptr || transfers_.transferring())
+    return;
+  QuorumNotes notes = voters.notes();
+  notes.host_version = host_version;
+  if (lacks_id)
+    notes.history = state_.is_bound() ? state_.history() : DrawHistoryId(HistoryOrigin::kAdopted, state_.random);
+  const std::string record = EncodeControlRecord(VotersRecord{voters.voters(), WithNotes(voters.removed(), notes)});
+  const absl::StatusOr<Offset> appended = leading_.AppendAsLeader(role, BatchKind::kControl, {record}, /*wall_ms=*/0);
+  QUORATE_INVARIANT(appended.ok(), appended.status().message());
 }
 
 void Membership::ExpireChangeAskers(Leader& role) {

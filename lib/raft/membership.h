@@ -51,6 +51,7 @@ class Membership {
   void StepProbe(Leader& role);
   void StepCatchUp(Leader& role);
   void AppendVoters(Leader& role);
+  void UpdateNotes(Leader& role);
   void NameContestedSeat(Leader& role);
   void UpdateSelf(Leader& role);
   void EndChange(Leader& role, const absl::Status& status);

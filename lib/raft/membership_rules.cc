@@ -263,7 +263,7 @@ VoterSet Changed(const VoterSet& voters, const VoterChange& change) {
       std::erase_if(next, [&](const Voter& voter) { return voter.key.Matches(key); });
       std::erase(removed, key);
       removed.push_back(key);
-      if (removed.size() > limits::kRemovedVotersMax) removed.erase(removed.begin());
+      removed = WithNotes(std::move(removed), voters.notes());
       break;
     case VoterChange::Kind::kUpdate:
       std::replace_if(

@@ -21,13 +21,14 @@ void Outbox::Ask(const ReplicaKey& to, uint64_t request_id, MessageBody body) {
 
 void Outbox::Answer(const Asker& asker, MessageBody body) {
   if (queue_.size() >= kHeldMax) return;
-  queue_.push_back({requested_, Message{.cluster_id = self_.cluster_id,
-                                        .from = self_.key,
-                                        .from_incarnation = self_.incarnation,
-                                        .to = asker.key,
-                                        .request_incarnation = asker.incarnation,
-                                        .request_id = asker.request_id,
-                                        .body = std::move(body)}});
+  queue_.push_back({gate_, Message{.cluster_id = self_.cluster_id,
+                                   .from = self_.key,
+                                   .from_incarnation = self_.incarnation,
+                                   .to = asker.key,
+                                   .request_incarnation = asker.incarnation,
+                                   .request_id = asker.request_id,
+                                   .body = std::move(body)}});
+  if (standing_) queue_.back().message.standing = standing_();
 }
 
 void Outbox::WithdrawFetches() {

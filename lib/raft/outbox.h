@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "quorate/messages.h"
 
 namespace quorate::raft {
@@ -40,6 +41,8 @@ class Outbox {
     IncarnationId incarnation;
   };
   explicit Outbox(Sender self) : self_(std::move(self)) {}
+  // Each message then carries the standing that this replica has when it speaks.
+  void StampWith(absl::AnyInvocable<Standing() const> standing) { standing_ = std::move(standing); }
 
   // ---- Speaking. --------------------------------------------------------------------------------------
   // 1 and up, each once in this life. Fetch sessions have their numbers from here, too.
@@ -53,7 +56,9 @@ class Outbox {
 
   // ---- The gate. --------------------------------------------------------------------------------------
   // A store was asked for: what is said from now on waits for it. Returns its number, 1 and up.
-  uint64_t BeginStore() { return ++requested_; }
+  uint64_t BeginStore() { return gate_ = ++requested_; }
+  // The same for a store that no message depends on.
+  uint64_t BeginBackgroundStore() { return ++requested_; }
   // All stores up to `sequence` are done, or were overtaken by it.
   void Stored(uint64_t sequence);
   [[nodiscard]] bool IsStored(uint64_t sequence) const { return sequence <= stored_; }
@@ -67,8 +72,10 @@ class Outbox {
   };
 
   const Sender self_;
+  absl::AnyInvocable<Standing() const> standing_;
   uint64_t last_request_id_ = 0;
   uint64_t requested_ = 0;
+  uint64_t gate_ = 0;  // the newest store that messages wait for
   uint64_t stored_ = 0;
   std::deque<Held> queue_;  // `needs` ascends
 };

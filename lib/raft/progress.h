@@ -120,6 +120,9 @@ class Progress {
   std::optional<Instant> last_caught_up;
   LogPosition whole_snapshot;  // the last one that it was sent to the end
   bool contested = false;      // another directory has asked for this seat
+  // A blank life of this replica that waits for readmission (readmission.h), and the read round that began for it.
+  IncarnationId blank_life;
+  uint64_t blank_round = 0;
 
  private:
   void Enter(const Message& message, const FetchRequest& request, uint64_t round);

@@ -7,16 +7,18 @@
 namespace quorate::raft {
 
 Protocol::Protocol(CoreState& state, Roles& roles)
-    : candidacy(state),
+    : history(state, roles),
+      candidacy(state),
       link(state, roles, candidacy),
       discovery(state, candidacy, link),
-      elections(state, roles, candidacy, link, discovery),
+      elections(state, roles, candidacy, link, discovery, history),
+      founding(state, candidacy, elections),
       joining(state, roles),
       transfers(state, roles, candidacy),
       reads(state, roles, link, transfers),
       snapshots(state, roles),
       snapshot_fetch(state, roles, link, snapshots),
-      following(state, roles, candidacy, link, discovery, joining, reads, snapshot_fetch),
+      following(state, roles, candidacy, link, discovery, joining, reads, snapshot_fetch, history),
       leading(state, roles, transfers, snapshots),
       membership(state, roles, candidacy, joining, transfers, leading) {}
 
@@ -36,7 +38,10 @@ void Protocol::Deliver(const Message& message) {
                         [&](const FetchRequest& body) { leading.On(message, body); },
                         [&](const VoterChangeRequest& body) { membership.On(message, body); },
                         [&](const ProbeRequest& body) { membership.On(message, body); },
-                        [&](const ProbeResponse& body) { membership.On(message, body); }},
+                        [&](const ProbeResponse& body) {
+                          founding.On(message, body);
+                          membership.On(message, body);
+                        }},
              message.body);
 }
 

@@ -16,6 +16,8 @@
 #include "raft/discovery.h"
 #include "raft/election.h"
 #include "raft/follower.h"
+#include "raft/founding.h"
+#include "raft/history.h"
 #include "raft/joining.h"
 #include "raft/leader.h"
 #include "raft/leader_link.h"
@@ -40,10 +42,12 @@ struct Protocol {
   Instant DeadlineOf(const Follower& role) const { return following.DeadlineOf(role); }
   Instant DeadlineOf(const auto& role) const { return elections.DeadlineOf(role); }
 
+  History history;
   Candidacy candidacy;
   LeaderLink link;
   Discovery discovery;
   Elections elections;
+  FoundingSurvey founding;
   Joining joining;
   Transfers transfers;
   Reads reads;

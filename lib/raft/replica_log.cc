@@ -59,6 +59,7 @@ ReplicaLog::ReplicaLog(const RecoveredState& recovered, VoterSet initial_voters,
     : start_(recovered.log.start),
       end_(recovered.log.end.end),
       durable_end_(recovered.log.end.end),
+      first_data_(recovered.snapshot.has_value() ? Offset(0) : recovered.first_data),
       epochs_(recovered.epochs, recovered.log.start),
       voters_(std::move(initial_voters)),
       tail_(tail_bytes_max) {
@@ -85,6 +86,7 @@ absl::Status ReplicaLog::Append(Batch batch) {
   if (!sets.ok()) return sets.status();
   for (auto& [offset, voters] : *sets) voters_.Append(offset, std::move(voters));
   epochs_.Assign(batch.epoch(), end_);
+  if (!has_data() && CarriesData(batch)) first_data_ = end_;
   end_ = batch.end_offset();
   tail_.Append(batch);
   operations_.push_back(AppendLog{std::move(batch)});
@@ -105,6 +107,7 @@ void ReplicaLog::TruncateTo(Offset new_end) {
   }
   operations_.push_back(TruncateLog{new_end});
   end_ = new_end;
+  if (first_data_ >= new_end) first_data_ = kNoOffset;
   durable_end_ = std::min(durable_end_, new_end);
   ++generation_;
   epochs_.TruncateTo(new_end);
@@ -129,6 +132,7 @@ void ReplicaLog::ResetTo(LogPosition start, const RecoveredState::VotersAt& vote
   operations_.push_back(ResetLog{start});
   start_ = start;
   end_ = start.end;
+  SnapshotTaken();
   durable_end_ = std::min(durable_end_, start.end);
   ++generation_;
   // M-22: a voter set or an epoch that outlives the log it was read from splits clusters (KAFKA-9491).

@@ -110,6 +110,9 @@ class ReplicaLog {
   [[nodiscard]] const VoterHistory& voter_history() const { return voters_; }
   [[nodiscard]] const EpochIndex& epochs() const { return epochs_; }
   [[nodiscard]] const LogTail& tail() const { return tail_; }
+  // Whether it has records of the application. A snapshot counts as such records.
+  [[nodiscard]] bool has_data() const { return first_data_ != kNoOffset; }
+  void SnapshotTaken() { first_data_ = Offset(0); }
   // This log, or the snapshot before it, contains everything that a snapshot of `position` stands for.
   [[nodiscard]] bool Covers(LogPosition position) const { return position.end <= end_ && !Contradicts(position); }
   // Committed records are in the log, or in the snapshot before it (I-10, I-11): anything else stops the node.
@@ -137,6 +140,7 @@ class ReplicaLog {
   LogPosition start_;
   Offset end_;
   Offset durable_end_;
+  Offset first_data_;
   uint64_t generation_ = 1;
   EpochIndex epochs_;
   VoterHistory voters_;

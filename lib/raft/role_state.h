@@ -152,6 +152,7 @@ struct Leader {
   Offset read_offset;               // from which these may be answered
 
   std::optional<RunningChange> change;
+  std::optional<int32_t> host_version;  // that the log is to note as agreed
 
   SnapshotReads snapshot_reads;
   Instant snapshot_send_at = Instant::Infinite();

@@ -90,7 +90,7 @@ void Roles::BecomeProspective() {
   Prospective& role = state_.role.emplace<Prospective>(
       Prospective{.round = protocol_.elections.NewRound(), .election_deadline = state_.now + state_.timing.Election()});
   protocol_.elections.AskForVotes(role.round);
-  role.round.tally.Record(state_.config.self, true);
+  protocol_.elections.RecordOwnVote(role.round);
   protocol_.elections.CountPreVotes(role);
 }
 
@@ -98,6 +98,7 @@ void Roles::BecomeCandidate() {
   if (state_.epoch.value() == INT32_MAX)
     return HaltWith(Reason::kCorruption, "epochs are used up: the last one is 2147483647");
   LeaveRole();
+  protocol_.history.Campaigns();
   EnterEpoch(state_.epoch + 1, state_.config.self, LeaderInfo());
   state_.lost_records.VotedFor(state_.log.end(), state_.epoch);
   Candidate& role = state_.role.emplace<Candidate>(Candidate{.round = protocol_.elections.NewRound(),

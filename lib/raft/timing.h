@@ -100,6 +100,12 @@ class Timing {
   [[nodiscard]] absl::Duration Discovery(uint64_t rounds) const {
     return std::min(t_.retry_backoff * (int64_t{1} << std::min<uint64_t>(rounds, 10)), t_.fetch / 2);
   }
+  // An empty majority waits so long for silent members before it founds a quorum: one that runs answers in this time.
+  [[nodiscard]] absl::Duration FoundingWait() const { return t_.election + t_.fetch; }
+  // How often a voter asks its peers for their history.
+  [[nodiscard]] absl::Duration HistoryCheck() const { return 3 * t_.fetch; }
+  // A conflict of histories counts as over when the peer has been silent for so long.
+  [[nodiscard]] absl::Duration ConflictExpiry() const { return 3 * HistoryCheck(); }
   // Between two events of a node that wasn't paused pass less than this (F-P06).
   [[nodiscard]] absl::Duration Pause() const { return pause_; }
   // A leader that leaves waits no longer than this for its successors to know.

@@ -7,13 +7,14 @@
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
+#include "base/voter_check.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 
 namespace quorate::raft {
 
 VoterSet::VoterSet(std::vector<Voter> voters, std::vector<ReplicaKey> removed)
-    : voters_(std::move(voters)), removed_(std::move(removed)) {
+    : voters_(std::move(voters)), removed_(std::move(removed)), notes_(NotesIn(removed_)) {
   std::sort(voters_.begin(), voters_.end(), [](const Voter& a, const Voter& b) { return a.key < b.key; });
   // M-37. A node that votes twice is a majority that isn't one.
   const auto twice = std::adjacent_find(voters_.begin(), voters_.end(),
@@ -55,6 +56,12 @@ const Voter* VoterSet::FindById(NodeId id) const {
     if (voter.key.id == id) return &voter;
   }
   return nullptr;
+}
+
+bool IsAddressOfVoter(const std::vector<Voter>& voters, const Endpoint& address) {
+  return std::any_of(voters.begin(), voters.end(), [&](const Voter& voter) {
+    return !voter.endpoints.empty() && SameAddress(voter.endpoints.front(), address);
+  });
 }
 
 // ---- Voter history --------------------------------------------------------------------------------------------------

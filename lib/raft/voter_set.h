@@ -19,6 +19,7 @@
 #include "absl/types/span.h"
 #include "quorate/raft/core.h"
 #include "quorate/types.h"
+#include "raft/quorum_notes.h"
 
 namespace quorate::raft {
 
@@ -33,8 +34,9 @@ class VoterSet {
   static absl::Status Check(const std::vector<Voter>& voters);
 
   [[nodiscard]] const std::vector<Voter>& voters() const { return voters_; }
-  // The oldest first; at most limits::kRemovedVotersMax.
+  // The oldest first; at most limits::kRemovedVotersMax. The list also holds the notes.
   [[nodiscard]] const std::vector<ReplicaKey>& removed() const { return removed_; }
+  [[nodiscard]] const QuorumNotes& notes() const { return notes_; }
   // Exactly this replica, on this directory, was removed and not added since.
   [[nodiscard]] bool WasRemoved(const ReplicaKey& key) const;
   [[nodiscard]] size_t size() const { return voters_.size(); }
@@ -50,7 +52,10 @@ class VoterSet {
  private:
   std::vector<Voter> voters_;
   std::vector<ReplicaKey> removed_;
+  QuorumNotes notes_;
 };
+
+bool IsAddressOfVoter(const std::vector<Voter>& voters, const Endpoint& address);
 
 // ---- Majorities -----------------------------------------------------------------------------------------------------
 //

@@ -24,9 +24,11 @@ class VoteTally {
   }
 
   // The answer of `voter`; ignored when it is no voter or has answered before.
-  void Record(const ReplicaKey& voter, bool granted) {
+  // `blank`: the voter may have lost its disk, so its grant says nothing about committed records.
+  void Record(const ReplicaKey& voter, bool granted, bool blank = false) {
     for (auto& [key, answer] : answers_) {
       if (!key.Matches(voter)) continue;
+      if (answer == Answer::kNone && granted && blank) ++blank_grants_;
       if (answer == Answer::kNone) answer = granted ? Answer::kGranted : Answer::kRefused;
       return;
     }
@@ -34,14 +36,24 @@ class VoteTally {
 
   // How many may answer.
   [[nodiscard]] size_t size() const { return answers_.size(); }
-  // A majority granted.
-  [[nodiscard]] bool Won() const { return Count(Answer::kGranted) >= MajorityOf(answers_.size()); }
+  // Some voter knows that this quorum has committed records.
+  void NoteHistory() { has_history_ = true; }
+  // A majority granted. Blank voters count only if every voter granted, and the other voters include a member of each
+  // majority: that member has every committed record, and the candidate's log is no worse (M-43).
+  [[nodiscard]] bool Won() const {
+    const size_t grants = Count(Answer::kGranted), majority = MajorityOf(answers_.size());
+    if (grants - blank_grants_ >= majority) return true;
+    return grants >= majority && grants == answers_.size() && (blank_grants_ < majority || !has_history_);
+  }
+  // Whether a granting voter may have had records that it doesn't remember.
+  [[nodiscard]] bool HasBlankGrant() const { return blank_grants_ > 0 && has_history_; }
 
   // So many refused that no majority can grant any more. Once somebody refused, whom we can't reach counts as
   // refusing, too: else two survivors that split the vote would both wait for the vote of the dead third.
   [[nodiscard]] bool Lost(const std::set<NodeId>& unreachable) const {
     size_t against = Count(Answer::kRefused);
     if (against == 0) return false;
+    against += blank_grants_;
     for (const ReplicaKey& voter : Unanswered()) against += unreachable.count(voter.id);
     return answers_.size() - against < MajorityOf(answers_.size());
   }
@@ -68,6 +80,8 @@ class VoteTally {
   }
 
   std::vector<std::pair<ReplicaKey, Answer>> answers_;  // by key
+  size_t blank_grants_ = 0;
+  bool has_history_ = false;
 };
 
 }  // namespace quorate::raft

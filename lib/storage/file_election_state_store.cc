@@ -9,6 +9,35 @@
 #include "storage/layout.h"
 
 namespace quorate::storage {
+namespace {
+
+// The standing lies in the slot's annex, so that it shares the vote's sync and an earlier release still opens the file.
+std::string EncodeStanding(const StoredStanding& standing) {
+  std::string out;
+  for (const HistoryId& id : {standing.history, standing.founding}) {
+    AppendLittleEndian(id.value().high(), &out);
+    AppendLittleEndian(id.value().low(), &out);
+  }
+  for (const bool flag : {standing.blank, standing.heard_of_history, standing.superseded}) {
+    AppendLittleEndian(static_cast<uint8_t>(flag), &out);
+  }
+  return out;
+}
+
+StoredStanding ParseStanding(absl::string_view annex) {
+  ByteReader reader(annex);
+  StoredStanding standing;
+  for (HistoryId* id : {&standing.history, &standing.founding}) {
+    const auto high = reader.Take<uint64_t>();
+    *id = HistoryId(Uuid(high, reader.Take<uint64_t>()));
+  }
+  for (bool* flag : {&standing.blank, &standing.heard_of_history, &standing.superseded}) {
+    *flag = reader.Take<uint8_t>() != 0;
+  }
+  return standing;
+}
+
+}  // namespace
 
 std::string EncodeElectionState(const std::optional<ElectionState>& state) {
   const ElectionState value = state.value_or(ElectionState());
@@ -90,6 +119,7 @@ absl::StatusOr<std::optional<ElectionState>> FileElectionStateStore::Load() {
   }
   absl::StatusOr<std::optional<ElectionState>> state = ParseElectionState(file->value(), path_);
   dead_ = state.status();
+  if (state.ok() && state->has_value()) (*state)->standing = ParseStanding(file->annex());
   if (state.ok()) file_.emplace(*std::move(file));
   return state;
 }
@@ -110,7 +140,8 @@ void FileElectionStateStore::Drain() {
     calls_.swap(queue_);
   }
   if (mirror_timer_ != Executor::kNoTimer) runner_->Cancel(mirror_timer_);
-  if (dead_.ok()) Die(file_->Write(EncodeElectionState(calls_.back().state)));
+  const ElectionState& newest = calls_.back().state;
+  if (dead_.ok()) Die(file_->Write(EncodeElectionState(newest), EncodeStanding(newest.standing)));
   for (Call& call : calls_) std::move(call.done)(dead_);
   calls_.clear();
   mirror_timer_ = runner_->PostAt(clock_->Now() + kMirrorDelay, [this] { Mirror(); });

@@ -43,6 +43,7 @@ class FileElectionStateStore final : public ElectionStateStore {
   FileElectionStateStore& operator=(const FileElectionStateStore&) = delete;
 
   [[nodiscard]] std::optional<StoreOwner> owner() const override { return hold_->owner(); }
+  [[nodiscard]] bool keeps_standing() const override { return true; }
   absl::StatusOr<std::optional<ElectionState>> Load() override;
   void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override;
 

@@ -249,6 +249,7 @@ class MemoryElectionStateStore final : public ElectionStateStore {
  public:
   explicit MemoryElectionStateStore(Executor* executor) : callbacks_(executor) {}
 
+  [[nodiscard]] bool keeps_standing() const override { return true; }
   absl::StatusOr<std::optional<ElectionState>> Load() override { return state_; }
 
   void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override {

@@ -19,6 +19,7 @@ constexpr size_t kSequenceAt = 8;
 constexpr size_t kDirectoryAt = 16;
 constexpr size_t kLengthAt = 32;
 constexpr size_t kValueAt = 36;
+constexpr size_t kAnnexAt = kValueAt + SlotFile::kValueBytesMax;
 constexpr size_t kCrcAt = 508;  // the end of the first sector
 constexpr uint32_t kVersion = 1;
 
@@ -27,6 +28,7 @@ struct Slot {
   std::string problem;  // when not good
   uint64_t sequence = 0;
   std::string value;
+  std::string annex;
 };
 
 Slot BadSlot(std::string problem) {
@@ -56,6 +58,7 @@ Slot ParseSlot(absl::string_view block, uint32_t magic, DirectoryId directory) {
   slot.good = true;
   slot.sequence = ReadLittleEndian<uint64_t>(at + kSequenceAt);
   slot.value = std::string(block.substr(kValueAt, length));
+  slot.annex = std::string(block.substr(kAnnexAt, kCrcAt - kAnnexAt));
   return slot;
 }
 
@@ -103,6 +106,7 @@ absl::StatusOr<SlotFile> SlotFile::Open(FileSystem* files, const std::string& pa
   out.newest_ = both ? (slots[1].sequence > slots[0].sequence ? 1 : 0) : (slots[1].good ? 1 : 0);
   out.sequence_ = slots[out.newest_].sequence;
   out.value_ = slots[out.newest_].value;
+  out.annex_ = slots[out.newest_].annex;
   // Always, even when both are equal: what was read may sit in the page cache only, left there by a process whose
   // sync failed (F-D09). Writing the value once more, into the other slot, makes it durable whatever became of the
   // first.
@@ -112,7 +116,9 @@ absl::StatusOr<SlotFile> SlotFile::Open(FileSystem* files, const std::string& pa
   return out;
 }
 
-absl::Status SlotFile::Write(absl::string_view value) {
+absl::Status SlotFile::Write(absl::string_view value, absl::string_view annex) {
+  annex_.assign(annex.data(), annex.size());
+  annex_.resize(kCrcAt - kAnnexAt);
   value_.assign(value.data(), value.size());
   ++sequence_;
   newest_ = 1 - newest_;
@@ -146,6 +152,7 @@ absl::Status SlotFile::WriteSlot(size_t slot) {
   WriteLittleEndian(directory_.value().low(), at + kDirectoryAt + 8);
   WriteLittleEndian(static_cast<uint32_t>(value_.size()), at + kLengthAt);
   std::memcpy(at + kValueAt, value_.data(), value_.size());
+  std::memcpy(at + kAnnexAt, annex_.data(), annex_.size());
   WriteLittleEndian(Crc32c(absl::string_view(at, kCrcAt)), at + kCrcAt);
   const absl::string_view piece(block.data(), block.size());
   absl::Status status = file_->WriteAt(slot * kBlockBytes, {piece});

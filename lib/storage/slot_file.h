@@ -45,12 +45,14 @@ class SlotFile {
                                        DirectoryId directory);
 
   [[nodiscard]] const std::string& value() const { return value_; }
+  // Bytes 292 to 507 of the slot: what Write was given, then zeros. Releases before 0.4 ignore and zero them.
+  [[nodiscard]] const std::string& annex() const { return annex_; }
   [[nodiscard]] const std::string& path() const { return path_; }
   // The damage that Open found in the one bad slot; empty when both were good.
   [[nodiscard]] const std::string& damage() const { return damage_; }
 
   // Durable when it returns OK.
-  absl::Status Write(absl::string_view value);
+  absl::Status Write(absl::string_view value, absl::string_view annex = {});
   // Both slots hold the value when it returns OK.
   absl::Status Mirror();
 
@@ -69,6 +71,7 @@ class SlotFile {
   bool mirrored_ = false;  // the other slot is known to be durable with the same value
   bool failed_ = false;
   std::string value_;
+  std::string annex_;
   std::string damage_;
 };
 

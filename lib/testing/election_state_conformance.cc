@@ -40,13 +40,18 @@ absl::Status KeepsTheLatest(ElectionStateFixture& fixture) {
   std::unique_ptr<ElectionStateStore> store = fixture.Make();
   QUORATE_EXPECT_OK(store->Load().status());
   for (int i = 0; i < 12; ++i) {
-    QUORATE_EXPECT_OK(Store(fixture, *store, MakeState(i)));
+    ElectionState stored = MakeState(i);
+    if (store->keeps_standing()) {
+      stored.standing = {HistoryId(Uuid(1, 100 + i)), HistoryId(Uuid(2, 200 + i)), (i & 1) != 0, (i & 2) != 0,
+                         (i & 4) != 0};
+    }
+    QUORATE_EXPECT_OK(Store(fixture, *store, stored));
     if (!fixture.survives_restart()) continue;
     store.reset();
     store = fixture.Make();
     absl::StatusOr<std::optional<ElectionState>> state = store->Load();
     QUORATE_EXPECT_OK(state.status());
-    QUORATE_EXPECT(state->has_value() && **state == MakeState(i), "state ", i);
+    QUORATE_EXPECT(state->has_value() && **state == stored, "state ", i);
   }
   return absl::OkStatus();
 }

@@ -380,6 +380,24 @@ absl::Status AnotherNodeAtTheAddressIsRefused(TransportHarness* harness) {
 }
 
 // F-N10: the disk was replaced. The connection is fine, the message isn't.
+absl::Status StandingArrives(TransportHarness* harness) {
+  Node a(harness, Identity(1)), b(harness, Identity(2));
+  if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
+  if (!a.transport().carries_standing()) return absl::OkStatus();
+  std::vector<std::optional<Standing>> standings = {std::nullopt, Standing()};
+  for (uint32_t i = 0; i < 4; ++i) {
+    standings.push_back(Standing{HistoryId(Uuid(1, i)), HistoryId(Uuid(2, i)), ~i, i == 0, i == 1, i == 2, i == 3});
+  }
+  for (size_t i = 0; i < standings.size(); ++i) {
+    Message request = MakeRequest(a.self, b.self.self, i + 1);
+    request.standing = standings[i];
+    a.transport().Send(std::move(request));
+    QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(i + 1); }), "a message with a standing didn't arrive");
+    QUORATE_EXPECT(b.recorder.messages().back().standing == standings[i], absl::StrCat("standing ", i, " changed"));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status AnotherDirectoryIsRefused(TransportHarness* harness) {
   Node a(harness, Identity(1)), b(harness, Identity(2));
   if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
@@ -557,6 +575,7 @@ std::vector<TransportCheck> TransportConformanceChecks() {
           {"big messages arrive", BigMessagesArrive},
           {"F-N09: another cluster is refused", AnotherClusterIsRefused},
           {"F-N10: another node at the address is refused", AnotherNodeAtTheAddressIsRefused},
+          {"a standing arrives unchanged, if the transport promises it", StandingArrives},
           {"F-N10: another directory is refused", AnotherDirectoryIsRefused},
           {"F-N11: our own address is refused", OwnAddressIsRefused},
           {"a bootstrap server is reached", BootstrapServerIsReached},

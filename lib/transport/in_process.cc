@@ -520,6 +520,7 @@ class InProcessTransport final : public Transport {
       : net_(std::move(net)), member_(net_->AddMember(self)) {}
   ~InProcessTransport() override { net_->Stop(member_); }
 
+  [[nodiscard]] bool carries_standing() const override { return true; }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     if (handler == nullptr) return NullArgument("the transport's handler");
     return net_->Start(member_, identity, handler);

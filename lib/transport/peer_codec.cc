@@ -65,6 +65,26 @@ bool GetPosition(const v1::LogPosition& from, LogPosition* to) {
   return true;
 }
 
+void PutStanding(const Standing& from, v1::Standing* to) {
+  if (!from.history.is_zero()) PutUuid(from.history.value(), to->mutable_history());
+  if (!from.founding.is_zero()) PutUuid(from.founding.value(), to->mutable_founding());
+  to->set_initial_voters(from.initial_voters);
+  to->set_bound(from.bound);
+  to->set_has_data(from.has_data);
+  to->set_blank(from.blank);
+  to->set_heard_of_history(from.heard_of_history);
+}
+
+Standing GetStanding(const v1::Standing& from) {
+  return {.history = HistoryId(GetUuid(from.history())),
+          .founding = HistoryId(GetUuid(from.founding())),
+          .initial_voters = from.initial_voters(),
+          .bound = from.bound(),
+          .has_data = from.has_data(),
+          .blank = from.blank(),
+          .heard_of_history = from.heard_of_history()};
+}
+
 // What all responses have in common. The leader is left out when there is nothing to say about it.
 template <typename Response, typename Proto>
 void PutAnswer(const Response& from, Proto* to) {
@@ -514,6 +534,7 @@ absl::StatusOr<Message> DecodeWith(absl::string_view bytes, const StreamEnds& en
   message.request_incarnation = in->has_request_incarnation()
                                     ? IncarnationId(GetUuid(in->request_incarnation()))
                                     : AskersIncarnation(ends.remote, ends.local, message.IsResponse());
+  if (in->has_standing()) message.standing = GetStanding(in->standing());
   message.to = ends.local.self;
   if (in->has_to() && !GetReplicaKey(in->to(), &message.to)) return Malformed("an addressee without an id");
   if (*head < bytes.size()) {
@@ -605,6 +626,7 @@ absl::Status EncodeMessage(Message message, const StreamEnds& ends, PeerFrame* f
     PutUuid(message.request_incarnation.value(), out->mutable_request_incarnation());
   }
   if (message.to != ends.remote.self) PutReplicaKey(message.to, out->mutable_to());
+  if (message.standing.has_value()) PutStanding(*message.standing, out->mutable_standing());
   Serialize(*out, &frame->head);
   if (auto* fetch = std::get_if<FetchResponse>(&message.body)) frame->batches = std::move(fetch->batches);
   return CheckSize(frame->size());

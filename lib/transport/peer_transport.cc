@@ -24,6 +24,7 @@ class PeerTransport final : public GrpcTransport {
   }
   ~PeerTransport() override { hub_->Stop(); }
 
+  [[nodiscard]] bool carries_standing() const override { return true; }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     return hub_->Start(identity, handler);
   }

@@ -84,6 +84,33 @@ TEST_CASE("LowestHostVersion names the voter with the lowest version and the sou
   CHECK(ProposeNewRecord(cluster, leader).ok());
 }
 
+TEST_CASE("A majority remembers the agreed version after a restart while one voter is down", "[quorum]") {
+  QuorumCluster cluster(3);
+  for (int id = 1; id <= 3; ++id) StartProgram(cluster, id, 2);
+  REQUIRE(ProposeNewRecord(cluster, cluster.AwaitLeader()).ok());
+  // The second snapshot trims the log, so that only the snapshots have the agreement.
+  for (int snapshots = GENERATE(0, 2); snapshots > 0; --snapshots) {
+    REQUIRE(cluster.Propose(cluster.Leader(), {"1"}).ok());
+    for (int id = 1; id <= 3; ++id) REQUIRE((cluster.Read(id).ok() && cluster.TakeSnapshot(id).ok()));
+  }
+  cluster.CrashAll();
+  for (int id = 1; id <= 2; ++id) StartProgram(cluster, id, 3);
+  CHECK(ProposeNewRecord(cluster, cluster.AwaitLeader()).ok());
+  for (int id = 1; id <= 2; ++id) CHECK(AwaitLowest(cluster, id, {2, NodeId(3), Source::kRemembered}));
+}
+
+TEST_CASE("The agreed version falls when a voter is rolled back", "[quorum]") {
+  QuorumCluster cluster(3);
+  for (int id = 1; id <= 3; ++id) StartProgram(cluster, id, 2);
+  REQUIRE(cluster.At(cluster.AwaitLeader()).node->LowestHostVersion().version == 2);
+  cluster.Crash(3);
+  StartProgram(cluster, 3, 1);
+  cluster.Await([] { return false; }, absl::Seconds(5));
+  cluster.CrashAll();
+  for (int id = 1; id <= 2; ++id) StartProgram(cluster, id, 2);
+  CHECK(ReasonOf(ProposeNewRecord(cluster, cluster.AwaitLeader())) == Reason::kUnsupportedVersion);
+}
+
 TEST_CASE("An application version is formatted as readable text", "[quorum]") {
   CHECK(HostVersion{}.ToString() == "no voter is known yet");
   CHECK(HostVersion{1, NodeId(3), Source::kConnected}.ToString() ==

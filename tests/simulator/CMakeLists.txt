@@ -2,7 +2,7 @@
 quorate_simulated(quorate_simulated ROOMS raft storage transport quorum DEPENDS quorate::system)
 
 # Of the simulator itself only the hooks differ. The rest comes from its archive, without the rooms that the target brings.
-add_executable(quorate-sim batch.cc cover.cc main.cc mutants.cc replay.cc sections.cc tally.cc
+add_executable(quorate-sim batch.cc cover.cc disasters.cc main.cc mutants.cc replay.cc sections.cc supervised_quorum.cc tally.cc
   ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc)
 target_link_libraries(quorate-sim PRIVATE $<TARGET_FILE:quorate_testing> quorate_simulated quorate_flags quorate_build_flags)
 add_dependencies(quorate-sim quorate_testing)
@@ -26,6 +26,7 @@ set(QUORATE_SIMULATOR_SEEDS ${seeds} CACHE STRING "Fresh seeds that the test `si
 simulator_test(simulator TIMEOUT 900 ARGUMENTS --fresh ${QUORATE_SIMULATOR_SEEDS} --lasting --jobs 2
   PROPERTIES PROCESSORS 2)
 simulator_test(simulator_sessions TIMEOUT 900 ARGUMENTS --seeds 1..12 --sessions --static)
+simulator_test(simulator_disasters TIMEOUT 900 ARGUMENTS --seeds 1..${QUORATE_SIMULATOR_SEEDS} --disasters)
 simulator_test(simulator_rot TIMEOUT 900 ARGUMENTS --seeds 1..20 --rot)
 if(stored)
   simulator_test(simulator_stored TIMEOUT 600 ARGUMENTS --replay ${stored})

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "simulator/cover.h"
+#include "simulator/disasters.h"
 #include "simulator/replay.h"
 #include "simulator/sections.h"
 #include "simulator/tally.h"
@@ -43,6 +44,10 @@ class Batch {
   void Work() {
     while (const std::optional<uint64_t> seed = TakeSeed()) {
       SimulationPlan plan = DrawPlan(*seed);
+      if (arguments_.disasters) {
+        Note(plan, RunDisasters(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.rot) DrawRot(&plan);
       if (arguments_.static_voters) DrawStaticVoters(&plan);
       if (arguments_.lasting) DrawLasting(&plan);
@@ -67,7 +72,8 @@ class Batch {
       }
       TellProgress();
     }
-    if (!result.violation.has_value()) return;
+    // A run of disasters has no plan to shrink. The report lists its failure.
+    if (!result.violation.has_value() || arguments_.disasters) return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));
   }

@@ -44,6 +44,7 @@ int Main(int argc, char** argv) {
   parser.Add("--hashes", &arguments.hashes, "print the trace hash of each seed");
   parser.Add("--sessions", &arguments.sessions, "clients repeat their proposals in sessions");
   parser.Add("--static", &arguments.static_voters, "the voters are static, and lose many disks");
+  parser.Add("--disasters", &arguments.disasters, "volumes return empty, also most of them, and backups are restored");
   parser.Add("--lasting", &arguments.lasting, "in half of the seeds trouble stays while the quorum is asked to live");
   parser.Add("--canary", &arguments.canary, "make the referee forget a write: every run must fail");
   parser.Add("--failures", &arguments.failures_max, "stop after so many");

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/simulation.h"
+#include "simulator/disasters.h"
 #include "simulator/sections.h"
 #include "testing/simulator/plan.h"
 #include "testing/simulator/run.h"
@@ -58,6 +59,7 @@ const std::vector<Mutant>& Mutants() {
       {"M-38", "a node of another cluster is listened to", "I-01 I-06 I-13 I-14 I-30"},
       {"M-39", "a node whose files are missing begins anew", "I-03 I-12"},
       {"M-40", "a snapshot carries the newest voter set, committed or not", ""},
+      {"H-02", "an empty disk is taken for a new cluster", "I-30 I-32 I-33"},
       {"H-04", "damage in the log stops a member, although a copy exists", "I-28 I-30 I-31"},
       {"R-01", "a write is reported before it is synced", "I-12 I-28"},
       {"R-02", "a snapshot is renamed before it is synced", ""},
@@ -82,7 +84,7 @@ Hunt HuntFor(const Mutant& mutant, uint64_t first, uint64_t seeds_max) {
     ++hunt.seeds;
     SimulationPlan plan = DrawPlan(seed);
     if (absl::StartsWith(mutant.id, "S-")) DrawSessions(&plan);
-    const RunResult result = RunOwn(plan, options);
+    const RunResult result = mutant.id == "H-02" ? RunDisasters(seed, options) : RunOwn(plan, options);
     hunt.reached = hunt.reached || result.mutant_was_reached;
     if (!result.violation.has_value()) continue;
     hunt.seed = seed;

@@ -13,7 +13,8 @@ std::string ReplayCommand(const Arguments& arguments, uint64_t seed) {
   return absl::StrCat("quorate-sim --seeds ", seed, "..", seed, arguments.rot ? " --rot" : "",
                       arguments.mutant.empty() ? "" : absl::StrCat(" --mutant ", arguments.mutant),
                       arguments.canary ? " --canary" : "", arguments.lasting ? " --lasting" : "",
-                      arguments.sessions ? " --sessions" : "", arguments.static_voters ? " --static" : "", " --trace");
+                      arguments.sessions ? " --sessions" : "", arguments.disasters ? " --disasters" : "",
+                      arguments.static_voters ? " --static" : "", " --trace");
 }
 
 void PrintFailure(const SimulationPlan& plan, const RunResult& failed, const Arguments& arguments,

@@ -158,6 +158,7 @@ std::string WhyNoLeader(const QuorumDescription& quorum) {
     return absl::StrCat("it reads its log again, and is at record ", quorum.applied_end.value(), " of ",
                         quorum.high_watermark.value());
   }
+  if (quorum.leader == kNoNode && !quorum.not_ready.empty()) return quorum.not_ready;
   return "no leader is known yet: a majority of the controllers must be up and reachable";
 }
 

@@ -208,6 +208,7 @@ class Server {
     if (status.leadership.leader == kNoNode) {
       return MakeError(Reason::kNoLeader, Outcome::kNotApplied, WhyNoLeader(node_->DescribeQuorum()));
     }
+    if (!status.quorum_problem.empty()) return absl::UnavailableError(status.quorum_problem);
     if (is_broker_ && status.broker != BrokerState::kRunning) {
       return MakeError(Reason::kUnspecified, Outcome::kNotApplied,
                        absl::StrCat("the broker is ", std::string(ToString(status.broker)), " and not yet in service"));

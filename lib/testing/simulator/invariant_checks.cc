@@ -409,6 +409,7 @@ bool CommitChecks::CommittedIsSafeWithout(const std::set<ReplicaKey>& without) c
     if (!replica->damage.empty()) return false;
   }
   const auto votes = [](const Replica& replica) {
+    if (replica.persisted.has_value() && replica.persisted->standing.blank) return false;
     return replica.core == nullptr || replica.core->missing_records().empty();
   };
   bool judged = false;

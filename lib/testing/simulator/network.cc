@@ -121,6 +121,7 @@ class SimNetwork::SimTransport final : public Transport {
   }
   ~SimTransport() override { Stop(); }
 
+  [[nodiscard]] bool carries_standing() const override { return true; }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     return network_->Start(port_, identity, handler);
   }

@@ -276,6 +276,7 @@ class ElectionSpy final : public ElectionStateStore {
   ElectionSpy(std::unique_ptr<ElectionStateStore> store, Referee* referee, int node)
       : store_(std::move(store)), referee_(referee), node_(node) {}
 
+  [[nodiscard]] bool keeps_standing() const override { return store_->keeps_standing(); }
   absl::StatusOr<std::optional<ElectionState>> Load() override {
     absl::StatusOr<std::optional<ElectionState>> state = store_->Load();
     if (state.ok()) referee_->ElectionStateLoaded(node_, *state);

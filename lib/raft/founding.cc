@@ -1,0 +1,107 @@
+#include "raft/founding.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "raft/history.h"
+
+namespace quorate::raft {
+
+bool FoundingSurvey::Runs() const {
+  return state_.stored.blank && !state_.stored.heard_of_history && state_.log_is_empty() && state_.is_voter();
+}
+
+void FoundingSurvey::Step() {
+  const bool runs = Runs();
+  if (!runs) {
+    questions_.clear();
+    ask_at_ = wait_until_ = Instant::Infinite();
+  } else if (ask_at_.is_infinite() || state_.now >= ask_at_) {
+    AskAll();
+  }
+  const bool may_found = runs && Decide();
+  if (std::exchange(state_.may_found, may_found) == may_found || !state_.log_is_empty()) return;
+  elections_.PriorityChanged();
+  // Nobody has named a leader, so there is no reason to wait for the election timeout.
+  if (Unattached* role = state_.As<Unattached>(); role != nullptr && candidacy_.MayLead()) {
+    role->election_deadline = state_.now + state_.timing.Stagger(absl::ZeroDuration());
+  }
+}
+
+void FoundingSurvey::AskAll() {
+  ask_at_ = state_.now + state_.timing.Resend();
+  for (const auto& [peer, address] : state_.peers.addresses()) {
+    const bool is_listed = peer < kNoNode ? !IsAddressOfVoter(state_.config.initial_voters, address)
+                                          : state_.voters_in_force().FindById(peer) != nullptr;
+    if (!is_listed) continue;
+    Question& question = questions_[peer];
+    if (question.request_id == 0) question = {address, state_.outbox.NewRequestId()};
+    state_.outbox.Ask({peer, DirectoryId()}, question.request_id, ProbeRequest{});
+  }
+}
+
+void FoundingSurvey::PeerConnected(NodeId peer) {
+  const auto question = questions_.find(peer);
+  if (question != questions_.end())
+    state_.outbox.Ask({peer, DirectoryId()}, question->second.request_id, ProbeRequest{});
+}
+
+void FoundingSurvey::On(const Message& message, const ProbeResponse& response) {
+  for (auto& [peer, question] : questions_) {
+    if (question.request_id != message.request_id) continue;
+    if (!message.standing.has_value()) {
+      question.answer = response.epoch == Epoch(0) ? Answer::kEmpty : Answer::kUnsure;
+    } else if (KnowsOfHistory(*message.standing)) {
+      // Hearsay isn't stored. Otherwise empty nodes would pass it on for ever, although the history is gone.
+      question.answer = Answer::kHeardOfHistory;
+    } else {
+      const uint32_t theirs = message.standing->initial_voters;
+      question.answer = theirs == 0 || theirs == state_.initial_voters_digest ? Answer::kEmpty : Answer::kOtherVoters;
+    }
+    return Step();
+  }
+}
+
+bool FoundingSurvey::Decide() {
+  size_t voters = 1;
+  bool all_empty = true;
+  bool all_answered = true;
+  for (const auto& [peer, question] : questions_) {
+    if (question.answer > Answer::kEmpty) return false;
+    all_empty = all_empty && question.answer == Answer::kEmpty;
+    all_answered = all_answered && question.answer != Answer::kNone;
+    if (peer > kNoNode && question.answer != Answer::kNone) ++voters;
+  }
+  if (all_empty) return true;
+  if (state_.config.founding == Founding::kAll ? !all_answered : voters < MajorityOf(state_.voters_in_force().size()))
+    return false;
+  wait_until_ = std::min(wait_until_, state_.now + state_.timing.FoundingWait());
+  return state_.now >= wait_until_;
+}
+
+std::string FoundingSurvey::Describe() const {
+  if (!Runs() || state_.may_found) return "";
+  std::vector<std::string> silent;
+  for (const auto& [peer, question] : questions_) {
+    const std::string address = question.address.Address();
+    if (question.answer == Answer::kNone) silent.push_back(address);
+    if (question.answer == Answer::kHeardOfHistory) {
+      return absl::StrCat("it is empty, and founds no quorum because the node at ", address,
+                          " has heard of an existing one: start the nodes that have its records");
+    }
+    if (question.answer == Answer::kOtherVoters) {
+      return absl::StrCat("it is empty, and founds no quorum because the node at ", address,
+                          " names other initial voters: give all nodes the same list, or format only one with "
+                          "--standalone and the others with --no-initial-controllers");
+    }
+  }
+  if (silent.empty()) return "";
+  return absl::StrCat("it is empty, and waits for ",
+                      state_.config.founding == Founding::kAll ? "every member" : "a majority",
+                      " to answer before it founds a quorum; no answer from ", absl::StrJoin(silent, ", "));
+}
+
+}  // namespace quorate::raft

@@ -1,0 +1,45 @@
+// File: raft/quorum_notes.h
+//
+// Facts that a quorum has agreed on besides its voters: its history id and its host version.
+//
+// The notes are reserved entries in a voters record's list of removed replicas (docs/internals/formats/records.md).
+// They are thus replicated, truncated and put into snapshots with the voter set. Releases before 0.4 copy that list
+// from record to record, so they keep the notes without knowing them. A new record type would need a version gate, and
+// would leave a quorum unprotected while the gate is closed, as it is when a founder can't reach every voter.
+#ifndef QUORATE_RAFT_QUORUM_NOTES_H_
+#define QUORATE_RAFT_QUORUM_NOTES_H_
+
+#include <cstdint>
+#include <vector>
+
+#include "quorate/environment.h"
+#include "quorate/history.h"
+#include "quorate/types.h"
+
+namespace quorate::raft {
+
+// How a history got its id. The id itself says so.
+enum class HistoryOrigin : uint8_t {
+  kNone = 0,       // the zero id
+  kFounded = 1,    // in the log's first batch, so every log of this history has the id
+  kAdopted = 2,    // after an upgrade, so a replica that lags may have data and no id
+  kRecovered = 3,  // from FormNewQuorum, so the log begins with its parent's records
+};
+
+HistoryId DrawHistoryId(HistoryOrigin origin, Random* random);
+HistoryOrigin OriginOf(const HistoryId& id);
+
+struct QuorumNotes {
+  HistoryId history = {};
+  HistoryId parent = {};
+  int32_t host_version = 0;
+  friend bool operator==(const QuorumNotes&, const QuorumNotes&) = default;
+};
+
+QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed);
+// Replaces the notes in `removed`, and drops the oldest replicas that exceed limits::kRemovedVotersMax.
+std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumNotes& notes);
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_RAFT_QUORUM_NOTES_H_

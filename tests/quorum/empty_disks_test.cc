@@ -1,0 +1,284 @@
+// Tests that an empty disk neither forks nor erases a quorum (docs/internals/history.md).
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "quorate/limits.h"
+#include "quorate/quorum_recovery.h"
+#include "quorum/quorum_cluster.h"
+#include "raft/quorum_notes.h"
+#include "support/catch.h"
+
+namespace quorate::quorum {
+namespace {
+
+using Catch::Matchers::Contains;
+
+class EmptyDisks : public QuorumCluster {
+ public:
+  using QuorumCluster::QuorumCluster;
+
+  QuorumDescription Of(int id) { return At(id).node->Describe(); }
+  bool AwaitReady(int id) {
+    return Await([&] { return Of(id).not_ready.empty(); });
+  }
+  bool StaysLeaderless() {
+    return !Await([&] { return Leader() != 0; }, absl::Seconds(10));
+  }
+  void Run(const std::vector<int>& ids) {
+    for (const int id : ids) REQUIRE(Start(id).ok());
+  }
+  // Commits a record, and waits until it is on every disk.
+  void WriteToAll(const std::string& record) {
+    const Offset offset = Propose(AwaitLeader(), {record}).value().base_offset;
+    for (int id = 1; id <= size(); ++id) {
+      REQUIRE(Await(
+          [&] { return Of(id).not_ready.empty() && Of(id).durable_end > offset && Of(id).applied_end > offset; }));
+    }
+    REQUIRE(Read(1).ok());
+  }
+  void Wipe(int id, bool keeps_directory_id) {
+    Crash(id);
+    keeps_directory_id ? ReformatDisk(id) : ReplaceDisk(id);
+  }
+  std::vector<Voter> Seats(int count) {
+    std::vector<Voter> voters;
+    for (int id = 1; id <= count; ++id) voters.push_back({{NodeId(id)}, {At(id).endpoint}});
+    return voters;
+  }
+  void ListSeats(int count, Founding founding = Founding::kMajority) {
+    adjust = [this, count, founding](QuorumOptions& options) {
+      options.initial_voters = Seats(count);
+      options.bootstrap_servers.clear();
+      options.founding = founding;
+    };
+  }
+  // Each member lists only itself as a voter.
+  void StandAlone(bool lists_others) {
+    adjust = [this, lists_others](QuorumOptions& options) {
+      options.initial_voters = {{options.self, {At(options.self.id.value()).endpoint}}};
+      options.bootstrap_servers.clear();
+      for (int id = 1; lists_others && id <= size(); ++id) options.bootstrap_servers.push_back(At(id).endpoint);
+    };
+  }
+};
+
+TEST_CASE("A voter stays blank across a restart in the middle of its catch-up", "[quorum]") {
+  EmptyDisks cluster(3);
+  cluster.adjust = [](QuorumOptions& options) { options.fetch_credit_bytes = 1024; };
+  cluster.StartAll();
+  cluster.WriteToAll("0");
+  const int leader = cluster.Leader(), wiped = leader % 3 + 1, lagging = wiped % 3 + 1;
+  cluster.Crash(lagging);
+  for (int i = 0; i < 200; ++i) REQUIRE(cluster.Propose(leader, {"1"}).ok());
+  cluster.Wipe(wiped, /*keeps_directory_id=*/true);
+  cluster.At(lagging).threads.Keep("quorate-log");
+  cluster.Run({wiped, lagging});
+  REQUIRE(cluster.Await([&] { return cluster.Of(wiped).durable_end > Offset(5); }));
+  REQUIRE(cluster.Of(wiped).log_end < Offset(200));
+  for (int id = 1; id <= 3; ++id) cluster.At(id).files.Crash();
+  cluster.At(lagging).threads.LetGo();
+  cluster.CrashAll();
+
+  cluster.Run({wiped, lagging});
+  CHECK(cluster.StaysLeaderless());
+  CHECK_THAT(cluster.Of(lagging).not_ready, Contains("looks like a lost disk"));
+  cluster.Run({leader});
+  cluster.WriteToAll("1");
+  CHECK(cluster.At(wiped).machine->sum == 201);
+}
+
+TEST_CASE("Every disk can be wiped in turn as soon as its predecessor is ready", "[quorum]") {
+  EmptyDisks cluster(3);
+  const bool keeps_directory_id = GENERATE(false, true);
+  if (!keeps_directory_id) cluster.ListSeats(3);
+  cluster.StartAll();
+  cluster.WriteToAll("7");
+  const HistoryId history = cluster.Of(1).history;
+  for (const int id : {1, 2, 3, 1, 2, 3}) {
+    cluster.Wipe(id, keeps_directory_id);
+    cluster.Run({id});
+    REQUIRE(cluster.AwaitReady(id));
+    CHECK(cluster.Of(id).is_voter);
+    CHECK(cluster.Of(id).history == history);
+  }
+  cluster.WriteToAll("1");
+  CHECK(cluster.At(1).machine->sum == 8);
+}
+
+TEST_CASE("An empty majority that has heard of a survivor never founds, and names the recovery", "[quorum]") {
+  EmptyDisks cluster(3);
+  const bool keeps_directory_id = GENERATE(false, true);
+  if (!keeps_directory_id) cluster.ListSeats(3);
+  cluster.StartAll();
+  cluster.WriteToAll("7");
+  cluster.Crash(1);
+  for (const int id : {2, 3}) cluster.Wipe(id, keeps_directory_id);
+  cluster.Run({1, 2, 3});
+  CHECK(cluster.StaysLeaderless());
+  for (int id = 1; id <= 3; ++id) CHECK_THAT(cluster.Of(id).not_ready, Contains("recover-quorum"));
+  const HistoryId parent = cluster.Of(1).history;
+  cluster.CrashAll();
+  cluster.Run({2, 3});
+  CHECK(cluster.StaysLeaderless());
+
+  REQUIRE(FormNewQuorum({.path = "/data", .segment_bytes = cluster.segment_bytes, .files = &cluster.At(1).files}).ok());
+  cluster.Run({1});
+  cluster.WriteToAll("1");
+  CHECK(cluster.At(3).machine->sum == 8);
+  CHECK(cluster.Of(3).history != parent);
+  CHECK(cluster.CountLogged(1, "recovered_from=" + parent.ToString()) == 1);
+}
+
+TEST_CASE("A survivor that was silent during a second founding keeps its records, and both sides report it",
+          "[quorum]") {
+  EmptyDisks cluster(3);
+  const bool keeps_directory_id = GENERATE(false, true);
+  if (!keeps_directory_id) cluster.ListSeats(3);
+  cluster.StartAll();
+  cluster.WriteToAll("7");
+  if (GENERATE(false, true)) REQUIRE(cluster.TakeSnapshot(1).ok());
+  cluster.Crash(1);
+  for (const int id : {2, 3}) cluster.Wipe(id, keeps_directory_id);
+  cluster.Run({2, 3});
+  const int leader = cluster.AwaitLeader();
+  for (int i = 0; i < 20; ++i) REQUIRE(cluster.Propose(leader, {"100"}).ok());
+  for (int start = 0; start < 3; ++start) {
+    cluster.Run({1});
+    cluster.Await([] { return false; }, absl::Seconds(10));
+    for (const int id : {1, leader}) CHECK_THAT(cluster.Of(id).history_conflict, Contains("founded more than once"));
+    CHECK(cluster.Of(1).leader == kNoNode);
+    cluster.Crash(1);
+  }
+  CHECK(cluster.Await([&] { return cluster.Of(leader).history_conflict.empty(); }));
+  for (const int id : {2, 3}) cluster.Crash(id);
+  REQUIRE(FormNewQuorum({.path = "/data", .segment_bytes = cluster.segment_bytes, .files = &cluster.At(1).files}).ok());
+  cluster.Run({1});
+  CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).value().results.front() == "8");
+}
+
+TEST_CASE("With Founding::kAll an empty majority waits for the silent member", "[quorum]") {
+  EmptyDisks cluster(3);
+  cluster.ListSeats(3, Founding::kAll);
+  cluster.Run({1, 2});
+  CHECK(cluster.StaysLeaderless());
+  CHECK_THAT(cluster.Of(1).not_ready, Contains("no answer from " + cluster.At(3).endpoint.Address()));
+  cluster.Run({3});
+  cluster.WriteToAll("1");
+  cluster.CrashAll();
+  cluster.Run({1, 2});
+  CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
+}
+
+TEST_CASE("A sole founder on a new disk joins its old quorum, or stops serving if it has data", "[quorum]") {
+  EmptyDisks cluster(1);
+  for (int i = 0; i < 2; ++i) cluster.AddMember();
+  cluster.adjust = [&](QuorumOptions& options) {
+    options.auto_join = true;
+    options.advertised_endpoints = {cluster.At(options.self.id.value()).endpoint};
+    if (options.self.id != NodeId(1)) return;
+    options.initial_voters = {{options.self, options.advertised_endpoints}};
+    options.bootstrap_servers.clear();
+  };
+  cluster.Run({1, 2, 3});
+  cluster.WriteToAll("7");
+  cluster.Wipe(1, /*keeps_directory_id=*/GENERATE(false, true));
+  cluster.Isolate(1, true);
+  cluster.Run({1});
+  REQUIRE(cluster.Await([&] { return cluster.Of(1).applied_end > Offset(0); }));
+  const bool has_data = GENERATE(false, true);
+  if (has_data) REQUIRE(cluster.Propose(1, {"100"}).ok());
+  cluster.Isolate(1, false);
+  REQUIRE(cluster.Await([&] { return cluster.Of(1).role != ReplicaRole::kLeader; }));
+  if (!has_data) {
+    REQUIRE(cluster.AwaitReady(1));
+    cluster.WriteToAll("1");
+    CHECK(cluster.At(1).machine->sum == 8);
+    return;
+  }
+  cluster.Await([] { return false; }, absl::Seconds(5));
+  CHECK_THAT(cluster.Of(2).history_conflict, Contains("node 1 has history"));
+  const Offset end = cluster.Of(1).log_end;
+  cluster.CrashAll();
+  cluster.Run({1});
+  CHECK(cluster.StaysLeaderless());
+  CHECK_THAT(cluster.Of(1).history_conflict, Contains("stopped serving"));
+  CHECK(cluster.Of(1).log_end == end);
+}
+
+TEST_CASE("Members that each list only themselves as voters don't pass for one healthy quorum", "[quorum]") {
+  EmptyDisks cluster(3);
+  SECTION("they start together") {
+    cluster.StandAlone(/*lists_others=*/true);
+    cluster.StartAll();
+    CHECK(cluster.StaysLeaderless());
+    CHECK_THAT(cluster.Of(2).not_ready, Contains("names other initial voters"));
+  }
+  SECTION("they start one after the other") {
+    cluster.StandAlone(/*lists_others=*/true);
+    cluster.Run({1});
+    REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"7"}).ok());
+    cluster.Run({2});
+    CHECK(cluster.Await([&] { return absl::StrContains(cluster.Of(2).not_ready, "add-controller"); }));
+    CHECK(cluster.AddVoter(1, 2).ok());
+    CHECK(cluster.AwaitReady(2));
+  }
+  SECTION("each has founded already") {
+    cluster.StandAlone(/*lists_others=*/false);
+    cluster.StartAll();
+    for (int id = 1; id <= 3; ++id) REQUIRE((cluster.AwaitReady(id) && cluster.Propose(id, {"1"}).ok()));
+    cluster.CrashAll();
+    cluster.StandAlone(/*lists_others=*/true);
+    cluster.StartAll();
+    for (int id = 1; id <= 3; ++id) CHECK(cluster.Await([&] { return !cluster.Of(id).history_conflict.empty(); }));
+  }
+}
+
+TEST_CASE("A longer list of voters grows the quorum once the leader has it too", "[quorum]") {
+  EmptyDisks cluster(3);
+  cluster.ListSeats(1);
+  cluster.Run({1});
+  REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"7"}).ok());
+  cluster.ListSeats(3);
+  cluster.Run({2, 3});
+  CHECK_FALSE(cluster.AwaitReady(2));
+  CHECK_THAT(cluster.Of(2).not_ready, Contains("only observes"));
+  cluster.Crash(1);
+  cluster.Run({1});
+  cluster.WriteToAll("1");
+  CHECK(VotersOf(cluster, 1) == std::vector<int>{1, 2, 3});
+  CHECK(cluster.At(3).machine->sum == 8);
+}
+
+TEST_CASE("A directory with a snapshot of another history doesn't start", "[quorum]") {
+  EmptyDisks ours(1, /*seed=*/1), theirs(1, /*seed=*/2);
+  for (EmptyDisks* cluster : {&ours, &theirs}) {
+    cluster->StartAll();
+    cluster->WriteToAll("7");
+    REQUIRE(cluster->TakeSnapshot(1).ok());
+    cluster->Crash(1);
+  }
+  const std::vector<std::string> names = theirs.At(1).files.List("/data").value();
+  for (const std::string& name : names) {
+    if (!absl::StartsWith(name, "0") || !absl::EndsWith(name, ".checkpoint")) continue;
+    ours.At(1).files.SetContents("/data/" + name, theirs.At(1).files.Contents("/data/" + name));
+  }
+  const absl::Status started = ours.Start(1);
+  CHECK_THAT(std::string(started.message()), Contains("is from history"));
+}
+
+TEST_CASE("The notes outlast any number of removed voters", "[quorum]") {
+  Xoshiro random(1);
+  raft::QuorumNotes notes{.history = raft::DrawHistoryId(raft::HistoryOrigin::kRecovered, &random), .host_version = 9};
+  notes.parent = raft::DrawHistoryId(raft::HistoryOrigin::kAdopted, &random);
+  std::vector<ReplicaKey> removed;
+  for (uint64_t i = 0; i < 2 * limits::kRemovedVotersMax; ++i) {
+    removed.push_back({NodeId(INT32_MAX), DirectoryId(Uuid(1, i))});
+    removed = raft::WithNotes(removed, notes);
+  }
+  CHECK(removed.size() == limits::kRemovedVotersMax);
+  CHECK(raft::NotesIn(removed) == notes);
+}
+
+}  // namespace
+}  // namespace quorate::quorum
