@@ -3,13 +3,18 @@
 // One call opens a QuorumNode for production, together with its data directory and its listening port.
 //
 //   quorate::QuorumMemberOptions options;
+//   options.cluster_name = "counter";                                // the same on all members
+//   options.members = "1@host-1:9093,2@host-2:9093,3@host-3:9093";   // the same on all members
+//   options.id = quorate::NodeId(1);
 //   options.storage.path = "/var/lib/counter";
-//   options.listener.bind = {"CONTROLLER", "host-1", 9093};
-//   options.quorum.initial_voters = voters;              // the same on all members
 //   options.state_machine = &counter;
 //   auto member = quorate::QuorumMember::Open(std::move(options));   // also starts the member
-//   quorate::ProposeAndWait(*(*member)->node(), {.records = {"+1"}});            // quorate/blocking.h
+//   (*member)->WaitUntilReady(absl::Seconds(30));
+//   quorate::ProposeAndWait(*(*member)->node(), {.records = {"+1"}});   // on the leader; quorate/blocking.h
 //   (*member)->Shutdown(absl::Seconds(5));
+//
+// Pass the same options at every start. The member finds out whether it founds the quorum, restarts, or replaces a lost
+// disk.
 //
 // An application that needs a different storage, transport or executor must build the QuorumNode itself
 // (docs/manual/embedding-a-quorum.md).
@@ -23,9 +28,12 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/log_sink.h"
 #include "quorate/quorum_node.h"
@@ -37,10 +45,10 @@ namespace quorate {
 
 struct QuorumMemberOptions {
   FileStorageOptions storage = {};
-  // If the directory is unformatted, Open formats it with this identity, or fails with kNotFormatted if the field is
-  // unset. Set the field only for experiments, because it is unsafe after a member loses its disk. Open would give the
-  // empty disk the old identity. The member would count as the same voter, although it has forgotten its votes and its
-  // log. The quorum could then lose committed records.
+  // For applications that don't set `members`. If the directory is unformatted, Open formats it with this identity, or
+  // fails with kNotFormatted if the field is unset. A member that returns empty votes only after it has caught up, even
+  // under its old directory id. But a member whose initial voters are only itself founds a second quorum on an empty
+  // disk. So may an empty majority that can't reach the others, unless `quorum.founding` is Founding::kAll.
   std::optional<DirectoryIdentity> format_if_empty = {};
   // Members talk to each other over TCP, and fall back to gRPC for members of an earlier release. If
   // `listener.serve_tcp` is false, they use only gRPC.
@@ -60,7 +68,28 @@ struct QuorumMemberOptions {
   // principal User:ANONYMOUS.
   std::optional<TlsOptions> tls = {};
   PeerAuthorizer authorize_peer = {};  // if null, every peer that reaches the port is allowed
+
+  // The safe start: set all three of the following fields, and leave `format_if_empty` and `quorum.initial_voters`
+  // unset. Open then formats an empty directory, and refuses one of another cluster (kWrongCluster) or member
+  // (kWrongReplica). It sets `quorum.founding` to Founding::kAll, so a new quorum begins only once all its members run.
+  //
+  // Any text (quorate/cluster_name.h). For a directory that was formatted with a ClusterId, pass that id's ToString().
+  std::string cluster_name = {};
+  // The voters, as ParseMembers reads them. The member listens at its own address in this list. A host or a port
+  // in `listener.bind` overrides that part of the address; the host "0.0.0.0" means all interfaces.
+  std::string members = {};
+  // This member. It must be in `members`, unless it is an observer (`quorum.may_vote` is false).
+  NodeId id = kNoNode;
+
+  // If Open fails after it has created the node, it calls this function before it destroys the node. Destroy here what
+  // `attach` has created, because a ProposalService must not outlive its node.
+  std::function<void()> undo_attach = {};
 };
+
+// Parses a list such as "1@host-1:9093, 2@[fd00::2]:9093", whose entries are separated by commas or white space.
+// Returns the voters in the order of their ids, each with one endpoint and without a directory id. Fails with
+// kInvalidArgument if the list is empty or malformed, or repeats an id or an address.
+absl::StatusOr<std::vector<Voter>> ParseMembers(absl::string_view text);
 
 class QuorumMember {
  public:
@@ -73,6 +102,10 @@ class QuorumMember {
 
   [[nodiscard]] virtual QuorumNode* node() = 0;
   [[nodiscard]] virtual uint16_t port() const = 0;  // the bound port
+  // Blocks until QuorumDescription::not_ready is empty, and the state machine has applied everything that was committed
+  // before the call. Wait for this before you restart or replace the next member. Fails with kDeadlineExceeded and what
+  // the member still waits for, or earlier if the node halts or shuts down. Don't call it from a callback of the node.
+  absl::Status WaitUntilReady(absl::Duration timeout);
   // Calls QuorumNode::Shutdown, then closes the port. The destructor releases the directory.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
 };

@@ -1,10 +1,17 @@
 #include "quorate/quorum_member.h"
 
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "base/mutex.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "service/member_impl.h"
+#include "service/safe_start.h"
 
 namespace quorate {
 namespace {
@@ -17,6 +24,7 @@ class QuorumMemberImpl final : public QuorumMember {
     if (options.storage.log_sink == nullptr) options.storage.log_sink = options.log_sink;
     if (options.listener.log_sink == nullptr) options.listener.log_sink = options.log_sink;
     if (options.tls.has_value()) options.listener.tls = std::move(options.tls);
+    if (absl::Status prepared = service::PrepareSafeStart(&options); !prepared.ok()) return prepared;
     if (absl::Status opened = OpenDirectory(&options); !opened.ok()) return opened;
     // The port is bound before the node is created, so that a second process on the same port fails before it starts a
     // node.
@@ -24,11 +32,12 @@ class QuorumMemberImpl final : public QuorumMember {
     if (!listener.ok()) return listener.status();
     listener_ = *std::move(listener);
     if (absl::Status made = MakeNode(&options, network); !made.ok()) return made;
-    if (options.attach_rpc != nullptr) {
-      if (absl::Status attached = options.attach_rpc(node_.get(), listener_.get()); !attached.ok()) return attached;
-    }
-    if (absl::Status started = node_->Start(); !started.ok()) return started;
-    return listener_->Start();
+    absl::Status status =
+        options.attach_rpc == nullptr ? absl::OkStatus() : options.attach_rpc(node_.get(), listener_.get());
+    if (status.ok()) status = node_->Start();
+    if (status.ok()) status = listener_->Start();
+    if (!status.ok() && options.undo_attach != nullptr) options.undo_attach();
+    return status;
   }
 
   [[nodiscard]] QuorumNode* node() override { return node_.get(); }
@@ -92,7 +101,53 @@ class QuorumMemberImpl final : public QuorumMember {
   std::unique_ptr<QuorumNode> node_;
 };
 
+// Like ReadBarrierAndWait, but keeps its deadline even while the apply thread is busy and can't deliver the result.
+absl::Status AwaitBarrier(QuorumNode& node, Instant deadline) {
+  struct Answer {
+    Mutex mutex;
+    CondVar came;
+    std::optional<absl::Status> status QUORATE_GUARDED_BY(mutex);
+  };
+  const auto answer = std::make_shared<Answer>();
+  // The node accepts only a positive, finite timeout.
+  const absl::Duration timeout = std::clamp(deadline - SystemClock()->Now(), absl::Milliseconds(1), absl::Minutes(1));
+  node.ReadBarrier(timeout, [answer](const absl::StatusOr<Offset>& applied) {
+    const MutexLock lock(answer->mutex);
+    answer->status = applied.status();
+    answer->came.NotifyAll();
+  });
+  const MutexLock lock(answer->mutex);
+  while (!answer->status.has_value() && answer->came.WaitFor(answer->mutex, deadline - SystemClock()->Now())) {
+  }
+  return answer->status.value_or(absl::DeadlineExceededError("it isn't known to have applied all committed records"));
+}
+
+// The node announces no change of its readiness, so WaitUntilReady polls.
+void PauseBetweenPolls() {
+  Mutex mutex;
+  const MutexLock lock(mutex);
+  CondVar().WaitFor(mutex, absl::Milliseconds(5));
+}
+
 }  // namespace
+
+absl::Status QuorumMember::WaitUntilReady(absl::Duration timeout) {
+  const Instant deadline = SystemClock()->Now() + std::max(timeout, absl::ZeroDuration());
+  while (true) {
+    const absl::Status applied = AwaitBarrier(*node(), deadline);
+    const QuorumDescription description = node()->Describe();
+    if (!description.fault.ok()) return description.fault;
+    if (ReasonOf(applied) == Reason::kShuttingDown) return applied;
+    if (applied.ok() && description.not_ready.empty()) return absl::OkStatus();
+    if (SystemClock()->Now() >= deadline) {
+      const std::string cause = description.not_ready.empty() ? std::string(applied.message()) : description.not_ready;
+      return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
+                       absl::StrCat("member ", description.self.id.value(), " isn't ready after ",
+                                    absl::FormatDuration(timeout), ": ", cause));
+    }
+    PauseBetweenPolls();
+  }
+}
 
 absl::StatusOr<std::unique_ptr<QuorumMember>> service::OpenMember(QuorumMemberOptions options,
                                                                   const MemberNetwork& network) {

@@ -1,0 +1,18 @@
+// File: service/safe_start.h
+//
+// Derives a member's identity, voters and address from QuorumMemberOptions::cluster_name, members and id.
+#ifndef QUORATE_SERVICE_SAFE_START_H_
+#define QUORATE_SERVICE_SAFE_START_H_
+
+#include "absl/status/status.h"
+#include "quorate/quorum_member.h"
+
+namespace quorate::service {
+
+// Checks the three fields against the other options and the directory, formats the directory if it is empty, and fills
+// in `quorum` and `listener.bind`. Does nothing if none of the three is set.
+absl::Status PrepareSafeStart(QuorumMemberOptions* options);
+
+}  // namespace quorate::service
+
+#endif  // QUORATE_SERVICE_SAFE_START_H_
