@@ -1,19 +1,19 @@
-// A quorum member as it runs in production: it stores its log in files and talks to its peers over gRPC. Each run of
-// the program increments a counter that is stored on disk.
+// A quorum member as it runs in production: it stores its log in files and listens on a port. Each run of the program
+// increments a counter that is stored on disk.
 //
 //   durable_counter DIRECTORY PORT
 //
-// This quorum has one voter. For a larger quorum, run this code on each machine and list all voters in
-// `initial_voters`.
+// This quorum has one member, which therefore leads. examples/replicated_kv starts three members in the same way.
 #include <cstdint>
 #include <cstdio>
-#include <future>
 #include <string>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "quorate/blocking.h"
+#include "quorate/cluster_name.h"
 #include "quorate/quorum_member.h"
+#include "quorate/system.h"
 
 namespace {
 
@@ -29,38 +29,23 @@ class Counter : public quorate::StateMachine {
     return absl::OkStatus();
   }
 
-  void OnLeadership(const quorate::Leadership& leadership) override {
-    if (leadership.is_self && !std::exchange(has_led_, true)) elected_.set_value();
-  }
-
-  bool WaitUntilLeader(absl::Duration timeout) {
-    return is_elected_.wait_for(absl::ToChronoNanoseconds(timeout)) == std::future_status::ready;
-  }
-
  private:
   int64_t total_ = 0;
-  bool has_led_ = false;
-  std::promise<void> elected_;
-  std::future<void> is_elected_ = elected_.get_future();
 };
 
-absl::Status AddOne(const std::string& directory, uint16_t port) {
-  const quorate::ClusterId cluster(quorate::Uuid(1, 100));
-  const quorate::ReplicaKey self{quorate::NodeId(1), quorate::DirectoryId(quorate::Uuid(1, 101))};
-  const quorate::Endpoint address{"CONTROLLER", "localhost", port};
+absl::Status AddOne(const std::string& name, const std::string& members, int id, const std::string& directory) {
   Counter counter;
-
   quorate::QuorumMemberOptions options;
+  options.cluster_name = name;  // such as "counter"
+  options.members = members;    // such as "1@host-1:9093,2@host-2:9093,3@host-3:9093"
+  options.id = quorate::NodeId(id);
   options.storage.path = directory;
-  options.format_if_empty = quorate::DirectoryIdentity{cluster, self.id, self.directory};
-  options.listener.bind = address;
-  options.quorum.initial_voters = {{self, {address}}};  // the same list on every member
   options.state_machine = &counter;
   auto member = quorate::QuorumMember::Open(std::move(options));
   if (!member.ok()) return member.status();
 
-  if (!counter.WaitUntilLeader(absl::Seconds(30))) return absl::DeadlineExceededError("this member was not elected");
-  auto reply = quorate::ProposeAndWait(*(*member)->node(), {.records = {"1"}});
+  if (absl::Status ready = (*member)->WaitUntilReady(absl::Seconds(30)); !ready.ok()) return ready;
+  auto reply = quorate::ProposeAndWait(*(*member)->node(), {.records = {"1"}});  // on the leader
   if (!reply.ok()) return reply.status();
   std::printf("the counter is %s\n", reply->results[0].c_str());
   return (*member)->Shutdown(absl::Seconds(5));
@@ -74,7 +59,9 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: durable_counter DIRECTORY PORT\n");
     return 1;
   }
-  const absl::Status status = AddOne(argv[1], static_cast<uint16_t>(port));
+  // A directory from an earlier release of this example has another cluster name, and keeps it.
+  const std::string name = quorate::ReadClusterName(quorate::PosixFileSystem(), argv[1]).value_or("counter");
+  const absl::Status status = AddOne(name, "1@localhost:" + std::to_string(port), 1, argv[1]);
   if (status.ok()) return 0;
   std::fprintf(stderr, "error: %s\n", std::string(status.message()).c_str());
   return 1;

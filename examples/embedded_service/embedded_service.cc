@@ -7,8 +7,8 @@
 //
 //   embedded_service [DIRECTORY [PORT]]     data in DIRECTORY, Kafka clients on PORT
 //
-// Here one instance is a cluster of one; more of them are the same code with other ids, and with the others'
-// controllers in bootstrap_servers (examples/three_node_cluster shows three, as processes).
+// Here one instance is a cluster of one. Several instances don't use SingleNodeOptions: each lists all of them in
+// static_voters, and sets founding to Founding::kAll (docs/manual/embedding-a-node.md).
 #include <condition_variable>
 #include <cstdio>
 #include <cstdlib>

@@ -1,13 +1,14 @@
 // Three quorum members in one process, and a counter that survives losing the one that leads. A quorum agrees on one
 // list of records; whatever state you compute from the records alone is the same on all members: here, a sum. What is
 // proposed to the leader is committed once a majority (here two) has it, and then applied everywhere. In production the
-// members are processes on different machines, with file storage and the gRPC transport; the rest stays the same.
+// members are processes on different machines, each a QuorumMember with files and a port (examples/replicated_kv).
 #include <condition_variable>
 #include <cstdio>
 #include <future>
 #include <map>
 #include <mutex>
 
+#include "quorate/cluster_name.h"
 #include "quorate/quorum_node.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/system.h"
@@ -50,14 +51,14 @@ struct Member {
   std::unique_ptr<q::QuorumNode> node;  // the last field, so that it is gone before what it uses
 };
 
-q::ReplicaKey KeyOf(int id) { return {q::NodeId(id), q::DirectoryId(q::Uuid(2026, id))}; }
 q::Endpoint AddressOf(int id) { return {"CONTROLLER", "member-" + std::to_string(id), 9093}; }
 
 absl::Status StartMember(int id, q::InProcessNetwork* network, q::Executor* disk, Member* member) {
   q::QuorumOptions options;
-  options.cluster_id = q::ClusterId(q::Uuid(2026, 1121));  // the same on all: no stranger gets in
-  options.self = KeyOf(id);
-  for (int voter = 1; voter <= 3; ++voter) options.initial_voters.push_back({KeyOf(voter), {AddressOf(voter)}});
+  options.cluster_id = *q::ParseClusterId("hello");  // the same on all: no stranger gets in
+  options.self = {q::NodeId(id), q::NewDirectoryId(*q::SystemRandom())};
+  for (int voter : {1, 2, 3}) options.initial_voters.push_back({{q::NodeId(voter)}, {AddressOf(voter)}});
+  options.founding = q::Founding::kAll;  // a new quorum begins only if all three are empty
   q::QuorumDependencies dependencies;
   dependencies.log = q::NewMemoryLogStore(disk);  // for files: DataDirectory::Open(…)->MakeLogStore()
   dependencies.election_state = q::NewMemoryElectionStateStore(disk);

@@ -255,7 +255,8 @@ write_properties() {
 # Node $id of the example cluster: a KRaft server.properties.
 process.roles=broker,controller
 node.id=$id
-controller.quorum.bootstrap.servers=$bootstrap
+controller.quorum.voters=$controllers
+quorate.quorum.founding=all
 listeners=PLAINTEXT://localhost:${broker_ports[id - 1]},CONTROLLER://localhost:${controller_ports[id - 1]}
 advertised.listeners=PLAINTEXT://localhost:${broker_ports[id - 1]},CONTROLLER://localhost:${controller_ports[id - 1]}
 inter.broker.listener.name=PLAINTEXT
@@ -320,18 +321,16 @@ rm -rf "$dir"/data-[123] "$dir"/node-[123].properties "$dir"/logs/node-[123].log
 
 stage='formatting the data directories'
 setup_say "Formatting three data directories in $dir"
-cluster_id=$("$quorate" storage random-uuid)
-bootstrap=$(printf ',localhost:%s' "${controller_ports[@]}")
-bootstrap=${bootstrap:1}
+cluster_id=mail-example
 controllers=''
 for id in 1 2 3; do
-  controllers+=",$id@localhost:${controller_ports[id - 1]}:$("$quorate" storage random-uuid)"
+  controllers+=",$id@localhost:${controller_ports[id - 1]}"
 done
 controllers=${controllers:1}
 for id in 1 2 3; do
   write_properties "$id"
   ((id == 1)) && run=show || run=quietly
-  "$run" storage format -c "$dir/node-$id.properties" -t "$cluster_id" --initial-controllers "$controllers"
+  "$run" storage format -c "$dir/node-$id.properties" -t "$cluster_id"
 done
 
 stage='starting the nodes'
@@ -392,17 +391,15 @@ for id in 3 2 1; do
   kill -TERM "${pids[$id]}"
   wait_stopped "$id"
 done
-old_directory=$(sed -n 's/^directory.id=//p' "$dir/data-1/meta.properties")
 rm -rf "$dir/data-1"
-show storage format -c "$dir/node-1.properties" -t "$cluster_id" --no-initial-controllers
+show storage format -c "$dir/node-1.properties" -t "$cluster_id"
 for id in 1 2 3; do start_node "$id"; done
 for id in 1 2 3; do wait_ready "$id"; done
-show metadata-quorum --bootstrap-server "$all" remove-controller --controller-id 1 --controller-directory-id "$old_directory"
-show metadata-quorum --bootstrap-server "$all" --command-config "$dir/node-1.properties" add-controller
+wait_for 'node 1 votes again' caught_up 1
 wait_for 'all replicas are in sync' in_sync_again
 wait_for 'email.send can be read' read_mail "$dir/logs/records-after.txt"
 cmp -s "$dir/logs/records-before.txt" "$dir/logs/records-after.txt" || setup_fail "email.send has other records than before."
-setup_note "Node 1 has copied its replicas again; email.send has the same $(wc -l <"$dir/logs/records-after.txt") records."
+setup_note "Node 1 votes again, and has copied its replicas; email.send has the same $(wc -l <"$dir/logs/records-after.txt") records."
 show metadata-quorum --bootstrap-server "$all" describe --replication
 
 stage='checking that nothing was lost'

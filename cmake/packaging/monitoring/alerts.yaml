@@ -9,14 +9,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} doesn't respond"
       - alert: QuorateUnavailable
-        expr: max by (job, kind) (quorate_health_problems{kind=~"no_quorum|partitions_offline|leader_lacks_records|under_min_isr|disk_offline|disk_full"}) > 0
+        expr: max by (job, kind) (quorate_health_problems{kind=~"no_quorum|history_conflict|partitions_offline|leader_lacks_records|under_min_isr|disk_offline|disk_full"}) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "The cluster refuses some requests: {{ $labels.kind }}"
           description: Run quorate health for the remedy.
       - alert: QuorateAtRisk
-        expr: max by (job, kind) (quorate_health_problems{kind!~"no_quorum|partitions_offline|leader_lacks_records|under_min_isr|disk_offline|disk_full|certificate_expiring"}) > 0
+        expr: max by (job, kind) (quorate_health_problems{kind!~"no_quorum|history_conflict|partitions_offline|leader_lacks_records|under_min_isr|disk_offline|disk_full|certificate_expiring"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -41,6 +41,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has corrupt records that it couldn't restore from another replica"
+      - alert: QuorateDamagedMetadata
+        expr: quorate_quorum_damaged > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a corrupt metadata log or snapshot that it couldn't repair"
       - alert: QuorateFrequentElections
         expr: max by (job) (increase(quorate_quorum_leader_changes_total[15m])) > 5
         labels: {severity: warning}
