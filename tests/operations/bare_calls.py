@@ -23,6 +23,15 @@ def serves_kafka(connection: socket.socket) -> bool:
     return False
 
 
+def finalized_level(port: int, feature: str) -> int:
+    """Reads a feature's level from an ApiVersions response, which names it first as supported, then as finalized."""
+    request = struct.pack(">hhih", 18, 4, 0, -1) + b"\0\5test\2" + b"1\0"
+    with connect(port) as connection, connection.makefile("rb") as response:
+        connection.sendall(len(request).to_bytes(4) + request)
+        _, _, finalized = response.read(int.from_bytes(response.read(4))).split(feature.encode())
+    return int.from_bytes(finalized[:2])
+
+
 def call_grpc(port: int, method: str, payload: bytes = b"") -> bytes | None:
     """Calls a gRPC method. Returns the raw trailers, which hold the status text, or None if the connection closed."""
     def frame(kind: int, flags: int, stream: int, body: bytes) -> bytes:

@@ -1,11 +1,12 @@
-"""Checks that this release opens the data directories of release 0.2 without losing data.
+"""Checks that this release opens the data directories of an earlier release without losing data.
 
-    keepsake.py check PROGRAM
-    keepsake.py make PROGRAM      writes the archive; PROGRAM must be release 0.2
+    keepsake.py check PROGRAM [RELEASE]
+    keepsake.py make PROGRAM [RELEASE]     writes the archive; PROGRAM must be that release
 
-The test data is the archive tests/release/0.2/cluster.tar.xz. It holds the data directories of three nodes, saved after
-the nodes were killed. The directories contain a compacted topic, a deleted topic, a raised log start offset and a
-group's offsets. They also contain records of every codec, both in segments and in the journal (the write-ahead log).
+RELEASE is 0.2, the default, or 0.3. The archive tests/release/RELEASE/cluster.tar.xz holds the data directories of
+three nodes, saved after the nodes were killed. The directories contain a compacted topic, a deleted topic, a raised log
+start offset and a group's offsets. They also contain records of every codec, both in segments and in the journal (the
+write-ahead log). From 0.3 on, they contain transactions and snapshots of the metadata.
 """
 
 import json
@@ -16,8 +17,11 @@ from pathlib import Path
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
+from upgrade import await_transactions, pay, payments
 
-ARCHIVE = Path(__file__).resolve().parents[1] / "release" / "0.2" / "cluster.tar.xz"
+RELEASE = sys.argv[3] if len(sys.argv) > 3 else "0.2"
+HAS_TRANSACTIONS = RELEASE != "0.2"
+ARCHIVE = Path(__file__).resolve().parents[1] / "release" / RELEASE / "cluster.tar.xz"
 # These settings turn expiry off, because the test may open the archive years after it was written.
 SETTINGS: dict[str, object] = {
     "log.retention.ms": -1,
@@ -25,6 +29,8 @@ SETTINGS: dict[str, object] = {
     "offsets.topic.num.partitions": 2,
     "log.cleaner.backoff.ms": 100,
 }
+if HAS_TRANSACTIONS:
+    SETTINGS |= {"transaction.state.log.num.partitions": 2, "metadata.log.max.record.bytes.between.snapshots": 4000}
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")  # partition N of "orders" is compressed with CODECS[N]
 RECORDS = 1500  # the number of records in each partition of "orders" and "prices"
 DELETED = 100  # the number of records that are deleted from the beginning of orders-0
@@ -109,6 +115,14 @@ def make(nodes: Nodes) -> None:
     consumer.close()
     for partition in range(1, len(CODECS)):
         write(nodes, "orders", partition, range(RECORDS - 300, RECORDS))
+    if HAS_TRANSACTIONS:
+        nodes.create_topic("payments", 1)
+        producer = await_transactions(nodes)
+        pay(producer, "committed")
+        producer.commit_transaction(TIMEOUT_S)
+        pay(producer, "aborted")
+        producer.abort_transaction(TIMEOUT_S)
+        pay(producer, "open")
     nodes.kill(*IDS)
     with tarfile.open(ARCHIVE, "w:xz") as archive:
         for node in IDS:
@@ -133,8 +147,13 @@ def check(nodes: Nodes) -> None:
         archive.extractall(nodes.folder)
     nodes.start(*IDS)
     nodes.wait_until_healthy()
-    require(nodes.tool("topics", "--list", "--exclude-internal").split() == ["orders", "prices"],
-            "the list of topics is not exactly 'orders' and 'prices'")
+    topics = ["orders", "payments", "prices"] if HAS_TRANSACTIONS else ["orders", "prices"]
+    require(nodes.tool("topics", "--list", "--exclude-internal").split() == topics, f"the topics aren't {topics}")
+    if HAS_TRANSACTIONS:
+        producer = await_transactions(nodes)  # aborts the open transaction
+        pay(producer, "last")
+        producer.commit_transaction(TIMEOUT_S)
+        require((paid := payments(nodes)) == ["committed", "last"], f"the consumer read the wrong payments: {paid}")
     check_contents(nodes, RECORDS)
     for partition in range(len(CODECS)):
         write(nodes, "orders", partition, range(RECORDS, RECORDS + 10))

@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import TypeVar
 
 IDS = (1, 2, 3)
 TIMEOUT_S = 120.0
@@ -85,6 +86,18 @@ class Nodes:
         lines = self.tool("metadata-quorum", "describe", "--status").splitlines()
         return {key: value.strip() for key, _, value in (line.partition(":") for line in lines)}
 
+    def leader(self) -> int:
+        return int(self.quorum_status()["LeaderId"])
+
+    def votes(self, node: int) -> bool:
+        """Returns whether the voter set names the node's present directory."""
+        directory = (self.data(node) / "meta.properties").read_text().partition("directory.id=")[2].split()[0]
+        return directory in self.quorum_status()["CurrentVoters"]
+
+    def topics(self, node: int) -> set[str]:
+        server = f"127.0.0.1:{self.broker_ports[node]}"
+        return set(self.run(self.program, "topics", "--bootstrap-server", server, *self.login, "--list").split())
+
     def data(self, node: int) -> Path:
         return self.folder / f"disk-{node}" / "data"
 
@@ -94,12 +107,12 @@ class Nodes:
     def any_log_has(self, text: str) -> bool:
         return any(text in self.log(node) for node in self.broker_ports)
 
-    def write_config(self, node: int) -> Path:
+    def config(self, node: int) -> dict[str, object]:
         voters = ",".join(f"{voter}@127.0.0.1:{port}" for voter, port in self.controller_ports.items())
         listeners = f"PLAINTEXT://127.0.0.1:{self.broker_ports[node]}"
         if node in IDS:
             listeners += f",CONTROLLER://127.0.0.1:{self.controller_ports[node]}"
-        settings = {
+        return {
             "process.roles": "broker,controller" if node in IDS else "broker",
             "node.id": node,
             "controller.quorum.voters": voters,
@@ -107,8 +120,10 @@ class Nodes:
             "listeners": listeners,
             "log.dirs": self.data(node),
         } | self.settings[node]
+
+    def write_config(self, node: int) -> Path:
         path = self.folder / f"node-{node}.properties"
-        path.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
+        path.write_text("".join(f"{key}={value}\n" for key, value in self.config(node).items()))
         return path
 
     def format(self, *nodes: int) -> None:
@@ -116,11 +131,14 @@ class Nodes:
             self.run(self.programs[node], "storage", "format", "-c", self.write_config(node), "-t", self.cluster_id,
                      *self.format_options)
 
+    def command(self, node: int) -> list[str]:
+        return [self.programs[node], "server", str(self.write_config(node))]
+
     def start(self, *nodes: int) -> None:
         for node in nodes:
             with (self.folder / f"node-{node}.log").open("ab") as log:
                 self.log_offsets[node] = log.tell()
-                command = [self.programs[node], "server", str(self.write_config(node))]
+                command = self.command(node)
                 self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log, group=self.groups.get(node))
 
     def add_broker(self, node: int) -> None:
@@ -146,6 +164,18 @@ class Nodes:
         for node in nodes:
             self.processes.pop(node).wait()
 
+    def wipe(self, *nodes: int) -> None:
+        """Kills those of the nodes that run, and empties the disks of all."""
+        self.kill(*self.processes.keys() & nodes)
+        for node in nodes:
+            shutil.rmtree(self.data(node))
+
+    def require_running(self, *nodes: int) -> None:
+        """Checks the given nodes, or else all that were started."""
+        for node in nodes or self.processes:
+            process = self.processes[node]
+            require(process.poll() is None, f"node {node} exited with {process.returncode}")
+
     def create_topic(self, name: str, partitions: int, *configs: str) -> None:
         settings = [word for config in ("min.insync.replicas=2", *configs) for word in ("--config", config)]
         self.tool("topics", "--create", "--topic", name, "--partitions", partitions, "--replication-factor", 3,
@@ -153,8 +183,7 @@ class Nodes:
 
     def is_healthy(self) -> bool:
         """Returns whether all brokers respond, and every partition has a leader and a full ISR."""
-        for node, process in self.processes.items():
-            require(process.poll() is None, f"node {node} exited with {process.returncode}")
+        self.require_running()
         for port in self.broker_ports.values():
             command = [self.program, "topics", "--bootstrap-server", f"127.0.0.1:{port}", *self.login, "--describe"]
             for problem in ("--under-replicated-partitions", "--unavailable-partitions"):
@@ -175,10 +204,13 @@ class Nodes:
         wait_until("all replicas are in sync", self.is_healthy)
 
 
+Kind = TypeVar("Kind", bound=Nodes)
+
+
 @contextmanager
-def three_nodes(program: str, settings: dict[str, object]) -> Iterator[Nodes]:
+def three_nodes(program: str, settings: dict[str, object], kind: type[Kind] = Nodes) -> Iterator[Kind]:
     """Yields the nodes and kills them afterwards. If the test fails, their directories and logs stay on disk."""
-    nodes = Nodes(program, Path(tempfile.mkdtemp(prefix="quorate-operations-")), settings)
+    nodes = kind(program, Path(tempfile.mkdtemp(prefix="quorate-operations-")), settings)
     try:
         yield nodes
     except BaseException:

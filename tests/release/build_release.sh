@@ -1,7 +1,15 @@
 #!/bin/bash
-# build_release.sh COMMIT FOLDER TARGET…: builds the given targets of an earlier release. It clones this repository into
-# FOLDER and checks out COMMIT there. If FOLDER already has a build, that build is reused.
+# build_release.sh [--quick] COMMIT FOLDER TARGET…: builds the given targets of an earlier release. It clones this
+# repository into FOLDER and checks out COMMIT there. If FOLDER already has a build, that build is reused. --quick
+# builds without optimisation, tests and examples, and with clang if it is installed.
 set -eu
+options=()
+if [ "$1" = --quick ]; then
+  shift
+  options=(-DCMAKE_BUILD_TYPE=Debug "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -fvisibility-inlines-hidden"
+    -DQUORATE_{BUILD_TESTS,BUILD_BENCH,BUILD_EXAMPLES,INSTALL,WERROR}"=OFF")
+  if command -v clang++ >/dev/null; then options+=(-DCMAKE_CXX_COMPILER=clang++); fi
+fi
 commit=$1 folder=$2
 shift 2
 top=$(git -C "$(dirname "$0")" rev-parse --show-toplevel)
@@ -12,5 +20,5 @@ fi
 [ -d "$folder/.git" ] || git clone -q --shared "$top" "$folder"
 git -C "$folder" checkout -q "$commit"
 cd "$folder"
-[ -e build/release/build.ninja ] || nice cmake --preset release >&2
+[ -e build/release/build.ninja ] || nice cmake --preset release "${options[@]}" >&2
 nice ninja -C build/release -j"${JOBS:-2}" "$@" >&2

@@ -1,17 +1,37 @@
 #!/bin/bash
-# rolling_update.sh [FOLDER]: builds releases 0.1 and 0.2 from this repository's history. The builds stay in FOLDER for
-# the next run. For each old release, the script then starts a cluster and updates it, node by node, to the program in
-# build/release. If the script can't build the old releases, it prints the reason and exits with 0.
-set -eu
+# rolling_update.sh [--last] [FOLDER]: builds releases 0.3, 0.2 and 0.1 from this repository's history, or with --last
+# only 0.3. For each, it starts a cluster and updates it, node by node, to the program in build/release (or that of
+# QUORATE_PRESET). The old programs stay in FOLDER for the next run. The script fails if it can't build them.
+set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-folder=${1:-${TMPDIR:-/tmp}/quorate-releases}
-build=$here/../../build/release
-[ -x "$build/tests/cluster/test_cluster" ] || { echo "build the target test_cluster first" >&2; exit 1; }
-if ! { "$here/build_release.sh" c0cda7c "$folder/0.1" quorate && "$here/build_release.sh" 493d58f "$folder/0.2" quorate; }; then
-  echo "skipped: the releases can't be built here"
-  exit 0
+only_last=false
+if [ "${1:-}" = --last ]; then
+  only_last=true
+  shift
 fi
-program_of() { find "$folder/$1/build/release" -name quorate -type f -perm -u+x | head -1; }
-/usr/bin/python3 -B "$here/../operations/upgrade.py" "$build/bin/quorate" "$(program_of 0.2)"
-QUORATE_LAST_RELEASE=$(program_of 0.1) exec "$build/tests/cluster/test_cluster" \
-  --filenames-as-tags '[#rolling_update_test]' "${@:2}"
+folder=${1:-${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/quorate-releases}
+build=$here/../../build/${QUORATE_PRESET:-release}
+[ -x "$build/bin/quorate" ] || { echo "build the target quorate first" >&2; exit 1; }
+$only_last || [ -x "$build/tests/cluster/test_cluster" ] || { echo "build the target test_cluster first" >&2; exit 1; }
+mkdir -p "$folder"
+work=$(mktemp -d "$folder/build-XXXXXX")
+trap 'rm -rf "$work"' EXIT
+
+# provide COMMIT [--quick]: sets `old` to that release's program. A kept program is built again if it no longer runs,
+# as after an update of the system's libraries.
+provide() {
+  old=$folder/$1/quorate
+  "$old" --version >/dev/null 2>&1 && return
+  echo "Building $old"
+  "$here/build_release.sh" "${@:2}" "$1" "$work/$1" quorate
+  mkdir -p "$folder/$1"
+  mv "$(find "$work/$1/build/release" -name quorate -type f -perm -u+x -print -quit)" "$old"
+}
+
+provide 8a71d90 --quick
+/usr/bin/python3 -B "$here/../operations/rollback.py" "$build/bin/quorate" "$old"
+if $only_last; then exit 0; fi
+provide 493d58f
+/usr/bin/python3 -B "$here/../operations/upgrade.py" "$build/bin/quorate" "$old"
+provide c0cda7c
+QUORATE_LAST_RELEASE=$old "$build/tests/cluster/test_cluster" --filenames-as-tags '[#rolling_update_test]' "${@:2}"

@@ -1,0 +1,59 @@
+"""Finds the batches in a quorum member's directory. docs/internals/formats describes the files."""
+
+import os
+import struct
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+SEGMENT_HEADER_BYTES = 4096
+FRAME_HEADER_BYTES = 32
+
+
+@dataclass(frozen=True)
+class Batch:
+    path: Path
+    position: int
+    offset: int  # of its first record
+    content: bytes
+
+    def is_on_disk(self) -> bool:
+        with suppress(FileNotFoundError), self.path.open("rb") as file:
+            return os.pread(file.fileno(), len(self.content), self.position) == self.content
+        return False
+
+    def flip(self, bit: int) -> "Batch":
+        """Flips a bit in the file, and returns the damaged batch."""
+        content = bytearray(self.content)
+        content[bit // 8] ^= 1 << bit % 8
+        with self.path.open("r+b") as file:
+            os.pwrite(file.fileno(), bytes([content[bit // 8]]), self.position + bit // 8)
+        return Batch(self.path, self.position, self.offset, bytes(content))
+
+
+def snapshots(directory: Path) -> list[Path]:
+    """Returns the snapshots, oldest first."""
+    return sorted(directory.glob("[0-9]*-[0-9]*.checkpoint"))
+
+
+def snapshot_ends(directory: Path) -> list[int]:
+    return [int(path.name.partition("-")[0]) for path in snapshots(directory)]
+
+
+def log_batches(directory: Path) -> Iterator[Batch]:
+    for path in sorted(directory.glob("[0-9]*.log")):
+        with suppress(FileNotFoundError), path.open("rb") as file:
+            position = SEGMENT_HEADER_BYTES
+            while (header := os.pread(file.fileno(), FRAME_HEADER_BYTES, position)).startswith(b"QRF1"):
+                length, offset = struct.unpack_from("<Iq", header, 4)
+                position += FRAME_HEADER_BYTES
+                yield Batch(path, position, offset, os.pread(file.fileno(), length, position))
+                position += length + -length % 8
+
+
+def whole_snapshots(directory: Path) -> Iterator[Batch]:
+    """Yields each snapshot as one batch, because a snapshot consists only of batches."""
+    for path in snapshots(directory):
+        with suppress(FileNotFoundError):
+            yield Batch(path, 0, 0, path.read_bytes())
