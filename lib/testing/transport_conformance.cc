@@ -127,10 +127,10 @@ struct BodyComparer {
   }
   bool operator()(const FetchRequest& a) const {
     const auto* b = std::get_if<FetchRequest>(&other);
-    return b != nullptr && a.epoch == b->epoch && a.session == b->session && a.fetch_offset == b->fetch_offset &&
-           a.last_fetched_epoch == b->last_fetched_epoch && a.durable_end == b->durable_end &&
-           a.high_watermark == b->high_watermark && a.credit_bytes == b->credit_bytes &&
-           a.read_round == b->read_round && a.priority == b->priority;
+    return b != nullptr && a.repair == b->repair && a.epoch == b->epoch && a.session == b->session &&
+           a.fetch_offset == b->fetch_offset && a.last_fetched_epoch == b->last_fetched_epoch &&
+           a.durable_end == b->durable_end && a.high_watermark == b->high_watermark &&
+           a.credit_bytes == b->credit_bytes && a.read_round == b->read_round && a.priority == b->priority;
   }
   bool operator()(const FetchResponse& a) const {
     const auto* b = std::get_if<FetchResponse>(&other);
@@ -164,12 +164,12 @@ struct BodyComparer {
   }
   bool operator()(const ProbeRequest& a) const {
     const auto* b = std::get_if<ProbeRequest>(&other);
-    return b != nullptr && a.epoch == b->epoch;
+    return b != nullptr && a.repair.view() == b->repair.view() && a.epoch == b->epoch;
   }
   bool operator()(const ProbeResponse& a) const {
     const auto* b = std::get_if<ProbeResponse>(&other);
-    return b != nullptr && SameAnswer(a, *b) && a.kraft_version_min == b->kraft_version_min &&
-           a.kraft_version_max == b->kraft_version_max;
+    return b != nullptr && a.repair.view() == b->repair.view() && SameAnswer(a, *b) &&
+           a.kraft_version_min == b->kraft_version_min && a.kraft_version_max == b->kraft_version_max;
   }
   bool operator()(const VoterChangeRequest& a) const {
     const auto* b = std::get_if<VoterChangeRequest>(&other);
@@ -293,6 +293,28 @@ absl::Status Connect(TransportHarness* harness, Node* a, Node* b) {
   a->Knows(*b);
   const int32_t id = b->self.self.id.value();
   QUORATE_EXPECT(harness->WaitFor([&] { return a->recorder.connects(id) == 1; }), "OnPeerConnected was never called");
+  return absl::OkStatus();
+}
+
+absl::Status RepairsArrive(TransportHarness* harness) {
+  Node a(harness, Identity(1)), b(harness, Identity(2));
+  if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
+  if (!a.transport().carries_repairs()) return absl::OkStatus();
+  const auto arrives = [harness](Node& from, Node& to, Message message, MessageBody body) {
+    message.body = std::move(body);
+    from.transport().Send(message);
+    return harness->WaitFor([&] { return to.recorder.Has(message.request_id); }) &&
+           SameMessage(message, to.recorder.messages().back());
+  };
+  FetchRequest fetch;
+  fetch.session = 1;
+  fetch.repair = true;
+  ProbeResponse copy;
+  copy.repair = Bytes::FromString(std::string(limits::kBatchBytesMax + 4096, '\xff'));
+  QUORATE_EXPECT(arrives(a, b, MakeRequest(a.self, b.self.self, 1), fetch), "FetchRequest::repair is lost");
+  QUORATE_EXPECT(arrives(a, b, MakeRequest(a.self, b.self.self, 2), ProbeRequest{Epoch(), copy.repair.Slice(0, 48)}),
+                 "ProbeRequest::repair is lost");
+  QUORATE_EXPECT(arrives(b, a, MakeResponse(b.self, a.self, 2), copy), "ProbeResponse::repair is lost");
   return absl::OkStatus();
 }
 
@@ -572,6 +594,7 @@ absl::Status StopUnderTraffic(TransportHarness* harness) {
 std::vector<TransportCheck> TransportConformanceChecks() {
   return {{"every message arrives unchanged", EveryMessageArrivesUnchanged},
           {"many messages arrive", ManyMessagesArrive},
+          {"the fields of a repair arrive unchanged, if the transport promises it", RepairsArrive},
           {"big messages arrive", BigMessagesArrive},
           {"F-N09: another cluster is refused", AnotherClusterIsRefused},
           {"F-N10: another node at the address is refused", AnotherNodeAtTheAddressIsRefused},

@@ -234,6 +234,7 @@ absl::Status QuorumCluster::Start(int id) {
   dependencies.election_state = member.directory->MakeElectionStateStore();
   dependencies.snapshots = member.directory->MakeSnapshotStore();
   dependencies.transport = network_->MakeTransport(member.endpoint);
+  if (wrap_transport) dependencies.transport = wrap_transport(std::move(dependencies.transport));
   dependencies.state_machine = member.machine.get();
   dependencies.clock = &clock_;
   dependencies.random = &random_;

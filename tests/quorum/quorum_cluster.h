@@ -94,6 +94,7 @@ class QuorumCluster {
 
   // Changes the options of nodes that are started from now on.
   std::function<void(QuorumOptions&)> adjust;
+  std::function<std::unique_ptr<Transport>(std::unique_ptr<Transport>)> wrap_transport;
   uint64_t segment_bytes = 1u << 20;
 
   // The lines that `id` wrote with this in them.

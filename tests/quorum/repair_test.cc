@@ -1,6 +1,9 @@
 // Damage in the log and the snapshots of whole members, and its repair.
 #include <cstdint>
+#include <memory>
 #include <string>
+#include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -375,6 +378,63 @@ TEST_CASE("repair: a founder doesn't lead alone when damage hides the later vote
   cluster.Run(2);
   cluster.AwaitRepair(1);
   CHECK(VotersOf(cluster, 1) == std::vector{1, 2});
+}
+
+TEST_CASE("repair: a snapshot of several pieces is copied") {
+  RottingCluster cluster(3);
+  cluster.written.push_back(std::string(kRepairBytesMax + 1000, '0'));
+  REQUIRE(cluster.Propose(cluster.Leader(), {cluster.written.back()}).ok());
+  cluster.Write(1);
+  cluster.SnapshotTwice({1, 2});
+  cluster.CrashAll();
+  cluster.SpoilSnapshots(1, /*remove=*/true);
+  cluster.Run(1);
+  cluster.Run(2);
+  cluster.AwaitRepair(1);
+}
+
+// An application's transport that doesn't opt in, or else the way to peers that answer like release 0.3.
+class TransportWithoutRepairs final : public Transport {
+ public:
+  TransportWithoutRepairs(std::unique_ptr<Transport> inner, bool asks) : inner_(std::move(inner)), asks_(asks) {}
+  absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
+    return inner_->Start(identity, handler);
+  }
+  void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
+  void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
+  void Send(Message message) override {
+    if (auto* probe = std::get_if<ProbeResponse>(&message.body)) probe->repair = {};
+    inner_->Send(std::move(message));
+  }
+  void Stop() override { inner_->Stop(); }
+  [[nodiscard]] bool carries_repairs() const override { return asks_; }
+
+ private:
+  const std::unique_ptr<Transport> inner_;
+  const bool asks_;
+};
+
+TEST_CASE("repair: where no copy can be asked for, only the last batch is fetched again (R-05)") {
+  const bool asks = GENERATE(false, true);
+  RottingCluster cluster(3);
+  cluster.CrashAll();
+  cluster.wrap_transport = [asks](std::unique_ptr<Transport> inner) {
+    return std::make_unique<TransportWithoutRepairs>(std::move(inner), asks);
+  };
+  cluster.Run(2);
+  cluster.Run(3);
+  SECTION("the last batch") {
+    cluster.Flip(1, 9);
+    cluster.Run(1);
+    cluster.AwaitRecords(1);
+    CHECK(cluster.CountLogged(1, "event=last_batch_damaged") == 1);
+  }
+  SECTION("an earlier batch") {
+    cluster.Flip(1, 4);
+    const absl::Status started = cluster.Start(1);
+    cluster.Pass(absl::Seconds(2));
+    CHECK(ReasonOf(asks ? cluster.At(1).fault : started) == Reason::kCorruption);
+  }
 }
 
 TEST_CASE("repair: an answer that is cut short, damaged or from another history isn't used") {
