@@ -271,11 +271,11 @@ TEST_CASE("repair: an uncommitted batch is given up") {
   const bool replaced = GENERATE(false, true);
   RottingCluster cluster(3);
   const int leader = cluster.Leader();
-  cluster.Isolate(leader, true);
+  cluster.Crash(leader % 3 + 1);
+  cluster.Crash((leader + 1) % 3 + 1);
   for (const int record : {50, 51})
     CHECK_FALSE(cluster.Propose(leader, {cluster.Text(record)}, absl::Milliseconds(10)).ok());
   cluster.CrashAll();
-  cluster.Isolate(leader, false);
   cluster.Flip(leader, 50);
   if (!replaced) {
     cluster.adjust = [leader](QuorumOptions& options) { options.may_vote = options.self.id == NodeId(leader); };

@@ -67,17 +67,19 @@ void AddFrames(const std::string& path, const std::string& bytes, Offset durable
   int64_t unused = 0;
   std::vector<Frame> frames = FramesOf(bytes, &unused);
   std::erase_if(frames, [&](const Frame& frame) { return frame.end_offset > durable.value(); });
+  // Several frames must show that a batch was durable, because their headers may rot too.
+  const int64_t mark = frames.size() < 4 ? 0 : frames[frames.size() - 4].synced_through;
   for (size_t i = 0; i < frames.size(); ++i) {
     const Frame& frame = frames[i];
     const Offset begin(frame.base_offset);
     // In the last write, only a wrong bit in a sector that was certainly written differs from a torn write.
     const bool in_one_sector = frame.position % kSectorBytes + frame.bytes <= kSectorBytes;
-    if (in_one_sector || frame.end_offset <= frames.back().synced_through) {
+    if (in_one_sector || frame.end_offset <= mark) {
       out->push_back({RotTarget::Harm::kBit, path, frame.position, frame.bytes, begin, Offset(frame.end_offset)});
     }
     if (i % 4 != 0 || i + 3 >= frames.size()) continue;
     const Frame& after = frames[i + 3];
-    if (after.end_offset > std::min(committed.value(), frames.back().synced_through)) continue;
+    if (after.end_offset > std::min(committed.value(), mark)) continue;
     out->push_back({RotTarget::Harm::kZeros, path, frame.position, after.position - frame.position, begin,
                     Offset(after.end_offset)});
   }
@@ -136,6 +138,7 @@ bool LeavesACopy(Cluster* cluster, int index, const RotTarget& target, Offset sn
     all_vote = all_vote && cluster->At(i).disks == 0;
     if (!referee.Has(i)) continue;
     for (const auto& [begin, end] : referee.At(i).damage) {
+      if (begin == target.begin && end == target.end) return false;  // a second wrong byte looks like a torn write
       if (begin < target.end && target.begin < end && (i != index || voters->second.size() == 1)) return false;
     }
   }
