@@ -408,6 +408,7 @@ class TransportWithoutRepairs final : public Transport {
   }
   void Stop() override { inner_->Stop(); }
   [[nodiscard]] bool carries_repairs() const override { return asks_; }
+  [[nodiscard]] bool carries_standing() const override { return inner_->carries_standing(); }
 
  private:
   const std::unique_ptr<Transport> inner_;

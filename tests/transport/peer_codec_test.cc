@@ -199,6 +199,7 @@ TEST_CASE("missing fields are errors, not zeros", "[transport]") {
     REQUIRE(Decode(proto.SerializeAsString()).ok());
     const auto* descriptor = fetch->GetDescriptor();
     for (int i = 0; i < descriptor->field_count(); ++i) {
+      if (descriptor->field(i)->name() == "repair") continue;  // release 0.3 doesn't send it
       v1::PeerMessage damaged = proto;
       v1::FetchRequest* target = damaged.mutable_fetch_request();
       target->GetReflection()->ClearField(target, descriptor->field(i));
