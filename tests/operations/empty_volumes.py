@@ -4,6 +4,7 @@
 """
 
 import math
+import re
 import signal
 import socket
 import sys
@@ -23,10 +24,10 @@ ALL_ANSWERS: dict[str, object] = {"quorate.quorum.founding": "all"}
 
 
 class Relays:
-    """Stands before the controllers' ports, and passes no more than `budget` bytes in total."""
+    """Stands before the controllers' ports, and limits each connection to `bytes_per_second`."""
 
     def __init__(self, nodes: Containers) -> None:
-        self.budget = math.inf
+        self.bytes_per_second = math.inf
         for node, port in zip(IDS, free_ports(len(IDS)), strict=True):
             nodes.addresses[node] = f"127.0.0.1:{port}"
             nodes.settings[node]["advertised.listeners"] = (
@@ -49,9 +50,8 @@ class Relays:
     def copy(self, source: socket.socket, target: socket.socket) -> None:
         with suppress(OSError):
             while data := source.recv(1 << 16):
-                if self.budget > 0:
-                    self.budget -= len(data)
-                    target.sendall(data)
+                time.sleep(len(data) / self.bytes_per_second)
+                target.sendall(data)
         with suppress(OSError):
             target.shutdown(socket.SHUT_RDWR)
 
@@ -91,6 +91,15 @@ def require_unhealthy(nodes: Containers, node: int) -> None:
     wait_until(f"health names the conflict at node {node}", lambda: "history_conflict" in nodes.health(node).stdout)
 
 
+def mentions(nodes: Containers, node: int, word: bytes) -> bool:
+    """Returns whether the node's metadata log or one of its snapshots contains the word."""
+    return any(word in batch.content for batch in (*log_batches(nodes.data(node)), *whole_snapshots(nodes.data(node))))
+
+
+def names_recovery(nodes: Containers, node: int) -> bool:
+    return re.search("started empty.*recover-quorum", nodes.log(node, nodes.log_offsets[node])) is not None
+
+
 def found(nodes: Containers) -> None:
     nodes.start(*IDS)
     nodes.wait_until_healthy()
@@ -110,31 +119,27 @@ def restart_during_catch_up(nodes: Containers) -> None:
     """One node lags, a second gets its old directory id on an empty volume, and all restart while it catches up."""
     relays = Relays(nodes)
     nodes.use_initial_controllers()
-    nodes.configure({"controller.quorum.fetch.timeout.ms": 20_000})  # the leader stays while both followers are down
     found(nodes)
-    lagging = nodes.leader() % 3 + 1
-    nodes.stop(lagging)
-    pad_metadata(nodes, 3_000_000)
-    nodes.tool("topics", "--create", "--topic", "late", "--replication-factor", 2)
-    leader = nodes.leader()
-    (wiped,) = set(IDS) - {leader, lagging}
-    nodes.wipe(wiped)
-    # A new epoch begins, whose leader doesn't know what the lost volume had acknowledged.
-    nodes.kill(leader)
-    relays.budget = 200_000
-    nodes.start(leader, lagging)
-    wait_until("the lagging node begins to catch up", lambda: relays.budget <= 0)
-    nodes.kill(lagging)
-    relays.budget = 2_000_000
-    nodes.start(wiped)
-    wait_until("a part of the log is copied", lambda: relays.budget <= 0 and any(log_batches(nodes.data(wiped))))
-    nodes.kill(leader, wiped)
-    relays.budget = math.inf
-    nodes.configure({"controller.quorum.fetch.timeout.ms": 600})
-    nodes.start(wiped, lagging)
-    require_no_leader(nodes, wiped, lagging)
-    nodes.start(leader)
-    await_topic(nodes, "late", *IDS)
+    nodes.stop(3)
+    pad_metadata(nodes, 15_000_000)  # several times what a leader sends ahead
+    nodes.tool("topics", "--create", "--topic", "acknowledged", "--replica-assignment", "1:2")
+    nodes.kill(1)
+    nodes.wipe(2)
+    relays.bytes_per_second = 3_000_000
+    patient: dict[str, object] = {"controller.quorum.fetch.timeout.ms": 5000, "quorate.quorum.silence.min.ms": 5000}
+    nodes.configure(patient)
+    nodes.start(2, 3, 1)
+    wait_until("a part of the log is copied", lambda: any(log_batches(nodes.data(2))))
+    nodes.kill(*IDS)
+    relays.bytes_per_second = math.inf
+    nodes.configure(dict.fromkeys(patient, 600))
+    nodes.start(2, 3)
+    if mentions(nodes, 2, b"acknowledged") or mentions(nodes, 3, b"acknowledged"):
+        print("The copy was complete before the restart, so the two nodes may elect a leader.")
+    else:
+        require_no_leader(nodes, 2, 3)
+    nodes.start(1)
+    await_topic(nodes, "acknowledged", *IDS)
 
 
 def found_from_seed(nodes: Containers) -> None:
@@ -208,8 +213,7 @@ def two_empty_beside_survivor(nodes: Containers, snapshot: bool) -> None:
     nodes.wipe(2, 3)
     nodes.start(2, 3)
     require_no_leader(nodes, 2, 3)
-    wait_until("every node names recover-quorum",
-               lambda: all("recover-quorum" in nodes.get(node, "/health/ready")[1] for node in IDS))
+    wait_until("every node names recover-quorum", lambda: all(names_recovery(nodes, node) for node in IDS))
     # The empty nodes remember that they have heard of the cluster.
     nodes.kill(*IDS)
     nodes.start(2, 3)
@@ -226,7 +230,7 @@ def two_empty_demand_all_answers(nodes: Containers) -> None:
     nodes.start(2, 3)
     require_no_leader(nodes, 2, 3)
     nodes.start(1)
-    wait_until("the survivor names recover-quorum", lambda: "recover-quorum" in nodes.get(1, "/health/ready")[1])
+    wait_until("the survivor names recover-quorum", lambda: names_recovery(nodes, 1))
 
 
 def two_empty_while_survivor_is_silent(nodes: Containers, snapshot: bool) -> None:
@@ -243,11 +247,8 @@ def two_empty_while_survivor_is_silent(nodes: Containers, snapshot: bool) -> Non
         nodes.tool("metadata-quorum", "transfer-leadership")
     nodes.tool("topics", "--create", "--topic", "foreign", "--partitions", 50, "--replication-factor", 1)
 
-    def mentions(word: bytes) -> bool:
-        return any(word in batch.content for batch in (*log_batches(nodes.data(1)), *whole_snapshots(nodes.data(1))))
-
     def is_spoiled() -> bool:
-        return mentions(b"foreign") or not mentions(b"orders")
+        return mentions(nodes, 1, b"foreign") or not mentions(nodes, 1, b"orders")
 
     nodes.processes[1].send_signal(signal.SIGCONT)
     require_never(nodes, "the survivor has taken the other cluster's log", is_spoiled)

@@ -87,7 +87,15 @@ class Nodes:
         return {key: value.strip() for key, _, value in (line.partition(":") for line in lines)}
 
     def leader(self) -> int:
-        return int(self.quorum_status()["LeaderId"])
+        leader = -1
+
+        def is_known() -> bool:
+            nonlocal leader
+            leader = int(self.quorum_status()["LeaderId"])
+            return leader >= 0
+
+        wait_until("the quorum has a leader", is_known)
+        return leader
 
     def votes(self, node: int) -> bool:
         """Returns whether the voter set names the node's present directory."""

@@ -53,7 +53,11 @@ def log_batches(directory: Path) -> Iterator[Batch]:
 
 
 def whole_snapshots(directory: Path) -> Iterator[Batch]:
-    """Yields each snapshot as one batch, because a snapshot consists only of batches."""
+    """Yields each snapshot as one batch, because a snapshot consists only of batches.
+
+    Skips a snapshot that ends before the log begins, as after a repair. The member has no use for it."""
+    log_start = min((int(path.stem) for path in directory.glob("[0-9]*.log")), default=0)
     for path in snapshots(directory):
-        with suppress(FileNotFoundError):
-            yield Batch(path, 0, 0, path.read_bytes())
+        if int(path.name.partition("-")[0]) >= log_start:
+            with suppress(FileNotFoundError):
+                yield Batch(path, 0, 0, path.read_bytes())
