@@ -210,6 +210,7 @@ void SimDisk::ForgetUnlinked(const std::set<NodeNumber>& open) {
     const bool wanted = reachable.count(node->first) > 0 || open.count(node->first) > 0;
     node = wanted ? std::next(node) : nodes_.erase(node);
   }
+  swept_nodes_ = nodes_.size();
 }
 
 }  // namespace quorate::testing

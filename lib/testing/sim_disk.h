@@ -67,6 +67,8 @@ class SimDisk {
 
   // Drops the contents of files that no name leads to, now or after a crash, but for those in `open`.
   void ForgetUnlinked(const std::set<NodeNumber>& open);
+  // ForgetUnlinked visits every file. On a disk with many files, that pays only after their number has grown.
+  [[nodiscard]] bool IsWorthSweeping() const { return nodes_.size() < 32 || nodes_.size() > swept_nodes_ * 5 / 4; }
 
   // The power fails and comes back.
   void Crash(Survival survival, Random* random);
@@ -102,6 +104,7 @@ class SimDisk {
 
   std::map<NodeNumber, Node> nodes_;
   NodeNumber last_node_ = kRoot;
+  size_t swept_nodes_ = 0;  // how many nodes the last ForgetUnlinked left
 };
 
 }  // namespace quorate::testing

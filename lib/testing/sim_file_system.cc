@@ -265,7 +265,7 @@ absl::Status SimFileSystem::SyncDirectory(const std::string& path) {
   if (!node.has_value()) return Missing("open", path);
   if (!disk_.IsDirectory(*node)) return DiskError("open", path, "Not a directory");
   disk_.SyncDirectory(*node);
-  disk_.ForgetUnlinked(std::set<SimDisk::NodeNumber>(open_.begin(), open_.end()));
+  if (disk_.IsWorthSweeping()) disk_.ForgetUnlinked(std::set<SimDisk::NodeNumber>(open_.begin(), open_.end()));
   return End();
 }
 

@@ -9,6 +9,7 @@
 #include "wire/messages/configs.h"
 #include "wire/messages/log_offsets.h"
 #include "wire/messages/partition_admin.h"
+#include "wire/messages/quorum.h"
 #include "wire/messages/topics.h"
 
 namespace quorate::cluster_simulator {
@@ -85,6 +86,14 @@ void Admin::ConfigureBrokers(const std::string& key, std::optional<std::string> 
   const int8_t operation = value.has_value() ? 0 : 1;
   request.resources = {{kBrokerResource, "", {{key, operation, std::move(value)}}}};
   Call<wire::IncrementalAlterConfigsResponse>(cluster_->AnyBroker(), request, 1);
+}
+
+void Admin::ConfirmRecovery() {
+  constexpr int8_t kSafeDowngrade = 2;
+  wire::UpdateFeaturesRequest request;
+  request.timeout_ms = kAdminMillis;
+  request.feature_updates = {{.feature = std::string(kUnconfirmedRecoveryFeature), .upgrade_type = kSafeDowngrade}};
+  Call<wire::UpdateFeaturesResponse>(cluster_->AnyBroker(), request, 1);
 }
 
 int16_t Admin::DeleteRecords(PartitionHistory* partition, int64_t below) {

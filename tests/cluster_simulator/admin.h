@@ -28,6 +28,7 @@ class Admin {
   void Reassign(const PartitionHistory& partition, std::optional<std::vector<int32_t>> replicas);
   // Sets the cluster-wide default of a broker setting. If `value` is nullopt, deletes the default.
   void ConfigureBrokers(const std::string& key, std::optional<std::string> value);
+  void ConfirmRecovery();
   // Deletes the records before the offset `below`, and returns Kafka's error code.
   int16_t DeleteRecords(PartitionHistory* partition, int64_t below);
 

@@ -8,7 +8,7 @@ namespace quorate::cluster_simulator {
 Cluster::Cluster(const Plan& plan, const RunOptions& options)
     : plan_(plan), scheduler_(~plan.seed), report_(&scheduler_, options), network_(&scheduler_, plan.latency) {
   for (int id = 1; id <= plan.nodes(); ++id) {
-    machines_.push_back(std::make_unique<Machine>(id, plan, &scheduler_, &network_, &report_));
+    machines_.push_back(std::make_unique<Machine>(id, plan, &scheduler_, &network_, &metadata_, &report_));
   }
   client_ = network_.Attach(kClientHost, &client_gate_)->MakeRpcClient();
 }
@@ -45,8 +45,25 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
       return false;
     }
     image();
+    if (plan_.supervised) RestartHaltedNodes();
   }
   return true;
+}
+
+void Cluster::RestartHaltedNodes() {
+  if (scheduler_.Now() - supervised_at_ < absl::Seconds(1)) return;
+  supervised_at_ = scheduler_.Now();
+  for (const auto& machine : machines_) {
+    if (!machine->halted()) continue;
+    report_.Count("restarts by the supervisor");
+    machine->Kill();
+    machine->Start().IgnoreError();
+  }
+}
+
+void Cluster::BeginHistory(Epoch epoch) {
+  metadata_.BeginHistory();
+  awaited_epoch_ = epoch;
 }
 
 void Cluster::RunFor(absl::Duration span) {
@@ -68,9 +85,12 @@ bool Cluster::EndExtremeSettings() {
 const MetadataImage& Cluster::image() {
   bool changed = false;
   for (const auto& machine : machines_) {
-    if (machine->node() == nullptr) continue;
+    if (machine->node() == nullptr || machine->metadata_log().is_foreign) continue;
     MetadataImagePtr image = machine->node()->image();
-    if (image->provenance().end <= image_->provenance().end) continue;
+    metadata_.OnImage(machine->id(), *image);
+    const MetadataProvenance& known = image->provenance();
+    if (awaits_history() ? known.epoch < *awaited_epoch_ : known.end <= image_->provenance().end) continue;
+    awaited_epoch_.reset();
     image_ = std::move(image);
     changed = true;
   }

@@ -36,6 +36,9 @@ class Cluster {
   // Returns the newest metadata that any node has had so far. Clients look up leaders here, so a client never goes back
   // to a former leader.
   const MetadataImage& image();
+  // After a recovery, image() stands still until a node has metadata of `epoch`, and then follows the new history.
+  void BeginHistory(Epoch epoch);
+  [[nodiscard]] bool awaits_history() const { return awaited_epoch_.has_value(); }
   std::optional<PartitionInfo> Find(const PartitionId& id) { return image().FindPartition(id.topic, id.partition); }
   // Returns the id of a random running broker. If all brokers are down, returns the id of a stopped broker.
   int AnyBroker();
@@ -68,10 +71,15 @@ class Cluster {
   Report& report() { return report_; }
 
  private:
+  void RestartHaltedNodes();
+
   const Plan& plan_;
   Scheduler scheduler_;
   Report report_;
   Network network_;
+  MetadataLedger metadata_{&report_};
+  std::optional<Epoch> awaited_epoch_;
+  Instant supervised_at_;
   Gate client_gate_;
   std::vector<std::unique_ptr<Machine>> machines_;
   std::unique_ptr<RpcClient> client_;

@@ -18,6 +18,7 @@ constexpr absl::Duration kFetchTimeout = absl::Seconds(1);
 void ConsumerClient::Rewind() {
   ++generation_;
   position_ = -1;
+  records_.clear();
   in_flight_ = at_end_ = false;
 }
 
@@ -110,6 +111,7 @@ void ConsumerClient::OnBatch(const wire::Batch& batch) {
     if (offset < position_) continue;
     ledger_->OnAbsent(*partition_, position_, offset);
     ledger_->OnCommitted(partition_, ids[0], offset);
+    records_[offset] = ids[0];
     position_ = offset + 1;
   }
   // Compaction may remove a batch's last records without changing the batch's last offset. Report the offsets after the

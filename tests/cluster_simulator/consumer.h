@@ -4,6 +4,7 @@
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_CONSUMER_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 
 #include "cluster_simulator/ledger.h"
@@ -30,6 +31,8 @@ class ConsumerClient {
   // Whether the consumer has read from the log start to the high watermark since the last Rewind.
   [[nodiscard]] bool at_end() const { return at_end_; }
   [[nodiscard]] int64_t position() const { return position_; }
+  // The records read since the last Rewind, by offset.
+  [[nodiscard]] const std::map<int64_t, RecordId>& records() const { return records_; }
   [[nodiscard]] int16_t last_error() const { return last_error_; }
 
  private:
@@ -43,6 +46,7 @@ class ConsumerClient {
   PartitionHistory* const partition_;
   int64_t position_ = -1;  // the next offset to fetch, or -1 until the log start offset is looked up
   std::optional<int> replica_;
+  std::map<int64_t, RecordId> records_;
   bool in_flight_ = false;
   bool at_end_ = false;
   int16_t last_error_ = 0;

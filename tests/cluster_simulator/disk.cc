@@ -138,6 +138,18 @@ void Disk::FlipBit(const std::string& path, uint64_t choice) {
   files_.FlipBit(path, (choice / 4) % (choice % 4 == 0 ? std::min<uint64_t>(bits, 64) : bits));
 }
 
+Disk::Copy Disk::Save() const {
+  Copy copy{files_.SaveDisk(), records_};
+  copy.files.SyncAll();
+  return copy;
+}
+
+void Disk::Load(const Copy& copy) {
+  files_.LoadDisk(copy.files);
+  records_ = copy.records;
+  unsynced_records_.clear();
+}
+
 void Disk::RemoveTree(const std::string& path) {
   for (const std::string& name : files_.List(path).value_or(std::vector<std::string>())) {
     RemoveTree(absl::StrCat(path, "/", name));

@@ -23,6 +23,11 @@ std::vector<RecordId> MarkersIn(absl::string_view bytes);
 
 class Disk final : public FileSystem {
  public:
+  struct Copy {
+    testing::SimDisk files;
+    std::set<RecordId> records;
+  };
+
   explicit Disk(uint64_t seed);
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
@@ -48,6 +53,11 @@ class Disk final : public FileSystem {
   std::vector<std::string> FilesBelow(const std::string& path);
   void FlipBit(const std::string& path, uint64_t choice);
   void RemoveTree(const std::string& path);
+  void FlipBitAt(const std::string& path, uint64_t bit) { files_.FlipBit(path, bit); }
+  [[nodiscard]] std::string Contents(const std::string& path) const { return files_.Contents(path); }
+  // A snapshot of the file system, which includes the unsynced writes.
+  [[nodiscard]] Copy Save() const;
+  void Load(const Copy& copy);
 
   [[nodiscard]] bool Holds(RecordId id) const { return records_.contains(id); }
   void Forget(RecordId id) { records_.erase(id); }

@@ -97,8 +97,7 @@ void Events::Apply(const Event& event) {
       return;
     }
     default:
-      // The remaining events are disk faults. They hit only a broker's data directory. The Raft simulator covers
-      // faults in a voter's metadata log.
+      // The remaining events are disk faults. They hit only a broker's data directory.
       return ApplyToBroker(event.kind, machine.is_broker() ? machine : cluster_->At(1), random);
   }
 }
@@ -296,7 +295,6 @@ void Events::CutPower(Machine& machine) {
 }
 
 void Events::ReplaceDisk(Machine& broker, bool keep_directory_id) {
-  cluster_->report().Trace(absl::StrCat("node ", broker.id(), " gets an empty disk"));
   broker.Kill();
   broker.ReplaceDisk(keep_directory_id);
   ledger_->OnDataDestroyed();
@@ -335,10 +333,9 @@ void Events::Heal() {
 
 void Events::Supervise() {
   for (const auto& machine : cluster_->machines()) {
-    const bool halted = machine->halted();
-    if (halted) machine->Kill();
-    if (!(halted && machine->NeedsNewDiskAfterHalt()) && (machine->Start().ok() || !machine->has_damage())) continue;
-    cluster_->report().Count("disks replaced after a halt");
+    if (machine->halted()) machine->Kill();
+    if (machine->Start().ok() || !machine->IsDamaged("")) continue;
+    cluster_->report().Count("disks replaced after a refused start");
     ReplaceDisk(*machine, false);
     machine->Start().IgnoreError();
   }

@@ -14,14 +14,18 @@ class Events {
   Events(Cluster* cluster, Ledger* ledger, Workload* workload)
       : cluster_(cluster), ledger_(ledger), workload_(workload), admin_(cluster, ledger) {}
 
+  // The events that hit the metadata log belong to VolumeFaults and Disasters instead.
   void Apply(const Event& event);
   // Ends every fault, reverts the settings from RestartWithExtremeSettings, and starts every node.
   void Heal();
-  // Starts every node that is down or has halted. A node that can't run on its damaged disk gets an empty disk.
+  // Starts every node that is down or has halted. A node that refuses its damaged journal or catalog gets an empty
+  // disk.
   void Supervise();
   void CreateTopics();
   // Deletes the throttle rates, because a throttled replica may never catch up.
   void EndThrottles();
+  std::vector<Machine*> Shuffled(Random& random);
+  void StartAll(Random& random);
 
  private:
   void ApplyToBroker(EventKind kind, Machine& broker, Random& random);
@@ -44,9 +48,7 @@ class Events {
   // 4. Restarts A.
   void DamageLastReplica(Machine& last, Random& random);
   void Damage(EventKind kind, Machine& broker, Random& random);
-  void StartAll(Random& random);
   void SetLinks(int node, Link out, Link in);
-  std::vector<Machine*> Shuffled(Random& random);
 
   Cluster* const cluster_;
   Ledger* const ledger_;

@@ -38,6 +38,7 @@ std::vector<PartitionHistory*> Ledger::Refresh() {
   image.ForEachTopic([&](const TopicInfo& topic) {
     for (int32_t index = 0; index < topic.partition_count; ++index) {
       const auto [entry, is_new] = partitions_.try_emplace({topic.id, index});
+      entry->second.deleted = false;  // a recovery can bring a deleted topic back
       if (!is_new) continue;
       PartitionHistory& partition = entry->second;
       partition.id = entry->first;
@@ -50,7 +51,11 @@ std::vector<PartitionHistory*> Ledger::Refresh() {
   for (PartitionHistory* partition : LivePartitions()) {
     const std::optional<PartitionInfo> info = image.FindPartition(partition->id.topic, partition->id.partition);
     partition->deleted = !info.has_value();
-    if (partition->deleted) continue;
+    if (partition->deleted) {
+      partition->lossy = true;
+      for (const RecordId id : partition->records) records_[id].last_copy_lost = true;
+      continue;
+    }
     partition->replicas = static_cast<int>(info->replicas.size());
     RefreshPolicies(partition, image);
     RefreshBrokers(partition, info->replicas);
@@ -89,8 +94,8 @@ void Ledger::RefreshPolicies(PartitionHistory* partition, const MetadataImage& i
                                    return machine->node() != nullptr && has(*machine->node()->image(), topic);
                                  }));
   };
-  const bool retention = applies(partition->retention, &HasRetention);
-  const bool compaction = applies(partition->compaction, &HasCompaction);
+  const bool retention = !cleanup_is_paused_ && applies(partition->retention, &HasRetention);
+  const bool compaction = !cleanup_is_paused_ && applies(partition->compaction, &HasCompaction);
   if (retention == partition->retention && compaction == partition->compaction) return;
   partition->retention = retention;
   partition->had_retention |= retention;
@@ -175,6 +180,34 @@ void Ledger::OnDataDestroyed() {
   for (RecordId id = 0; id < records_.size(); ++id) {
     if (records_[id].committed) CheckCopies(id);
   }
+}
+
+void Ledger::OnProducerId(int64_t id) {
+  if (producer_ids_.insert(id).second) return;
+  cluster_->report().Violate("fresh-ids", absl::StrCat("the producer id ", id, " is given out twice"));
+}
+
+void Ledger::OnRecovery() {
+  // Logs may have gone back too. New records then reuse deleted offsets, and the old requests don't excuse their loss.
+  for (Record& record : records_) {
+    const auto deletable = deletable_below_.find(record.partition->name);
+    record.under_retention |= deletable != deletable_below_.end() && record.offset < deletable->second;
+  }
+  deletable_below_.clear();
+  for (auto& [id, partition] : partitions_) partition.log_start = 0;
+  cleanup_is_paused_ = true;
+  OnDataDestroyed();
+}
+
+void Ledger::OnConfirming() {
+  const MetadataImage& image = cluster_->image();
+  cleanup_is_paused_ = false;
+  for (PartitionHistory* partition : LivePartitions()) RefreshPolicies(partition, image);
+}
+
+bool Ledger::IsCommittedOn(RecordId id, int broker) const {
+  return id < records_.size() && records_[id].committed &&
+         std::ranges::count(records_[id].partition->brokers, NodeId(broker)) > 0;
 }
 
 bool Ledger::IsExcused(RecordId id) const { return records_[id].last_copy_lost || records_[id].partition->unclean; }

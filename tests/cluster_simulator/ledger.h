@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -85,6 +86,12 @@ class Ledger {
   void OnDeleteRequested(const PartitionHistory& partition, int64_t below);
   // Call this after a disk has lost data. Excuses each record whose last intact copy was on that disk.
   void OnDataDestroyed();
+  void OnProducerId(int64_t id);
+  // The metadata goes back in time. Until OnConfirming, no cleanup policy excuses the loss of a further record.
+  void OnRecovery();
+  void OnConfirming();
+  // Whether the record is committed, and `broker` has a replica of its partition.
+  [[nodiscard]] bool IsCommittedOn(RecordId id, int broker) const;
   [[nodiscard]] int data_losses() const { return data_losses_; }
 
   // Returns the lowest acceptable log end offset. That is the offset after the last record that must still exist.
@@ -114,6 +121,8 @@ class Ledger {
   // delayed request may reach a new topic of the same name.
   std::map<std::string, int64_t> deletable_below_;
   int data_losses_ = 0;
+  std::set<int64_t> producer_ids_;
+  bool cleanup_is_paused_ = false;
 };
 
 }  // namespace quorate::cluster_simulator

@@ -25,16 +25,8 @@ std::vector<Voter> VotersOf(const Plan& plan) {
   return voters;
 }
 
-// Creates a node whose metadata log has 64 KiB segments, which is below the minimum that can be configured. Each new
-// segment is filled with zeros, so larger segments would slow the simulation down.
-absl::StatusOr<std::unique_ptr<Node>> CreateNode(const NodeOptions& options, NodeDependencies dependencies) {
-  FileStorageOptions storage;
-  storage.path = options.metadata_dir();
-  storage.segment_bytes = 64u << 10;
-  storage.files = dependencies.files;
-  storage.executors = dependencies.executors;
-  storage.clock = dependencies.clock;
-  storage.log_sink = dependencies.log_sink;
+absl::StatusOr<std::unique_ptr<Node>> CreateNode(const NodeOptions& options, FileStorageOptions storage,
+                                                 NodeDependencies dependencies) {
   absl::StatusOr<std::unique_ptr<DataDirectory>> directory = DataDirectory::Open(std::move(storage));
   if (!directory.ok()) return directory.status();
   dependencies.directory = *std::move(directory);
@@ -58,7 +50,8 @@ class Machine::Sink final : public LogSink {
   Machine* const machine_;
 };
 
-Machine::Machine(int id, const Plan& plan, Scheduler* scheduler, Network* network, Report* report)
+Machine::Machine(int id, const Plan& plan, Scheduler* scheduler, Network* network, MetadataLedger* metadata,
+                 Report* report)
     : plan_(plan),
       scheduler_(scheduler),
       network_(network),
@@ -67,12 +60,21 @@ Machine::Machine(int id, const Plan& plan, Scheduler* scheduler, Network* networ
       random_(scheduler->random().Next()),
       disk_(scheduler->random().Next()),
       disk_gate_{false, kDiskDelayNanosMax, &process_gate_},
-      data_directory_(100 * static_cast<uint64_t>(id)) {
+      data_directory_(100 * static_cast<uint64_t>(id)),
+      metadata_directory_(static_cast<uint64_t>(id)),
+      watch_(id, metadata, report) {
   options_.id = NodeId(id);
   options_.is_broker = id <= plan.brokers();
   options_.is_controller = plan.shape != Shape::kDedicated || !options_.is_broker;
   options_.controller_listener_names = {"CONTROLLER"};
-  for (const Voter& voter : VotersOf(plan)) options_.bootstrap_servers.push_back(voter.endpoints.front());
+  for (const Voter& voter : VotersOf(plan)) {
+    if (plan.voter_setup == VoterSetup::kStatic) {
+      options_.static_voters.push_back({{voter.key.id, DirectoryId()}, voter.endpoints});
+    } else {
+      options_.bootstrap_servers.push_back(voter.endpoints.front());
+    }
+  }
+  options_.auto_join = options_.is_controller && plan.voter_setup == VoterSetup::kAutoJoin;
   options_.log_dirs = {options_.is_broker ? kDataPath : kMetadataPath};
   if (options_.is_broker) {
     options_.listeners.push_back(BrokerEndpointOf(id));
@@ -81,7 +83,7 @@ Machine::Machine(int id, const Plan& plan, Scheduler* scheduler, Network* networ
   if (options_.is_controller) {
     options_.listeners.push_back(ControllerEndpointOf(id));
     options_.metadata_log_dir = kMetadataPath;
-    Format(kMetadataPath, static_cast<uint64_t>(id));
+    Format(kMetadataPath, metadata_directory_);
   }
 }
 
@@ -90,9 +92,26 @@ void Machine::Format(const std::string& path, uint64_t directory) {
   identity.cluster_id = ClusterId(Uuid(11, 12));
   identity.node_id = options_.id;
   identity.directory_id = DirectoryOf(directory);
-  if (path == kMetadataPath) identity.initial_voters = VotersOf(plan_);
+  if (path == kMetadataPath && plan_.voter_setup != VoterSetup::kStatic) {
+    std::vector<Voter> voters = VotersOf(plan_);
+    if (voters.size() == 1) voters.front().key.directory = identity.directory_id;  // --standalone
+    if (voters.size() == 1 || std::cmp_equal(directory, id())) identity.initial_voters = std::move(voters);
+  }
   const absl::Status formatted = FormatDirectory(&disk_, path, identity);
   if (!formatted.ok()) report_->Violate("starts", formatted.ToString());
+}
+
+// The metadata log has 64 KiB segments, which is below the minimum that can be configured. Each new segment is filled
+// with zeros, so larger segments would slow the simulation down.
+FileStorageOptions Machine::MetadataStorage() {
+  FileStorageOptions storage;
+  storage.path = metadata_path();
+  storage.segment_bytes = 64u << 10;
+  storage.files = &disk_;
+  storage.executors = this;
+  storage.clock = this;
+  storage.log_sink = std::make_shared<Sink>(this);
+  return storage;
 }
 
 std::unique_ptr<Executor> Machine::MakeSerial(absl::string_view name) {
@@ -124,8 +143,9 @@ absl::Status Machine::Start() {
   dependencies.executors = this;
   dependencies.log_sink = std::make_shared<Sink>(this);
   dependencies.network = network_->Attach(id(), &process_gate_);
+  dependencies.observer = &watch_;
   dependencies.on_fault = [this](const absl::Status& cause) { OnHalt(cause); };
-  absl::StatusOr<std::unique_ptr<Node>> node = CreateNode(options, std::move(dependencies));
+  absl::StatusOr<std::unique_ptr<Node>> node = CreateNode(options, MetadataStorage(), std::move(dependencies));
   absl::Status started = node.status();
   if (node.ok()) {
     node_ = *std::move(node);
@@ -133,7 +153,8 @@ absl::Status Machine::Start() {
   }
   if (started.ok()) return started;
   report_->Trace(absl::StrCat("node ", id(), " doesn't start: ", started.message()));
-  if (!may_halt_ && !has_damage()) report_->Violate("starts", absl::StrCat("node ", id(), ": ", started.message()));
+  // Of all damage, only that in the journal or the catalog may keep a node from starting.
+  if (!may_halt_ && !IsDamaged("")) report_->Violate("starts", absl::StrCat("node ", id(), ": ", started.message()));
   Kill();
   return started;
 }
@@ -144,8 +165,8 @@ void Machine::OnHalt(const absl::Status& cause) {
   const std::string text = absl::StrCat("node ", id(), " halts: ", cause.message());
   report_->Trace(text);
   // As in Kafka, a broker halts when it can't register in time. Such a halt isn't a violation.
-  const bool could_not_register = node_ != nullptr && node_->status().broker_epoch == kNoBrokerEpoch;
-  if (!may_halt_ && !NeedsNewDiskAfterHalt() && !could_not_register) report_->Violate("keeps-running", text);
+  const bool could_not_register = absl::StrContains(cause.message(), "initial.broker.registration.timeout.ms");
+  if (!may_halt_ && !in_conflict_ && !could_not_register) report_->Violate("keeps-running", text);
 }
 
 void Machine::End(HostState state, testing::Survival survival) {
@@ -178,12 +199,30 @@ void Machine::TakeSnapshot() {
 }
 
 void Machine::ReplaceDisk(bool keep_directory_id) {
+  report_->Trace(absl::StrCat("node ", id(), " gets an empty disk"));
   Heal();
   disk_.RemoveTree(kDataPath);
   disk_.ForgetRecords();
   damaged_.clear();
-  reuses_replica_key_ = keep_directory_id && !options_.is_controller;
+  if (!options_.is_controller) watch_.state() = {};
   Format(kDataPath, keep_directory_id ? data_directory_ : ++data_directory_);
+}
+
+void Machine::ReplaceMetadataDisk(bool keep_directory_id) {
+  constexpr uint64_t kDirectoryStride = 1000;  // beyond the numbers of all data directories
+  if (!keep_directory_id && plan_.voter_setup != VoterSetup::kInitialControllers)
+    metadata_directory_ += kDirectoryStride;
+  report_->Trace(absl::StrCat("node ", id(), " gets the empty metadata disk ", metadata_directory_));
+  disk_.RemoveTree(kMetadataPath);
+  watch_.state() = {};
+  Format(kMetadataPath, metadata_directory_);
+}
+
+void Machine::Restore(const Backup& backup) {
+  report_->Trace(absl::StrCat("node ", id(), " is restored"));
+  disk_.Load(backup.disk);
+  damaged_ = backup.damaged;
+  watch_.state() = backup.metadata_log;
 }
 
 void Machine::FailDisk() {

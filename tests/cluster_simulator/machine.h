@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cluster_simulator/disk.h"
+#include "cluster_simulator/metadata_ledger.h"
 #include "cluster_simulator/network.h"
 #include "cluster_simulator/plan.h"
 #include "cluster_simulator/report.h"
@@ -21,7 +22,13 @@ inline constexpr char kOfflineCausesLogged[] = "causes of offline partitions log
 
 class Machine final : private Clock, private ExecutorFactory {
  public:
-  Machine(int id, const Plan& plan, Scheduler* scheduler, Network* network, Report* report);
+  struct Backup {
+    Disk::Copy disk;
+    std::set<std::string> damaged;
+    MetadataWatch::State metadata_log;
+  };
+
+  Machine(int id, const Plan& plan, Scheduler* scheduler, Network* network, MetadataLedger* metadata, Report* report);
   ~Machine() override { Kill(); }
 
   // Does nothing if the process is already running.
@@ -36,6 +43,13 @@ class Machine final : private Clock, private ExecutorFactory {
   void TakeSnapshot();
   // Replaces the data disk with an empty one. The process must not be running.
   void ReplaceDisk(bool keep_directory_id);
+  // The same for a controller's metadata disk. It is formatted as a container with the plan's VoterSetup formats
+  // itself.
+  void ReplaceMetadataDisk(bool keep_directory_id);
+  Backup BackUp() { return {disk_.Save(), damaged_, watch_.state()}; }
+  // The process must not be running.
+  void Restore(const Backup& backup);
+  FileStorageOptions MetadataStorage();
 
   // The settings replace the earlier ones, and take effect at the next start.
   void SetExtremeSettings(config::Values settings) { extreme_settings_ = std::move(settings); }
@@ -58,14 +72,15 @@ class Machine final : private Clock, private ExecutorFactory {
   }
   [[nodiscard]] bool has_damage() const { return !damaged_.empty(); }
 
-  // Whether a halted node needs an empty disk and a new directory id. There are two such cases:
-  // * Its disk is damaged.
-  // * Its disk was emptied but kept its directory id. The quorum refuses such a node, because the node has lost
-  //   metadata log entries that it once had.
-  [[nodiscard]] bool NeedsNewDiskAfterHalt() const { return has_damage() || reuses_replica_key_; }
+  // A node may halt while nodes of another history can reach it.
+  void set_in_conflict(bool in_conflict) { in_conflict_ = in_conflict; }
 
   [[nodiscard]] int id() const { return options_.id.value(); }
   [[nodiscard]] bool is_broker() const { return options_.is_broker; }
+  [[nodiscard]] bool is_controller() const { return options_.is_controller; }
+  [[nodiscard]] bool leads() const { return node_ != nullptr && node_->DescribeQuorum().role == ReplicaRole::kLeader; }
+  [[nodiscard]] const std::string& metadata_path() const { return options_.metadata_dir(); }
+  MetadataWatch::State& metadata_log() { return watch_.state(); }
   [[nodiscard]] Node* node() const { return node_.get(); }
   [[nodiscard]] bool drained() const { return drained_; }
   [[nodiscard]] bool halted() const { return halted_; }
@@ -94,11 +109,13 @@ class Machine final : private Clock, private ExecutorFactory {
   Gate disk_gate_;
   absl::Duration wall_offset_;
   uint64_t data_directory_;
+  uint64_t metadata_directory_;
+  MetadataWatch watch_;
   uint64_t log_lines_ = 0;
   std::set<std::string> damaged_;
   bool disk_is_faulty_ = false;
   bool may_halt_ = false;  // the disk was faulty at some time since this process started
-  bool reuses_replica_key_ = false;
+  bool in_conflict_ = false;
   bool drained_ = false;
   bool halted_ = false;
   bool dying_ = false;

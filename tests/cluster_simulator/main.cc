@@ -1,5 +1,6 @@
 // The quorate-cluster-sim program simulates a whole cluster once for each given seed. See
 // docs/internals/cluster-simulator.md.
+#include <algorithm>
 #include <cstdint>
 #include <iostream>
 #include <map>
@@ -19,6 +20,7 @@ namespace {
 constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,...] [OPTION...]
   --trace             print events, client results and the nodes' log lines
   --shrink            remove the events that a failure doesn't need
+  --with KIND,...     run only the seeds that have one of these events
   --without KIND,...  leave out these events
   --ignore NAME,...   don't check these properties
   --twice             run each seed twice and compare the traces
@@ -27,6 +29,7 @@ constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,.
 
 struct Arguments {
   std::vector<std::pair<uint64_t, uint64_t>> seeds;
+  std::set<std::string> with;
   std::set<std::string> without;
   RunOptions run;
   bool shrink = false;
@@ -49,8 +52,8 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
                                                  {"--shrink", &arguments.shrink},
                                                  {"--twice", &arguments.twice},
                                                  {"--counts", &arguments.counts}};
-  const std::map<std::string, std::set<std::string>*> lists = {{"--without", &arguments.without},
-                                                               {"--ignore", &arguments.run.ignored}};
+  const std::map<std::string, std::set<std::string>*> lists = {
+      {"--with", &arguments.with}, {"--without", &arguments.without}, {"--ignore", &arguments.run.ignored}};
   for (size_t i = 0; i < words.size(); ++i) {
     const std::string& word = words[i];
     if (switches.contains(word)) {
@@ -98,7 +101,12 @@ int RunSeeds(const Arguments& arguments) {
   std::map<std::string, uint64_t> counts;
   std::map<std::string, uint64_t> violations;
   for (const auto& [first, last] : arguments.seeds) {
-    for (uint64_t seed = first; seed <= last; ++seed, ++total) {
+    for (uint64_t seed = first; seed <= last; ++seed) {
+      const auto is_wanted = [&](const Event& event) {
+        return arguments.with.contains(std::string(NameOf(event.kind)));
+      };
+      if (!arguments.with.empty() && std::ranges::none_of(DrawPlan(seed).events, is_wanted)) continue;
+      ++total;
       const Verdict verdict = RunSeed(seed, arguments);
       for (const auto& [name, count] : verdict.counts) counts[name] += count;
       ++(verdict.property.empty() ? passed : violations[verdict.property]);

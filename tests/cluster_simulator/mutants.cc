@@ -115,6 +115,10 @@ std::vector<Mutant> AllMutants() {
        {IsReplicated, {}, kGracefulStop}},
       {"B-61", "producer state is stale after DeleteRecords and a restart", {"in-sequence"}, deleted_producer},
       {"B-71", "a reassignment puts new replicas in the ISR before they catch up", loses, moves},
+      {"H-03",
+       "a recovered quorum keeps its ISRs, and reuses epochs and producer ids",
+       {"durable", "commit-stands", "fresh-ids", "healthy"},
+       {IsReplicated, {{kRestoreBackups}}}},
       {"J-early", "an append is acknowledged before it is flushed", loses, power_losses},
       {"P-03", "a leader advances the high watermark over records it hasn't flushed", loses, power_losses},
       {"P-06", "a follower acknowledges records it hasn't flushed", loses, power_losses},
@@ -131,7 +135,7 @@ std::vector<Mutant> AllMutants() {
 }
 
 std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
-  Plan plan = DrawPlanWithoutReassignments(seed);
+  Plan plan = DrawBasicPlan(seed);
   if (!focus.suits(plan)) return std::nullopt;
   const std::vector<Event> drawn = std::exchange(plan.events, {});
   for (const Focus::Step& step : focus.events) {

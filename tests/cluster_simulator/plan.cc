@@ -24,53 +24,99 @@ NodeOptions DrawOptions(Random& random, int brokers) {
   return options;
 }
 
+void InsertEvent(EventKind kind, int node, Random& random, Plan* plan) {
+  const Event event{kind, node, random.Next(), PickMillis(random, {0, 0, 5, 50, 300, 1000})};
+  plan->events.insert(plan->events.begin() + static_cast<ptrdiff_t>(random.Below(plan->events.size() + 1)), event);
+}
+
+void AddReassignments(Plan* plan) {
+  using enum EventKind;
+  Xoshiro random(~plan->seed);
+  if (plan->brokers() == 1 || random.Below(2) == 0) return;
+  for (uint64_t left = 2 + random.Below(8); left > 0; --left) {
+    InsertEvent(Pick(random, {kReassign, kReassign, kReassign, kReassign, kCancelReassignment, kThrottle}), 1, random,
+                plan);
+  }
+}
+
+void AddMetadataEvents(Plan* plan) {
+  using enum EventKind;
+  Xoshiro random(plan->seed * 0x9e3779b97f4a7c15 + 2);
+  plan->hits_metadata = random.Below(3) < (plan->voters() > 1 ? 2u : 1u);
+  if (!plan->hits_metadata) return;
+  plan->supervised = random.Below(2) == 0;
+  plan->voter_setup = Pick(random, {VoterSetup::kInitialControllers, VoterSetup::kAutoJoin, VoterSetup::kStatic});
+  plan->founding_needs_all = random.Below(2) == 0;
+  ApplySettings({{"quorate.quorum.founding", plan->founding_needs_all ? "all" : "majority"},
+                 {"quorate.quorum.scrub.interval.ms", plan->seed % 3 == 0 ? "2000" : "15000"}},
+                &plan->options);
+  const auto insert = [&](uint64_t count, std::initializer_list<EventKind> kinds) {
+    for (; count > 0; --count) {
+      const int node = 1 + static_cast<int>(random.Below(static_cast<uint64_t>(plan->nodes())));
+      InsertEvent(Pick(random, kinds), node, random, plan);
+    }
+  };
+  const uint64_t families = 1 + random.Below(7);  // one bit for each
+  if ((families & 1) != 0) insert(1 + random.Below(3), {kBlankVolume, kBlankVolume, kBlankAndRestart});
+  if ((families & 2) != 0) insert(1 + random.Below(5), {kFlipMetadata, kFlipMetadata, kFlipSnapshot, kRemoveSnapshot});
+  if ((families & 4) != 0) insert(Pick(random, {1u, 1u, 1u, 2u}), {kLoseMajority, kRecoverFromBehind, kRestoreBackups});
+}
+
 }  // namespace
 
 absl::string_view NameOf(EventKind kind) {
-  if (kind == EventKind::kReassign) return "reassign";
-  if (kind == EventKind::kCancelReassignment) return "cancel-reassignment";
-  if (kind == EventKind::kThrottle) return "throttle";
-  static constexpr std::array<absl::string_view, kEventKinds> kNames = {"crash",
-                                                                        "power-loss",
-                                                                        "graceful-stop",
-                                                                        "start",
-                                                                        "restart-all",
-                                                                        "power-loss-all",
-                                                                        "replace-disk",
-                                                                        "reformat-disk",
-                                                                        "stop-all-replace-disk",
-                                                                        "full-disk",
-                                                                        "slow-disk",
-                                                                        "hung-disk",
-                                                                        "failing-disk",
-                                                                        "flip-bit",
-                                                                        "remove-file",
-                                                                        "remove-directory",
-                                                                        "isolate",
-                                                                        "cut-link",
-                                                                        "one-way-link",
-                                                                        "rejecting-links",
-                                                                        "pause",
-                                                                        "clock-jump",
-                                                                        "recreate-topic",
-                                                                        "delete-topic",
-                                                                        "min-isr",
-                                                                        "retention",
-                                                                        "compaction",
-                                                                        "allow-unclean",
-                                                                        "elect-unclean",
-                                                                        "elect-preferred",
-                                                                        "delete-records",
-                                                                        "snapshot",
-                                                                        "stale-policy",
-                                                                        "extreme-settings",
-                                                                        "idle",
-                                                                        "heal"};
+  static constexpr absl::string_view kNames[] = {"crash",
+                                                 "power-loss",
+                                                 "graceful-stop",
+                                                 "start",
+                                                 "restart-all",
+                                                 "power-loss-all",
+                                                 "replace-disk",
+                                                 "reformat-disk",
+                                                 "stop-all-replace-disk",
+                                                 "full-disk",
+                                                 "slow-disk",
+                                                 "hung-disk",
+                                                 "failing-disk",
+                                                 "flip-bit",
+                                                 "remove-file",
+                                                 "remove-directory",
+                                                 "isolate",
+                                                 "cut-link",
+                                                 "one-way-link",
+                                                 "rejecting-links",
+                                                 "pause",
+                                                 "clock-jump",
+                                                 "recreate-topic",
+                                                 "delete-topic",
+                                                 "min-isr",
+                                                 "retention",
+                                                 "compaction",
+                                                 "allow-unclean",
+                                                 "elect-unclean",
+                                                 "elect-preferred",
+                                                 "delete-records",
+                                                 "snapshot",
+                                                 "stale-policy",
+                                                 "extreme-settings",
+                                                 "idle",
+                                                 "heal",
+                                                 "reassign",
+                                                 "cancel-reassignment",
+                                                 "throttle",
+                                                 "blank-volume",
+                                                 "blank-and-restart",
+                                                 "flip-metadata",
+                                                 "flip-snapshot",
+                                                 "remove-snapshot",
+                                                 "lose-majority",
+                                                 "recover-from-behind",
+                                                 "restore-backups"};
   return kNames[static_cast<size_t>(kind)];
 }
 
 Plan DrawPlan(uint64_t seed) {
-  Plan plan = DrawPlanWithoutReassignments(seed);
+  Plan plan = DrawBasicPlan(seed);
   // Simulated batches are small, and would rarely reach the size threshold for direct I/O. So half of the seeds lower
   // that threshold to one byte.
   Xoshiro direct(seed * 0x9e3779b97f4a7c15 + 1);
@@ -78,20 +124,12 @@ Plan DrawPlan(uint64_t seed) {
   ApplySettings({{"quorate.data.direct.bytes", absl::StrCat(direct_bytes)},
                  {"quorate.data.direct.io", direct.Below(4) == 0 ? "false" : "true"}},
                 &plan.options);
-  Xoshiro random(~seed);
-  if (plan.brokers() == 1 || random.Below(2) == 0) return plan;
-  for (uint64_t left = 2 + random.Below(8); left > 0; --left) {
-    using enum EventKind;
-    Event event;
-    event.kind = Pick(random, {kReassign, kReassign, kReassign, kReassign, kCancelReassignment, kThrottle});
-    event.choice = random.Next();
-    event.after = PickMillis(random, {0, 0, 5, 50, 300, 1000});
-    plan.events.insert(plan.events.begin() + static_cast<ptrdiff_t>(random.Below(plan.events.size() + 1)), event);
-  }
+  AddReassignments(&plan);
+  AddMetadataEvents(&plan);
   return plan;
 }
 
-Plan DrawPlanWithoutReassignments(uint64_t seed) {
+Plan DrawBasicPlan(uint64_t seed) {
   Xoshiro random(seed);
   Plan plan;
   plan.seed = seed;
@@ -127,10 +165,13 @@ std::string Describe(const Event& event) { return absl::StrCat(NameOf(event.kind
 
 std::string Describe(const Plan& plan) {
   static constexpr std::array<absl::string_view, 3> kShapes = {"single", "combined", "dedicated"};
-  std::string text = absl::StrCat(kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
-                                  plan.transactions ? " transactions" : "",
-                                  " session=", absl::FormatDuration(plan.options.broker_session_timeout),
-                                  " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
+  static constexpr std::array<absl::string_view, 3> kSetups = {"", " auto-join", " static"};
+  std::string text =
+      absl::StrCat(kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
+                   plan.transactions ? " transactions" : "", kSetups[static_cast<size_t>(plan.voter_setup)],
+                   plan.founding_needs_all ? " founding=all" : "", plan.supervised ? " supervised" : "",
+                   " session=", absl::FormatDuration(plan.options.broker_session_timeout),
+                   " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
   for (const Event& event : plan.events) absl::StrAppend(&text, " ", Describe(event));
   return absl::StrCat(text, "; lasting ", Describe(plan.lasting_fault));
 }

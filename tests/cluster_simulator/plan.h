@@ -21,6 +21,13 @@ enum class Shape : uint8_t {
   kDedicated,  // nodes 1 to 3 are brokers with one disk each, and node 4 is the controller
 };
 
+// How the controllers learn the first voters, and so how a blank volume is formatted.
+enum class VoterSetup : uint8_t {
+  kInitialControllers,  // every format names the first voters, and reuses their directory ids
+  kAutoJoin,            // the same at first; a volume with a new directory id names no voters, and joins
+  kStatic,              // controller.quorum.voters
+};
+
 enum class EventKind : uint8_t {
   kCrash,
   kPowerLoss,
@@ -62,6 +69,15 @@ enum class EventKind : uint8_t {
   kReassign,
   kCancelReassignment,
   kThrottle,
+  // The kinds below hit the metadata log, and come from a third generator.
+  kBlankVolume,
+  kBlankAndRestart,
+  kFlipMetadata,
+  kFlipSnapshot,
+  kRemoveSnapshot,
+  kLoseMajority,
+  kRecoverFromBehind,
+  kRestoreBackups,
 };
 inline constexpr size_t kEventKinds = static_cast<size_t>(EventKind::kHeal) + 1;  // excludes the kinds after kHeal
 absl::string_view NameOf(EventKind kind);
@@ -84,14 +100,20 @@ struct Plan {
   // minimum.
   bool calms_down = false;
   bool transactions = false;
+  bool hits_metadata = false;  // the plan may have events that hit the metadata log
+  bool supervised = false;     // a halted node restarts within a second, even while its fault lasts
+  VoterSetup voter_setup = VoterSetup::kInitialControllers;
+  bool founding_needs_all = false;  // quorate.quorum.founding=all
 
   [[nodiscard]] int brokers() const { return shape == Shape::kSingle ? 1 : 3; }
   [[nodiscard]] int nodes() const { return shape == Shape::kDedicated ? 4 : brokers(); }
+  [[nodiscard]] int voters() const { return shape == Shape::kCombined ? 3 : 1; }
   [[nodiscard]] bool syncs() const { return options.broker.flush == DataFlush::kJournal; }
 };
 
 Plan DrawPlan(uint64_t seed);
-Plan DrawPlanWithoutReassignments(uint64_t seed);
+// The same without reassignments and without events that hit the metadata log.
+Plan DrawBasicPlan(uint64_t seed);
 std::string Describe(const Event& event);
 std::string Describe(const Plan& plan);
 

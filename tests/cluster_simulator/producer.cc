@@ -23,7 +23,10 @@ void ProducerClient::Produce() {
 }
 
 void ProducerClient::Abandon() {
-  if (!busy()) return;
+  if (busy()) Restart();
+}
+
+void ProducerClient::Restart() {
   ++generation_;
   records_.clear();
   producer_id_ = -1;
@@ -42,6 +45,7 @@ void ProducerClient::InitProducerId(int broker) {
         if (generation != generation_) return;
         if (response == nullptr || response->error_code != wire::kNone) return SendLater();
         producer_id_ = response->producer_id;
+        ledger_->OnProducerId(producer_id_);
         id_attempts_ = 0;
         sequence_ = 0;
         Send();

@@ -20,6 +20,8 @@ class ProducerClient {
   void Produce();
   // Gives up the batch in flight. The next batch uses a new producer id.
   void Abandon();
+  // The same, even if no batch is in flight.
+  void Restart();
 
   [[nodiscard]] bool busy() const { return !records_.empty(); }
   [[nodiscard]] int16_t last_error() const { return last_error_; }

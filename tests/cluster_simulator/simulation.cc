@@ -7,8 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/invariant.h"
+#include "cluster_simulator/disasters.h"
 #include "cluster_simulator/events.h"
 #include "cluster_simulator/fencing.h"
+#include "cluster_simulator/health.h"
 #include "cluster_simulator/repairs.h"
 #include "node/failure_detection.h"
 #include "wire/errors.h"
@@ -34,15 +36,17 @@ class Simulation {
         ledger_(&cluster_),
         workload_(&cluster_, &ledger_),
         events_(&cluster_, &ledger_, &workload_),
+        volumes_(&cluster_, &ledger_, &events_),
+        disasters_(&cluster_, &ledger_, &workload_, &events_, &volumes_),
         report_(cluster_.report()) {}
   ~Simulation() { cluster_.Stop(); }
 
   Verdict Run() {
     current_report = &report_;
     for (const auto phase :
-         {&Simulation::Begin, &Simulation::RunEvents, &Simulation::Recover, &Simulation::CheckProgress,
-          &Simulation::CheckLastingFault, &Simulation::CheckDeleteRecords, &Simulation::ReadEveryReplica,
-          &Simulation::CheckOfflineCause}) {
+         {&Simulation::Begin, &Simulation::RunEvents, &Simulation::Recover, &Simulation::CheckVolumes,
+          &Simulation::CheckProgress, &Simulation::CheckLastingFault, &Simulation::CheckDeleteRecords,
+          &Simulation::ReadEveryReplica, &Simulation::CheckOfflineCause}) {
       if (!report_.failed()) (this->*phase)();
     }
     current_report = nullptr;
@@ -89,9 +93,57 @@ class Simulation {
     for (const Event& event : cluster_.plan().events) {
       if (report_.failed()) return;
       report_.Count(absl::StrCat("event ", NameOf(event.kind)));
-      events_.Apply(event);
+      Apply(event);
       cluster_.RunFor(event.after);
     }
+  }
+
+  void Apply(const Event& event) {
+    if (event.kind < EventKind::kBlankVolume) return events_.Apply(event);
+    report_.Trace("EVENT " + Describe(event));
+    Xoshiro random(event.choice);
+    Machine& machine = cluster_.At(event.node);
+    switch (event.kind) {
+      case EventKind::kBlankVolume:
+        volumes_.Blank(machine, random);
+        return;
+      case EventKind::kBlankAndRestart:
+        return volumes_.BlankAndRestart(machine, random);
+      case EventKind::kFlipMetadata:
+      case EventKind::kFlipSnapshot:
+      case EventKind::kRemoveSnapshot:
+        return volumes_.Damage(event.kind, machine, random);
+      default:
+        return ApplyDisaster(event.kind, machine.is_controller() ? machine : *cluster_.machines().back(), random);
+    }
+  }
+
+  void ApplyDisaster(EventKind kind, Machine& voter, Random& random) {
+    events_.Heal();
+    cluster_.RunFor(absl::Seconds(1));
+    if (!RequireWholeQuorum()) return;
+    const Shape shape = cluster_.plan().shape;
+    if (kind == EventKind::kRecoverFromBehind) return disasters_.RecoverFromBehind(voter, random);
+    if (kind == EventKind::kRestoreBackups || shape == Shape::kSingle) return disasters_.RestoreBackups(random);
+    if (shape == Shape::kDedicated) return disasters_.LoseController(voter, random);
+    disasters_.LoseMajority(voter, random);
+  }
+
+  bool RequireWholeQuorum() {
+    const auto unrepaired = [this] {
+      std::string problem = volumes_.UnrepairedVolume();
+      if (!problem.empty()) cluster_.RunFor(absl::Seconds(1));  // reading the disks at every step is too slow
+      return problem;
+    };
+    if (!Require("rejoins", kRecoveryLimit, [this] { return volumes_.MissingVoter(); })) return false;
+    if (!Require("repairs", kRecoveryLimit, unrepaired)) return false;
+    volumes_.OnWhole();
+    return true;
+  }
+
+  void CheckVolumes() {
+    if (!cluster_.plan().hits_metadata || !RequireWholeQuorum()) return;
+    CheckHealthyCluster(cluster_, ledger_, workload_, kRecoveryLimit);
   }
 
   // Ends all faults and stops the traffic. Every replica must then return to its ISR, even though no client writes.
@@ -394,6 +446,8 @@ class Simulation {
   Ledger ledger_;
   Workload workload_;
   Events events_;
+  VolumeFaults volumes_;
+  Disasters disasters_;
   Report& report_;
   MetadataImagePtr image_before_fault_;  // the faulty node's metadata just before its fault began
   // The id of the node that CheckLastingFault keeps faulty, or that ReadEveryReplica shut down last. 0 means no node.

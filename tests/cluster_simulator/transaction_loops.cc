@@ -77,6 +77,9 @@ class TransactionLoops::Process {
 
   bool OneIn(uint64_t cases) { return loops_.random_.Below(cases) == 0; }
 
+  // After a recovery, the transactional id gets a higher producer id, whose epochs start over.
+  [[nodiscard]] std::pair<int64_t, int16_t> Generation() const { return {producer_id_, epoch_}; }
+
   void GoTo(Step step) {
     step_ = step;
     Poll();
@@ -134,7 +137,7 @@ class TransactionLoops::Process {
                                          if (!Succeeded("init", response.error_code)) return;
                                          producer_id_ = response.producer_id;
                                          epoch_ = response.producer_epoch;
-                                         loop_.newest_epoch = std::max(loop_.newest_epoch, epoch_);
+                                         loop_.newest_epoch = std::max(loop_.newest_epoch, Generation());
                                          GoTo(Step::kConsume);
                                        });
   }
@@ -236,7 +239,7 @@ class TransactionLoops::Process {
 
   void End() {
     if (commits_ && !std::exchange(transaction_->commit_requested, true))
-      transaction_->fenced = epoch_ < loop_.newest_epoch;
+      transaction_->fenced = Generation() < loop_.newest_epoch;
     const wire::EndTxnRequest request{loop_.name, producer_id_, epoch_, commits_};
     const int16_t version = loop_.bumps_epochs ? 5 : 4;
     if (loop_.bumps_epochs && OneIn(4)) SendLate<wire::EndTxnResponse>(kTransactionLog, request, version);

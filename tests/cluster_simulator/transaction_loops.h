@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/xoshiro.h"
@@ -41,7 +42,7 @@ class TransactionLoops {
   struct Loop {
     std::string name;
     bool bumps_epochs = false;
-    int16_t newest_epoch = -1;  // the newest producer epoch that InitProducerId has returned
+    std::pair<int64_t, int16_t> newest_epoch = {-1, -1};  // the highest producer id and epoch from InitProducerId
     Process* newest = nullptr;
     // The final checks use the fields below.
     bool in_flight = false;                                  // a check's request awaits its response

@@ -1,0 +1,54 @@
+// The safety checker for the metadata log. The cluster commits one history, and no node erases its copy of a committed
+// record. Only an operator's recovery begins another history.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_METADATA_LEDGER_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_METADATA_LEDGER_H_
+
+#include <map>
+
+#include "cluster_simulator/report.h"
+#include "quorate/metadata.h"
+#include "quorate/raft/observer.h"
+
+namespace quorate::cluster_simulator {
+
+class MetadataLedger {
+ public:
+  explicit MetadataLedger(Report* report) : report_(report) {}
+
+  void OnCommitted(int node, Offset offset, Epoch epoch);
+  void OnImage(int node, const MetadataImage& image);
+  void BeginHistory();
+
+ private:
+  Report* const report_;
+  std::map<Offset, Epoch> epochs_;
+  std::map<Offset, MetadataDigest> digests_;  // by the image's end
+};
+
+// Watches the metadata log on one volume, across the restarts of its node.
+class MetadataWatch final : public raft::Observer {
+ public:
+  struct State {
+    Offset log_start = Offset(0);
+    Offset log_end = Offset(0);
+    Offset committed_end = Offset(0);  // the records below it are on this disk, and the node knew them as committed
+    std::map<Offset, Offset> damaged_batches = {};  // maps the end of each one to its base offset
+    // The volume is part of a blank majority, so whatever it commits belongs to a second history.
+    bool is_foreign = false;
+  };
+
+  MetadataWatch(int node, MetadataLedger* ledger, Report* report) : node_(node), ledger_(ledger), report_(report) {}
+
+  void OnStep(const raft::Core& core, const raft::Effects& effects) override;
+  State& state() { return state_; }
+
+ private:
+  const int node_;
+  MetadataLedger* const ledger_;
+  Report* const report_;
+  State state_;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_METADATA_LEDGER_H_
