@@ -77,7 +77,7 @@ inline constexpr int16_t kQuorateVersionElr = 3;
 inline constexpr int16_t kQuorateVersionTransactions = 4;
 inline constexpr int16_t kQuorateVersionSecurity = 5;
 // The first level whose records release 0.3 can't read.
-inline constexpr int16_t kQuorateVersionHistory = 7;
+inline constexpr int16_t kQuorateVersionRecovery = 7;
 
 // A quorum recovery (quorate/quorum_recovery.h) sets this feature to level 1, because the restored settings may be
 // outdated. Brokers then delete nothing by themselves, and neither should an application's own data plane. The operator

@@ -44,7 +44,7 @@ absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage);
 // FormNewQuorum on one directory only.
 //
 // On a Node's directory, the controller completes the recovery at its next start. It raises quorate.version to
-// kQuorateVersionHistory, or halts if quorate.version.max forbids that. See also kUnconfirmedRecoveryFeature.
+// kQuorateVersionRecovery, or halts if quorate.version.max forbids that. See also kUnconfirmedRecoveryFeature.
 absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage);
 // The same with the caller's source of randomness, for repeatable tests.
 absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage, Random& random);

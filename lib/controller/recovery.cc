@@ -36,9 +36,9 @@ int64_t HighestNumber(const Draft& draft) {
 }  // namespace
 
 absl::Status RecordRecovery(const ControllerConfig& config, Epoch quorum_epoch, Random& random, Draft& draft) {
-  if (config.quorate_version_max < kQuorateVersionHistory) {
+  if (config.quorate_version_max < kQuorateVersionRecovery) {
     return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                     absl::StrCat("a quorum recovery needs level ", kQuorateVersionHistory,
+                     absl::StrCat("a quorum recovery needs level ", kQuorateVersionRecovery,
                                   " of quorate.version, but quorate.version.max is ", config.quorate_version_max,
                                   ": remove that setting, run this release on all nodes, and start this node again"));
   }
@@ -51,8 +51,8 @@ absl::Status RecordRecovery(const ControllerConfig& config, Epoch quorum_epoch, 
                      "(quorate storage import-partition)");
   }
   // The level can't wait for the other nodes, which may be lost. A node of an older release is refused from now on.
-  if (draft.image().quorate_version() < kQuorateVersionHistory) {
-    draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionHistory});
+  if (draft.image().quorate_version() < kQuorateVersionRecovery) {
+    draft.Add(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionRecovery});
   }
   draft.Add(metadata::FeatureLevelRecord{std::string(kUnconfirmedRecoveryFeature), 1});
   draft.Add(

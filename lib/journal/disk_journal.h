@@ -131,9 +131,9 @@ class DiskJournal final : public Journal {
   void SaveDamage(const PartitionKey& key);
   // Gives the partition's directory the suffix "-stray", which marks a partition that is no longer assigned to this
   // broker. Fails if the partition still has data in the journal. Runs on the settler's thread.
+  absl::Status MoveAside(const PartitionKey& key);
   void ContinueCopy(std::shared_ptr<StrayCopy> copy, PathDone done);
   absl::Status CopySome(size_t lane, StrayCopy& copy);
-  absl::Status MoveAside(const PartitionKey& key);
 
   const JournalOptions options_;
   const std::optional<int64_t> last_broker_epoch_;

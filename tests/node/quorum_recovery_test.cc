@@ -170,7 +170,7 @@ TEST_CASE("A recovered controller halts while quorate.version is held, and goes 
   c.Crash(1);
   c.At(1).options.quorate_version_max = kQuorateVersionMax;
   c.Run(1);
-  CHECK(c.Image(1)->quorate_version() >= kQuorateVersionHistory);
+  CHECK(c.Image(1)->quorate_version() >= kQuorateVersionRecovery);
   CHECK(c.Image(1)->has_unconfirmed_recovery());
   CHECK(c.Values(1) == Texts{"first"});
 }

@@ -240,9 +240,9 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
     return Fail(context, absl::StrCat("node ", best.options.id.value(), " has the best log, but isn't a controller"),
                 "Give it the controller role and a controller listener, or leave it out and accept the larger loss");
   }
-  if (best.options.quorate_version_max < kQuorateVersionHistory) {
+  if (best.options.quorate_version_max < kQuorateVersionRecovery) {
     return Fail(context,
-                absl::StrCat("a recovery raises quorate.version to ", kQuorateVersionHistory,
+                absl::StrCat("a recovery raises quorate.version to ", kQuorateVersionRecovery,
                              ", but quorate.version.max is ", best.options.quorate_version_max),
                 "Remove that setting, install this release on all nodes, and repeat the command. Nothing was changed");
   }
