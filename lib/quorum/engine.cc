@@ -173,7 +173,11 @@ absl::Status Engine::BeginRepair(StoreRecovery stores) {
 
 void Engine::OnRepairMessage(Message message) {
   context_.strand.Run([this, message = std::move(message)]() mutable {
-    if (context_.runs()) return healer_.Receive(message);
+    if (context_.runs()) {
+      // A member that repairs its log at a start says nothing else, and an empty core must still hear of its history.
+      if (!message.IsResponse() && context_.core->log_end().end == Offset(0)) context_.core->Receive(Now(), message);
+      return healer_.Receive(message);
+    }
     if (!context_.stopped && start_repair_ != nullptr) start_repair_->Receive(std::move(message));
   });
 }

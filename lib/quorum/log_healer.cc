@@ -229,7 +229,8 @@ void LogHealer::Answer(const Message& message, RepairResponse response) {
   KeepOwn(&response.batches);  // the log may have been truncated during the read
   response.history = core.history().id;
   response.epoch = core.epoch();
-  response.leads = core.role() == ReplicaRole::kLeader;
+  // The leader of an unfinished founding has no history id yet, and may not be the asker's leader.
+  response.leads = core.role() == ReplicaRole::kLeader && core.high_watermark() > Offset(0);
   if (response.request.anchor.has_value()) response.anchor = Has(*response.request.anchor);
   const bool is_blank = core.log_end().end == Offset(0) || !core.history().not_ready.empty();
   if (response.leads || (!is_blank && core.missing_records().empty())) response.log_end = core.log_end();

@@ -25,8 +25,9 @@ bool AreInConflict(const Standing& a, const Standing& b) {
   return excludes(a, b) || excludes(b, a);
 }
 
-// A message of an earlier release has no standing, but its log positions show a history too.
+// Messages of earlier releases and requests for a repair have no standing, but can show a history too.
 bool ShowsHistory(const MessageBody& body) {
+  if (const auto* probe = std::get_if<ProbeRequest>(&body)) return probe->repair.size() > 0;
   if (const auto* vote = std::get_if<VoteRequest>(&body)) return vote->log_end.end > kFoundingEnd;
   if (const auto* fetch = std::get_if<FetchRequest>(&body)) return fetch->fetch_offset > kFoundingEnd;
   const auto* push = std::get_if<FetchResponse>(&body);

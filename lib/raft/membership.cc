@@ -206,7 +206,8 @@ void Membership::StepProbe(Leader& role) {
   state_.outbox.Ask({kProbePeer, DirectoryId()}, running.probe_id, ProbeRequest{});
 }
 
-void Membership::On(const Message& message, const ProbeRequest&) {
+void Membership::On(const Message& message, const ProbeRequest& request) {
+  if (request.repair.size() > 0) return;  // the driver answers
   auto response =
       state_.Response<ProbeResponse>(state_.config.may_vote ? PeerError::kNone : PeerError::kInvalidRequest);
   response.kraft_version_min = state_.config.kraft_version_min;

@@ -157,6 +157,19 @@ TEST_CASE("A survivor that was silent during a second founding keeps its records
   CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).value().results.front() == "8");
 }
 
+TEST_CASE("An empty majority doesn't found beside a survivor that waits for a repair", "[quorum]") {
+  EmptyDisks cluster(3);
+  cluster.StartAll();
+  for (const char* record : {"7654321", "1", "1"}) cluster.WriteToAll(record);
+  cluster.Crash(1);
+  const std::string segment = "/data/00000000000000000000.log";
+  cluster.At(1).files.FlipBit(segment, 8 * cluster.At(1).files.Contents(segment).find("7654321"));
+  for (const int id : {2, 3}) cluster.Wipe(id, /*keeps_directory_id=*/true);
+  cluster.Run({1, 2, 3});
+  CHECK(cluster.StaysLeaderless());
+  CHECK_THAT(cluster.Of(1).damage, Contains("waits for a copy"));
+}
+
 TEST_CASE("With Founding::kAll an empty majority waits for the silent member", "[quorum]") {
   EmptyDisks cluster(3);
   cluster.ListSeats(3, Founding::kAll);
