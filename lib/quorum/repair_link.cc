@@ -10,6 +10,7 @@
 #include "quorate/limits.h"
 #include "quorum/snapshot_file.h"
 #include "raft/epoch_gaps.h"
+#include "raft/quorum_notes.h"
 
 namespace quorate::quorum {
 namespace {
@@ -55,6 +56,8 @@ std::optional<RepairRequest> ParseRepairRequest(const Bytes& bytes) {
 
 bool RepairResponse::IsForeign(HistoryId own_history, Epoch own_epoch) const {
   if (!history.is_zero() && !own_history.is_zero() && history != own_history) return true;
+  // M-45: a log without an id can't belong to a history whose first batch has one.
+  if (own_history.is_zero() && raft::OriginOf(history) == raft::HistoryOrigin::kFounded) return true;
   return std::abs(int64_t{epoch.value()} - own_epoch.value()) >= raft::kLeftBehindEpochGap;
 }
 

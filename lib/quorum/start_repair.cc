@@ -113,7 +113,10 @@ void StartRepair::Receive(Message message) {
     if (!message.IsResponse()) return;
     std::optional<RepairResponse> response = RepairResponseIn(message);
     const ElectionState own = stores_.election();
-    if (!response.has_value() || response->IsForeign(own.standing.history, own.epoch)) {
+    const bool is_undecided = own.standing.history.is_zero() &&
+                              (own.standing.blank || !context_.dependencies.election_state->keeps_standing());
+    if (!response.has_value() ||
+        response->IsForeign(is_undecided ? response->history : own.standing.history, own.epoch)) {
       return OnUnableToHelp(message.from.id);
     }
     unable_.erase(message.from.id);

@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "quorate/limits.h"
 #include "quorate/quorum_recovery.h"
+#include "quorum/calling_thread.h"
 #include "quorum/quorum_cluster.h"
 #include "raft/quorum_notes.h"
 #include "support/catch.h"
@@ -40,6 +41,21 @@ class EmptyDisks : public QuorumCluster {
   void Wipe(int id, bool keeps_directory_id) {
     Crash(id);
     keeps_directory_id ? ReformatDisk(id) : ReplaceDisk(id);
+  }
+  void Damage(int id, const std::string& record) {
+    const std::string segment = "/data/00000000000000000000.log";
+    At(id).files.FlipBit(segment, 8 * At(id).files.Contents(segment).find(record));
+  }
+  // Leaves a stopped member's election state as release 0.3 writes it.
+  void DropStanding(int id) {
+    CallingThread executors;
+    FileStorageOptions storage{.path = "/data", .segment_bytes = segment_bytes, .files = &At(id).files};
+    storage.executors = &executors;
+    const auto directory = DataDirectory::Open(storage).value();
+    const auto store = directory->MakeElectionStateStore();
+    ElectionState state = store->Load().value().value();
+    state.standing = {};
+    REQUIRE(executors.Await<absl::Status>([&](auto done) { store->Store(state, std::move(done)); }).ok());
   }
   std::vector<Voter> Seats(int count) {
     std::vector<Voter> voters;
@@ -162,12 +178,26 @@ TEST_CASE("An empty majority doesn't found beside a survivor that waits for a re
   cluster.StartAll();
   for (const char* record : {"7654321", "1", "1"}) cluster.WriteToAll(record);
   cluster.Crash(1);
-  const std::string segment = "/data/00000000000000000000.log";
-  cluster.At(1).files.FlipBit(segment, 8 * cluster.At(1).files.Contents(segment).find("7654321"));
+  cluster.Damage(1, "7654321");
   for (const int id : {2, 3}) cluster.Wipe(id, /*keeps_directory_id=*/true);
   cluster.Run({1, 2, 3});
   CHECK(cluster.StaysLeaderless());
   CHECK_THAT(cluster.Of(1).damage, Contains("waits for a copy"));
+}
+
+TEST_CASE("A damaged survivor takes no copy from a second founding", "[quorum]") {
+  EmptyDisks cluster(3);
+  cluster.StartAll();
+  for (const char* record : {"7654321", "1", "1"}) cluster.WriteToAll(record);
+  cluster.Crash(1);
+  cluster.Damage(1, "7654321");
+  if (GENERATE(false, true)) cluster.DropStanding(1);
+  for (const int id : {2, 3}) cluster.Wipe(id, /*keeps_directory_id=*/true);
+  cluster.Run({2, 3});
+  for (const char* record : {"1234567", "2", "2"}) REQUIRE(cluster.Propose(cluster.AwaitLeader(), {record}).ok());
+  cluster.Run({1});
+  CHECK(cluster.Await([&] { return cluster.CountLogged(1, "event=repair_impossible") > 0; }));
+  CHECK(cluster.CountLogged(1, "event=log_repaired") == 0);
 }
 
 TEST_CASE("With Founding::kAll an empty majority waits for the silent member", "[quorum]") {
