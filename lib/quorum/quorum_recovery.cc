@@ -120,9 +120,11 @@ class StoppedReplica {
   absl::StatusOr<std::string> Rejoin(Epoch epoch) {
     if (int64_t{epoch.value()} - stored_.epoch.value() < raft::kLeftBehindEpochGap ||
         epoch.value() > raft::kEpochJumpMax) {
-      return RefuseRecovery(options_.path, " is in epoch ", stored_.epoch.value(), ", so epoch ", epoch.value(),
-                            " can't come from a recovery of its quorum: give the epoch that was reported when the new "
-                            "quorum was formed");
+      return RefuseRecovery(
+          options_.path, " is in epoch ", stored_.epoch.value(), ", so epoch ", epoch.value(),
+          " can't come from a recovery of its quorum: give the epoch that was reported when the new "
+          "quorum was formed. If this node has joined that quorum, just start it. If it belongs to another recovery, "
+          "stop all nodes and repeat the recovery on the one with the highest epoch");
     }
     FileSystem* const files = options_.files;
     const absl::StatusOr<std::vector<std::string>> names = files->List(options_.path);

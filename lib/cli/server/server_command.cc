@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/admin/quorum_text.h"
@@ -75,6 +76,7 @@ std::string ShownVoter(const ReplicaKey& key, const std::vector<Endpoint>& endpo
 std::string RemedyForStart(const absl::Status& status, const ServerArgs& args) {
   switch (ReasonOf(status)) {
     case Reason::kWrongCluster:
+      if (absl::StrContains(status.message(), "recover-quorum")) return "";  // the message has its own remedy
       return "Every directory of a cluster is formatted with the same --cluster-id; see quorate storage info, and "
              "controller.quorum.bootstrap.servers";
     case Reason::kWrongReplica:

@@ -117,8 +117,8 @@ void PrintMetadataLoss(const std::vector<Survivor>& survivors, const Context& co
   *context.out << ".\n";
   if (missing.size() * 2 < best.voters.size()) {
     Warn(context,
-         "these directories are a majority of the voters. Unless they are backups, no recovery is needed: just start "
-         "these nodes");
+         "these directories are a majority of the voters. Unless they are backups, have given up records or report a "
+         "history conflict, no recovery is needed: just start these nodes");
   }
 }
 
@@ -214,6 +214,10 @@ absl::Status RejoinSurvivors(absl::Span<const Survivor> survivors, Epoch epoch, 
     if (!kept.ok()) return kept.status();
     out << "Node " << each.options.id.value() << " will join the new quorum. Its old metadata log is in " << *kept
         << ".\n";
+    if (each.options.is_controller) {
+      out << "Without controller.quorum.voters or auto-join, it votes again only after: quorate metadata-quorum "
+             "add-controller\n";
+    }
   }
   return absl::OkStatus();
 }
