@@ -35,6 +35,8 @@ struct StoredQuorum {
   // The timestamp of the newest record that has one; InfinitePast if no record does.
   absl::Time last_append = absl::InfinitePast();
   std::vector<Voter> voters = {};  // the newest voter set in the log; empty if the log has none
+  // The directory has the file accept-loss: damaged records are set aside, and the replica needs a recovery to start.
+  bool loss_accepted = false;
 };
 
 absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage);

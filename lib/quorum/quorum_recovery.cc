@@ -56,6 +56,9 @@ class StoppedReplica {
         identity.cluster_id, log_.get(), election_.get(), snapshots.get(), options_.log_sink.get());
     if (!stores.ok()) return stores.status();
     const raft::RecoveredState& state = stores->state;
+    const absl::StatusOr<bool> loss_accepted = options_.files->Exists(AcceptLossPath());
+    if (!loss_accepted.ok()) return loss_accepted.status();
+    stored_.loss_accepted = *loss_accepted;
     stored_.cluster_id = identity.cluster_id;
     stored_.replica = {identity.node_id, identity.directory_id};
     stored_.log_end = state.log.end;
@@ -87,7 +90,9 @@ class StoppedReplica {
 
   absl::StatusOr<Epoch> FormNewQuorum(Random& random) {
     if (stored_.log_end.end == Offset(0)) {
-      return RefuseRecovery("the log in ", options_.path, " is empty: choose a directory that has records");
+      return RefuseRecovery(
+          "the log in ", options_.path,
+          " is empty: choose a directory that has records. If there is none, see \"A lost majority\" in the manual");
     }
     // Randomize the epoch, because an operator may form two quorums from copies of one directory. Those quorums write
     // different records at the same offsets. A replica can detect this conflict only if the two epochs differ.
@@ -110,6 +115,7 @@ class StoppedReplica {
     const auto appended =
         executors_.Await<absl::StatusOr<Offset>>([&](auto done) { log_->Append({*batch}, std::move(done)); });
     if (!appended.ok()) return appended.status();
+    if (absl::Status forgotten = ForgetAcceptedLoss(); !forgotten.ok()) return forgotten;
     return epoch;
   }
 
@@ -157,6 +163,7 @@ class StoppedReplica {
     vote_.standing = {.blank = true, .heard_of_history = true};
     if (status.ok())
       status = executors_.Await<absl::Status>([&](auto done) { election_->Store(vote_, std::move(done)); });
+    if (status.ok()) status = ForgetAcceptedLoss();
     if (!status.ok()) return status;
     return kept;
   }
@@ -186,6 +193,15 @@ class StoppedReplica {
     notes.parent = std::exchange(notes.history, raft::DrawHistoryId(raft::HistoryOrigin::kRecovered, &random));
     record.removed = raft::WithNotes(std::move(record.removed), notes);
     return record;
+  }
+
+  std::string AcceptLossPath() const { return storage::JoinPath(options_.path, storage::kAcceptLossName); }
+
+  // The operator's decision must not apply to later damage.
+  absl::Status ForgetAcceptedLoss() const {
+    if (!stored_.loss_accepted) return absl::OkStatus();
+    const absl::Status removed = options_.files->Remove(AcceptLossPath());
+    return removed.ok() ? options_.files->SyncDirectory(options_.path) : removed;
   }
 
   absl::Status ResetLog(LogPosition start) {

@@ -119,6 +119,13 @@ std::optional<absl::StatusOr<RecoveredStores>> StoreRecovery::Open() {
       return ReasonOf(surveyed) == Reason::kCorruption ? opened.status() : surveyed;
     }
     const LogSurvey& survey = damaged_.survey;
+    // A member would issue the lost records' numbers again. Only the offline tools have no counter of repairs.
+    if (survey.loss_accepted && parts_.repairs != nullptr) {
+      return MakeError(
+          Reason::kRefused, Outcome::kNotApplied,
+          "an operator has accepted the loss of damaged records, so this node starts only after a recovery: run "
+          "quorate storage recover-quorum with --execute or --rejoin, or call FormNewQuorum or RejoinQuorum");
+    }
     if (lacks_prefix()) return std::nullopt;
     if (survey.gaps.empty()) return OpenLog();
     const Offset gap = survey.gaps.front().begin;

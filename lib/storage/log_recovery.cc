@@ -132,13 +132,14 @@ class Recovery {
     if (whole_from_.has_value() && checkpoint_.log_start.end > *whole_from_) {
       return CorruptionError(place_.directory, "no snapshot reaches the start of the log");
     }
+    if (whole_from_.has_value() && loss_accepted_)
+      return CorruptionError(PathOf(kAcceptLossName), "records were given up");
     for (size_t i = 0; i < bases_.size(); ++i) {
       const bool is_last = i + 1 == bases_.size();
       if (absl::Status status = RecoverSegment(bases_[i], is_last, visit); !status.ok()) return status;
     }
     if (absl::Status status = MoveCheckpoint(); !status.ok()) return status;
     if (absl::Status status = ForgetIfRegained(); !status.ok()) return status;
-    if (absl::Status status = ForgetAcceptedLoss(); !status.ok()) return status;
     return RecoveredLog{std::move(segments_), end_, std::move(checkpoint_file_), checkpoint_, lost_end_};
   }
 
@@ -192,13 +193,6 @@ class Recovery {
     if (!lost_end_.has_value() || end_.position < *lost_end_) return absl::OkStatus();
     lost_end_.reset();
     return ForgetLostEnd(place_.files, place_.directory);
-  }
-
-  // The operator's decision must not apply to later damage.
-  absl::Status ForgetAcceptedLoss() {
-    if (!loss_accepted_) return absl::OkStatus();
-    if (absl::Status status = place_.files->Remove(PathOf(kAcceptLossName)); !status.ok()) return status;
-    return place_.files->SyncDirectory(place_.directory);
   }
 
   // Finishes a reset that was promised. What the old log held doesn't count any more, whole or in part.

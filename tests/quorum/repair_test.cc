@@ -217,6 +217,12 @@ TEST_CASE("repair: without a copy a node keeps its files and names the way out")
   CHECK(files.Contents(path) == damaged);
 
   REQUIRE(storage::WriteFile(&files, "/data/accept-loss", "").ok());
+  for (const bool inspects : {false, true}) {
+    if (inspects) CHECK(InspectQuorumDirectory({.path = "/data", .files = &files}).value().loss_accepted);
+    CHECK(absl::StrContains(cluster.Start(1).message(), "only after a recovery"));
+    cluster.Crash(1);
+    if (!inspects) CHECK(files.Contents(path) == damaged);
+  }
   REQUIRE(FormNewQuorum({.path = "/data", .files = &files}).ok());
   CHECK_FALSE(*files.Exists("/data/accept-loss"));
   CHECK(files.Contents(cluster.Files(1, "").back()) == damaged);

@@ -105,6 +105,10 @@ void PrintSurvivors(const std::vector<Survivor>& survivors, std::ostream& out) {
       << " has the best log: the highest LOG-EPOCH, then the highest LOG-END.\n";
 }
 
+bool HasAcceptedLoss(const std::vector<Survivor>& survivors) {
+  return std::ranges::any_of(survivors, [](const Survivor& each) { return each.stored.loss_accepted; });
+}
+
 void PrintMetadataLoss(const std::vector<Survivor>& survivors, const Context& context) {
   const StoredQuorum& best = survivors.front().stored;
   std::vector<Voter> missing = best.voters;
@@ -115,10 +119,13 @@ void PrintMetadataLoss(const std::vector<Survivor>& survivors, const Context& co
   if (!missing.empty())
     *context.out << ", which the missing voters (" << VoterIdsText(missing) << ") may have committed";
   *context.out << ".\n";
-  if (missing.size() * 2 < best.voters.size()) {
+  // An observer that is ahead of all these voters shows that they are backups, or lack a voter's records.
+  const bool best_votes =
+      std::ranges::any_of(best.voters, [&](const Voter& voter) { return voter.key.Matches(best.replica); });
+  if (missing.size() * 2 < best.voters.size() && best_votes && !HasAcceptedLoss(survivors)) {
     Warn(context,
-         "these directories are a majority of the voters. Unless they are backups, have given up records or report a "
-         "history conflict, no recovery is needed: just start these nodes");
+         "these directories are a majority of the voters. Unless they are backups or report a history conflict, no "
+         "recovery is needed: just start these nodes");
   }
 }
 
@@ -193,6 +200,7 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
       << ". Name the survivors on other machines with --other-brokers.\n";
   PrintPartitions(out, "Partitions that lose all records", lost, true);
   PrintPartitions(out, "Partitions that may lose their newest records", behind, uncompared.empty());
+  out << "Partitions that only the lost metadata knows aren't counted. Brokers keep them as strays.\n";
   for (const auto& entry : *older) {
     if (is_current(entry.first)) continue;
     out << "Broker " << entry.first.value()
@@ -236,7 +244,9 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
   PrintMetadataLoss(*survivors, context);
   if (absl::Status shown = PrintRecordLoss(*survivors, args, context); !shown.ok()) return Fail(context, shown);
   if (!args.execute) {
-    out << "\nNothing was changed. Compare all survivors, then add --execute on the machine with the best log.\n";
+    out << (HasAcceptedLoss(*survivors) ? "\nDamaged records are set aside, as accept-loss asks."
+                                        : "\nNothing was changed.")
+        << " Compare all survivors, then add --execute on the machine with the best log.\n";
     return kExitOk;
   }
   const Survivor& best = survivors->front();
