@@ -75,7 +75,7 @@ TEST_CASE("A broker that halts abruptly is removed from the ISR long before its 
   CHECK(cluster.Await([&] { return !cluster.Partition(controller, "orders", 0)->InIsr(NodeId(4)); }, absl::Seconds(2)));
 }
 
-TEST_CASE("A broker halts, and keeps its metadata, when its sole controller was formatted again") {
+TEST_CASE("A broker keeps its metadata when its sole controller was formatted again") {
   const bool static_voters = GENERATE(false, true);
   const bool broker_runs = GENERATE(false, true);
   const bool has_snapshot = GENERATE(false, true);
@@ -87,6 +87,7 @@ TEST_CASE("A broker halts, and keeps its metadata, when its sole controller was 
   REQUIRE(cluster.Await([&] { return cluster.Partition(2, "old", 0).has_value(); }));
   if (!broker_runs) cluster.Crash(2);
   cluster.Crash(1);
+  if (!broker_runs) cluster.executor().RunFor(absl::Seconds(1));  // until its last message is gone
   NodeCluster::Member& controller = cluster.At(1);
   controller.path = "/again";
   controller.options.log_dirs = {controller.path};
@@ -100,8 +101,15 @@ TEST_CASE("A broker halts, and keeps its metadata, when its sole controller was 
     REQUIRE(cluster.Start(1).ok());
     cluster.Await([] { return false; }, absl::Seconds(12));
   }
+  if (broker_runs) {
+    // The controller has heard of the broker's history in time, so it founds no other.
+    CHECK(absl::StrContains(cluster.At(1).node->DescribeQuorum().not_ready, "recover-quorum"));
+    CHECK(cluster.Image(1)->FindBroker(NodeId(1)) == nullptr);
+    CHECK(cluster.Partition(2, "old", 0).has_value());
+    return;
+  }
   if (has_snapshot) REQUIRE(cluster.TakeSnapshot(1).ok());
-  if (!broker_runs) REQUIRE(cluster.Start(2).ok());
+  REQUIRE(cluster.Start(2).ok());
   REQUIRE(cluster.Await([&] { return !cluster.At(2).fault.ok(); }));
   CHECK(absl::StrContains(cluster.At(2).fault.message(), "was formatted again"));
   const MetadataImagePtr image = cluster.Image(1);

@@ -251,6 +251,8 @@ TEST_CASE("partitions are spread over log.dirs, and a failed directory takes onl
   CHECK(count_changes() == settled);
 
   cluster.RepairAndRestart();
+  REQUIRE(
+      cluster.Await([&] { return cluster.AllBrokersRunning(); }));  // until then, the ISRs are those before the crash
   for (int32_t p = 0; p < SecondDirectory::kPartitions; ++p) {
     CHECK(cluster.Await([&] { return in_sync(p); }));
     CHECK(cluster.Values(p) == std::vector<std::string>{"before", "during"});
