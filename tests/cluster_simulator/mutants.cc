@@ -34,6 +34,7 @@ bool ReplicasCleanOften(const Plan& plan) { return IsReplicated(plan) && CleansO
 std::vector<Mutant> AllMutants() {
   using enum EventKind;
   const std::set<std::string> loses = {"durable", "exactly-once", "commit-stands"};
+  const std::set<std::string> reuses = {"durable", "commit-stands", "fresh-ids", "healthy"};
   const std::set<std::string> stalls = {"fails-over", "writable"};
   const std::set<std::string> spins = {"bounded-work", "busy-loop"};
   const absl::Duration lasts = absl::Seconds(3);
@@ -117,7 +118,7 @@ std::vector<Mutant> AllMutants() {
       {"B-71", "a reassignment puts new replicas in the ISR before they catch up", loses, moves},
       {"H-03",
        "a recovered quorum keeps its ISRs, and reuses epochs and producer ids",
-       {"durable", "commit-stands", "fresh-ids", "healthy"},
+       reuses,
        {IsReplicated, {{kRestoreBackups}}}},
       {"J-early", "an append is acknowledged before it is flushed", loses, power_losses},
       {"P-03", "a leader advances the high watermark over records it hasn't flushed", loses, power_losses},
