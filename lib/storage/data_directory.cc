@@ -70,6 +70,23 @@ absl::Status CreateDirectoryDurably(FileSystem* files, const std::string& path) 
   return absl::OkStatus();
 }
 
+// The file has no second copy, so its checksum serves to undo one flipped bit.
+absl::StatusOr<std::optional<std::vector<Voter>>> ParseBootstrapDespiteFlip(std::string bytes, DirectoryId directory,
+                                                                            absl::string_view path) {
+  auto parsed = ParseBootstrap(bytes, directory, path);
+  constexpr size_t kSearchedBytesMax = 4096;  // the search is quadratic
+  if (parsed.ok() || bytes.size() > kSearchedBytesMax) return parsed;
+  for (char& byte : bytes) {
+    const char stored = byte;
+    for (int bit = 0; bit < 8; ++bit) {
+      byte = static_cast<char>(stored ^ (1 << bit));
+      if (auto corrected = ParseBootstrap(bytes, directory, path); corrected.ok()) return corrected;
+    }
+    byte = stored;
+  }
+  return parsed;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<File>> LockDirectory(FileSystem* files, const std::string& directory, Clock* clock) {
@@ -249,7 +266,7 @@ absl::StatusOr<std::optional<DirectoryIdentity>> ReadDirectoryIdentity(FileSyste
     return storage::CorruptionError(bootstrap_path, "the file is missing from a formatted directory");
   }
   if (!bootstrap.ok()) return bootstrap.status();
-  auto voters = storage::ParseBootstrap(*bootstrap, identity->directory_id, bootstrap_path);
+  auto voters = storage::ParseBootstrapDespiteFlip(*std::move(bootstrap), identity->directory_id, bootstrap_path);
   if (!voters.ok()) return voters.status();
   identity->initial_voters = *std::move(voters);
   return std::optional<DirectoryIdentity>(*std::move(identity));

@@ -231,6 +231,19 @@ TEST_CASE("repair: without a copy a node keeps its files and names the way out")
   cluster.AwaitRecords(1);
 }
 
+TEST_CASE("repair: a flipped bit in bootstrap.checkpoint doesn't stop a node") {
+  RottingCluster cluster(1);
+  testing::SimFileSystem& files = cluster.At(1).files;
+  const std::string path = "/data/bootstrap.checkpoint";
+  for (size_t bit = 0; bit < 8 * files.Contents(path).size(); bit += 9) {
+    cluster.Crash(1);
+    files.FlipBit(path, bit);
+    cluster.Run(1);
+    cluster.AwaitRecords(1);
+    files.FlipBit(path, bit);
+  }
+}
+
 TEST_CASE("repair: members with different damaged records heal each other without a leader") {
   const std::string third = GENERATE("down", "behind", "damaged");
   CAPTURE(third);
