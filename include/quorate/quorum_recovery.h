@@ -22,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "quorate/environment.h"
+#include "quorate/history.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/types.h"
 
@@ -37,9 +38,14 @@ struct StoredQuorum {
   std::vector<Voter> voters = {};  // the newest voter set in the log; empty if the log has none
   // The directory has the file accept-loss: damaged records are set aside, and the replica needs a recovery to start.
   bool loss_accepted = false;
+  HistoryId history = {};  // zero if the log has no id
 };
 
 absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage);
+
+// Whether the logs come from different foundings of one cluster id. Their log_end then can't be compared. The result
+// is false for the log of a recovered quorum, which doesn't name its founding.
+bool AreFoundedApart(const StoredQuorum& a, const StoredQuorum& b);
 
 // Makes this replica the only voter, and commits its whole log, including records that the old quorum never committed.
 // Returns the new quorum's first epoch. After a crash, the directory holds either the old quorum or the new one. Call

@@ -70,6 +70,7 @@ class StoppedReplica {
       voters_ = state.snapshot->voters;
     }
     stored_.voters = voters_.voters;
+    stored_.history = raft::NotesIn(voters_.removed).history;
     log_start_ = state.log.start.end;
     return stores->reset_log_to.has_value() ? ResetLog(*stores->reset_log_to) : absl::OkStatus();
   }
@@ -254,6 +255,14 @@ absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage) 
   StoppedReplica replica;
   if (absl::Status opened = replica.Open(std::move(storage)); !opened.ok()) return opened;
   return replica.Inspect();
+}
+
+bool AreFoundedApart(const StoredQuorum& a, const StoredQuorum& b) {
+  if (a.history == b.history || a.log_end.end == Offset(0) || b.log_end.end == Offset(0)) return false;
+  const auto has = [&](raft::HistoryOrigin origin) {
+    return raft::OriginOf(a.history) == origin || raft::OriginOf(b.history) == origin;
+  };
+  return has(raft::HistoryOrigin::kFounded) && !has(raft::HistoryOrigin::kRecovered);
 }
 
 absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage) {

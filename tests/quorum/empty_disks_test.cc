@@ -168,6 +168,13 @@ TEST_CASE("A survivor that was silent during a second founding keeps its records
   }
   CHECK(cluster.Await([&] { return cluster.Of(leader).history_conflict.empty(); }));
   for (const int id : {2, 3}) cluster.Crash(id);
+  const auto inspect = [&](int id) {
+    return InspectQuorumDirectory(
+               {.path = "/data", .segment_bytes = cluster.segment_bytes, .files = &cluster.At(id).files})
+        .value();
+  };
+  CHECK(AreFoundedApart(inspect(1), inspect(2)));
+  CHECK_FALSE(AreFoundedApart(inspect(2), inspect(3)));
   REQUIRE(FormNewQuorum({.path = "/data", .segment_bytes = cluster.segment_bytes, .files = &cluster.At(1).files}).ok());
   cluster.Run({1});
   CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).value().results.front() == "8");

@@ -71,6 +71,11 @@ absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args,
       if (other.stored.cluster_id != stored->cluster_id) {
         return Bad(absl::StrCat(*path, " and ", other.storage.path, " belong to different clusters"));
       }
+      if (args.rejoin_epoch == 0 && AreFoundedApart(other.stored, *stored)) {
+        return Bad(absl::StrCat(*path, " and ", other.storage.path,
+                                " were founded separately, so their logs can't be compared. Run this command on each "
+                                "alone, and then pass only the nodes of the history to keep"));
+      }
       if (other.options.id == options->id) return Bad(absl::StrCat("node ", options->id.value(), " is given twice"));
     }
     survivors.push_back({*std::move(options), storage, *std::move(stored)});
@@ -103,6 +108,9 @@ void PrintSurvivors(const std::vector<Survivor>& survivors, std::ostream& out) {
   }
   out << "\nOf these, node " << survivors.front().options.id.value()
       << " has the best log: the highest LOG-EPOCH, then the highest LOG-END.\n";
+  if (const HistoryId& history = survivors.front().stored.history; !history.is_zero()) {
+    out << "It has history " << history.ToString() << ". Compare it only with logs of that history.\n";
+  }
 }
 
 bool HasAcceptedLoss(const std::vector<Survivor>& survivors) {
