@@ -147,6 +147,25 @@ bool History::IsFounding() const {
 void History::Campaigns() {
   if (!state_.stored.blank || !state_.log_is_empty()) return;
   state_.stored.founding = DrawHistoryId(HistoryOrigin::kFounded, state_.random);
+  // These processes are older than the id. A probe with the receiver's own incarnation tells it so.
+  for (const auto& [node, process] : processes_) {
+    state_.outbox.Answer({process.key, process.incarnation, state_.outbox.NewRequestId()}, ProbeRequest{});
+  }
+}
+
+// A process that is older than a history has lost none of its records, even if its vote came late or went elsewhere.
+void History::WitnessFounding(const Message& message) {
+  if (state_.voters_in_force().FindById(message.from.id) == nullptr) return;
+  processes_[message.from.id] = Asker::Of(message);
+  if (std::holds_alternative<ProbeRequest>(message.body) && message.request_incarnation == state_.config.incarnation) {
+    witnessed_[message.from.id] = message.standing->founding;
+  }
+  StoredStanding next = state_.stored;
+  next.founding = message.standing->history;
+  const bool was_witnessed =
+      std::any_of(witnessed_.begin(), witnessed_.end(), [&](const auto& each) { return each.second == next.founding; });
+  // A candidate needs its own id.
+  if (was_witnessed && !next.founding.is_zero() && state_.As<Candidate>() == nullptr) Store(next);
 }
 
 void History::VotedFor(const Message& message, const LogPosition& candidate_end) {
@@ -177,6 +196,7 @@ bool History::Screen(const Message& message) {
     DropLog();
   }
   if (state_.stored.blank && HasHistory(peer)) HearOfHistory();
+  if (state_.stored.blank && state_.log_is_empty()) WitnessFounding(message);
   NoteDisk(message);
   const bool conflicts = differs && AreInConflict(state_.standing(), peer);
   if (conflicts) NoteConflict(message);
@@ -188,14 +208,16 @@ bool History::Screen(const Message& message) {
 
 void History::NoteDisk(const Message& message) {
   const Voter* const voter = state_.voters_in_force().FindById(message.from.id);
-  if (voter == nullptr || (!message.standing->blank && voter->key.Matches(message.from))) {
+  const Standing& peer = *message.standing;
+  const bool is_founder = !peer.founding.is_zero() && peer.founding == peer.history;
+  if (voter == nullptr || ((!peer.blank || is_founder) && voter->key.Matches(message.from))) {
     new_disks_.erase(message.from.id);
     return;
   }
   new_disks_[message.from.id] = message.from;
   // The leader's other messages name the lost directory, so they don't arrive. A founder knows nobody whom it could
   // ask.
-  if (message.standing->blank && !voter->key.Matches(message.from) && state_.As<Leader>() != nullptr &&
+  if (peer.blank && !voter->key.Matches(message.from) && state_.As<Leader>() != nullptr &&
       std::holds_alternative<ProbeResponse>(message.body)) {
     state_.outbox.Ask(message.from, state_.outbox.NewRequestId(),
                       BeginEpochRequest{state_.epoch, state_.leader.endpoints()});
@@ -224,6 +246,7 @@ bool History::HasFutileFounding(const Message& message) const {
 void History::DropLog() {
   StoredStanding next{.blank = true, .heard_of_history = state_.stored.heard_of_history};
   if (state_.stored.founding != state_.history()) next.founding = state_.stored.founding;
+  std::erase_if(witnessed_, [&](const auto& each) { return each.second == state_.history(); });
   state_.outbox.WithdrawFetches();
   state_.log.TruncateTo(Offset(0));
   state_.disk_wait.Truncated(Offset(0), Offset(0));

@@ -65,6 +65,7 @@ class History {
 
   void Store(const StoredStanding& next);
   void HearOfHistory();
+  void WitnessFounding(const Message& message);
   void NoteDisk(const Message& message);
   bool NeedsCheck(NodeId peer, const Endpoint& address) const;
   bool IsReachedByOldQuorum(const Message& message) const;
@@ -81,6 +82,9 @@ class History {
   Offset caught_up_at_ = kNoOffset;  // a log that is durable up to here has all that was committed before this start
   std::map<NodeId, ReplicaKey> new_disks_;  // other voters' nodes that are blank or have a new directory
   std::map<NodeId, Conflict> conflicts_;
+  // While this replica is empty, by voter:
+  std::map<NodeId, Asker> processes_;      // its process that spoke last
+  std::map<NodeId, HistoryId> witnessed_;  // an id that it drew after it had heard from this process
   Instant check_at_ = Instant::Infinite();
 };
 

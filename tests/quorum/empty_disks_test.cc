@@ -207,6 +207,44 @@ TEST_CASE("A damaged survivor takes no copy from a second founding", "[quorum]")
   CHECK(cluster.CountLogged(1, "event=log_repaired") == 0);
 }
 
+TEST_CASE("A voter that answered before the founding completes a majority, although it got no record", "[quorum]") {
+  // Of the member's own requests none arrives, so it neither may vote for an empty candidate nor catches up.
+  class OnlyAnswers final : public Transport {
+   public:
+    explicit OnlyAnswers(std::unique_ptr<Transport> inner) : inner_(std::move(inner)) {}
+    absl::Status Start(const TransportIdentity& self, PeerHandler* handler) override {
+      return inner_->Start(self, handler);
+    }
+    void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
+    void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
+    void Send(Message message) override {
+      if (asks || message.IsResponse()) inner_->Send(std::move(message));
+    }
+    void Stop() override { inner_->Stop(); }
+    [[nodiscard]] bool carries_standing() const override { return true; }
+    bool asks = false;
+
+   private:
+    const std::unique_ptr<Transport> inner_;
+  };
+  EmptyDisks cluster(3);
+  if (GENERATE(false, true)) cluster.ListSeats(3, Founding::kAll);
+  cluster.Run({1, 2});
+  OnlyAnswers* slow = nullptr;
+  cluster.wrap_transport = [&](std::unique_ptr<Transport> inner) {
+    auto wrapped = std::make_unique<OnlyAnswers>(std::move(inner));
+    slow = wrapped.get();
+    return wrapped;
+  };
+  cluster.Run({3});
+  const int leader = cluster.AwaitLeader();
+  REQUIRE(cluster.Propose(leader, {"7"}).ok());
+  REQUIRE(cluster.Of(3).log_end == Offset(0));
+  cluster.Crash(leader);
+  slow->asks = true;
+  CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).value().results.front() == "8");
+}
+
 TEST_CASE("With Founding::kAll an empty majority waits for the silent member", "[quorum]") {
   EmptyDisks cluster(3);
   cluster.ListSeats(3, Founding::kAll);
