@@ -37,10 +37,12 @@ void Outbox::WithdrawFetches() {
 
 std::vector<Message> Outbox::Take() {
   std::vector<Message> out;
-  while (!queue_.empty() && IsStored(queue_.front().needs)) {
-    out.push_back(std::move(queue_.front().message));
-    queue_.pop_front();
-  }
+  size_t ready = 0;
+  while (ready < queue_.size() && IsStored(queue_[ready].needs)) ++ready;
+  if (ready == 0) return out;
+  out.reserve(ready);
+  for (size_t i = 0; i < ready; ++i) out.push_back(std::move(queue_[i].message));
+  queue_.erase(queue_.begin(), queue_.begin() + std::ssize(out));
   return out;
 }
 

@@ -12,7 +12,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <utility>
 #include <vector>
 
@@ -77,7 +76,7 @@ class Outbox {
   uint64_t requested_ = 0;
   uint64_t gate_ = 0;  // the newest store that messages wait for
   uint64_t stored_ = 0;
-  std::deque<Held> queue_;  // `needs` ascends
+  std::vector<Held> queue_;  // `needs` ascends. A deque would allocate for each entry of this size
 };
 
 }  // namespace quorate::raft
