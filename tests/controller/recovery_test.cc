@@ -95,7 +95,8 @@ TEST_CASE("a snapshot keeps a recovery without repeating it", "[recovery]") {
     REQUIRE(loaded.Replay(record).ok());
     return true;
   });
-  CHECK(std::move(loaded).Build({}).image->digest() == c.image()->digest());
+  const MetadataImagePtr image = std::move(loaded).Build({}).image;
+  CHECK(image->digest() == c.image()->digest());
 }
 
 TEST_CASE("a broker with an epoch that the log lacks is refused until a recovery has passed it", "[recovery]") {

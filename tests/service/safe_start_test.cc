@@ -82,7 +82,10 @@ class Members {
     running_[id] = *std::move(opened);
     return absl::OkStatus();
   }
-  void Start(int id, QuorumMemberOptions options) { REQUIRE(TryStart(id, std::move(options)) == absl::OkStatus()); }
+  void Start(int id, QuorumMemberOptions options) {
+    const absl::Status started = TryStart(id, std::move(options));
+    REQUIRE(started == absl::OkStatus());
+  }
   void Stop(int id) { running_.erase(id); }
   void StopAll() { running_.clear(); }
   void Wipe(int id) {
@@ -249,7 +252,8 @@ TEST_CASE("A failed Open lets the application undo its attach while the node exi
     return absl::OkStatus();
   };
   options.undo_attach = [&] { undone = attached->Describe().self.id; };
-  CHECK(ReasonOf(members.TryStart(1, std::move(options))) == Reason::kCorruption);
+  const absl::Status started = members.TryStart(1, std::move(options));
+  CHECK(ReasonOf(started) == Reason::kCorruption);
   CHECK(undone == NodeId(1));
 }
 
