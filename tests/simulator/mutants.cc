@@ -34,7 +34,7 @@ const std::vector<Mutant>& Mutants() {
       {"M-13", "a follower acknowledges what isn't on its disk", "I-12"},
       {"M-14", "the leader counts its own log before it is durable", "I-12"},
       {"M-15", "a leader commits records of earlier epochs by counting", "I-09 I-06 I-07 I-10"},
-      {"M-16", "fetched batches aren't checked against the answer's epoch", "I-07 I-05 I-10"},
+      {"M-16", "fetched batches aren't checked against the answer's epoch", "I-07 I-05 I-06 I-10"},
       {"M-17", "an answer to an abandoned fetch is used", ""},
       {"M-18", "the leader's high watermark is taken over an unproven log", ""},
       {"M-19", "a diverging log isn't truncated far enough", ""},
