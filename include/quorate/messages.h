@@ -186,7 +186,7 @@ struct Message {
   // receiver then accepts it as its own. A zero directory matches any.
   ReplicaKey to;
   // In a response: the incarnation and number of the request that it answers, so that an answer to a
-  // previous life or an abandoned request is dropped. In a request: its own.
+  // previous life or an abandoned request is dropped. In a request: its own, except in a founder's notice.
   IncarnationId request_incarnation;
   uint64_t request_id = 0;
   MessageBody body;
