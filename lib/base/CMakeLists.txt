@@ -10,6 +10,7 @@ quorate_room(base
 # system: the real clock, entropy, files and threads (quorate/system.h). What runs in the simulator doesn't link it.
 quorate_room(system
   SOURCES host_handle.cc platform.cc posix_file_system.cc system_clock.cc system_random.cc thread_executor.cc
+  COLD_SOURCES memory_budget.cc
   DEPENDS quorate::base
   PRIVATE_DEPENDS Threads::Threads)
 if(QUORATE_POSIX_FALLBACKS)
