@@ -26,11 +26,14 @@ enum class Founding : uint8_t {
 
 // What a replica remembers of its place in a history.
 struct StoredStanding {
-  HistoryId history = {};         // the history that it is bound to; zero: none yet
-  HistoryId founding = {};        // the history whose founding it took part in, while it is blank
-  bool blank = false;             // it started empty, and hasn't caught up with a leader yet
-  bool heard_of_history = false;  // it is blank and knows that the quorum exists, so it never founds one
-  bool superseded = false;        // it founded alone, and then the quorum of its lost disk reached it
+  HistoryId history = {};              // the history that it is bound to; zero: none yet
+  HistoryId founding = {};             // the history whose founding it took part in, while it is blank
+  bool blank = false;                  // it started empty, and hasn't caught up with a leader yet
+  bool heard_of_history = false;       // it is blank and knows that the quorum exists, so it never founds one
+  bool superseded = false;             // it founded alone, and then the quorum of its lost disk reached it
+  LogPosition committed = {};          // its log is committed at least up to here
+  uint32_t committed_fingerprint = 0;  // of the epoch `committed.epoch`; 0: unknown
+  bool contradicted = false;           // a leader lacked these records, and nothing was committed here since
   friend bool operator==(const StoredStanding&, const StoredStanding&) = default;
 };
 
@@ -43,6 +46,7 @@ struct Standing {
   bool has_data = false;        // its log has records of the application, or it has a snapshot
   bool blank = false;
   bool heard_of_history = false;
+  uint32_t fingerprint = 0;  // of its log's last epoch: the checksum of that epoch's first batch; 0: unknown
   friend bool operator==(const Standing&, const Standing&) = default;
 };
 

@@ -172,6 +172,12 @@ absl::StatusOr<ControlRecord> DecodeControlRecord(absl::string_view bytes) {
   return record;
 }
 
+uint32_t FingerprintOf(const Batch& batch) {
+  if (batch.kind() != BatchKind::kControl) return 0;
+  ByteReader first(batch.Records().front());
+  return first.Take<uint16_t>() == kVersion && first.Take<uint16_t>() == kLeaderChangeType ? batch.crc() : 0;
+}
+
 std::string SessionRecordPrefix(SessionRecordType type) {
   std::string out;
   AppendLittleEndian(kVersion, &out);

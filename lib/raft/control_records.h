@@ -64,6 +64,9 @@ bool CarriesProposals(const Batch& batch);
 // Whether the batch has records of the application.
 inline bool CarriesData(const Batch& batch) { return batch.kind() == BatchKind::kData || CarriesProposals(batch); }
 
+// Returns the batch's checksum if the batch begins an epoch, and otherwise 0 (committed_prefix.h).
+uint32_t FingerprintOf(const Batch& batch);
+
 // Checks every record of a control batch and returns the voter sets in it, each with its record's offset. A data
 // batch has none. Errors as above, with offset and remedy; also for a kraft.version that this build doesn't support.
 absl::StatusOr<std::vector<std::pair<Offset, VoterSet>>> VoterSetsIn(const Batch& batch);

@@ -151,6 +151,7 @@ void CoreImpl::Start(Instant now) {
   protocol_.snapshot_fetch.AbandonIfCommitted();
   if (!protocol_.snapshots.CheckRecovered()) return;
   protocol_.history.Start();
+  protocol_.committed.Start();
   // M-02: whatever this node was, it comes back without a role. Had it led its stored epoch, it may have forgotten
   // records of it that were not synced; leading it again could put other records at the same (epoch, offset).
   const bool led = state_.voted_for.id == state_.config.self.id && state_.log.end().epoch == state_.epoch;
@@ -198,7 +199,11 @@ bool CoreImpl::Begin(Instant now) {
 
 void CoreImpl::RunTimers() {
   if (state_.now >= protocol_.founding.deadline()) protocol_.founding.Step();
-  if (state_.now >= protocol_.history.deadline()) protocol_.history.RunTimers();
+  if (state_.now >= protocol_.history.deadline()) {
+    protocol_.history.RunTimers();
+    // A vote shouldn't wait behind this store.
+    if (state_.LeaderForPeers().id != kNoNode && !protocol_.committed.is_saving()) protocol_.committed.Save();
+  }
   if (state_.now >= protocol_.candidacy.last_resort_at() && !state_.SaysNothingNew()) {
     protocol_.candidacy.CancelLastResort();
     const bool waits = state_.As<Unattached>() != nullptr || state_.As<Follower>() != nullptr;
@@ -225,7 +230,7 @@ bool CoreImpl::IsForUs(const Message& message) const {
 }
 
 void CoreImpl::Receive(Instant now, const Message& message) {
-  if (!Begin(now) || !IsForUs(message)) return;
+  if (!Begin(now) || !IsForUs(message) || protocol_.committed.is_halting()) return;
   if (HaltIfLeftBehind(message)) return;
   if (state_.config.keeps_history) {
     const bool counts = protocol_.history.Screen(message);
@@ -304,6 +309,7 @@ void CoreImpl::ElectionStateStored(Instant now, uint64_t sequence) {
   const std::optional<Instant> since = state_.disk_wait.storing_since();
   state_.disk_wait.Stored(sequence);
   protocol_.history.Stored();
+  if (protocol_.committed.is_halting()) return protocol_.committed.Stored();
   if (since.has_value() && !state_.SaysNothingNew()) protocol_.elections.GoOnWithElection(state_.now - *since);
   // M-01: our own vote counts like any other, once it is on disk.
   if (Candidate* role = state_.As<Candidate>(); role != nullptr && state_.outbox.IsStored(role->own_vote_store)) {
@@ -370,7 +376,9 @@ void CoreImpl::SnapshotVerified(Instant now, uint64_t id, absl::StatusOr<Recover
 }
 
 void CoreImpl::Resign(Instant now, bool shutting_down) {
-  if (Begin(now)) protocol_.elections.Resign(shutting_down);
+  if (!Begin(now)) return;
+  if (shutting_down) protocol_.committed.Save();
+  protocol_.elections.Resign(shutting_down);
 }
 
 // ---- Requests. A halted core answers them, too. ----

@@ -36,7 +36,8 @@ Standing CoreState::standing() const {
           .bound = is_bound(),
           .has_data = log.has_data(),
           .blank = stored.blank,
-          .heard_of_history = stored.heard_of_history};
+          .heard_of_history = stored.heard_of_history,
+          .fingerprint = log.fingerprint(log.end().epoch)};
 }
 
 std::vector<ReplicaKey> CoreState::OtherVoters() const {
@@ -82,6 +83,10 @@ void CoreState::StoreElection() {
   const uint64_t sequence = outbox.BeginStore();
   disk_wait.Storing(now, sequence);
   effects.store = StoreElectionState{election_state(), sequence};
+}
+
+void CoreState::StoreInBackground() {
+  effects.store = StoreElectionState{election_state(), outbox.BeginBackgroundStore()};
 }
 
 // The leader is addressed by its node id alone, without a directory id. If the leader has replaced its disk, this

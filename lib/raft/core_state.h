@@ -60,6 +60,7 @@ struct CoreState {
   Instant* ElectionDeadline();
   ElectionState election_state() const { return {epoch, voted_for, leader.id(), stored}; }
   void StoreElection();
+  void StoreInBackground();  // for a change that no message depends on
   // Returns true while a new epoch or vote is being written to disk. During that time, no new message can be sent, and
   // the election timer is suspended.
   bool SaysNothingNew() const { return disk_wait.storing_since().has_value(); }

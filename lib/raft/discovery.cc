@@ -35,8 +35,10 @@ void Discovery::Discover(Unattached& role) {
     role.ask_at = Instant::Infinite();
     return;
   }
-  const ReplicaKey target = targets[role.asked % targets.size()];
+  ReplicaKey target = targets[role.asked % targets.size()];
   const uint64_t rounds = role.asked / targets.size();
+  // Every voter may have a newer disk than this log knows of. The standing keeps other histories out.
+  if (rounds > 0 && state_.is_bound()) target.directory = DirectoryId();
   ++role.asked;
   role.ask_at = state_.now + state_.timing.Discovery(rounds);
   const uint64_t id = state_.outbox.NewRequestId();

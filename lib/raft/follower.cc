@@ -107,6 +107,9 @@ void Following::On(const Message& message, const FetchResponse& response) {
       if (message.standing.has_value()) {
         if (history_.Follow(*message.standing, /*is_served=*/bytes > 0)) snapshot_fetch_.ForgetDownload();
         joining_.NoteLeadersList(message.standing->initial_voters);
+        // The leader sends records only to a log that it has compared with its own.
+        if (bytes > 0 && state_.log.end().epoch == state_.epoch)
+          state_.log.LearnFingerprint(state_.epoch, message.standing->fingerprint);
       }
       return OnSessionPush(*role, response);
     case PeerError::kFencedReplica:
@@ -192,13 +195,12 @@ void Following::RefuseFetched(const absl::Status& why) {
 }
 
 bool Following::ConflictsBelowHighWatermark(const Batch& batch) {
-  if (batch.base_offset() < state_.log.start().end || batch.base_offset() >= state_.high_watermark) return false;
+  if (batch.base_offset() < state_.log.start().end || batch.base_offset() >= committed_.end()) return false;
   const Epoch ours = state_.log.epochs().EpochAt(batch.base_offset());
   if (ours == batch.epoch()) return false;
-  roles_.HaltWith(
-      Reason::kCorruption,
-      absl::StrCat("committed offset ", batch.base_offset().value(), " has epoch ", ours.value(), " here and epoch ",
-                   batch.epoch().value(), " at node ", state_.leader.id().value(), "; committed records never change"));
+  committed_.RefuseLeader(absl::StrCat("committed offset ", batch.base_offset().value(), " has epoch ", ours.value(),
+                                       " here and epoch ", batch.epoch().value(), " at node ",
+                                       state_.leader.id().value(), "; committed records never change"));
   return true;
 }
 
@@ -220,13 +222,12 @@ void Following::TruncateTo(Follower& role, const LogPosition& diverging) {
     role.session->reopen_at = state_.now + state_.timing.RetryBackoff();
     return;
   }
-  if (new_end < state_.high_watermark) {
+  if (new_end < committed_.end()) {
     // M-19, M-25: a leader that lacks committed records was not elected by the rules.
-    return roles_.HaltWith(
-        Reason::kCorruption,
-        absl::StrCat("node ", state_.leader.id().value(), ", leader of epoch ", state_.epoch.value(),
-                     ", has a log that parts from this one at offset ", new_end.value(), ", below the high watermark ",
-                     state_.high_watermark.value(), "; committed records are never truncated"));
+    return committed_.RefuseLeader(absl::StrCat("node ", state_.leader.id().value(), ", leader of epoch ",
+                                                state_.epoch.value(), ", has a log that parts from this one at offset ",
+                                                new_end.value(), ", below the high watermark ",
+                                                committed_.end().value(), "; committed records are never truncated"));
   }
   if (state_.log.epochs().EpochAt(new_end) != state_.log.end().epoch) QUORATE_MARK("C-07");
   state_.log.TruncateTo(new_end);

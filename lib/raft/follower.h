@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "raft/candidacy.h"
+#include "raft/committed_prefix.h"
 #include "raft/core_state.h"
 #include "raft/discovery.h"
 #include "raft/history.h"
@@ -21,7 +22,7 @@ namespace quorate::raft {
 class Following {
  public:
   Following(CoreState& state, Roles& roles, Candidacy& candidacy, LeaderLink& link, Discovery& discovery,
-            Joining& joining, Reads& reads, SnapshotFetch& snapshot_fetch, History& history)
+            Joining& joining, Reads& reads, SnapshotFetch& snapshot_fetch, History& history, CommittedPrefix& committed)
       : state_(state),
         roles_(roles),
         candidacy_(candidacy),
@@ -30,7 +31,8 @@ class Following {
         joining_(joining),
         reads_(reads),
         snapshot_fetch_(snapshot_fetch),
-        history_(history) {}
+        history_(history),
+        committed_(committed) {}
 
   void On(const Message& message, const BeginEpochRequest& request);
   void RunTimersOf(Follower& role);
@@ -58,6 +60,7 @@ class Following {
   Reads& reads_;
   SnapshotFetch& snapshot_fetch_;
   History& history_;
+  CommittedPrefix& committed_;
 };
 
 }  // namespace quorate::raft

@@ -91,7 +91,7 @@ void History::Store(const StoredStanding& next) {
   if (must_wait) {
     state_.StoreElection();
   } else {
-    state_.effects.store = StoreElectionState{state_.election_state(), state_.outbox.BeginBackgroundStore()};
+    state_.StoreInBackground();
   }
   last_store_ = state_.effects.store->sequence;
   state_.effects.history_changed = true;
@@ -210,7 +210,9 @@ void History::NoteDisk(const Message& message) {
   const Voter* const voter = state_.voters_in_force().FindById(message.from.id);
   const Standing& peer = *message.standing;
   const bool is_founder = !peer.founding.is_zero() && peer.founding == peer.history;
-  if (voter == nullptr || ((!peer.blank || is_founder) && voter->key.Matches(message.from))) {
+  // A replica that is still catching up knows only directories that may have been replaced since.
+  const bool knows_more = state_.stored.blank && !peer.blank;
+  if (voter == nullptr || knows_more || ((!peer.blank || is_founder) && voter->key.Matches(message.from))) {
     new_disks_.erase(message.from.id);
     return;
   }

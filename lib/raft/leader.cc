@@ -9,7 +9,9 @@
 #include "absl/time/time.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
+#include "quorate/limits.h"
 #include "raft/control_records.h"
+#include "raft/quorum_notes.h"
 #include "raft/readmission.h"
 
 namespace quorate::raft {
@@ -57,6 +59,10 @@ void Leading::AppendLeaderChange(Leader& role, const std::vector<ReplicaKey>& gr
   // M-15: a record of our own epoch, so that the high watermark has something to move to.
   LeaderChange change{.leader = state_.config.self.id, .voters = {}, .granting_voters = granting};
   for (const Voter& voter : state_.voters_in_force().voters()) change.voters.push_back(voter.key);
+  if (state_.config.keeps_history) {
+    if (granting.size() == limits::kVotersMax) change.granting_voters.pop_back();
+    change.granting_voters.push_back(ProcessNote(state_.config.incarnation));
+  }
   std::vector<std::string> records = {EncodeControlRecord(change)};
   if (!state_.log.has_voters_record()) {
     // The first leader writes the configured voters down; from here on the log says who votes (KIP-853).
@@ -161,7 +167,7 @@ void Leading::OpenFetch(Leader& role, const Message& message, const FetchRequest
     state_.effects.refused_life = RefusedLife{message.from, request.durable_end, replica.durable_end()};
     return state_.Reply(message, FetchAnswer(PeerError::kFencedReplica, request.session));
   }
-  if (std::optional<FetchResponse> elsewhere = CheckPosition(request)) {
+  if (std::optional<FetchResponse> elsewhere = CheckPosition(message, request)) {
     replica.Refuse(message, request, role.read_round);
     // A replica that loads or verifies a snapshot has no open session for a while, and is there nevertheless.
     replica.Fetched(state_.now);
@@ -186,10 +192,18 @@ void Leading::AskForProof(Leader& role, const Message& message, const FetchReque
   state_.Reply(message, std::move(response));
 }
 
-std::optional<FetchResponse> Leading::CheckPosition(const FetchRequest& request) const {
+std::optional<FetchResponse> Leading::CheckPosition(const Message& message, const FetchRequest& request) const {
   FetchResponse response = FetchAnswer(PeerError::kNone, request.session);
   response.base_offset = request.fetch_offset;
   response.high_watermark = state_.high_watermark;
+  const uint32_t theirs = message.standing.has_value() ? message.standing->fingerprint : 0;
+  if (const uint32_t own = state_.log.fingerprint(request.last_fetched_epoch);
+      own != 0 && theirs != 0 && own != theirs) {
+    // M-47: that epoch was led twice, so the logs part where it begins, or earlier.
+    response.diverging =
+        state_.log.epochs().EndOffsetFor(Epoch(request.last_fetched_epoch.value() - 1), state_.log.end_offset());
+    return response;
+  }
   if (snapshots_.NeedsSnapshot(request)) {
     response.snapshot = snapshots_.snapshot();
     return response;

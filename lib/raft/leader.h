@@ -45,7 +45,7 @@ class Leading {
   // Handles a fetch from an unknown incarnation (process run) of a replica. The fetch may be a delayed message from an
   // earlier process. So the leader asks for proof that the fetch came from the replica's current process.
   void AskForProof(Leader& role, const Message& message, const FetchRequest& request, const Progress& replica);
-  std::optional<FetchResponse> CheckPosition(const FetchRequest& request) const;
+  std::optional<FetchResponse> CheckPosition(const Message& message, const FetchRequest& request) const;
   void PushTo(Leader& role, const ReplicaKey& key, Progress& replica);
   void SendBatches(const Leader& role, const ReplicaKey& key, Progress& replica, std::vector<Batch> batches);
   FetchResponse FetchAnswer(PeerError error, uint64_t session) const;

@@ -8,6 +8,7 @@ namespace quorate::raft {
 
 Protocol::Protocol(CoreState& state, Roles& roles)
     : history(state, roles),
+      committed(state, roles),
       candidacy(state),
       link(state, roles, candidacy),
       discovery(state, candidacy, link),
@@ -17,8 +18,8 @@ Protocol::Protocol(CoreState& state, Roles& roles)
       transfers(state, roles, candidacy),
       reads(state, roles, link, transfers),
       snapshots(state, roles),
-      snapshot_fetch(state, roles, link, snapshots),
-      following(state, roles, candidacy, link, discovery, joining, reads, snapshot_fetch, history),
+      snapshot_fetch(state, roles, link, snapshots, committed),
+      following(state, roles, candidacy, link, discovery, joining, reads, snapshot_fetch, history, committed),
       leading(state, roles, transfers, snapshots),
       membership(state, roles, candidacy, joining, transfers, leading) {}
 

@@ -13,6 +13,7 @@
 #define QUORATE_RAFT_PROTOCOL_H_
 
 #include "raft/candidacy.h"
+#include "raft/committed_prefix.h"
 #include "raft/discovery.h"
 #include "raft/election.h"
 #include "raft/follower.h"
@@ -43,6 +44,7 @@ struct Protocol {
   Instant DeadlineOf(const auto& role) const { return elections.DeadlineOf(role); }
 
   History history;
+  CommittedPrefix committed;
   Candidacy candidacy;
   LeaderLink link;
   Discovery discovery;

@@ -51,4 +51,6 @@ std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumN
   return removed;
 }
 
+ReplicaKey ProcessNote(const IncarnationId& process) { return {kNoteNode, DirectoryId(process.value())}; }
+
 }  // namespace quorate::raft

@@ -40,6 +40,9 @@ QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed);
 // Replaces the notes in `removed`, and drops the oldest replicas that exceed limits::kRemovedVotersMax.
 std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumNotes& notes);
 
+// An entry for a LeaderChange record's granting voters, which no release reads. It makes the record unique.
+ReplicaKey ProcessNote(const IncarnationId& process);
+
 }  // namespace quorate::raft
 
 #endif  // QUORATE_RAFT_QUORUM_NOTES_H_

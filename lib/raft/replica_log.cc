@@ -69,6 +69,16 @@ ReplicaLog::ReplicaLog(const RecoveredState& recovered, VoterSet initial_voters,
   for (const RecoveredState::VotersAt& at : recovered.voters) {
     if (at.offset > known) voters_.Append(at.offset, VoterSet(at.voters, at.removed));
   }
+  for (const RecoveredState::EpochStart& each : recovered.epochs) LearnFingerprint(each.epoch, each.fingerprint);
+}
+
+uint32_t ReplicaLog::fingerprint(Epoch epoch) const {
+  const auto known = fingerprints_.find(epoch);
+  return known == fingerprints_.end() ? 0 : known->second;
+}
+
+void ReplicaLog::LearnFingerprint(Epoch epoch, uint32_t fingerprint) {
+  if (fingerprint != 0) fingerprints_.try_emplace(epoch, fingerprint);
 }
 
 bool ReplicaLog::Contradicts(LogPosition position) const {
@@ -85,6 +95,7 @@ absl::Status ReplicaLog::Append(Batch batch) {
   auto sets = VoterSetsIn(batch);
   if (!sets.ok()) return sets.status();
   for (auto& [offset, voters] : *sets) voters_.Append(offset, std::move(voters));
+  if (batch.epoch() > epochs_.LastEpoch()) LearnFingerprint(batch.epoch(), FingerprintOf(batch));
   epochs_.Assign(batch.epoch(), end_);
   if (!has_data() && CarriesData(batch)) first_data_ = end_;
   end_ = batch.end_offset();
@@ -113,6 +124,7 @@ void ReplicaLog::TruncateTo(Offset new_end) {
   epochs_.TruncateTo(new_end);
   voters_.TruncateTo(new_end);
   tail_.TruncateTo(new_end);
+  fingerprints_.erase(fingerprints_.upper_bound(epochs_.LastEpoch()), fingerprints_.end());
 }
 
 void ReplicaLog::TrimTo(LogPosition start) {
@@ -123,6 +135,7 @@ void ReplicaLog::TrimTo(LogPosition start) {
   epochs_.TrimTo(start);
   voters_.TrimTo(start.end);
   tail_.TrimTo(start.end);
+  fingerprints_.erase(fingerprints_.begin(), fingerprints_.lower_bound(start.epoch));
 }
 
 void ReplicaLog::ResetTo(LogPosition start, const RecoveredState::VotersAt& voters) {
@@ -139,6 +152,7 @@ void ReplicaLog::ResetTo(LogPosition start, const RecoveredState::VotersAt& vote
   epochs_.ResetTo(start);
   voters_.ResetTo(voters);
   tail_.TruncateTo(Offset(0));
+  fingerprints_.clear();
 }
 
 void ReplicaLog::CheckCommitted(Offset high_watermark) const {

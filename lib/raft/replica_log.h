@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -110,6 +111,10 @@ class ReplicaLog {
   [[nodiscard]] const VoterHistory& voter_history() const { return voters_; }
   [[nodiscard]] const EpochIndex& epochs() const { return epochs_; }
   [[nodiscard]] const LogTail& tail() const { return tail_; }
+  // The checksum of the epoch's first batch; 0 if this replica hasn't seen it.
+  [[nodiscard]] uint32_t fingerprint(Epoch epoch) const;
+  // Takes the fingerprint of an epoch whose first batch is behind a snapshot. A known one stays.
+  void LearnFingerprint(Epoch epoch, uint32_t fingerprint);
   // Whether it has records of the application. A snapshot counts as such records.
   [[nodiscard]] bool has_data() const { return first_data_ != kNoOffset; }
   void SnapshotTaken() { first_data_ = Offset(0); }
@@ -143,6 +148,7 @@ class ReplicaLog {
   Offset first_data_;
   uint64_t generation_ = 1;
   EpochIndex epochs_;
+  std::map<Epoch, uint32_t> fingerprints_;  // they outlast the trimming of their batches
   VoterHistory voters_;
   LogTail tail_;
   std::vector<LogOperation> operations_;

@@ -25,15 +25,7 @@ void SnapshotFetch::ForgetRequest() {
 
 void SnapshotFetch::OnSnapshotOffered(Follower& role, LogPosition id) {
   const bool sane = id.end > Offset(0) && id.epoch >= Epoch(0) && id.epoch <= state_.epoch;
-  if (sane && id.end <= state_.high_watermark && state_.log.Contradicts(id)) {
-    // M-25: what is committed here and what is committed there can't differ.
-    return roles_.HaltWith(
-        Reason::kCorruption,
-        absl::StrCat("node ", state_.leader.id().value(), ", leader of epoch ", state_.epoch.value(),
-                     ", has a snapshot up to offset ", id.end.value(), " of epoch ", id.epoch.value(),
-                     ", but the committed record there has epoch ", state_.log.epochs().EpochAt(id.end - 1).value(),
-                     " here; committed records never change"));
-  }
+  if (sane && committed_.RefusesSnapshot(id)) return;
   // The records that it stands for are here already: the same offer twice, or one from before we caught up (M-23).
   if (!sane || state_.log.Covers(id)) {
     role.session->reopen_at = state_.now + state_.timing.RetryBackoff();
@@ -228,13 +220,7 @@ void SnapshotFetch::ForgetDownload() {
 void SnapshotFetch::InstallVerified(Follower& role) {
   const VerifiedSnapshot verified = *std::exchange(verified_, std::nullopt);
   const LogPosition id = verified.info.id;
-  if (id.end <= state_.high_watermark && state_.log.Contradicts(id)) {
-    return roles_.HaltWith(
-        Reason::kCorruption,
-        absl::StrCat("the verified snapshot up to offset ", id.end.value(), " of epoch ", id.epoch.value(),
-                     " contradicts the committed record there, of epoch ",
-                     state_.log.epochs().EpochAt(id.end - 1).value(), "; committed records never change"));
-  }
+  if (committed_.is_halting() || committed_.RefusesSnapshot(id)) return;
   if (state_.log.Covers(id)) return;  // the log came another way
   if (state_.log.end_offset() > id.end) QUORATE_MARK("C-12");
   state_.log.ResetTo(id, verified.voters);

@@ -17,6 +17,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "raft/committed_prefix.h"
 #include "raft/core_state.h"
 #include "raft/leader_link.h"
 #include "raft/roles.h"
@@ -48,8 +49,8 @@ struct VerifiedSnapshot {
 
 class SnapshotFetch {
  public:
-  SnapshotFetch(CoreState& state, Roles& roles, LeaderLink& link, Snapshots& snapshots)
-      : state_(state), roles_(roles), link_(link), snapshots_(snapshots) {}
+  SnapshotFetch(CoreState& state, Roles& roles, LeaderLink& link, Snapshots& snapshots, CommittedPrefix& committed)
+      : state_(state), roles_(roles), link_(link), snapshots_(snapshots), committed_(committed) {}
 
   // Continues a download after a restart. `bytes` is the size of the part that is already on disk.
   void Resume(const SnapshotInfo& info, uint64_t bytes);
@@ -84,6 +85,7 @@ class SnapshotFetch {
   Roles& roles_;
   LeaderLink& link_;
   Snapshots& snapshots_;
+  CommittedPrefix& committed_;
 
   std::optional<RunningDownload> download_;
   std::optional<VerifiedSnapshot> verified_;  // a verified download, not installed yet; only a follower installs it

@@ -102,7 +102,7 @@ class Timing {
   }
   // An empty majority waits so long for silent members before it founds a quorum: one that runs answers in this time.
   [[nodiscard]] absl::Duration FoundingWait() const { return t_.election + t_.fetch; }
-  // How often a voter asks its peers for their history.
+  // How often a voter asks its peers for their history, and a replica stores its committed position.
   [[nodiscard]] absl::Duration HistoryCheck() const { return 3 * t_.fetch; }
   // A conflict of histories counts as over when the peer has been silent for so long.
   [[nodiscard]] absl::Duration ConflictExpiry() const { return 3 * HistoryCheck(); }

@@ -21,6 +21,10 @@ std::string EncodeStanding(const StoredStanding& standing) {
   for (const bool flag : {standing.blank, standing.heard_of_history, standing.superseded}) {
     AppendLittleEndian(static_cast<uint8_t>(flag), &out);
   }
+  AppendLittleEndian(standing.committed.epoch.value(), &out);
+  AppendLittleEndian(standing.committed.end.value(), &out);
+  AppendLittleEndian(standing.committed_fingerprint, &out);
+  AppendLittleEndian(static_cast<uint8_t>(standing.contradicted), &out);
   return out;
 }
 
@@ -34,6 +38,10 @@ StoredStanding ParseStanding(absl::string_view annex) {
   for (bool* flag : {&standing.blank, &standing.heard_of_history, &standing.superseded}) {
     *flag = reader.Take<uint8_t>() != 0;
   }
+  standing.committed.epoch = Epoch(reader.Take<int32_t>());
+  standing.committed.end = Offset(reader.Take<int64_t>());
+  standing.committed_fingerprint = reader.Take<uint32_t>();
+  standing.contradicted = reader.Take<uint8_t>() != 0;
   return standing;
 }
 
@@ -89,6 +97,8 @@ FileElectionStateStore::~FileElectionStateStore() {
     stopping_ = true;
   }
   executor_.reset();
+  // A replica's last store says how far its log is committed, and its shutdown doesn't wait for that one.
+  if (!queue_.empty()) Write(queue_.back().state);
   // A callback may make further calls: they complete here as well, after it.
   while (true) {
     {
@@ -140,8 +150,7 @@ void FileElectionStateStore::Drain() {
     calls_.swap(queue_);
   }
   if (mirror_timer_ != Executor::kNoTimer) runner_->Cancel(mirror_timer_);
-  const ElectionState& newest = calls_.back().state;
-  if (dead_.ok()) Die(file_->Write(EncodeElectionState(newest), EncodeStanding(newest.standing)));
+  Write(calls_.back().state);
   for (Call& call : calls_) std::move(call.done)(dead_);
   calls_.clear();
   mirror_timer_ = runner_->PostAt(clock_->Now() + kMirrorDelay, [this] { Mirror(); });
@@ -151,6 +160,10 @@ void FileElectionStateStore::Drain() {
     if (!scheduled_ || stopping_) return;
   }
   runner_->Post([this] { Drain(); });
+}
+
+void FileElectionStateStore::Write(const ElectionState& state) {
+  if (dead_.ok()) Die(file_->Write(EncodeElectionState(state), EncodeStanding(state.standing)));
 }
 
 void FileElectionStateStore::Mirror() {

@@ -53,6 +53,7 @@ class FileElectionStateStore final : public ElectionStateStore {
     absl::AnyInvocable<void(absl::Status) &&> done;
   };
   void Drain();
+  void Write(const ElectionState& state);
   void Mirror();
   void Die(const absl::Status& status);
 

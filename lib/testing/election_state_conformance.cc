@@ -44,6 +44,9 @@ absl::Status KeepsTheLatest(ElectionStateFixture& fixture) {
     if (store->keeps_standing()) {
       stored.standing = {HistoryId(Uuid(1, 100 + i)), HistoryId(Uuid(2, 200 + i)), (i & 1) != 0, (i & 2) != 0,
                          (i & 4) != 0};
+      stored.standing.committed = {Epoch(static_cast<int32_t>(i)), Offset(INT64_MAX - static_cast<int64_t>(i))};
+      stored.standing.committed_fingerprint = ~static_cast<uint32_t>(i);
+      stored.standing.contradicted = i % 3 == 0;
     }
     QUORATE_EXPECT_OK(Store(fixture, *store, stored));
     if (!fixture.survives_restart()) continue;

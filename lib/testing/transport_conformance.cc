@@ -408,7 +408,8 @@ absl::Status StandingArrives(TransportHarness* harness) {
   if (!a.transport().carries_standing()) return absl::OkStatus();
   std::vector<std::optional<Standing>> standings = {std::nullopt, Standing()};
   for (uint32_t i = 0; i < 4; ++i) {
-    standings.push_back(Standing{HistoryId(Uuid(1, i)), HistoryId(Uuid(2, i)), ~i, i == 0, i == 1, i == 2, i == 3});
+    standings.push_back(
+        Standing{HistoryId(Uuid(1, i)), HistoryId(Uuid(2, i)), ~i, i == 0, i == 1, i == 2, i == 3, ~i << 8});
   }
   for (size_t i = 0; i < standings.size(); ++i) {
     Message request = MakeRequest(a.self, b.self.self, i + 1);

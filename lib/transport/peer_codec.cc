@@ -73,6 +73,7 @@ void PutStanding(const Standing& from, v1::Standing* to) {
   to->set_has_data(from.has_data);
   to->set_blank(from.blank);
   to->set_heard_of_history(from.heard_of_history);
+  to->set_fingerprint(from.fingerprint);
 }
 
 Standing GetStanding(const v1::Standing& from) {
@@ -82,7 +83,8 @@ Standing GetStanding(const v1::Standing& from) {
           .bound = from.bound(),
           .has_data = from.has_data(),
           .blank = from.blank(),
-          .heard_of_history = from.heard_of_history()};
+          .heard_of_history = from.heard_of_history(),
+          .fingerprint = from.fingerprint()};
 }
 
 // What all responses have in common. The leader is left out when there is nothing to say about it.

@@ -1,5 +1,7 @@
 // Tests that an empty disk neither forks nor erases a quorum (docs/internals/history.md).
+#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -336,6 +338,108 @@ TEST_CASE("A longer list of voters grows the quorum once the leader has it too",
   cluster.WriteToAll("1");
   CHECK(VotersOf(cluster, 1) == std::vector<int>{1, 2, 3});
   CHECK(cluster.At(3).machine->sum == 8);
+}
+
+TEST_CASE("A member keeps its committed records from voters that start from older copies", "[quorum]") {
+  const bool is_observer = GENERATE(false, true);
+  const bool repeats_epoch = GENERATE(false, true);
+  const bool stops_cleanly = GENERATE(false, true);
+  const int later_writes = GENERATE(0, 20);
+  CAPTURE(is_observer, repeats_epoch, stops_cleanly, later_writes);
+  EmptyDisks cluster(is_observer ? 1 : 3);
+  const std::vector<int> restored = is_observer ? std::vector{1} : std::vector{1, 2};
+  const int newer = is_observer ? cluster.AddMember() : 3;
+  cluster.Run(restored);
+  cluster.Run({newer});
+  cluster.WriteToAll("1");
+  std::map<int, testing::SimDisk> spare;
+  for (const int id : restored) spare[id] = cluster.At(id).files.SaveDisk();
+  const auto swap_disks = [&] {
+    for (const int id : restored) {
+      cluster.Crash(id);
+      cluster.At(id).files.LoadDisk(std::exchange(spare[id], cluster.At(id).files.SaveDisk()));
+    }
+    cluster.Run(restored);
+  };
+  if (repeats_epoch) {
+    for (const int id : restored) cluster.Crash(id);
+    cluster.Crash(newer);
+    cluster.Run(restored);
+    cluster.AwaitLeader();
+    cluster.Run({newer});
+  }
+  cluster.WriteToAll("7");
+  if (stops_cleanly) {
+    bool stopped = false;
+    cluster.At(newer).node->ShutdownAsync(absl::Seconds(5), [&](const absl::Status&) { stopped = true; });
+    REQUIRE(cluster.Await([&] { return stopped; }));
+    cluster.At(newer).node.reset();
+  } else {
+    cluster.Await([] { return false; }, absl::Seconds(10));
+  }
+  cluster.Crash(newer);
+
+  swap_disks();
+  REQUIRE(cluster.Read(cluster.AwaitLeader()).ok());
+  for (int i = 0; i < later_writes; ++i) REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"100"}).ok());
+  for (int start = 0; start < 3; ++start) {
+    cluster.At(newer).fault = absl::OkStatus();
+    cluster.Run({newer});
+    REQUIRE(cluster.Await([&] { return !cluster.At(newer).fault.ok(); }));
+    CHECK_THAT(std::string(cluster.At(newer).fault.message()), Contains("older copies"));
+    cluster.Crash(newer);
+  }
+
+  swap_disks();
+  cluster.AwaitLeader();
+  cluster.Run({newer});
+  cluster.WriteToAll("1");
+  CHECK(cluster.At(newer).machine->sum == 9);
+}
+
+TEST_CASE("A member that a restored leader has contradicted takes no snapshot from it", "[quorum]") {
+  EmptyDisks cluster(1);
+  cluster.AddMember();
+  cluster.segment_bytes = 8192;
+  cluster.Run({1, 2});
+  cluster.WriteToAll("1");
+  const testing::SimDisk backup = cluster.At(1).files.SaveDisk();
+  cluster.WriteToAll("7");
+  cluster.Crash(1);
+  cluster.At(1).files.LoadDisk(backup);
+  cluster.Run({1});
+  REQUIRE(cluster.Await([&] { return !cluster.At(2).fault.ok(); }));
+  cluster.Crash(2);
+  for (int round = 0; round < 4; ++round) {
+    for (int i = 0; i < 100; ++i) REQUIRE(cluster.Propose(1, {"100"}).ok());
+    REQUIRE(cluster.TakeSnapshot(1).ok());
+  }
+  cluster.At(2).fault = absl::OkStatus();
+  cluster.Run({2});
+  REQUIRE(cluster.Await([&] { return !cluster.At(2).fault.ok(); }));
+  CHECK_THAT(std::string(cluster.At(2).fault.message()), Contains("an earlier leader has contradicted"));
+}
+
+TEST_CASE("A member finds the leader although every other voter has a newer disk than its log names", "[quorum]") {
+  EmptyDisks cluster(3);
+  const int away = cluster.AddMember();
+  cluster.ListSeats(3);
+  cluster.Run({1, 2, 3, away});
+  for (int turn = 0; turn < 2; ++turn) {
+    if (turn == 1) {
+      cluster.WriteToAll("7");
+      cluster.Crash(away);
+    }
+    for (const int id : {1, 2, 3}) REQUIRE(cluster.AwaitReady(id));
+    for (const int id : {1, 2, 3}) {
+      cluster.Wipe(id, /*keeps_directory_id=*/false);
+      cluster.Run({id});
+      REQUIRE(cluster.AwaitReady(id));
+    }
+  }
+  cluster.Run({away});
+  cluster.WriteToAll("1");
+  CHECK(cluster.At(away).machine->sum == 8);
 }
 
 TEST_CASE("A directory with a snapshot of another history doesn't start", "[quorum]") {

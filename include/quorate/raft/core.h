@@ -75,6 +75,7 @@ struct RecoveredState {
   struct EpochStart {
     Epoch epoch;
     Offset start;
+    uint32_t fingerprint = 0;  // the checksum of the epoch's first batch; 0: the log begins after it
   };
   struct VotersAt {
     Offset offset;  // of the control record
