@@ -62,9 +62,13 @@ void ConsumerClient::Fetch(const PartitionInfo& info) {
   wanted.partition_max_bytes = Pick(cluster_->scheduler().random(), {2000, 1 << 20});
   wire::FetchRequest request;
   request.topics = {{"", partition_->id.topic.value(), {wanted}}};
+  const int broker = replica_.value_or(info.leader.value());
+  const bool from_follower = broker != info.leader.value();
+  // A follower's log start binds no leader, so it gets no leader epoch.
+  const int32_t leader_epoch = from_follower ? -1 : info.leader_epoch;
   cluster_->Send<wire::FetchResponse>(
-      replica_.value_or(info.leader.value()), request, 13, kFetchTimeout,
-      [this, generation = generation_, leader_epoch = info.leader_epoch,
+      broker, request, 13, kFetchTimeout,
+      [this, generation = generation_, from_follower, leader_epoch,
        committed_log_start = partition_->committed_log_start](const wire::FetchResponse* response) {
         if (generation != generation_) return;
         in_flight_ = false;
@@ -75,8 +79,18 @@ void ConsumerClient::Fetch(const PartitionInfo& info) {
         if (data.error_code == wire::kNone) {
           ledger_->OnLogStart(partition_, leader_epoch, committed_log_start, data.log_start_offset);
         }
+        if (from_follower && data.error_code == wire::kOffsetOutOfRange) return SkipDeletedOffset();
         OnFetched(data);
       });
+}
+
+// A follower's log may start above its leader's, as in Kafka: the follower may have led during a DeleteRecords that
+// timed out, or have the newer backup. No request returns a follower's log start, so the consumer searches for it.
+void ConsumerClient::SkipDeletedOffset() {
+  last_error_ = wire::kOffsetOutOfRange;
+  ledger_->OnAbsent(*partition_, position_, position_ + 1);
+  ++position_;
+  Poll();
 }
 
 void ConsumerClient::OnFetched(const wire::FetchResponse::PartitionData& data) {

@@ -38,6 +38,7 @@ class ConsumerClient {
  private:
   void FindLogStart(const PartitionInfo& info);
   void Fetch(const PartitionInfo& info);
+  void SkipDeletedOffset();
   void OnFetched(const wire::FetchResponse::PartitionData& data);
   void OnBatch(const wire::Batch& batch);
 
