@@ -168,7 +168,8 @@ void Disasters::Recover(Machine& chosen, const std::vector<Machine*>& rejoining,
   }
   cluster_->BeginHistory(*epoch);
   ledger_->OnRecovery();
-  chosen.Start().IgnoreError();
+  // A node that refuses its damaged journal or catalog needs a new data disk, as its message says.
+  if (!chosen.Start().ok() && chosen.IsDamaged("")) events_->Apply({EventKind::kReplaceDisk, chosen.id()});
   if (!cluster_->Await([&] { return !cluster_->awaits_history(); }, absl::Seconds(10))) {
     return cluster_->report().Violate("recovers", "the recovered node commits nothing");
   }
