@@ -48,6 +48,10 @@ class File {
   }
   // For sendfile(2), valid while the file is open; -1: this one isn't the kernel's.
   [[nodiscard]] virtual int descriptor() const { return -1; }
+  // Protects the file's other hard links, which may be a backup: before a change, a file that has any is durably
+  // replaced by a copy. This object and its lock move to the copy, and other open objects don't. `path` is the file's
+  // name; repeat the call after a rename. Not for files that use DirectIo.
+  virtual void CopyOnWrite(const std::string& /*path*/) {}
 };
 
 // Durable writes that bypass the page cache. One thread at a time. Its files come from the FileSystem that made it.
@@ -79,6 +83,13 @@ enum class OpenMode {
   kReadWrite,  // must exist
   kCreate,     // must not exist yet
   kOpenOrCreate,
+};
+
+// For a symbolic link, `device` and `hard_links` are those of its target.
+struct PathInfo {
+  uint64_t device = 0;  // the same for all directories of one file system
+  uint64_t hard_links = 1;
+  bool is_symbolic_link = false;
 };
 
 // Thread-safe. Paths are absolute or relative to the process's working directory.
@@ -118,6 +129,8 @@ class FileSystem {
   // Whether `path` is a regular file without another hard link. Only such a file may be overwritten instead of deleted,
   // because a link may be somebody's backup. Returns false if in doubt.
   virtual bool IsOnlyName(const std::string& /*path*/) { return false; }
+  // The default suits a single device without links. A wrapper of real files forwards this call and File::CopyOnWrite.
+  virtual absl::StatusOr<PathInfo> Describe(const std::string& /*path*/) { return PathInfo(); }
 };
 
 }  // namespace quorate

@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -20,6 +21,11 @@ bool ReadUrandom(uint64_t* value) {
   const bool is_read = ::read(device, value, sizeof(*value)) == static_cast<ssize_t>(sizeof(*value));
   ::close(device);
   return is_read;
+}
+
+int64_t CountLinksWithFstat(int file) {
+  struct stat info;
+  return ::fstat(file, &info) == 0 ? static_cast<int64_t>(info.st_nlink) : -1;
 }
 
 }  // namespace
@@ -67,15 +73,23 @@ int StartWriteOut(int file, uint64_t offset, uint64_t length) {
 
 // Uses syncfs only where it is reliable. There are three conditions:
 // * The file system is ext4 or XFS, where syncfs flushes the device's cache.
-// * The kernel is Linux 5.8 or newer, where syncfs reports write errors.
+// * The kernel is Linux 5.17 or newer. Older ones drop the errors of the file system's own commit and cache flush.
 // * sync_file_range is available. Even on a new kernel, syncfs can miss the error of an earlier write-back, so the
 //   caller also checks each file for errors with sync_file_range.
 int SyncFileSystem(int directory) {
-  const bool is_reliable = IsOnExt4OrXfs(directory) && IsLinuxAtLeast(5, 8) &&
+  const bool is_reliable = IsOnExt4OrXfs(directory) && IsLinuxAtLeast(5, 17) &&
                            (::sync_file_range(directory, 0, 0, 0) == 0 || !IsUnsupportedCall(errno));
   if (is_reliable) return ::syncfs(directory);
   errno = ENOSYS;
   return -1;
+}
+
+int64_t CountHardLinks(int file) {
+#ifdef STATX_NLINK
+  struct statx info;
+  if (::statx(file, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &info) == 0) return info.stx_nlink;
+#endif
+  return CountLinksWithFstat(file);
 }
 
 // Requires Linux 5.8. On some older kernels, an RWF_DSYNC write to a preallocated range completes before the file's
@@ -89,7 +103,15 @@ int EnableDirectIo(int file) {
   // ext3 supports fallocate, so a trial call to fallocate rules them out.
   if (::fallocate(file, FALLOC_FL_KEEP_SIZE, 0, 1) != 0) return -1;
   const int flags = ::fcntl(file, F_GETFL);
-  return flags < 0 ? -1 : ::fcntl(file, F_SETFL, flags | O_DIRECT);
+  if (flags < 0 || ::fcntl(file, F_SETFL, flags | O_DIRECT) != 0) return -1;
+  // With data=journal or encryption, ext4 accepts O_DIRECT and still uses the page cache. A write would then change
+  // pages that a socket has yet to send. Real direct I/O refuses to read a single byte.
+  char byte = 0;
+  const ssize_t count = ::pread(file, &byte, 1, 0);
+  if (count == 0 || (count < 0 && errno == EINVAL)) return 0;
+  const int error = count < 0 ? errno : EOPNOTSUPP;
+  if (DisableDirectIo(file) == 0) errno = error;
+  return -1;
 }
 
 int DisableDirectIo(int file) {
@@ -218,6 +240,8 @@ int NoSuchCall() {
 int StartWriteOut(int, uint64_t, uint64_t) { return NoSuchCall(); }
 
 int SyncFileSystem(int) { return NoSuchCall(); }
+
+int64_t CountHardLinks(int file) { return CountLinksWithFstat(file); }
 
 int EnableDirectIo(int) { return NoSuchCall(); }
 

@@ -22,10 +22,13 @@ int StartWriteOut(int file, uint64_t offset, uint64_t length);
 // Calls syncfs, but only on file systems and kernels where syncfs is reliable: it must flush the device's cache and
 // report write errors. Elsewhere the function fails with ENOSYS, and the caller must sync each file.
 int SyncFileSystem(int directory);
+// Returns the number of the file's hard links, or -1. Uses statx, because a file whose times fstat has read gets a new
+// time at its next write, which costs a metadata update. Fallback: fstat.
+int64_t CountHardLinks(int file);
 
 // Turns on O_DIRECT. Fails with EOPNOTSUPP unless the file is on ext4 or XFS and the kernel is Linux 5.8 or newer.
 // Other file systems are excluded because they can run out of space even when writing to a preallocated range.
-// Fallback: ENOSYS.
+// It also fails for a file with data whose I/O would silently use the page cache. Fallback: ENOSYS.
 int EnableDirectIo(int file);
 int DisableDirectIo(int file);
 // Preallocates a range of the file with fallocate. The fallback fails with ENOSYS.

@@ -21,6 +21,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
+#include "base/hard_links.h"
 #include "base/platform.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -35,6 +36,7 @@ constexpr mode_t kDirectoryMode = 0750;
 // sync in it, and counts all of it as written, so a log that syncs a few blocks at a time needs small folios.
 constexpr size_t kZeroBlockBytes = 32u << 10;
 constexpr size_t kPiecesPerCall = IOV_MAX;
+constexpr mode_t kPermissionBits = 0777;
 
 template <typename Call>
 auto RetryOnEintr(Call call) {
@@ -79,6 +81,7 @@ class PosixFile final : public File {
   PosixFile& operator=(const PosixFile&) = delete;
 
   absl::Status WriteAt(uint64_t offset, absl::Span<const absl::string_view> pieces) override {
+    if (absl::Status status = Unshare(); !status.ok()) return status;
     pieces_.clear();
     for (absl::string_view piece : pieces) {
       if (!piece.empty()) pieces_.push_back({const_cast<char*>(piece.data()), piece.size()});
@@ -106,11 +109,13 @@ class PosixFile final : public File {
   }
 
   absl::Status Truncate(uint64_t size) override {
+    if (absl::Status status = Unshare(size); !status.ok()) return status;
     const int result = WithinFileSizeLimit([&] { return ::ftruncate(descriptor_, static_cast<off_t>(size)); });
     return result == 0 ? absl::OkStatus() : ErrnoError("ftruncate", path_, errno);
   }
 
   absl::Status ZeroFill(uint64_t offset, uint64_t length) override {
+    if (absl::Status status = Unshare(); !status.ok()) return status;
     while (length > 0) {
       const uint64_t bytes = std::min<uint64_t>(kZeroBlockBytes - offset % kZeroBlockBytes, length);
       pieces_.assign(1, {const_cast<char*>(ZeroBlock()), static_cast<size_t>(bytes)});
@@ -128,12 +133,14 @@ class PosixFile final : public File {
   }
 
   absl::Status TryLock() override {
-    if (RetryOnEintr([&] { return ::flock(descriptor_, LOCK_EX | LOCK_NB); }) == 0) return absl::OkStatus();
-    if (errno == EWOULDBLOCK) {
-      return MakeError(Reason::kInUse, Outcome::kNotApplied, absl::StrCat(path_, " is locked by another process"));
-    }
-    return ErrnoError("flock", path_, errno);
+    is_locked_ = RetryOnEintr([&] { return ::flock(descriptor_, LOCK_EX | LOCK_NB); }) == 0;
+    if (!is_locked_ && errno != EWOULDBLOCK) return ErrnoError("flock", path_, errno);
+    // Another holder may have taken the name and its lock to a copy since this file was opened.
+    if (is_locked_ && (own_name_.empty() || HasName(own_name_))) return absl::OkStatus();
+    return MakeError(Reason::kInUse, Outcome::kNotApplied, absl::StrCat(path_, " is locked by another process"));
   }
+
+  void CopyOnWrite(const std::string& path) override { own_name_ = path; }
 
   absl::Status StartWriteOut(uint64_t offset, uint64_t length) override {
     const int result = RetryOnEintr([&] { return platform::StartWriteOut(descriptor_, offset, length); });
@@ -145,6 +152,70 @@ class PosixFile final : public File {
   [[nodiscard]] const std::string& path() const { return path_; }
 
  private:
+  [[nodiscard]] bool HasName(const std::string& path) const {
+    struct stat own;
+    struct stat named;
+    return ::fstat(descriptor_, &own) == 0 && ::stat(path.c_str(), &named) == 0 && own.st_ino == named.st_ino;
+  }
+
+  // Runs before every change, because a backup may link a file that is already open.
+  absl::Status Unshare(uint64_t bytes_max = UINT64_MAX) {
+    if (own_name_.empty() || platform::CountHardLinks(descriptor_) <= 1) return name_failure_;
+    const absl::Status status = MoveToCopy(bytes_max);
+    if (status.ok()) return status;
+    return MakeError(
+        Reason::kStorage, Outcome::kUnknown,
+        absl::StrCat(own_name_, " must be copied unless its other hard links are removed: ", status.message()));
+  }
+
+  absl::Status MoveToCopy(uint64_t bytes_max) {
+    FileSystem& files = *PosixFileSystem();
+    const absl::StatusOr<std::string> path = files.AbsolutePath(own_name_);
+    if (!path.ok()) return path.status();
+    if (!HasName(*path)) return ErrnoError("stat", *path, ENOENT);
+    // The directory is opened first, so that a lack of descriptors can't strike after the rename.
+    const absl::StatusOr<std::unique_ptr<File>> directory =
+        files.Open(path->substr(0, path->rfind('/') + 1), OpenMode::kRead);
+    if (!directory.ok()) return directory.status();
+    const std::string draft = absl::StrCat(*path, kUnsharedSuffix);
+    files.Remove(draft).IgnoreError();
+    const absl::StatusOr<std::unique_ptr<File>> copy = files.CreatePrivate(draft);
+    if (!copy.ok()) return copy.status();
+    absl::Status status = CopyTo(**copy, bytes_max);
+    if (status.ok() && is_locked_) status = (*copy)->TryLock();
+    if (status.ok()) status = files.Rename(draft, *path);
+    if (!status.ok()) {
+      files.Remove(draft).IgnoreError();
+      return status;
+    }
+    // The descriptor keeps its number, so a concurrent ReadAt sees either file, and both have the same bytes.
+    if (RetryOnEintr([&] { return ::dup3((*copy)->descriptor(), descriptor_, O_CLOEXEC); }) < 0 ||
+        RetryOnEintr([&] { return ::fsync((*directory)->descriptor()); }) != 0) {
+      name_failure_ = ErrnoError("replace", *path, errno);
+    }
+    return name_failure_;
+  }
+
+  absl::Status CopyTo(File& copy, uint64_t bytes_max) {
+    // Only this descriptor can report that an earlier write was lost.
+    if (absl::Status status = Sync(); !status.ok()) return status;
+    struct stat info;
+    if (::fstat(descriptor_, &info) != 0) return ErrnoError("fstat", path_, errno);
+    // Only root may give a file away, and only root has to: its copy would lock the service's user out.
+    if (::fchown(copy.descriptor(), info.st_uid, info.st_gid) != 0 && !IsUnsupportedCall(errno)) {
+      return ErrnoError("fchown", path_, errno);
+    }
+    if (::fchmod(copy.descriptor(), info.st_mode & kPermissionBits) != 0) return ErrnoError("fchmod", path_, errno);
+    const uint64_t size = std::min(static_cast<uint64_t>(info.st_size), bytes_max);
+    std::string bytes;
+    for (uint64_t at = 0; at < size; at += kZeroBlockBytes) {
+      absl::Status status = ReadAt(at, std::min<uint64_t>(kZeroBlockBytes, size - at), &bytes);
+      if (status.ok()) status = copy.WriteAt(at, {bytes});
+      if (!status.ok()) return status;
+    }
+    return copy.Sync();
+  }
+
   absl::Status WritePieces(uint64_t offset) {
     size_t first = 0;
     while (first < pieces_.size()) {
@@ -167,6 +238,9 @@ class PosixFile final : public File {
   const std::string path_;
   const int descriptor_;
   std::vector<struct iovec> pieces_;  // of the write under way; kept for its memory
+  std::string own_name_;              // set by CopyOnWrite
+  absl::Status name_failure_;         // set if the name may not lead to this descriptor's file after a crash
+  bool is_locked_ = false;
 };
 
 class PosixDirectIo final : public DirectIo {
@@ -320,6 +394,14 @@ absl::StatusOr<std::unique_ptr<DirectIo>> PosixFileSystemAdapter::NewDirectIo() 
 bool PosixFileSystemAdapter::IsOnlyName(const std::string& path) {
   struct stat info {};
   return RetryOnEintr([&] { return ::lstat(path.c_str(), &info); }) == 0 && S_ISREG(info.st_mode) && info.st_nlink == 1;
+}
+
+absl::StatusOr<PathInfo> PosixFileSystemAdapter::Describe(const std::string& path) {
+  struct stat info {};
+  if (RetryOnEintr([&] { return ::lstat(path.c_str(), &info); }) != 0) return ErrnoError("lstat", path, errno);
+  const bool is_link = S_ISLNK(info.st_mode);
+  if (is_link && RetryOnEintr([&] { return ::stat(path.c_str(), &info); }) != 0) return ErrnoError("stat", path, errno);
+  return PathInfo{static_cast<uint64_t>(info.st_dev), static_cast<uint64_t>(info.st_nlink), is_link};
 }
 
 absl::StatusOr<std::vector<std::string>> PosixFileSystemAdapter::List(const std::string& directory) {

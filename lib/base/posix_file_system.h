@@ -48,6 +48,7 @@ class PosixFileSystemAdapter final : public FileSystem {
   absl::StatusOr<std::unique_ptr<File>> CreatePrivate(const std::string& path) override;
   absl::StatusOr<std::unique_ptr<DirectIo>> NewDirectIo() override;
   bool IsOnlyName(const std::string& path) override;
+  absl::StatusOr<PathInfo> Describe(const std::string& path) override;
 
  private:
   // Opens a directory, at the price of the reserve if need be. Then `lock` is held, so that others wait their turn.

@@ -47,6 +47,7 @@ class UnsyncedFiles final : public FileSystem {
   absl::Status SyncDirectory(const std::string& /*path*/) override { return absl::OkStatus(); }
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) override { return files_->FreeBytes(path); }
   absl::StatusOr<uint64_t> TotalBytes(const std::string& path) override { return files_->TotalBytes(path); }
+  absl::StatusOr<PathInfo> Describe(const std::string& path) override { return files_->Describe(path); }
   absl::Status SyncAll(const std::string& /*directory*/) override { return absl::OkStatus(); }
 
  private:
@@ -73,6 +74,7 @@ class UnsyncedFile final : public File {
     return file_->ZeroFill(offset, length);
   }
   absl::StatusOr<uint64_t> Size() override { return file_->Size(); }
+  void CopyOnWrite(const std::string& path) override { file_->CopyOnWrite(path); }
   absl::Status TryLock() override { return file_->TryLock(); }
   [[nodiscard]] int descriptor() const override { return file_->descriptor(); }
 

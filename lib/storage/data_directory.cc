@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "base/hard_links.h"
 #include "base/null_argument.h"
 #include "quorate/cluster_name.h"
 #include "quorate/status.h"
@@ -91,16 +92,20 @@ absl::StatusOr<std::optional<std::vector<Voter>>> ParseBootstrapDespiteFlip(std:
 
 absl::StatusOr<std::unique_ptr<File>> LockDirectory(FileSystem* files, const std::string& directory, Clock* clock) {
   const std::string path = JoinPath(directory, kLockName);
-  absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenMode::kOpenOrCreate);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files, path, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   if (absl::Status status = (*file)->TryLock(); !status.ok()) {
     if (ReasonOf(status) != Reason::kInUse) return status;
     std::string holder;
     if (!(*file)->ReadAt(0, kBlockBytes, &holder).ok() || holder.empty()) holder = "an unknown process";
-    return MakeError(Reason::kInUse, Outcome::kNotApplied,
-                     absl::StrCat(directory, " is in use by ", absl::StripAsciiWhitespace(holder),
-                                  "; one directory serves one node at a time: stop that process, or give this "
-                                  "node a directory of its own"));
+    return MakeError(
+        Reason::kInUse, Outcome::kNotApplied,
+        absl::StrCat(directory, " is in use by ", absl::StripAsciiWhitespace(holder),
+                     "; one directory serves one node at a time: stop that process, or give this "
+                     "node a directory of its own",
+                     IsLinked(files, path)
+                         ? absl::StrCat(". If this is a hard-linked copy of that process's directory, remove ", path)
+                         : ""));
   }
   const std::string holder =
       absl::StrCat("pid ", ::getpid(), ", since ",

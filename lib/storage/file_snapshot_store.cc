@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/string_view.h"
+#include "base/hard_links.h"
 #include "quorate/file_system.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -366,7 +367,7 @@ absl::StatusOr<std::unique_ptr<SnapshotWriter>> FileSnapshotStore::Receive(const
   if (!state_->partial.has_value()) state_->partial = State::Partial{expected, 0};
   const uint64_t bytes = state_->partial->bytes;
   const std::string path = PathOf(PartialSnapshotName(expected));
-  absl::StatusOr<std::unique_ptr<File>> file = place_.files->Open(path, OpenMode::kOpenOrCreate);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(place_.files, path, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   if (absl::Status status = (*file)->Truncate(bytes); !status.ok()) return status;
   return std::make_unique<ReceivedWriter>(

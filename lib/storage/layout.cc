@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "base/hard_links.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 
@@ -53,7 +54,7 @@ absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path,
 }
 
 absl::Status WriteFile(FileSystem* files, const std::string& path, absl::string_view contents) {
-  absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenMode::kOpenOrCreate);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files, path, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
   if (absl::Status status = (*file)->WriteAt(0, {contents}); !status.ok()) return status;

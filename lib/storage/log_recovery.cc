@@ -9,6 +9,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/hard_links.h"
 #include "base/little_endian.h"
 #include "base/simulation.h"
 #include "quorate/batch.h"
@@ -246,7 +247,7 @@ class Recovery {
     }
     if (absl::Status status = Visit(*loaded, visit); !status.ok()) return status;
     absl::StatusOr<std::unique_ptr<File>> file =
-        is_last ? OpenLast(*loaded) : place_.files->Open(loaded->path, OpenMode::kReadWrite);
+        is_last ? OpenLast(*loaded) : OpenUnshared(place_.files, loaded->path, OpenMode::kReadWrite);
     if (!file.ok()) return file.status();
     const uint64_t capacity = is_last ? last_capacity_ : loaded->contents.size();
     auto segment =
@@ -338,7 +339,7 @@ class Recovery {
           loaded.contents.view().substr(SegmentHeader::kBytes, scan.end_position - SegmentHeader::kBytes);
       return MakeSegmentFile(place_.files, place_.directory, loaded.header, frames, last_capacity_, nullptr);
     }
-    absl::StatusOr<std::unique_ptr<File>> file = place_.files->Open(loaded.path, OpenMode::kReadWrite);
+    absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(place_.files, loaded.path, OpenMode::kReadWrite);
     if (!file.ok()) return file.status();
     if (size < last_capacity_) {
       if (absl::Status status = (*file)->ZeroFill(size, last_capacity_ - size); !status.ok()) return status;

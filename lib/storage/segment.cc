@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/hard_links.h"
 #include "quorate/status.h"
 #include "storage/layout.h"
 
@@ -170,7 +171,7 @@ absl::StatusOr<std::unique_ptr<File>> MakeSegmentFile(FileSystem* files, const s
   absl::Status made;
   if (file == nullptr) {
     temporary = absl::StrCat(path, kTemporarySuffix);
-    absl::StatusOr<std::unique_ptr<File>> opened = files->Open(temporary, OpenMode::kOpenOrCreate);
+    absl::StatusOr<std::unique_ptr<File>> opened = OpenUnshared(files, temporary, OpenMode::kOpenOrCreate);
     if (!opened.ok()) return opened.status();
     file = *std::move(opened);
     made = file->Truncate(0);
@@ -181,9 +182,10 @@ absl::StatusOr<std::unique_ptr<File>> MakeSegmentFile(FileSystem* files, const s
   if (made.ok()) made = files->Rename(temporary, path);
   if (!made.ok()) return AbandonSegmentFile(files, temporary, std::move(made));
   if (absl::Status status = files->SyncDirectory(directory); !status.ok()) return status;
+  file->CopyOnWrite(path);
   // Opened again, so that its errors carry its real name. When no descriptor is to be had, the old one serves: a log
   // can roll into its prepared segment in a process that has run out of them (F-P09).
-  absl::StatusOr<std::unique_ptr<File>> renamed = files->Open(path, OpenMode::kReadWrite);
+  absl::StatusOr<std::unique_ptr<File>> renamed = OpenUnshared(files, path, OpenMode::kReadWrite);
   return renamed.ok() ? *std::move(renamed) : std::move(file);
 }
 
@@ -230,7 +232,7 @@ absl::StatusOr<std::unique_ptr<File>> SegmentPreparer::MakeFile() {
     return MakeError(Reason::kStorage, Outcome::kNotApplied,
                      absl::StrCat(path, " needs ", bytes_, " bytes, and ", free_bytes, " are free"));
   }
-  absl::StatusOr<std::unique_ptr<File>> file = files_->Open(path, OpenMode::kOpenOrCreate);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files_, path, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
   for (uint64_t at = 0; at < bytes_; at += kFillStepBytes) {

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
+#include "base/hard_links.h"
 #include "base/invariant.h"
 #include "base/little_endian.h"
 #include "quorate/status.h"
@@ -67,7 +68,7 @@ Slot ParseSlot(absl::string_view block, uint32_t magic, DirectoryId directory) {
 absl::Status SlotFile::Create(FileSystem* files, const std::string& path, uint32_t magic, DirectoryId directory,
                               absl::string_view value) {
   SlotFile out(path, magic, directory);
-  absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenMode::kOpenOrCreate);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files, path, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   out.file_ = *std::move(file);
   if (absl::Status status = out.file_->Truncate(0); !status.ok()) return status;
@@ -81,7 +82,7 @@ absl::Status SlotFile::Create(FileSystem* files, const std::string& path, uint32
 absl::StatusOr<SlotFile> SlotFile::Open(FileSystem* files, const std::string& path, uint32_t magic,
                                         DirectoryId directory) {
   SlotFile out(path, magic, directory);
-  absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenMode::kReadWrite);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files, path, OpenMode::kReadWrite);
   if (!file.ok()) return file.status();
   out.file_ = *std::move(file);
   std::string bytes;

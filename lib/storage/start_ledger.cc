@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/crc32c.h"
+#include "base/hard_links.h"
 #include "base/simulation.h"
 #include "storage/layout.h"
 
@@ -74,7 +75,7 @@ StartLedger::~StartLedger() {
 }
 
 void StartLedger::Load(FileSystem* files) {
-  absl::StatusOr<std::unique_ptr<File>> file = files->Open(path_, OpenMode::kOpenOrCreate);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files, path_, OpenMode::kOpenOrCreate);
   absl::Status status = file.status();
   std::string text;
   if (status.ok()) status = (*file)->ReadAt(0, kBlockBytes, &text);

@@ -4,14 +4,18 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <cstring>
 
 #include "absl/strings/match.h"
+#include "base/hard_links.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "support/catch.h"
@@ -19,6 +23,7 @@
 namespace {
 
 int disturbed_syncs = 0;  // how many of the next syncs end with EINTR
+const char* pretended_release = nullptr;
 
 int Sync(long number, int descriptor) {
   if (disturbed_syncs > 0 && disturbed_syncs-- > 0) {
@@ -33,6 +38,11 @@ int Sync(long number, int descriptor) {
 // In the place of the C library's, for the whole program.
 extern "C" int fdatasync(int descriptor) { return Sync(SYS_fdatasync, descriptor); }
 extern "C" int fsync(int descriptor) { return Sync(SYS_fsync, descriptor); }
+extern "C" int uname(struct utsname* system) noexcept {
+  const auto result = static_cast<int>(::syscall(SYS_uname, system));
+  if (pretended_release != nullptr) std::strcpy(system->release, pretended_release);
+  return result;
+}
 
 namespace quorate {
 namespace {
@@ -295,6 +305,63 @@ TEST_CASE("an absolute path names the same place for good") {
   CHECK(*files->AbsolutePath("/no-such-directory") == "/no-such-directory");
   CHECK_FALSE(files->AbsolutePath("").ok());
   REQUIRE(::chdir(before.c_str()) == 0);
+}
+
+TEST_CASE("syncfs isn't trusted before Linux 5.17") {
+  ScratchDirectory scratch;
+  pretended_release = "5.16.20";
+  CHECK(absl::IsUnimplemented(PosixFileSystem()->SyncAll(scratch.path())));
+  pretended_release = nullptr;
+}
+
+TEST_CASE("no change of an unshared file shows through a hard link") {
+  ScratchDirectory scratch;
+  const std::string path = scratch.At("a");
+  const auto contents = [](const std::string& of) {
+    return ReadAll(*PosixFileSystem()->Open(of, OpenMode::kRead).value());
+  };
+  const std::unique_ptr<File> file = OpenUnshared(PosixFileSystem(), path, OpenMode::kCreate).value();
+  const std::string before(100'000, 'x');
+  REQUIRE(file->WriteAt(0, {before}).ok());
+  REQUIRE(::chmod(path.c_str(), 0604) == 0);
+  REQUIRE(::link(path.c_str(), scratch.At("backup").c_str()) == 0);
+  REQUIRE(PosixFileSystem()->Open(scratch.At("a.copy.tmp"), OpenMode::kCreate).ok());  // as after a crash
+  std::string after = before;
+  SECTION("a write") {
+    CHECK(file->WriteAt(5, {"y"}) == absl::OkStatus());
+    after[5] = 'y';
+  }
+  SECTION("zeros") {
+    CHECK(file->ZeroFill(5, 1) == absl::OkStatus());
+    after[5] = 0;
+  }
+  SECTION("a truncation") {
+    CHECK(file->Truncate(5) == absl::OkStatus());
+    after.resize(5);
+  }
+  CHECK(contents(scratch.At("backup")) == before);
+  CHECK(contents(path) == after);
+  CHECK(ReadAll(*file) == after);
+  CHECK(PosixFileSystem()->List(scratch.path()).value() == std::vector<std::string>{"a", "backup"});
+  struct stat info {};
+  REQUIRE(::stat(path.c_str(), &info) == 0);
+  CHECK((info.st_mode & 0777) == 0604);
+}
+
+TEST_CASE("the lock of an unshared file stays with its name, and leaves a hard link free") {
+  ScratchDirectory scratch;
+  const auto open = [&](const char* name) {
+    return OpenUnshared(PosixFileSystem(), scratch.At(name), OpenMode::kOpenOrCreate).value();
+  };
+  const std::unique_ptr<File> holder = open("a");
+  std::unique_ptr<File> rival = open("a");
+  REQUIRE(::link(scratch.At("a").c_str(), scratch.At("backup").c_str()) == 0);
+  REQUIRE(holder->TryLock().ok());
+  REQUIRE(holder->Truncate(0).ok());
+  CHECK(ReasonOf(rival->TryLock()) == Reason::kInUse);
+  rival.reset();
+  CHECK(ReasonOf(open("a")->TryLock()) == Reason::kInUse);
+  CHECK(open("backup")->TryLock().ok());
 }
 
 }  // namespace
