@@ -151,6 +151,19 @@ TEST_CASE("a batch is restored if one of three replicas has an intact copy, and 
   }
 }
 
+TEST_CASE("the earliest offset lies after the segments that every replica has lost") {
+  OneBroker broker;
+  const journal::PartitionKey key{broker.CreateTopic("orders").value(), 0};
+  broker.Stop();
+  REQUIRE(broker.machine.Start().ok());
+  if (!broker.machine.journal->Has(key)) REQUIRE(broker.machine.Create(key).ok());
+  REQUIRE(broker.machine.Append(key, journal::MakeBatch(20, 0, 1, 1), 21).ok());  // a repair leaves such a gap
+  broker.machine.Settle();
+  broker.machine.Stop();
+  broker.Start();
+  CHECK(broker.OffsetNow("orders", wire::kEarliestTimestamp).offset == 20);
+}
+
 TEST_CASE("a sole replica serves the batches before and after a damaged batch, and accepts new records") {
   OneBroker broker;
   broker.CreateTopic("orders");

@@ -256,6 +256,7 @@ struct OffsetQuery {
   bool from_replica = false;
   int64_t timestamp = 0;
   int32_t leader_epoch = -1;
+  Offset first_stored = {};  // the earliest offset is at least this one
 };
 
 // Returns the retriable error for a consumer whose answer depends on the latest offset, if a new leader doesn't know
@@ -263,6 +264,17 @@ struct OffsetQuery {
 wire::ErrorCode CheckKnowsLatest(const OffsetQuery& request, const Replica& replica) {
   if (request.from_replica || replica.KnowsLatest()) return wire::kNone;
   return request.version >= kVersionWithUnavailable ? wire::kOffsetNotAvailable : wire::kLeaderNotAvailable;
+}
+
+// Segments that were removed by hand leave a gap once no replica has them, and damage on a sole replica. The earliest
+// offset lies after both. The stored start offset stays, because the operator may still put the segments back.
+Offset EarliestOffset(const OffsetQuery& request, const Replica& replica) {
+  Offset earliest = std::max(replica.start(), request.first_stored);
+  const auto& damaged = replica.damaged();
+  if (replica.assignment().replicas.size() == 1 && !damaged.empty() && damaged.front().begin <= earliest) {
+    earliest = damaged.front().end;
+  }
+  return std::max(replica.start(), std::min(earliest, replica.last_stable()));
 }
 
 // Returns true if the replica's in-memory state was enough to fill `slot`. Returns false if the caller must search the
@@ -288,8 +300,10 @@ bool FillFromState(const OffsetQuery& request, const Replica& replica, OffsetSlo
       slot->error_code = CheckKnowsLatest(request, replica);
       return slot->error_code != wire::kNone;
     case wire::kEarliestTimestamp:
-    case kEarliestLocal:
-      return response(replica.start(), EpochAt(replica.epochs(), replica.start()));
+    case kEarliestLocal: {
+      const Offset earliest = EarliestOffset(request, replica);
+      return response(earliest, EpochAt(replica.epochs(), earliest));
+    }
     case kLatestTiered:
     case kEarliestToUpload:
       return true;  // there is no tiered storage
@@ -341,8 +355,14 @@ void HandleListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
       if (slot->error_code == wire::kNone && !IsKnown(requested.timestamp, version))
         slot->error_code = wire::kUnsupportedVersion;
       if (slot->error_code != wire::kNone) continue;
-      const OffsetQuery query{version, request.isolation_level == 1, request.replica_id >= 0, requested.timestamp,
-                              requested.current_leader_epoch};
+      OffsetQuery query{version, request.isolation_level == 1, request.replica_id >= 0, requested.timestamp,
+                        requested.current_leader_epoch};
+      // As in Kafka, a gap that compaction has left doesn't move the earliest offset.
+      const bool is_earliest = query.timestamp == wire::kEarliestTimestamp || query.timestamp == kEarliestLocal;
+      if (is_earliest && !query.from_replica && !found.rules->settings.compact) {
+        const std::vector<journal::LogPart> parts = journal->Parts(found.partition->key());
+        if (!parts.empty()) query.first_stored = parts.front().begin;
+      }
       pending->Expect();
       found.partition->Do(
           [pending, slot, query, journal, key = found.partition->key()](Replica& replica, partition::Effects* /*out*/) {
