@@ -218,6 +218,7 @@ bool DiskJournal::Close() {
   reader_.SetClosingExecutor(nullptr);
   settle_executor_.reset();
   executor_.reset();  // drains the queue
+  if (!is_offline()) scrubber_->SavePosition();
   read_executor_.reset();
   for (std::unique_ptr<Executor>& lane : far_executors_) lane.reset();
   compactor_->CompleteAll(ClosingError());

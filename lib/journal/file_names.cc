@@ -1,12 +1,15 @@
 #include "journal/file_names.h"
 
 #include <algorithm>
+#include <array>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/strip.h"
+#include "base/hard_links.h"
 
 namespace quorate::journal {
 namespace {
@@ -14,6 +17,7 @@ namespace {
 constexpr absl::string_view kSegmentPrefix = "quorate-journal.";
 constexpr absl::string_view kCatalogPrefix = "quorate-catalog.";
 constexpr absl::string_view kStraySuffix = "-stray";
+constexpr absl::string_view kCleanedSuffix = ".cleaned";
 constexpr size_t kDigits = 20;
 constexpr size_t kFileNameBytesMax = 255;
 
@@ -79,7 +83,7 @@ std::string OffsetFileName(Offset offset, absl::string_view suffix) {
 }
 
 std::string CleanedFileName(Offset offset, absl::string_view suffix, uint64_t pass) {
-  return absl::StrCat(OffsetFileName(offset, suffix), ".", pass, ".cleaned");
+  return absl::StrCat(OffsetFileName(offset, suffix), ".", pass, kCleanedSuffix);
 }
 
 std::optional<Offset> ParseOffsetFileName(absl::string_view name, absl::string_view suffix) {
@@ -87,6 +91,18 @@ std::optional<Offset> ParseOffsetFileName(absl::string_view name, absl::string_v
   const std::optional<uint64_t> value = ParseDigits(name.substr(0, name.size() - suffix.size()));
   if (!value.has_value() || *value > static_cast<uint64_t>(INT64_MAX)) return std::nullopt;
   return Offset(static_cast<int64_t>(*value));
+}
+
+bool IsPartitionFileName(absl::string_view name) {
+  absl::ConsumeSuffix(&name, kUnsharedSuffix);
+  if (name == kPartitionMetadataName || name == kEpochCheckpointName) return true;
+  if (absl::ConsumeSuffix(&name, kCleanedSuffix)) {
+    name = name.substr(0, name.rfind('.'));  // drops the pass
+  } else if (!absl::ConsumeSuffix(&name, kSpareSuffix)) {
+    absl::ConsumeSuffix(&name, kRebuiltSuffix);
+  }
+  return std::ranges::any_of(std::array{kLogSuffix, kIndexSuffix, kTimeIndexSuffix, kProducerSnapshotSuffix},
+                             [&](absl::string_view suffix) { return ParseOffsetFileName(name, suffix).has_value(); });
 }
 
 }  // namespace quorate::journal

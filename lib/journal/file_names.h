@@ -4,6 +4,7 @@
 //
 //   quorate-journal.POSITION         POSITION has 20 digits; see docs/internals/formats/journal.md
 //   quorate-catalog.POSITION         see docs/internals/formats/catalog.md
+//   quorate-scrub                    how far the scrubber's pass has come
 //   TOPIC-PARTITION/BASE.log, .index, .timeindex, partition.metadata       the same files as in Kafka
 //   TOPIC-PARTITION/OFFSET.note                              a producer snapshot
 //   TOPIC-PARTITION/BASE.log.deleted                         an expired segment that waits to be overwritten
@@ -26,12 +27,15 @@ namespace quorate::journal {
 inline constexpr absl::string_view kTemporarySegmentName = "quorate-journal.tmp";
 inline constexpr absl::string_view kTemporaryCatalogName = "quorate-catalog.tmp";
 inline constexpr absl::string_view kPartitionMetadataName = "partition.metadata";
+inline constexpr absl::string_view kEpochCheckpointName = "leader-epoch-checkpoint";
+inline constexpr absl::string_view kScrubPositionName = "quorate-scrub";
 
 inline constexpr absl::string_view kLogSuffix = ".log";
 inline constexpr absl::string_view kIndexSuffix = ".index";
 inline constexpr absl::string_view kTimeIndexSuffix = ".timeindex";
 inline constexpr absl::string_view kProducerSnapshotSuffix = ".note";
 inline constexpr absl::string_view kSpareSuffix = ".deleted";  // follows kLogSuffix
+inline constexpr absl::string_view kRebuiltSuffix = ".tmp";    // follows an index's suffix
 
 std::string JoinPath(absl::string_view directory, absl::string_view name);
 
@@ -53,6 +57,8 @@ std::string OffsetFileName(Offset offset, absl::string_view suffix);
 // old segment.
 std::string CleanedFileName(Offset offset, absl::string_view suffix, uint64_t pass);
 std::optional<Offset> ParseOffsetFileName(absl::string_view name, absl::string_view suffix);
+// Whether the journal gives this name to a file in a partition's directory. It never deletes a file of another name.
+bool IsPartitionFileName(absl::string_view name);
 
 }  // namespace quorate::journal
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "base/crc32c.h"
+#include "base/hard_links.h"
 #include "journal/errors.h"
 #include "journal/file_names.h"
 
@@ -168,13 +169,14 @@ absl::Status PlacementFile::Append(const std::string& lines) {
 
 absl::Status PlacementFile::Replace(const std::string& text) {
   const std::string path = JoinPath(directory_, kPlacementName);
-  absl::StatusOr<std::unique_ptr<File>> file = files_->Open(path + ".tmp", OpenMode::kOpenOrCreate);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files_, path + ".tmp", OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
   file_bytes_ = 0;
   absl::Status status = file_->Truncate(0);
   if (status.ok()) status = Append(text);
   if (status.ok()) status = files_->Rename(path + ".tmp", path);
+  if (status.ok()) file_->CopyOnWrite(path);
   return status.ok() ? files_->SyncDirectory(directory_) : status;
 }
 

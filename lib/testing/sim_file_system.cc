@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstdlib>
 #include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "quorate/status.h"
 #include "testing/sim_direct_io.h"
 
@@ -251,7 +253,7 @@ absl::Status SimFileSystem::Remove(const std::string& path) {
   const std::optional<SimDisk::NodeNumber> node = disk_.Find(path);
   if (!node.has_value()) return Missing("remove", path);
   if (disk_.IsDirectory(*node) && !disk_.Names(*node).empty()) {
-    return DiskError("remove", path, "Directory not empty");
+    return ErrnoError("remove", path, ENOTEMPTY);
   }
   auto parent = disk_.FindParent(path);
   disk_.Unlink(parent->first, parent->second);

@@ -6,5 +6,5 @@ quorate_test(journal
           damage_test.cc format_test.cc full_disk_test.cc invariants_test.cc journal_test.cc mutants_test.cc
           damaged_ranges_test.cc import_test.cc resources_test.cc start_test.cc times_test.cc unusable_directory_test.cc
           back_pressure_test.cc direct_writes_test.cc last_group_test.cc repair_test.cc routing_journal_test.cc
-          spare_segments_test.cc
+          spare_segments_test.cc odd_directories_test.cc
   DEPENDS quorate_journal_simulated quorate::testing)

@@ -419,7 +419,7 @@ TEST_CASE("The scrubber keeps to its rate, and writes nothing to an intact log",
   uint64_t writes = 0;
   log.machine.files.SetHook([&](const testing::FileCallInfo& call) {
     if (call.call == testing::FileCall::kRead) read += call.length;
-    if (call.call == testing::FileCall::kWrite) ++writes;
+    if (call.call == testing::FileCall::kWrite && !absl::StrContains(call.path, kScrubPositionName)) ++writes;
     return absl::OkStatus();
   });
   log.machine.RunFor(absl::Seconds(30));

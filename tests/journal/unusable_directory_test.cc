@@ -127,7 +127,7 @@ TEST_CASE("A directory that can't be removed blocks only a new partition of the 
   machine.Settle();
   machine.files.SetHook([](const testing::FileCallInfo& call) {
     const bool is_denied = call.call == testing::FileCall::kRename && absl::StartsWith(call.path, "/data/orders-0");
-    return is_denied ? ErrnoError("rename", call.path, EBUSY) : absl::OkStatus();
+    return is_denied ? ErrnoError("rename", call.path, EACCES) : absl::OkStatus();
   });
   REQUIRE(machine.Call([&](auto done) { machine.journal->Remove(Key(0), std::move(done)); }).ok());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());

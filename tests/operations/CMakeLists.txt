@@ -21,6 +21,8 @@ add_test(NAME operations_rounds_static COMMAND ${rounds} static)
 add_test(NAME operations_rounds_initial COMMAND ${rounds} initial)
 set(tests operations_ways_in operations_secured operations_securing operations_monitoring operations_keepsake operations_upgrade operations_start operations_grow
   operations_keepsake_0_3 operations_empty_volumes operations_rounds_static operations_rounds_initial)
+add_test(NAME operations_file_systems COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/file_systems.py $<TARGET_FILE:quorate>)
+list(APPEND tests operations_file_systems)
 if(QUORATE_BUILD_EXAMPLES)
   add_test(NAME operations_rounds_kv COMMAND ${rounds} kv --example $<TARGET_FILE:replicated_kv>)
   list(APPEND tests operations_rounds_kv)

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "base/crc32c.h"
 #include "base/file_errors.h"
+#include "base/hard_links.h"
 #include "base/invariant.h"
 #include "base/little_endian.h"
 #include "journal/file_names.h"
@@ -67,7 +68,7 @@ absl::Status LogWriter::AppendDamaged(Offset first, const std::string& bytes) {
 }
 
 absl::Status LogWriter::WriteSnapshot(const std::string& path, const std::string& text) {
-  absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(path, OpenMode::kOpenOrCreate);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(options_.files, path, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   std::string sum;
   AppendLittleEndian(Crc32c(text), &sum);
@@ -220,6 +221,11 @@ absl::Status LogWriter::ContinueSegment() {
     roll_ = lost_last_segment_ = true;
     return absl::OkStatus();
   }
+  // A backup may share the file, or a symbolic link may lead to a disk that the settler's sync doesn't cover.
+  if (IsLinked(options_.files, PathOf(kLogSuffix))) {
+    roll_ = true;
+    return absl::OkStatus();
+  }
   if (*size > bytes) {
     if (absl::Status status = (*file)->Truncate(bytes); !status.ok()) return status;
   }
@@ -263,7 +269,7 @@ absl::Status LogWriter::FlushLog() {
 }
 
 absl::StatusOr<File*> LogWriter::OpenIndex(absl::string_view suffix) {
-  absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(PathOf(suffix), OpenMode::kOpenOrCreate);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(options_.files, PathOf(suffix), OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   written_.push_back(*std::move(file));
   return written_.back().get();

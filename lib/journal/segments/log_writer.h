@@ -69,7 +69,7 @@ class LogWriter {
   absl::Status MakeIndexes();
   // Removes all files that this writer created.
   void RemoveAll();
-  // Syncs each written file, and the directory. Use it where FileSystem::SyncAll isn't implemented.
+  // Syncs each written file, and the directory. Use it where FileSystem::SyncAll doesn't cover them.
   absl::Status SyncEach();
   absl::Status SyncFiles();  // syncs the written files, but not the directory
   // Checks for write errors that FileSystem::SyncAll doesn't report.
@@ -97,7 +97,7 @@ class LogWriter {
 
  private:
   [[nodiscard]] bool MustRoll(const wire::Batch& batch) const;
-  absl::Status ContinueSegment();  // opens the last segment; sets roll_ if it is missing or too short
+  absl::Status ContinueSegment();  // opens the last segment; sets roll_ if it is missing, too short or linked
   // Makes the last segment's file. Recycles a spare if there is one, unless `queue` is null.
   absl::Status CreateSegmentFile(DirectIoQueue* queue);
   absl::StatusOr<std::unique_ptr<File>> Recycle(const std::string& spare, DirectIoQueue* queue);

@@ -1,6 +1,7 @@
 #include "journal/segments/partition_directories.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <memory>
 #include <vector>
 
@@ -9,6 +10,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/file_errors.h"
+#include "base/hard_links.h"
 #include "journal/errors.h"
 #include "journal/file_names.h"
 
@@ -48,10 +51,23 @@ bool IsAnotherTopic(const Uuid& found, const Uuid& expected) {
   return !found.is_zero() && left != a.end() && !std::equal(left + 1, a.end(), right + 1, b.end());
 }
 
+// Whether a directory can't be renamed or removed as a whole, although its files can. That holds for a directory in a
+// lower layer of overlayfs, for a mount point, and where foreign entries are in the way.
+bool IsImmovable(const absl::Status& error) {
+  const int number = ErrnoOf(error);
+  return number == EXDEV || number == EBUSY || number == ENOTEMPTY || number == EEXIST;
+}
+
 }  // namespace
 
 std::string PartitionDirectories::PathOf(const PartitionKey& key, absl::string_view topic) const {
   return JoinPath(path_, PartitionDirectoryName(topic, key.partition));
+}
+
+bool PartitionDirectories::IsOnOtherDevice(const PartitionKey& key, absl::string_view topic) const {
+  const absl::StatusOr<PathInfo> parent = files_->Describe(path_);
+  const absl::StatusOr<PathInfo> own = files_->Describe(PathOf(key, topic));
+  return !parent.ok() || !own.ok() || own->device != parent->device;
 }
 
 absl::StatusOr<Uuid> PartitionDirectories::TopicOf(const std::string& directory) const {
@@ -103,14 +119,14 @@ absl::Status PartitionDirectories::SetAside(const std::string& directory, const 
     const std::string aside = directory.substr(0, directory.rfind('/') + 1 + kNameBytesMax - suffix.size()) + suffix;
     const absl::StatusOr<bool> taken = files_->Exists(aside);
     if (!taken.ok()) return taken.status();
-    if (!*taken) return files_->Rename(directory, aside);
+    if (!*taken) return Move(directory, aside);
   }
 }
 
 absl::StatusOr<std::unique_ptr<File>> PartitionDirectories::WriteMetadata(const std::string& directory,
                                                                           const Uuid& topic) const {
   const std::string path = JoinPath(directory, kPartitionMetadataName);
-  absl::StatusOr<std::unique_ptr<File>> file = files_->Open(path, OpenMode::kOpenOrCreate);
+  absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files_, path, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
   const std::string text = absl::StrCat("version: 0\n", kTopicIdKey, topic.ToString());
@@ -133,7 +149,7 @@ absl::Status PartitionDirectories::Replace(const PartitionKey& key, absl::string
     const absl::Status gone = *owner == key.topic ? RemoveWhole(directory) : SetAside(directory, *owner);
     if (!gone.ok()) return gone;
   }
-  if (absl::Status status = files_->Rename(prepared, directory); !status.ok()) return status;
+  if (absl::Status status = Move(prepared, directory); !status.ok()) return status;
   return files_->SyncDirectory(path_);
 }
 
@@ -153,35 +169,47 @@ absl::StatusOr<bool> PartitionDirectories::RenameCleaned(const PartitionKey& key
   return any;
 }
 
-absl::Status PartitionDirectories::Sweep(const PartitionKey& key, const PartitionLog& log) const {
-  const std::string directory = PathOf(key, log.topic);
+absl::Status PartitionDirectories::RemoveUnlisted(const std::string& directory, const PartitionLog& log) const {
   const absl::StatusOr<std::vector<std::string>> names = files_->List(directory);
   if (!names.ok()) return UnlessMissing(names.status());
   for (const std::string& name : *names) {
-    if (IsNamed(log, name)) continue;
+    if (!IsPartitionFileName(name) || IsNamed(log, name)) continue;
     if (absl::Status status = UnlessMissing(files_->Remove(JoinPath(directory, name))); !status.ok()) return status;
-  }
-  for (size_t i = 0; !log.direct && i < log.segments.size(); ++i) {
-    LogSegment kept = log.segments[i];
-    if (log.truncate_later) kept.bytes = std::max(kept.bytes, kept.untruncated_bytes);
-    if (absl::Status status = TruncateSegment(directory, kept, log.SegmentEnd(i)); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
 
-absl::Status PartitionDirectories::TruncateSegment(const std::string& directory, const LogSegment& segment,
-                                                   Offset end) const {
-  const absl::StatusOr<std::unique_ptr<File>> log =
-      files_->Open(JoinPath(directory, OffsetFileName(segment.base, kLogSuffix)), OpenMode::kReadWrite);
+absl::Status PartitionDirectories::Sweep(const PartitionKey& key, const PartitionLog& log) const {
+  const std::string directory = PathOf(key, log.topic);
+  if (absl::Status status = RemoveUnlisted(directory, log); !status.ok()) return status;
+  for (size_t i = 0; !log.direct && i < log.segments.size(); ++i) {
+    LogSegment kept = log.segments[i];
+    if (log.truncate_later) kept.bytes = std::max(kept.bytes, kept.untruncated_bytes);
+    const bool may_grow = i + 1 == log.segments.size() && !log.roll;
+    const absl::Status status = TruncateSegment(directory, kept, log.SegmentEnd(i), may_grow);
+    // Without space for its copy, a hard-linked file keeps the extra bytes, which no reader sees.
+    const bool lacks_copy =
+        IsOutOfSpace(status) && IsLinked(files_, JoinPath(directory, OffsetFileName(kept.base, kLogSuffix)));
+    if (!status.ok() && !lacks_copy) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PartitionDirectories::TruncateSegment(const std::string& directory, const LogSegment& segment, Offset end,
+                                                   bool may_grow) const {
+  const std::string path = JoinPath(directory, OffsetFileName(segment.base, kLogSuffix));
+  const absl::StatusOr<std::unique_ptr<File>> log = files_->Open(path, OpenMode::kReadWrite);
   if (!log.ok()) return UnlessMissing(log.status());
   const absl::StatusOr<uint64_t> size = (*log)->Size();
   if (!size.ok()) return size.status();
   if (*size <= segment.bytes) return absl::OkStatus();
+  // Readers wouldn't see a copy grow. The settler has just found that a segment which may grow has no link.
+  if (!may_grow) (*log)->CopyOnWrite(path);
   // Truncate the indexes first and the log file last. If a crash comes in between, the next Sweep sees that the log
   // file is still too long, and repeats the work.
   for (absl::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
     const absl::StatusOr<std::unique_ptr<File>> index =
-        files_->Open(JoinPath(directory, OffsetFileName(segment.base, suffix)), OpenMode::kReadWrite);
+        OpenUnshared(files_, JoinPath(directory, OffsetFileName(segment.base, suffix)), OpenMode::kReadWrite);
     if (absl::IsNotFound(index.status())) continue;
     if (!index.ok()) return index.status();
     const absl::StatusOr<uint64_t> index_size = (*index)->Size();
@@ -199,9 +227,37 @@ absl::Status PartitionDirectories::RemoveWhole(const std::string& directory) con
   const absl::StatusOr<std::vector<std::string>> names = files_->List(directory);
   if (!names.ok()) return UnlessMissing(names.status());
   for (const std::string& name : *names) {
+    if (!IsPartitionFileName(name)) continue;
     if (absl::Status status = UnlessMissing(files_->Remove(JoinPath(directory, name))); !status.ok()) return status;
   }
-  return UnlessMissing(files_->Remove(directory));
+  const absl::Status removed = UnlessMissing(files_->Remove(directory));
+  return IsImmovable(removed) ? files_->SyncDirectory(directory) : removed;
+}
+
+// The topic id goes last, here and in Move. A new topic of the same name would take segments without an id for its own.
+absl::Status PartitionDirectories::RemoveInPlace(const std::string& directory) const {
+  if (absl::Status status = RemoveUnlisted(directory, PartitionLog()); !status.ok()) return status;
+  if (absl::Status status = files_->SyncDirectory(directory); !status.ok()) return status;
+  return RemoveWhole(directory);
+}
+
+absl::Status PartitionDirectories::Move(const std::string& from, const std::string& to) const {
+  absl::Status status = files_->Rename(from, to);
+  if (!IsImmovable(status) || ErrnoOf(status) == EBUSY) return status;  // no rename takes a file out of a mount
+  const absl::StatusOr<std::vector<std::string>> names = files_->List(from);
+  if (!names.ok()) return names.status();
+  const auto move = [&](absl::string_view name) { return files_->Rename(JoinPath(from, name), JoinPath(to, name)); };
+  status = files_->CreateDirectories(to);
+  if (status.ok()) status = files_->SyncDirectory(path_);
+  for (const std::string& name : *names) {
+    if (status.ok() && IsPartitionFileName(name) && name != kPartitionMetadataName) status = move(name);
+  }
+  if (status.ok()) status = files_->SyncDirectory(to);
+  if (status.ok()) status = UnlessMissing(move(kPartitionMetadataName));
+  if (status.ok()) status = files_->SyncDirectory(to);
+  if (status.ok()) return RemoveWhole(from);
+  files_->Remove(to).IgnoreError();  // succeeds only if nothing has moved
+  return status;
 }
 
 absl::Status PartitionDirectories::MakeStray(const PartitionKey& key, absl::string_view topic) const {
@@ -219,7 +275,7 @@ absl::StatusOr<std::string> PartitionDirectories::RenameToStray(const std::strin
     const absl::StatusOr<bool> taken = files_->Exists(stray);
     if (!taken.ok()) return taken.status();
     if (*taken) continue;
-    if (absl::Status status = UnlessMissing(files_->Rename(directory, stray)); !status.ok()) return status;
+    if (absl::Status status = UnlessMissing(Move(directory, stray)); !status.ok()) return status;
     if (absl::Status status = files_->SyncDirectory(path_); !status.ok()) return status;
     return stray;
   }
@@ -288,8 +344,12 @@ absl::Status PartitionDirectories::Remove(const Removal& removal) const {
   if (!owner.ok()) return owner.status();
   // Leave the directory alone if it now belongs to a recreated topic of the same name.
   if (*owner != removal.key.topic && !owner->is_zero()) return absl::OkStatus();
-  if (absl::Status status = files_->Rename(directory, doomed); !status.ok()) return status;
-  return RemoveWhole(doomed);
+  const absl::StatusOr<std::vector<std::string>> names = files_->List(directory);
+  if (!names.ok()) return names.status();
+  if (!std::ranges::all_of(*names, IsPartitionFileName)) return RemoveInPlace(directory);
+  const absl::Status renamed = files_->Rename(directory, doomed);
+  if (IsImmovable(renamed)) return RemoveInPlace(directory);
+  return renamed.ok() ? RemoveWhole(doomed) : renamed;
 }
 
 }  // namespace quorate::journal

@@ -3,6 +3,8 @@
 // Creates, sweeps and removes the directories of partitions. A sweep removes the files that the catalog (the manifest
 // of all segments) doesn't list. Each operation can be repeated after a crash at any point.
 //
+// Files and folders that the journal didn't make are *foreign* (IsPartitionFileName). No operation deletes them.
+//
 // Calls block, and only one thread at a time may make them. An operation is durable only if its comment says so.
 #ifndef QUORATE_JOURNAL_SEGMENTS_PARTITION_DIRECTORIES_H_
 #define QUORATE_JOURNAL_SEGMENTS_PARTITION_DIRECTORIES_H_
@@ -26,6 +28,8 @@ class PartitionDirectories {
   PartitionDirectories(FileSystem* files, std::string path) : files_(files), path_(std::move(path)) {}
 
   [[nodiscard]] std::string PathOf(const PartitionKey& key, absl::string_view topic) const;
+  // Whether a link or a mount puts the partition on another file system than the data directory. True if in doubt.
+  [[nodiscard]] bool IsOnOtherDevice(const PartitionKey& key, absl::string_view topic) const;
   // Reads the topic id in the directory at this partition's path. Returns that id if it is another topic's, and zero
   // otherwise. An id that can't be parsed, or that differs from `key.topic` in only one character, counts as corrupt
   // and not as another topic's.
@@ -49,6 +53,7 @@ class PartitionDirectories {
   // Gives `directory` the partition's next unused stray name, and returns the new path. The rename is durable.
   absl::StatusOr<std::string> RenameToStray(const std::string& directory, const PartitionKey& key,
                                             absl::string_view topic) const;
+  // Removes a partition's files, and then their directory unless it is a mount point or has foreign entries.
   absl::Status RemoveWhole(const std::string& directory) const;
   absl::StatusOr<std::vector<UnlistedPartition>> FindUnlisted(const Catalog& catalog) const;
   // Deletes each stray directory for which `is_due` returns true.
@@ -58,10 +63,15 @@ class PartitionDirectories {
   // The topic id in the directory's partition.metadata; zero if that file is missing or can't be parsed.
   [[nodiscard]] absl::StatusOr<Uuid> TopicOf(const std::string& directory) const;
   [[nodiscard]] absl::StatusOr<bool> HasRecords(const std::string& directory) const;
+  // Renames a directory. Where the file system or foreign entries at `to` forbid that, moves the partition's files.
+  absl::Status Move(const std::string& from, const std::string& to) const;
+  absl::Status RemoveUnlisted(const std::string& directory, const PartitionLog& log) const;
+  absl::Status RemoveInPlace(const std::string& directory) const;
   absl::Status SetAside(const std::string& directory, const Uuid& owner) const;
   [[nodiscard]] absl::StatusOr<std::unique_ptr<File>> WriteMetadata(const std::string& directory,
                                                                     const Uuid& topic) const;
-  absl::Status TruncateSegment(const std::string& directory, const LogSegment& segment, Offset end) const;
+  absl::Status TruncateSegment(const std::string& directory, const LogSegment& segment, Offset end,
+                               bool may_grow) const;
 
   FileSystem* const files_;
   const std::string path_;

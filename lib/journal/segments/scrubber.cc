@@ -13,8 +13,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "base/file_errors.h"
+#include "base/hard_links.h"
 #include "journal/errors.h"
 #include "journal/file_names.h"
 #include "journal/segments/log_reader.h"
@@ -63,6 +66,8 @@ constexpr uint64_t kPartitionCost = 4u << 10;
 constexpr uint64_t kSegmentCost = 64u << 10;
 constexpr absl::Duration kFirstPassDelay = absl::Seconds(10);
 constexpr int kRestPerPassTime = 9;
+constexpr absl::Duration kSavePositionInterval = absl::Seconds(30);
+constexpr size_t kPositionBytesMax = 128;
 constexpr absl::Duration kRestMin = absl::Seconds(30);
 constexpr absl::Duration kRestMax = absl::Hours(24);
 constexpr absl::Duration kOpenSegmentCheck = absl::Seconds(5);  // limits how long a deleted segment stays open
@@ -80,9 +85,9 @@ absl::StatusOr<std::string> ReadIndexFile(const absl::StatusOr<std::unique_ptr<F
   return bytes;
 }
 
-absl::Status ReplaceIndexFile(FileSystem* files, const std::string& path, const std::string& bytes) {
-  const std::string temporary = path + ".tmp";
-  const absl::StatusOr<std::unique_ptr<File>> file = files->Open(temporary, OpenMode::kOpenOrCreate);
+absl::Status ReplaceContents(FileSystem* files, const std::string& path, const std::string& bytes) {
+  const std::string temporary = absl::StrCat(path, kRebuiltSuffix);
+  const absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files, temporary, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   absl::Status status = (*file)->Truncate(0);
   if (status.ok()) status = (*file)->WriteAt(0, {bytes});
@@ -102,7 +107,36 @@ void Scrubber::Start() {
     }
   });
   pass_begun_ = next_step_ = options_.clock->Now() + (urgent_.empty() ? kFirstPassDelay : absl::ZeroDuration());
-  Schedule();
+  parts_.executor->PostAt(next_step_, [this] {
+    resume_at_ = saved_ = LoadPosition();
+    Step();
+  });
+}
+
+// The position is only a hint. Without it the pass begins anew, so errors are ignored here and in SavePosition.
+std::optional<Scrubber::Position> Scrubber::LoadPosition() const {
+  const absl::StatusOr<std::unique_ptr<File>> file =
+      options_.files->Open(JoinPath(options_.path, kScrubPositionName), OpenMode::kRead);
+  std::string text;
+  if (!file.ok() || !(*file)->ReadAt(0, kPositionBytesMax, &text).ok()) return std::nullopt;
+  const std::vector<absl::string_view> words = absl::StrSplit(text, ' ');
+  int32_t partition = 0;
+  int64_t offset = 0;
+  if (words.size() != 3 || !absl::SimpleAtoi(words[1], &partition) || !absl::SimpleAtoi(words[2], &offset) ||
+      offset < 0) {
+    return std::nullopt;
+  }
+  return Position{{Uuid::Parse(words[0]).value_or(Uuid()), partition}, Offset(offset)};
+}
+
+void Scrubber::SavePosition() {
+  const std::optional<Position> now = cursor_.has_value() ? Position{*cursor_, verified_to_} : resume_at_;
+  if (std::exchange(saved_, now) == now) return;
+  const std::string path = JoinPath(options_.path, kScrubPositionName);
+  if (!now.has_value()) return options_.files->Remove(path).IgnoreError();
+  const std::string text =
+      absl::StrCat(now->key.topic.ToString(), " ", now->key.partition, " ", now->offset.value(), "\n");
+  ReplaceContents(options_.files, path, text).IgnoreError();
 }
 
 void Scrubber::Schedule() {
@@ -131,6 +165,10 @@ void Scrubber::Step() {
   const absl::Duration paid =
       absl::Seconds(static_cast<double>(cost_) / static_cast<double>(options_.scrub_bytes_per_second));
   next_step_ = now + std::max(paid, now - begun);  // the scrubber uses at most half of the thread's time
+  if (pass_is_over || now - std::max(saved_at_, pass_begun_) >= kSavePositionInterval) {
+    SavePosition();
+    saved_at_ = now;
+  }
   if (pass_is_over) {
     next_step_ = next_step_ + std::clamp(kRestPerPassTime * (next_step_ - pass_begun_), kRestMin, kRestMax);
     pass_begun_ = next_step_;
@@ -139,19 +177,22 @@ void Scrubber::Step() {
 }
 
 bool Scrubber::NextPartition() {
+  verified_to_ = Offset(0);
   parts_.catalog->With([&](const Catalog& catalog) {
     if (!urgent_.empty()) {
       key_ = urgent_.back();
       urgent_.pop_back();
     } else {
-      const auto next = cursor_.has_value() ? catalog.partitions.upper_bound(*cursor_) : catalog.partitions.begin();
+      auto next = cursor_.has_value() ? catalog.partitions.upper_bound(*cursor_) : catalog.partitions.begin();
+      if (resume_at_.has_value()) next = catalog.partitions.lower_bound(resume_at_->key);
       key_ = cursor_ = next == catalog.partitions.end() ? std::nullopt : std::optional(next->first);
+      if (resume_at_.has_value() && key_ == resume_at_->key) verified_to_ = resume_at_->offset;
+      resume_at_.reset();
     }
     const PartitionLog* log = key_.has_value() ? catalog.Find(*key_) : nullptr;
     partition_end_ = log == nullptr ? Offset(0) : log->end;
   });
   if (!key_.has_value()) return false;
-  verified_to_ = Offset(0);
   cost_ += kPartitionCost;
   const bool is_ours = parts_.damage->CheckOwner(*key_);
   parts_.damage->CheckSegmentsExist(*key_);
@@ -263,7 +304,7 @@ void Scrubber::RebuildIndexes() {
   });
   if (!is_unchanged || parts_.settler->IsSettling(*key_)) return;
   const auto replace = [&](absl::string_view suffix, const std::string& bytes) {
-    return ReplaceIndexFile(options_.files, JoinPath(segment_->directory, OffsetFileName(scanned.base, suffix)), bytes);
+    return ReplaceContents(options_.files, JoinPath(segment_->directory, OffsetFileName(scanned.base, suffix)), bytes);
   };
   absl::Status status = replace(kIndexSuffix, segment_->audit->index());
   if (status.ok()) status = replace(kTimeIndexSuffix, segment_->audit->time_index());

@@ -5,7 +5,8 @@
 // file. The scrubber then stops treating the range as damaged.
 //
 // A pass verifies every partition once, and is followed by a pause. It reads no faster than
-// JournalOptions::scrub_bytes_per_second. After startup, partitions with known damage are verified first.
+// JournalOptions::scrub_bytes_per_second. After startup, partitions with known damage are verified first. The
+// interrupted pass then continues, so a broker that restarts often still verifies all its segments.
 //
 // The work runs in small steps, because the scrubber shares `executor` with the Settler. The Settler copies batches
 // from the journal (the shared write-ahead log) into segments.
@@ -77,6 +78,8 @@ class Scrubber {
 
   void Start();
   void Stop() { stopping_ = true; }  // from any thread; no further step begins
+  // Stores how far the pass has come. Another thread may call this method once the executor has stopped.
+  void SavePosition();
 
  private:
   struct Segment {
@@ -89,6 +92,13 @@ class Scrubber {
     std::unique_ptr<IndexAudit> audit;  // null if the scan skips a batch, because an audit must see every batch
   };
 
+  struct Position {
+    PartitionKey key;
+    Offset offset;
+    friend bool operator==(const Position&, const Position&) = default;
+  };
+
+  [[nodiscard]] std::optional<Position> LoadPosition() const;
   void Schedule();
   void Step();
   bool NextPartition();  // returns false if the pass is over
@@ -113,6 +123,9 @@ class Scrubber {
   uint64_t cost_ = 0;  // work done in this step, in bytes
   Instant pass_begun_;
   Instant next_step_;
+  std::optional<Position> resume_at_;  // where the regular pass begins after startup
+  std::optional<Position> saved_;
+  Instant saved_at_;
 };
 
 }  // namespace quorate::journal

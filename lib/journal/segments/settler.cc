@@ -25,6 +25,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
+#include "base/hard_links.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
 #include "journal/catalog/catalog.h"
@@ -130,6 +131,9 @@ struct Checkpoint {
 };
 
 absl::Status Write(FileSystem* files, const Checkpoint& checkpoint) {
+  if (IsLinked(files, checkpoint.path)) {  // OpenUnshared would cost several syncs for each partition
+    if (absl::Status status = files->Remove(checkpoint.path); !status.ok()) return status;
+  }
   const absl::StatusOr<std::unique_ptr<File>> file = files->Open(checkpoint.path, OpenMode::kOpenOrCreate);
   if (IsMissingFile(file.status())) return absl::OkStatus();  // the partition has lost its directory
   if (!file.ok()) return file.status();
@@ -151,7 +155,7 @@ absl::Status WriteKafkaCheckpoints(FileSystem* files, const std::string& path, c
       ends.Add(absl::StrCat(name, log.SegmentEnd(log.segments.size() - 1).value()));
       if (log.unusable) continue;
       const std::string directory = JoinPath(path, PartitionDirectoryName(log.topic, key.partition));
-      Checkpoint epochs{JoinPath(directory, "leader-epoch-checkpoint")};
+      Checkpoint epochs{JoinPath(directory, kEpochCheckpointName)};
       for (const EpochStart& epoch : log.epochs) {
         epochs.Add(absl::StrCat(epoch.epoch.value(), " ", epoch.start.value()));
       }
@@ -194,7 +198,7 @@ bool IsWorthRetrying(const absl::Status& error) {
   const int number = ErrnoOf(error);
   return ReasonOf(error) == Reason::kDiskFull || IsMissingFile(error) || number == EACCES || number == EPERM ||
          number == EEXIST || number == EISDIR || number == ENOTEMPTY || number == EBUSY || number == EMLINK ||
-         number == ELOOP || number == ENOMEM;
+         number == ELOOP || number == EXDEV || number == ENOMEM;
 }
 
 Settler::Settler(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, LogReader* reader,

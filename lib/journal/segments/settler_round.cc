@@ -15,6 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
+#include "base/hard_links.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
 #include "journal/file_names.h"
@@ -40,7 +41,7 @@ constexpr uint64_t kLargeWritesPerSegment = 64;
 bool IsAboutOnePath(const absl::Status& error) {
   const int number = ErrnoOf(error);
   return IsMissingFile(error) || number == EACCES || number == EPERM || number == EEXIST || number == EISDIR ||
-         number == ENOTEMPTY || number == EBUSY || number == EMLINK || number == ELOOP;
+         number == ENOTEMPTY || number == EBUSY || number == EMLINK || number == ELOOP || number == EXDEV;
 }
 
 }  // namespace
@@ -125,10 +126,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   for (LogSegment& segment : log->segments) segment.pass = 0;
   if (!log->settled_before || log->sweep) {
     const Instant began = options_.clock->Now();
-    if (log->direct && !log->segments.empty()) {
-      const std::string directory = directories_.PathOf(key, log->topic);
-      spares_->Collect(key, directory, log->segments.front().base, limits_->Of(key).segment_bytes);
-    }
+    PrepareSweep(key, &*log);
     if (absl::Status status = directories_.Sweep(key, *log); !status.ok()) return status;
     if (log->settled_before) sweep_time_ += options_.clock->Now() - began;
   }
@@ -152,6 +150,22 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   visits_.push_back(std::move(visit));
   visiting_ = true;
   return absl::OkStatus();
+}
+
+void SettlerRound::PrepareSweep(const PartitionKey& key, PartitionLog* log) {
+  if (log->segments.empty()) return;
+  const std::string directory = directories_.PathOf(key, log->topic);
+  if (log->direct) {
+    // Spares are limited by the data directory's free space, which says nothing about another disk.
+    if (directories_.IsOnOtherDevice(key, log->topic)) return;
+    spares_->Collect(key, directory, log->segments.front().base, limits_->Of(key).segment_bytes);
+  } else if (IsLinked(options_.files, JoinPath(directory, OffsetFileName(log->segments.back().base, kLogSuffix)))) {
+    // The sweep may replace the file by a shorter copy. Readers keep the old file open, so the copy must not grow.
+    log->roll = true;
+    catalog_->With([&](Catalog& catalog) {
+      if (PartitionLog* found = catalog.Find(key)) found->roll = true;
+    });
+  }
 }
 
 DirectIoQueue* SettlerRound::ChooseDirectIo(uint64_t bytes) {
@@ -249,20 +263,17 @@ absl::Status SettlerRound::SettleSnapshots(Visit* visit) {
 
 absl::Status SettlerRound::SyncRound() {
   const absl::Status common = options_.files->SyncAll(options_.path);
-  if (!absl::IsUnimplemented(common)) {
-    if (!common.ok()) return common;
-    for (Visit& visit : visits_) {
-      if (absl::Status status = visit.writer->CheckWritten(); !status.ok()) return status;
-    }
-    return absl::OkStatus();
-  }
+  if (!common.ok() && !absl::IsUnimplemented(common)) return common;
   for (Visit& visit : visits_) {
-    if (!IsCurrent(visit)) continue;
-    current_ = visit.key;
-    if (absl::Status status = visit.writer->SyncEach(); !status.ok()) return status;
+    if (common.ok() && !directories_.IsOnOtherDevice(visit.key, visit.topic)) {
+      if (absl::Status status = visit.writer->CheckWritten(); !status.ok()) return status;
+    } else if (IsCurrent(visit)) {
+      current_ = visit.key;
+      if (absl::Status status = visit.writer->SyncEach(); !status.ok()) return status;
+      current_.reset();
+    }
   }
-  current_.reset();
-  return options_.files->SyncDirectory(options_.path);
+  return common.ok() ? common : options_.files->SyncDirectory(options_.path);
 }
 
 absl::Status SettlerRound::Finish(uint64_t catalogs_written) {

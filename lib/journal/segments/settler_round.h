@@ -136,6 +136,7 @@ class SettlerRound {
   absl::Status RemoveDirectoriesIf(absl::FunctionRef<bool(const Removal&)> is_due);
   // Whether the partition was neither truncated nor removed since the visit began.
   [[nodiscard]] bool IsCurrent(const Visit& visit) const;
+  void PrepareSweep(const PartitionKey& key, PartitionLog* log);
   // Returns null if a write of this size should go through the page cache.
   DirectIoQueue* ChooseDirectIo(uint64_t bytes);
   absl::Status SettleRun(Visit* visit, const Run& run);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/file_errors.h"
+#include "base/hard_links.h"
 #include "base/invariant.h"
 #include "journal/file_names.h"
 #include "journal/free_space.h"
@@ -53,9 +54,10 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
   while (next.file == nullptr) {
     std::optional<JournalSegment> old = TakeFree();
     if (!old.has_value()) break;
-    // Delete the file instead of reusing it if a reader still has it open, if it has the wrong size, or if Retire() has
-    // marked it for deletion.
-    const bool useless = old->file.use_count() > 1 || old->capacity != next.capacity || IsRetired(*old);
+    // Delete the file instead of reusing it if a reader still has it open, if it has the wrong size, if Retire() has
+    // marked it for deletion, or if a backup shares it.
+    const bool useless =
+        old->file.use_count() > 1 || old->capacity != next.capacity || IsRetired(*old) || IsLinked(files_, old->path);
     absl::Status status = absl::OkStatus();
     if (useless) {
       status = files_->Remove(old->path);
@@ -79,6 +81,7 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
     if (!file.ok()) return ExplainFull(files_, directory_, 0, file.status());
     next.file = *std::move(file);
   }
+  next.file->CopyOnWrite(next.path);
   // Sync the directory before the first write. Otherwise a crash could lose the file's new name, and recovery wouldn't
   // find the data in the file.
   if (absl::Status status = files_->SyncDirectory(directory_); !status.ok()) {

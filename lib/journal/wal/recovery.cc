@@ -23,6 +23,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "base/hard_links.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
 #include "journal/catalog/extent.h"
@@ -141,7 +143,10 @@ absl::Status Recovery::FindFiles() {
   if (!names.ok()) return names.status();
   names_ = *names;
   for (const std::string& name : names_) {
-    if (name == kTemporarySegmentName || name == kTemporaryCatalogName) {
+    absl::string_view original = name;
+    const bool is_half_copied =
+        absl::ConsumeSuffix(&original, kUnsharedSuffix) && ParseSegmentName(original).has_value();
+    if (is_half_copied || name == kTemporarySegmentName || name == kTemporaryCatalogName) {
       if (absl::Status status = files_->Remove(JoinPath(options_.path, name)); !status.ok()) return status;
     } else if (const std::optional<uint64_t> catalog = ParseCatalogName(name)) {
       catalog_positions_.push_back(*catalog);
@@ -245,7 +250,7 @@ void Recovery::FitToVolume(uint64_t file_bytes) {
 absl::Status Recovery::OpenSegments() {
   uint64_t file_bytes = 0;
   for (OldSegment& segment : old_) {
-    absl::StatusOr<std::unique_ptr<File>> file = files_->Open(segment.file.path, OpenMode::kReadWrite);
+    absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files_, segment.file.path, OpenMode::kReadWrite);
     if (!file.ok()) return file.status();
     segment.file.file = *std::move(file);
     const absl::StatusOr<uint64_t> size = segment.file.file->Size();
@@ -620,6 +625,7 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   if (absl::Status status = target->file->WriteAt(at, {padding}); !status.ok()) return status;
   if (absl::Status status = target->file->Sync(); !status.ok()) return status;
   if (absl::Status status = files_->Rename(temporary, target->path); !status.ok()) return status;
+  target->file->CopyOnWrite(target->path);
   return files_->SyncDirectory(options_.path);
 }
 
