@@ -1,4 +1,5 @@
 // Uses a fake group coordinator to test how the broker handles requests to a coordinator.
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -35,6 +36,7 @@ class Numbers final : public groups::Coordinator {
   }
   void Start(groups::Now now, MetadataImagePtr image, groups::Effects* /*out*/) override {
     CHECK(now.wall_ms > 0);
+    expiry_ = now.time + absl::Hours(7 * 24);
     CHECK(image->FindTopic(kGroupsTopic).has_value());
   }
   absl::Status ReplayPending(int64_t, absl::string_view, absl::string_view) override { return absl::OkStatus(); }
@@ -77,7 +79,7 @@ class Numbers final : public groups::Coordinator {
       out->responses.push_back({token, response, false});
     }
   }
-  [[nodiscard]] Instant next_deadline() const override { return join_end_; }
+  [[nodiscard]] Instant next_deadline() const override { return std::min(join_end_, expiry_); }
   void OnMetadata(groups::Now, MetadataImagePtr image, groups::Effects* out) override {
     out->append.push_back({"topics", absl::StrCat(image->topic_count())});
   }
@@ -86,6 +88,7 @@ class Numbers final : public groups::Coordinator {
   std::map<std::string, int64_t> numbers_;
   std::vector<uint64_t> joining_;
   Instant join_end_ = Instant::Infinite();
+  Instant expiry_ = Instant::Infinite();  // a deadline that no test reaches
 };
 
 struct Groups {
@@ -417,6 +420,21 @@ TEST_CASE("A coordinator that may have lost leadership doesn't fence a static me
   const auto response = groups.AskGroups<wire::HeartbeatResponse>(request);
   groups.machine.Run();
   CHECK(response->value().error_code == (groups.one.has_quorum ? wire::kFencedInstanceId : wire::kNotCoordinator));
+}
+
+TEST_CASE("a coordinator's short deadlines leave no distant timers behind") {
+  Groups groups;
+  groups.Create();
+  const auto timers_after_joins = [&] {
+    for (int i = 0; i < 20; ++i) {
+      const auto joined = groups.AskGroups<wire::JoinGroupResponse>(wire::JoinGroupRequest());
+      groups.machine.RunFor(2 * kJoinTime);
+      REQUIRE(joined->value().generation_id == 1);
+    }
+    return groups.machine.executor.pending();
+  };
+  const size_t before = timers_after_joins();
+  CHECK(timers_after_joins() < before + 5);
 }
 
 }  // namespace

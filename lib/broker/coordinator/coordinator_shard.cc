@@ -585,8 +585,10 @@ void CoordinatorShard<Kind>::ArmTimer() {
   if (next >= timer_at_) return;
   const Instant due = std::max(next, context_->broker->clock->Now() + kTimerStep);
   if (due >= timer_at_) return;
+  // The later timer may be days away, and each transaction would leave another one behind.
+  if (!timer_at_.is_infinite()) context_->broker->executor->Cancel(timer_);
   timer_at_ = due;
-  context_->broker->executor->PostAt(due, [weak = this->weak_from_this(), due] {
+  timer_ = context_->broker->executor->PostAt(due, [weak = this->weak_from_this(), due] {
     const std::shared_ptr<CoordinatorShard> self = weak.lock();
     if (self == nullptr) return;
     self->Enter([shard = self.get(), due] {

@@ -290,6 +290,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   std::deque<Due> due_;                              // ordered by batch, and so also by deadline
   std::deque<std::pair<uint64_t, Task>> due_tasks_;  // each task waits for its batch to commit
   Instant timer_at_ = Instant::Infinite();
+  Executor::TimerId timer_ = Executor::kNoTimer;
 };
 
 }  // namespace quorate::broker
