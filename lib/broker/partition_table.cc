@@ -408,6 +408,9 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
                         removed_.upper_bound({gone.id, INT32_MAX}));
       const auto named = names_.find(gone.name);
       if (named != names_.end() && named->second->id == gone.id) names_.erase(named);
+      // A request may have looked the topic up although it has no replica here. No update would then forget it.
+      const auto known = topics_.find(gone.id);
+      if (known != topics_.end() && known->second->open_count == 0) topics_.erase(known);
     }
     RemoveStoredOf(deleted);
     check_all_settings_ = check_all_settings_ || delta.everything;
@@ -602,10 +605,16 @@ void PartitionTable::Update(const PartitionId& id) {
     partition->Close(info.has_value() ? wire::kNotLeaderOrFollower : wire::kUnknownTopicOrPartition, false);
   }
   const MutexLock lock(mutex_);
+  // The replica may have been assigned back meanwhile, and opened by a request. Forgetting that open partition would
+  // let a second one share its log.
+  if (PartitionOf(id) != partition) return to_update_.push_back(id);
   Forget(id);
   info = image_->FindPartition(id.topic, id.partition);
   const journal::PartitionKey key{id.topic.value(), id.partition};
-  if (!context_->journal->Has(key)) return;
+  const bool has_log = context_->journal->Has(key);
+  // Every data directory has the partition's limits, but only one that removes a log forgets them by itself.
+  if (!has_log || !info.has_value()) context_->journal->SetSegmentLimits(key, journal::SegmentLimits());
+  if (!has_log) return;
   if (info.has_value()) {  // The replica was reassigned. If it is assigned back, Update runs again.
     removed_.insert(id);
     if (context_->hooks.on_removed) context_->hooks.on_removed(id);
