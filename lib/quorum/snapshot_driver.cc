@@ -44,11 +44,15 @@ void SnapshotDriver::AdvanceSnapshots() {
   snapshot_schedule_.Begin();
   capture_end_ = Offset(INT64_MAX);
   context_.sink->Capture([this](absl::StatusOr<CapturedState> captured) {
-    context_.RunUnlessStopped([this, captured = std::move(captured)]() mutable { OnCaptured(std::move(captured)); });
+    context_.strand.Run([this, captured = std::move(captured)]() mutable {
+      if (context_.runs()) OnCaptured(captured);
+      // The source's destructor is the application's code. It may block, or take a lock that the strand's thread holds.
+      if (captured.ok() && captured->source != nullptr) context_.snapshots->Discard(std::move(captured->source));
+    });
   });
 }
 
-void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState> captured) {
+void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState>& captured) {
   if (!context_.fault.ok()) return;
   if (!captured.ok()) return OnSnapshotWritten(captured.status());
   if (captured->source == nullptr) {

@@ -40,7 +40,7 @@ class SnapshotDriver {
   void SkipTo(const SnapshotInfo& info);
 
  private:
-  void OnCaptured(absl::StatusOr<CapturedState> captured);
+  void OnCaptured(absl::StatusOr<CapturedState>& captured);
   [[nodiscard]] absl::Status CheckCaptured(const CapturedState& captured) const;
   void OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written);
   void RequestForRepair();

@@ -35,6 +35,10 @@ SnapshotWorker::SnapshotWorker(ClusterId cluster, std::unique_ptr<SnapshotStore>
 void SnapshotWorker::Stop() {
   StopReading();
   CancelWrite();
+  {
+    const MutexLock lock(stop_mutex_);
+    is_stopped_ = true;
+  }
   thread_.reset();  // runs what is left: slices end at once
 }
 
@@ -58,6 +62,11 @@ void SnapshotWorker::Write(SnapshotHead head, std::unique_ptr<SnapshotSource> so
     job->file = std::make_unique<SnapshotFileWriter>(*std::move(writer), job->head, cluster_);
     WriteSlice(std::move(job));
   });
+}
+
+void SnapshotWorker::Discard(std::unique_ptr<SnapshotSource> source) {
+  const MutexLock lock(stop_mutex_);
+  if (!is_stopped_) executor_->Post([source = std::move(source)]() mutable { source.reset(); });
 }
 
 void SnapshotWorker::WriteSlice(std::unique_ptr<WriteJob> job) {

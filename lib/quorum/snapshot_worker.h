@@ -26,6 +26,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "base/mutex.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
 #include "quorate/raft/core.h"
@@ -57,6 +58,8 @@ class SnapshotWorker {
   void Write(SnapshotHead head, std::unique_ptr<SnapshotSource> source, Done<absl::StatusOr<SnapshotInfo>> done);
   // The one being written is of no use any more: it ends soon, with an error.
   void CancelWrite() { ++wanted_write_; }
+  // Destroys a source that won't be written. That happens on the worker's thread, or at once after Stop.
+  void Discard(std::unique_ptr<SnapshotSource> source);
 
   // A piece for a follower. NotFound: there is no such snapshot (any more).
   void ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max, Done<absl::StatusOr<raft::SnapshotChunk>> done);
@@ -160,6 +163,8 @@ class SnapshotWorker {
   std::map<LogPosition, CachedReader> readers_;
   bool sweep_armed_ = false;
 
+  Mutex stop_mutex_;
+  bool is_stopped_ QUORATE_GUARDED_BY(stop_mutex_) = false;
   std::unique_ptr<Executor> thread_;  // null: stopped
   Executor* const executor_;          // the same; a task that runs while the thread is being ended still posts to it
 };

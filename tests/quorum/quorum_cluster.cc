@@ -54,8 +54,8 @@ bool TakeOne(int& count) { return count > 0 && count-- > 0; }
 // One record of the snapshot for each that was applied, as they were at the capture.
 class AdderSource final : public SnapshotSource {
  public:
-  AdderSource(std::vector<std::string> applied, bool fails, bool throws)
-      : applied_(std::move(applied)), fails_(fails), throws_(throws) {}
+  AdderSource(std::shared_ptr<int> pin, std::vector<std::string> applied, bool fails, bool throws)
+      : pin_(std::move(pin)), applied_(std::move(applied)), fails_(fails), throws_(throws) {}
   absl::StatusOr<std::optional<std::string>> Next() override {
     if (next_ * 2 >= applied_.size()) {
       if (fails_) return absl::InternalError("asked to fail");
@@ -66,6 +66,7 @@ class AdderSource final : public SnapshotSource {
   }
 
  private:
+  const std::shared_ptr<int> pin_;
   const std::vector<std::string> applied_;
   const bool fails_;
   const bool throws_;
@@ -79,7 +80,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> Adder::CaptureSnapshot() {
   ++captures;
   if (TakeOne(captures_fail)) return absl::InternalError("asked to fail");
   if (TakeOne(captures_throw)) throw std::runtime_error("asked to throw");
-  return std::make_unique<AdderSource>(applied, TakeOne(sources_fail), TakeOne(sources_throw));
+  return std::make_unique<AdderSource>(pin, applied, TakeOne(sources_fail), TakeOne(sources_throw));
 }
 
 absl::Status Adder::LoadSnapshot(SnapshotRecords& records, LogPosition position) {

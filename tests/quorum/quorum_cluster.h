@@ -43,6 +43,7 @@ class Adder final : public StateMachine {
   bool load_fails = false;
   bool load_throws = false;
   int captures = 0;
+  std::shared_ptr<int> pin = std::make_shared<int>();  // each living source has a reference
   std::vector<LogPosition> loads;
 };
 

@@ -272,5 +272,17 @@ TEST_CASE("a node that is shut down in the middle of a snapshot leaves none, and
   CHECK(cluster.Await([&] { return cluster.At(1).machine->sum == 5; }));
 }
 
+TEST_CASE("an unused snapshot source is destroyed on the snapshot thread, where it may block", "[quorum][snapshot]") {
+  QuorumCluster cluster(1);
+  cluster.StartAll();
+  ProposeOnes(cluster, cluster.AwaitLeader(), 1);
+  REQUIRE(cluster.TakeSnapshot(1).ok());
+  cluster.At(1).threads.Keep("quorate-snapshot");
+  CHECK(cluster.TakeSnapshot(1).ok());  // finds nothing new
+  CHECK(cluster.At(1).machine->pin.use_count() == 2);
+  cluster.At(1).threads.LetGo();
+  CHECK(cluster.Await([&] { return cluster.At(1).machine->pin.use_count() == 1; }));
+}
+
 }  // namespace
 }  // namespace quorate::quorum
