@@ -1,6 +1,9 @@
 // ParseServerProperties converts Kafka's keys to NodeOptions. The table in option_fields.h covers the keys with plain
 // values. This file handles the keys that are structured or depend on each other.
+#include "config/server_properties.h"
+
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -224,7 +227,88 @@ void ReadFields(PropertiesReader& reader, NodeOptions& options) {
                  [&](int64_t value) { options.connections_per_address_max = static_cast<int>(value); });
 }
 
+// For each key that has a field, returns whether `a` and `b` agree on it.
+std::map<absl::string_view, bool> CompareFields(NodeOptions a, NodeOptions b) {
+  const AuthorizerOptions& a_access = a.security.authorizer;
+  const AuthorizerOptions& b_access = b.security.authorizer;
+  std::map<absl::string_view, bool> agree = {
+      {"process.roles", a.is_broker == b.is_broker && a.is_controller == b.is_controller},
+      {"node.id", a.id == b.id},
+      {"broker.id", a.id == b.id},
+      {"listeners", a.listeners == b.listeners},
+      {"advertised.listeners", a.advertised_listeners == b.advertised_listeners},
+      {"controller.listener.names", a.controller_listener_names == b.controller_listener_names},
+      {"listener.security.protocol.map", a.security_protocols == b.security_protocols},
+      {"inter.broker.listener.name", a.inter_broker_listener == b.inter_broker_listener},
+      {"security.inter.broker.protocol", a.inter_broker_listener == b.inter_broker_listener},
+      {"controller.quorum.voters", a.static_voters == b.static_voters},
+      {"controller.quorum.bootstrap.servers", a.bootstrap_servers == b.bootstrap_servers},
+      {"log.dirs", a.log_dirs == b.log_dirs},
+      {"log.dir", a.log_dirs == b.log_dirs},
+      {"metadata.log.max.record.bytes.between.snapshots", a.snapshots.log_bytes == b.snapshots.log_bytes},
+      {"max.connections", a.connections_max == b.connections_max},
+      {"max.connections.per.ip", a.connections_per_address_max == b.connections_per_address_max},
+      {"authorizer.class.name", a_access.enabled == b_access.enabled},
+      {"super.users", a_access.super_users == b_access.super_users},
+      {"allow.everyone.if.no.acl.found",
+       a_access.allow_everyone_if_no_acl_found == b_access.allow_everyone_if_no_acl_found},
+  };
+  const std::vector<Field> a_fields = FieldsOf(a);
+  const std::vector<Field> b_fields = FieldsOf(b);
+  for (size_t i = 0; i < a_fields.size(); ++i) agree[a_fields[i].key] = TextOf(a_fields[i]) == TextOf(b_fields[i]);
+  return agree;
+}
+
+// A listener may override these SASL keys, so such a key is ignored only if no listener has its value.
+bool IsUnusedByListeners(const NodeOptions& options, absl::string_view key, absl::string_view value) {
+  const auto none = [&](const auto& uses) {
+    return std::ranges::none_of(options.security.listeners, [&](const auto& entry) { return uses(entry.second); });
+  };
+  const auto is_named = [&](SaslMechanism mechanism) {
+    return absl::StrContains(absl::AsciiStrToUpper(value), ToString(mechanism));
+  };
+  if (value.empty()) return false;
+  if (key == "sasl.enabled.mechanisms") {
+    return none([&](const ListenerSecurity& one) {
+      return one.sasl.has_value() && std::ranges::all_of(one.sasl->mechanisms, is_named);
+    });
+  }
+  if (absl::StartsWith(key, "sasl.mechanism.")) {
+    return none([&](const ListenerSecurity& one) { return one.login.has_value() && is_named(one.login->mechanism); });
+  }
+  if (key != "connections.max.reauth.ms") return false;
+  const absl::Duration lifetime = absl::Milliseconds(BrokerNumber(options.properties, key));
+  const auto has_lifetime = [&](const auto& entry) { return entry.second == lifetime; };
+  return lifetime > absl::ZeroDuration() && none([&](const ListenerSecurity& one) {
+           return one.sasl.has_value() && std::ranges::any_of(one.sasl->session_lifetimes, has_lifetime);
+         });
+}
+
 }  // namespace
+
+std::vector<OptionProblem> IgnoredProperties(const NodeOptions& options) {
+  PropertiesReader reader("NodeOptions::properties", nullptr);
+  reader.Load("", {options.properties.begin(), options.properties.end()});
+  NodeOptions wanted;
+  ReadIdentity(reader, wanted);
+  ReadListeners(reader, wanted);
+  ReadQuorum(reader, wanted);
+  ReadData(reader, wanted);
+  ReadFields(reader, wanted);
+  ReadAuthorizer(reader, wanted.security.authorizer);
+  const std::map<absl::string_view, bool> agree = CompareFields(options, std::move(wanted));
+  std::vector<OptionProblem> ignored;
+  for (const auto& [key, value] : options.properties) {
+    if (const auto field = agree.find(key); field != agree.end() && !field->second) {
+      ignored.push_back(
+          {key, "its field of NodeOptions has another value: set that field, or use ParseServerProperties", {}});
+    } else if (IsUnusedByListeners(options, key, value)) {
+      ignored.push_back({key, "no listener's SASL settings have this value", {}});
+    }
+  }
+  return ignored;
+}
+
 }  // namespace config
 
 absl::StatusOr<NodeOptions> ParseServerProperties(absl::string_view text, const std::string& file_name,

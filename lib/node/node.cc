@@ -14,6 +14,7 @@
 #include "base/random_uuid.h"
 #include "base/threads.h"
 #include "base/voter_check.h"
+#include "config/server_properties.h"
 #include "node/node_impl.h"
 #include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
@@ -236,6 +237,11 @@ absl::StatusOr<QuorumOptions> MakeQuorumOptions(const NodeOptions& options, cons
 absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDependencies dependencies) {
   if (absl::Status bad = ValidateNodeOptions(options); !bad.ok()) return bad;
   FillDefaults(&dependencies);
+  for (const config::OptionProblem& ignored : config::IgnoredProperties(options)) {
+    dependencies.log_sink->Write(
+        LogLevel::kWarning, "node",
+        absl::StrCat("event=property_ignored key=", ignored.key, " cause=\"", ignored.message, "\""));
+  }
   if (absl::Status loaded = node::LoadListenerTls(&options, dependencies.log_sink); !loaded.ok()) return loaded;
   // The application's own DataDirectory may lie in memory.
   const bool has_files =

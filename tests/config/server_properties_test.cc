@@ -1,5 +1,7 @@
 // Tests the parsing of server.properties. Kafka's own files must be accepted, and an error message must name the line
 // that has the mistake.
+#include "config/server_properties.h"
+
 #include <string>
 #include <utility>
 #include <vector>
@@ -664,6 +666,33 @@ TEST_CASE("The properties format is Java's") {
 
   CHECK(config::ParseProperties(std::string("a=1\0", 4)).problems.size() == 1);
   CHECK(config::ParseProperties(std::string((1u << 20) + 1, 'x')).problems.size() == 1);
+}
+
+TEST_CASE("A property is reported as ignored if its field says otherwise") {
+  NodeOptions options = ParseServerProperties(kCombined, "server.properties", {}, nullptr).value();
+  options.properties["log.retention.ms"] = "1000";  // has no field
+  options.properties["delete.topic.enable"] = "TRUE";
+  CHECK(config::IgnoredProperties(options).empty());
+  const Overrides changes = {{"num.partitions", "7"},
+                             {"delete.topic.enable", "false"},
+                             {"quorate.data.flush", "none"},
+                             {"node.id", "2"},
+                             {"listeners", "PLAINTEXT://:1"},
+                             {"log.dirs", "/other"},
+                             {"max.connections", "5"},
+                             {"super.users", "User:admin"},
+                             {"controller.quorum.voters", "1@localhost:1"},
+                             {"sasl.enabled.mechanisms", "PLAIN"},
+                             {"sasl.mechanism.controller.protocol", "PLAIN"},
+                             {"connections.max.reauth.ms", "1000"}};
+  for (const auto& [key, value] : changes) {
+    NodeOptions changed = options;
+    changed.properties[key] = value;
+    const std::vector<config::OptionProblem> ignored = config::IgnoredProperties(changed);
+    INFO(key);
+    REQUIRE(ignored.size() == 1);
+    CHECK(ignored[0].key == key);
+  }
 }
 
 }  // namespace
