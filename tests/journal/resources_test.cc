@@ -14,6 +14,7 @@
 #include "journal/fixtures.h"
 #include "journal/held_far_lanes.h"
 #include "journal/wal/frame_codec.h"
+#include "storage/fixtures.h"
 
 namespace quorate::journal {
 namespace {
@@ -99,9 +100,11 @@ TEST_CASE("Crashes don't make the journal grow beyond its limit", "[journal]") {
 
 TEST_CASE("The journal survives a brief lack of descriptors, inodes or quota at any open() call", "[journal]") {
   const int error = GENERATE(EMFILE, ENOSPC, EDQUOT);
+  const auto log = std::make_shared<storage::LineSink>();
   for (int failing = 1, seen = 1; failing <= seen; ++failing) {
     INFO("errno " << error << " from call " << failing);
     Machine machine;
+    machine.options.log_sink = log;
     machine.options.scrub_bytes_per_second = 0;
     machine.options.on_offline = [](const absl::Status& status) { FAIL_CHECK(status.message()); };
     REQUIRE(machine.Start() == absl::OkStatus());
@@ -128,6 +131,8 @@ TEST_CASE("The journal survives a brief lack of descriptors, inodes or quota at 
     CHECK(machine.files.Contents("/data/orders-0/00000000000000000000.log") == batch);
     CHECK(machine.files.Contents("/data/orders-1/00000000000000000000.log") == batch);
   }
+  CHECK(absl::StrContains(log->text(), "event=out_of_descriptors") == (error == EMFILE));
+  CHECK(absl::StrContains(log->text(), "event=disk_full") == (error != EMFILE));
 }
 
 TEST_CASE("Crash recovery works without a free inode or block, and the recovered records are durable", "[journal]") {

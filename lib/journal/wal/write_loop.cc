@@ -208,8 +208,9 @@ void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   queue_.WaitForDisk();
   if (IsOutOfDescriptors(full)) reader_.CloseAllFiles();
   if (!again) {
+    const char* const event = IsOutOfDescriptors(full) ? "event=out_of_descriptors" : "event=disk_full";
     options_.log_sink->Write(LogLevel::kError, "journal",
-                             absl::StrCat("event=disk_full path=", options_.path, " error=\"", full.message(), "\""));
+                             absl::StrCat(event, " path=", options_.path, " error=\"", full.message(), "\""));
   }
   // Stop direct writes, because they keep segments open, and deleting an open file frees no space.
   if (absl::Status status = direct_.StopAll(); !status.ok()) GoOffline(std::move(status));
