@@ -280,7 +280,7 @@ void Monitor::Survey() {
       facts.quorum = *std::move(quorum);
     facts.brokers = BrokersOf(*image);
     facts.partitions = PartitionsOf(*image);
-    if (!stopped_) SurveyBrokers(*admin_, &facts);
+    if (!stopped_) SurveyBrokers(*admin_, &facts).IgnoreError();
   }
   {
     const MutexLock lock(mutex_);
@@ -408,12 +408,24 @@ namespace {
 
 constexpr size_t kSurveyedGroupsMax = 1000;
 
+// Returns an error if the request `call` failed for a reason that passes. A server that lacks the request, or a user
+// who lacks the right, is no error: those checks are skipped.
+absl::Status CheckAnswered(absl::string_view call, const absl::Status& result) {
+  const Reason reason = ReasonOf(result);
+  const bool passes = reason == Reason::kDeadlineExceeded || reason == Reason::kUnreachable ||
+                      reason == Reason::kOverloaded || reason == Reason::kShuttingDown || reason == Reason::kHalted ||
+                      reason == Reason::kNoLeader;
+  return passes ? absl::UnavailableError(absl::StrCat(call, " failed: ", result.message())) : absl::OkStatus();
+}
+
 // Sends DescribeConfigs to the broker, and returns the broker's quorate.data.reserve.bytes. A quorate broker also
 // reports two other things as read-only configs: the validity of its certificates, and a partition with a long-running
 // open transaction. The function adds both to `facts`. An Apache Kafka broker has none of these configs.
-int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* facts) {
+absl::StatusOr<int64_t> SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* facts) {
   const auto described = admin.DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}});
-  if (!described.ok() || described->empty()) return 0;
+  if (!described.ok()) return described.status();
+  if (described->empty()) return 0;
+  if (!described->front().status.ok()) return described->front().status;
   int64_t reserve = 0;
   for (const ConfigDescription& config : described->front().configs) {
     const std::string value = config.value.value_or("");
@@ -514,27 +526,31 @@ std::map<TopicPartition, int64_t> LogEnds(AdminClient& admin, const std::set<Top
 
 }  // namespace
 
-void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
+absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
   const absl::StatusOr<std::vector<BrokerLogDirs>> described = admin.DescribeLogDirs(std::nullopt);
-  if (!described.ok()) return;  // A controller's port doesn't serve DescribeLogDirs.
+  absl::Status answered = CheckAnswered("DescribeLogDirs", described.status());
+  if (!described.ok()) return answered;  // A controller's port doesn't serve DescribeLogDirs.
   for (const BrokerLogDirs& broker : *described) {
     for (http::BrokerFacts& known : facts->brokers) {
       if (known.id == broker.broker) known.reached = broker.status;
     }
     if (!broker.status.ok()) continue;
-    const int64_t reserve = SurveyConfigs(admin, broker.broker, facts);
+    const absl::StatusOr<int64_t> reserve = SurveyConfigs(admin, broker.broker, facts);
+    answered.Update(CheckAnswered("DescribeConfigs", reserve.status()));
     for (const LogDirDescription& directory : broker.directories) {
-      facts->disks.push_back(
-          {broker.broker, directory.path, directory.status, directory.usable_bytes, directory.total_bytes, reserve});
+      facts->disks.push_back({broker.broker, directory.path, directory.status, directory.usable_bytes,
+                              directory.total_bytes, reserve.value_or(0)});
     }
   }
   SurveyLeaders(admin, *described, facts);
   // Skip ListTransactions if a broker is unreachable. The request goes to every broker, and would block until it times
   // out.
-  if (!std::ranges::all_of(*described, [](const BrokerLogDirs& broker) { return broker.status.ok(); })) return;
+  if (!std::ranges::all_of(*described, [](const BrokerLogDirs& broker) { return broker.status.ok(); })) return answered;
   const auto open = admin.ListTransactions({{"Ongoing", "PrepareCommit", "PrepareAbort"}, http::kLongTransaction});
-  if (!open.ok()) return;
+  answered.Update(CheckAnswered("ListTransactions", open.status()));
+  if (!open.ok()) return answered;
   for (const TransactionListing& transaction : *open) facts->long_transactions.push_back(transaction.transactional_id);
+  return answered;
 }
 
 std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bool>& stop) {
@@ -598,9 +614,16 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin) {
   const absl::StatusOr<std::vector<FeatureDescription>> features = admin.DescribeFeatures();
   facts.unconfirmed_recovery = features.ok() && std::ranges::count(*features, std::string(kUnconfirmedRecoveryFeature),
                                                                    &FeatureDescription::name) > 0;
-  node::SurveyBrokers(admin, &facts);
+  absl::Status answered = node::CheckAnswered("DescribeFeatures", features.status());
+  answered.Update(node::SurveyBrokers(admin, &facts));
   facts.now = SystemClock()->WallNow();
-  return http::FindProblems(facts);
+  std::vector<HealthProblem> problems = http::FindProblems(facts);
+  // Another problem usually explains the missing answer. Without one, the cluster must still not pass as healthy.
+  if (problems.empty() && !answered.ok()) {
+    problems.push_back(
+        {"unreachable", absl::StrCat("the check is incomplete, because ", answered.message()), "Repeat the check"});
+  }
+  return problems;
 }
 
 }  // namespace quorate

@@ -53,7 +53,9 @@ inline constexpr char kHistoryConflictKey[] = "quorate.history.conflict";
 //
 // The function also checks each partition whose leader is the only ISR member. It adds the partition to `facts` if the
 // leader has a damaged log or refuses to lead.
-void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
+//
+// Returns an error if `facts` is incomplete because a request got no answer.
+absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
 
 struct GroupSurvey {
   std::vector<http::GroupLag> groups = {};

@@ -4,7 +4,7 @@ if(RDKAFKA_FOUND)
 endif()
 quorate_test(node
   SOURCES ${kafka_client_tests}
-          access_test.cc access_walk_test.cc authorizer_test.cc quotas_test.cc
+          access_test.cc access_walk_test.cc authorizer_test.cc health_check_test.cc quotas_test.cc
           active_controller_test.cc broker_probes_test.cc broker_watch_test.cc chaos_test.cc consumer_test.cc
           failing_disk_test.cc groups_test.cc host_test.cc load_test.cc log_dirs_test.cc log_recovery_test.cc
           quorum_recovery_test.cc scram_users_test.cc
