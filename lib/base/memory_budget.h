@@ -34,7 +34,7 @@ class MemoryBudget {
   // The buffers of a gRPC server.
   [[nodiscard]] uint64_t grpc() const { return Part(4, 1024); }
   // The items of one request, or of one response, while a handler works on them (base/request_bounds.h).
-  [[nodiscard]] uint64_t one_message() const { return Part(8, 1024); }
+  [[nodiscard]] uint64_t one_message() const { return Part(8, 4096); }
 
  private:
   static constexpr uint64_t kPartMin = 4u << 20;

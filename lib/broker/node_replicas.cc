@@ -363,6 +363,8 @@ void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/
   auto pending = PendingResponse<wire::DeleteRecordsResponse>::Make(std::move(respond));
   const Instant now = dependencies_.clock->Now();
   const Instant deadline = std::min(context.deadline, now + absl::Milliseconds(std::max(request.timeout_ms, 0)));
+  // The timeout bounds the wait for followers. A sole replica waits only for its own flush, which Kafka doesn't do.
+  const Instant sole_deadline = std::max(deadline, std::min(context.deadline, now + context_->options.request_timeout));
   pending->response.topics.resize(request.topics.size());
   for (size_t t = 0; t < request.topics.size(); ++t) {
     const wire::DeleteRecordsRequest::DeleteRecordsTopic& topic = request.topics[t];
@@ -382,19 +384,21 @@ void NodeReplicas::DeleteRecords(const CallContext& context, int16_t /*version*/
       if (slot->error_code != wire::kNone) continue;
       pending->Expect();
       Partition* partition = found.partition.get();
-      partition->Do([pending, slot, partition, now, deadline, offset = Offset(topic.partitions[p].offset)](
-                        partition::Replica& replica, partition::Effects* out) {
-        const uint64_t token =
-            partition->WaitForFinish([pending, slot, partition](wire::ErrorCode error, Offset start) {
-              const auto finish = [pending, slot, start](wire::ErrorCode result) {
-                slot->error_code = result;
-                slot->low_watermark = result == wire::kNone ? start.value() : -1;
-                pending->Done();
-              };
-              error == wire::kOffsetOutOfRange ? partition->ConfirmError(error, finish) : finish(error);
-            });
-        replica.DeleteRecords(now, offset, token, deadline, out);
-      });
+      partition->Do(
+          [pending, slot, partition, now, deadline, sole_deadline, offset = Offset(topic.partitions[p].offset)](
+              partition::Replica& replica, partition::Effects* out) {
+            const uint64_t token =
+                partition->WaitForFinish([pending, slot, partition](wire::ErrorCode error, Offset start) {
+                  const auto finish = [pending, slot, start](wire::ErrorCode result) {
+                    slot->error_code = result;
+                    slot->low_watermark = result == wire::kNone ? start.value() : -1;
+                    pending->Done();
+                  };
+                  error == wire::kOffsetOutOfRange ? partition->ConfirmError(error, finish) : finish(error);
+                });
+            const bool is_sole = replica.assignment().replicas.size() == 1;
+            replica.DeleteRecords(now, offset, token, is_sole ? sole_deadline : deadline, out);
+          });
     }
   }
   pending->Done();

@@ -111,6 +111,7 @@ struct ReplicasOptions {
   absl::Duration retention_check_interval = absl::Minutes(5);  // log.retention.check.interval.ms
   absl::Duration compaction_check_interval = absl::Seconds(15);      // log.cleaner.backoff.ms
   size_t fetch_sessions_max = 1000;                                  // max.incremental.fetch.session.cache.slots
+  uint64_t fetch_sessions_bytes_max = UINT64_MAX;                    // of all consumers' sessions
   absl::Duration groups_commit_timeout = absl::Seconds(5);           // offsets.commit.timeout.ms
   absl::Duration transaction_timeout_max = absl::Minutes(15);        // transaction.max.timeout.ms
   absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms

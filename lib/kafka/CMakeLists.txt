@@ -9,8 +9,8 @@ quorate_room(kafka
           handlers/sync_group.cc handlers/add_offsets_to_txn.cc handlers/add_partitions_to_txn.cc
           handlers/describe_producers.cc handlers/describe_transactions.cc handlers/end_txn.cc
           handlers/list_transactions.cc handlers/txn_offset_commit.cc handlers/write_txn_markers.cc access_rules.cc
-          guard.cc
-  COLD_SOURCES api_versions.cc login.cc handlers/alter_configs.cc handlers/backend.cc
+          bounds.cc guard.cc
+  COLD_SOURCES api_versions.cc login.cc handlers/alter_configs.cc handlers/auto_create.cc handlers/backend.cc
           handlers/create_partitions.cc handlers/create_topics.cc handlers/delete_topics.cc
           handlers/describe_cluster.cc handlers/describe_configs.cc handlers/describe_log_dirs.cc
           handlers/describe_quorum.cc handlers/describe_topic_partitions.cc handlers/elect_leaders.cc

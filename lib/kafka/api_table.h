@@ -37,6 +37,7 @@
 #include "absl/time/time.h"
 #include "base/buffer_slice.h"
 #include "base/call_context.h"
+#include "kafka/bounds.h"
 #include "kafka/guard.h"
 #include "quorate/status.h"
 #include "wire/api.h"
@@ -72,6 +73,9 @@ class Exchange {
 
   // The connection starts no further request until `time` has passed.
   virtual void Mute(absl::Duration /*time*/) {}
+  // Counts `bytes` more against the budget of queued requests, until this one completes. Call it before the handler.
+  // Returns false if that budget is overdrawn by a whole request already.
+  [[nodiscard]] virtual bool Reserve(size_t /*bytes*/) { return true; }
   // Returns null if the request didn't come from a connection.
   virtual WritableTopics* writable_topics() { return nullptr; }
 
@@ -164,7 +168,7 @@ class ApiTable {
   struct Row {
     const wire::Api* api = nullptr;
     ServeOptions options;
-    // Returns InvalidArgument, without completing the exchange, if the body can't be decoded.
+    // Returns an error, without completing the exchange, if the body is malformed or too heavy.
     absl::AnyInvocable<absl::Status(const std::shared_ptr<Exchange>&) const> handle;
 
     [[nodiscard]] int16_t newest() const { return std::min(api->max_version, options.newest); }
@@ -184,9 +188,9 @@ class ApiTable {
     row.handle = [guard = guard_, rule, handler = std::move(handler)](const std::shared_ptr<Exchange>& exchange) {
       const Call& call = exchange->call;
       const Guard::Stopwatch stopwatch(*guard, call);
-      absl::StatusOr<Request> request = wire::Decode<Request>(call.body, call.version(), call.frame);
-      if (!request.ok()) return request.status();
-      if (guard->Admit(rule, exchange, &*request)) handler(call, *std::move(request), Reply<Response>(exchange));
+      Request request;
+      if (absl::Status bad = DecodeWithinBounds(exchange.get(), wire::MessageValue(request)); !bad.ok()) return bad;
+      if (guard->Admit(rule, exchange, &request)) handler(call, std::move(request), Reply<Response>(exchange));
       return absl::OkStatus();
     };
     rows_.insert_or_assign(Request::kKey, std::move(row));

@@ -5,8 +5,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
+#include "base/memory_budget.h"
 #include "base/send_scope.h"
 #include "base/utf8.h"
+#include "kafka/bounds.h"
 #include "net/monotonic.h"
 #include "wire/frame.h"
 
@@ -31,10 +33,20 @@ class Connection::Request final : public Exchange {
   Request(std::shared_ptr<Connection> connection, net::BudgetShare share)
       : connection_(std::move(connection)), share_(std::move(share)), bytes_(share_.bytes()) {}
 
-  void Respond(std::vector<BufferSlice> frame) override { Finish(End::kResponse, std::move(frame), ""); }
+  void Respond(std::vector<BufferSlice> frame) override {
+    const absl::Status size = row == nullptr ? absl::OkStatus() : CheckResponseSize(row->api->key, SizeOf(frame));
+    size.ok() ? Finish(End::kResponse, std::move(frame), "") : Close(size.message());
+  }
   void RespondWithNothing() override { Finish(End::kNothing, {}, ""); }
   void Close(absl::string_view why) override { Finish(End::kClose, {}, why); }
   void Mute(absl::Duration time) override { connection_->Mute(time); }
+  bool Reserve(size_t bytes) override {
+    ServerState& state = *connection_->state_;
+    if (state.budget.used() > state.options.queued_request_bytes_max + MemoryBudget::OfProcess().one_message())
+      return false;
+    reserved_ = net::BudgetShare(&state.budget, bytes);
+    return true;
+  }
   WritableTopics* writable_topics() override { return &connection_->writable_topics_; }
   void RespondAndClose(std::vector<BufferSlice> frame, absl::string_view why) {
     Finish(End::kClose, std::move(frame), why);
@@ -60,6 +72,7 @@ class Connection::Request final : public Exchange {
     }
     const std::optional<Completion> completion = connection_->Complete(this, how, std::move(frame), reason);
     if (!completion.has_value()) return;
+    reserved_ = net::BudgetShare();
     share_ = net::BudgetShare();
     if (*completion == Completion::kSendIsScheduled) return;
     if (!SendScope::TakeSend(bytes)) return SendScope::Defer([connection = connection_] { connection->PostSend(); });
@@ -71,6 +84,7 @@ class Connection::Request final : public Exchange {
 
   const std::shared_ptr<Connection> connection_;
   net::BudgetShare share_;
+  net::BudgetShare reserved_;
   const size_t bytes_;
 };
 
@@ -309,10 +323,11 @@ void Connection::HandleApiVersions(const std::shared_ptr<Request>& request) {
     header.api_version = 0;
     return request->Respond(wire::EncodeResponseFrame(header, UnknownVersionOfApiVersions()));
   }
-  const auto query = wire::Decode<wire::ApiVersionsRequest>(request->call.body, header.api_version);
-  if (!query.ok()) return request->Close(query.status().message());
+  wire::ApiVersionsRequest query;
+  const absl::Status decoded = DecodeWithinBounds(request.get(), wire::MessageValue(query));
+  if (!decoded.ok()) return request->Close(decoded.message());
   request->Respond(wire::EncodeResponseFrame(
-      header, DescribeApis(state_->table, where_.kind, state_->options.facts, header.api_version, *query)));
+      header, DescribeApis(state_->table, where_.kind, state_->options.facts, header.api_version, query)));
 }
 
 void Connection::RunHeld() {

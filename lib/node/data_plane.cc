@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/file_errors.h"
+#include "base/memory_budget.h"
 #include "base/response_budget.h"
 #include "broker/replicas.h"
 #include "config/keys.h"
@@ -213,14 +214,19 @@ config::Values PropertiesOf(const DataPlaneDependencies& given) {
   return properties;
 }
 
+uint64_t ResponseBytesMax(const config::Values& properties) {
+  constexpr char kKey[] = "quorate.queued.max.response.bytes";
+  return properties.contains(kKey) ? static_cast<uint64_t>(config::BrokerNumber(properties, kKey))
+                                   : MemoryBudget::OfProcess().responses();
+}
+
 }  // namespace
 
 DataPlane::DataPlane(DataPlaneDependencies dependencies)
     : given_(std::move(dependencies)),
       properties_(PropertiesOf(given_)),
-      response_budget_(std::make_shared<ResponseBudget>(
-          static_cast<uint64_t>(config::BrokerNumber(properties_, "quorate.queued.max.response.bytes")),
-          net::DescriptorBudget::OfProcess().response_files())) {}
+      response_budget_(std::make_shared<ResponseBudget>(ResponseBytesMax(properties_),
+                                                        net::DescriptorBudget::OfProcess().response_files())) {}
 
 DataPlane::~DataPlane() { Stop(absl::ZeroDuration()); }
 
@@ -328,6 +334,7 @@ void DataPlane::MakeReplicas() {
   replicas.client_fetch_max_bytes = options.broker.fetch_bytes_max;
   replicas.producer_id_expiration = options.broker.producer_id_expiration;
   replicas.fetch_sessions_max = static_cast<size_t>(options.broker.fetch_sessions_max);
+  replicas.fetch_sessions_bytes_max = MemoryBudget::OfProcess().one_message();  // a session keeps its request
   replicas.retention_check_interval = options.broker.retention_check_interval;
   replicas.compaction_check_interval = options.broker.compaction_check_interval;
   replicas.groups_commit_timeout = options.broker.offsets_commit_timeout;
@@ -396,6 +403,7 @@ kafka::ApiTable DataPlane::MakeTable() const {
   backend.auto_create_topics_max =
       static_cast<size_t>(config::BrokerNumber(properties_, "quorate.auto.create.topics.max"));
   backend.properties = &properties_;
+  backend.log_sink = given_.log_sink;
   backend.own_configs = given_.own_configs;
   backend.redirects_clients = [contact = contact_] { return contact->redirects_clients(); };
   if (journal_ != nullptr) {
@@ -421,6 +429,7 @@ void DataPlane::MakeServer() {
                   .supported_features = given_.features,
                   .image = [requests = given_.requests] { return requests->Image(); }};
   server.request_bytes_max = static_cast<size_t>(options.broker.request_bytes_max);
+  server.queued_request_bytes_max = MemoryBudget::OfProcess().requests();
   // Allow an idle time of at least a second. A client needs time to send its first request, and a connection is silent
   // while its fetch waits for records.
   server.idle_max = std::max(options.broker.connection_idle_max, absl::Seconds(1));
@@ -496,6 +505,8 @@ std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
 }
 
 void DataPlane::CollectMetrics(MetricsBuilder* out) const {
+  out->Gauge("quorate_memory_limit_bytes", "The memory from which the default budgets are derived.",
+             MemoryBudget::OfProcess().limit());
   if (server_ != nullptr) server_->CollectMetrics(out);
   if (journal_ == nullptr) return;
   metrics_->Collect(absl::ToUnixMillis(given_.clock->WallNow()), out);

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/memory_budget.h"
 #include "base/null_argument.h"
 #include "config/option_fields.h"
 #include "config/options_check.h"
@@ -260,8 +261,10 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   journal.shrink_after = absl::Minutes(1);
   journal.waits_for_segment_limits = true;
   journal.scrub_bytes_per_second = options.broker.scrub_bytes_per_second;
-  journal.tail_bytes = options.broker.tail_bytes / count;
-  journal.compaction_bytes /= count;
+  const MemoryBudget memory = MemoryBudget::OfProcess();
+  const bool sets_tail = config::FileValues(options).contains("quorate.data.tail.bytes");
+  journal.tail_bytes = (sets_tail ? options.broker.tail_bytes : memory.tail()) / count;
+  journal.compaction_bytes = memory.compaction() / count;
   journal.reserve_bytes = std::max(options.broker.reserve_bytes, config::kReserveBytesMin);
   journal.open_files =
       std::min(journal.open_files, static_cast<size_t>(net::DescriptorBudget::OfProcess().journal_files())) / count;

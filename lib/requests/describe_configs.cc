@@ -5,6 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/memory_budget.h"
 #include "config/security_keys.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -103,17 +104,32 @@ std::vector<ConfigState> OfAllBrokers(const std::vector<std::string>& keys, cons
   return configs;
 }
 
+// Drops the parts of `config` that weren't requested, and weighs the rest.
+void TrimAndWeigh(const DescribeConfigsRequest& request, ConfigState* config, MessageWeight* weight) {
+  if (!request.with_synonyms) config->synonyms.clear();
+  if (!request.with_documentation) config->documentation.clear();
+  weight->AddBytes(sizeof(ConfigState) + config->synonyms.size() * sizeof(config::Setting));
+  weight->AddText(config->key.size() + config->documentation.size());
+  if (config->value.has_value()) weight->AddText(config->value->size());
+  for (const config::Setting& setting : config->synonyms) weight->AddText(setting.name.size() + setting.value.size());
+}
+
 }  // namespace
 
 DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, const MetadataImage& image, NodeId self,
-                                        const config::Values& file) {
+                                        const config::Values& file, MessageWeight* weight) {
+  MessageWeight own_weight(MemoryBudget::OfProcess().one_message());
+  if (weight == nullptr) weight = &own_weight;
   DescribeConfigsResponse response;
   const config::Layers node = {nullptr, &image.BrokerConfigs(self), &image.ClusterConfigs(), &file};
   for (const DescribeConfigsRequest::Resource& requested : request.resources) {
     DescribeConfigsResponse::Resource& to = response.resources.emplace_back();
     to.resource = requested.resource;
     const std::string& name = requested.resource.name;
-    if (requested.resource.type == ConfigResourceType::kTopic) {
+    if (!weight->fits()) {
+      to.status =
+          MakeKafkaError(kafka_errors::kPolicyViolation, "The response is full; describe fewer resources at once.");
+    } else if (requested.resource.type == ConfigResourceType::kTopic) {
       if (!requested.as_if.has_value() && !image.FindTopic(name).has_value()) {
         to.status = MakeKafkaError(kafka_errors::kUnknownTopicOrPartition, "");
         continue;
@@ -137,6 +153,7 @@ DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, c
               ? absl::StrCat("Unexpected broker id, expected ", self.value(), " or empty string, but received ", name)
               : absl::StrCat("Broker id must be an integer, but it is: ", name));
     }
+    for (ConfigState& config : to.configs) TrimAndWeigh(request, &config, weight);
   }
   return response;
 }

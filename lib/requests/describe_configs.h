@@ -14,6 +14,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "base/request_bounds.h"
 #include "config/keys.h"
 #include "config/topic_settings.h"
 #include "metadata/records.h"
@@ -29,6 +30,9 @@ struct DescribeConfigsRequest {
     std::optional<config::Values> as_if = {};
   };
   std::vector<Resource> resources;
+  // Only in-process callers can turn these off.
+  bool with_synonyms = true;
+  bool with_documentation = true;
 };
 
 struct ConfigState {
@@ -53,8 +57,12 @@ struct DescribeConfigsResponse {
 };
 
 // `file` is the static configuration of node `self`. Its keys are broker keys, such as log.retention.ms.
+//
+// Every topic repeats all the defaults, so a response can be far larger than the metadata. Once `weight` is at its
+// limit, the remaining resources fail with POLICY_VIOLATION. Calls that build one response share a weight. Null gives
+// the call its own.
 DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, const MetadataImage& image, NodeId self,
-                                        const config::Values& file);
+                                        const config::Values& file, MessageWeight* weight = nullptr);
 
 // Returns the configs that topics inherit on this node. Built-in defaults are left out. The keys are
 // topic-level names, such as retention.ms.

@@ -8,9 +8,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/memory_budget.h"
 #include "base/utf8.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "transport/proto_weight.h"
 
 namespace quorate::requests {
 namespace {
@@ -81,6 +83,11 @@ absl::Status ParseResponse(absl::string_view bytes, google::protobuf::Message* m
 }
 
 absl::Status ParseStrictly(absl::string_view bytes, google::protobuf::Message* message) {
+  MessageWeight weight(MemoryBudget::OfProcess().one_message());
+  if (bytes.size() <= limits::kRpcMessageBytesMax &&
+      !transport::WeighProto(bytes, *message->GetDescriptor(), &weight)) {
+    return Refuse(*message, weight.fits() ? "it can't be parsed" : weight.Objection());
+  }
   if (absl::Status parsed = ParseResponse(bytes, message); !parsed.ok()) return parsed;
   if (const int number = FindUnknownField(*message); number != 0) {
     return Refuse(*message, absl::StrCat("this version doesn't know field ", number));

@@ -24,11 +24,11 @@ inline absl::Status Invalid(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
 
-// Parses `bytes` into `message`. Fails with kInvalidArgument for malformed bytes, invalid UTF-8 or an unknown field.
-// The error names the message's type.
+// Parses `bytes` into `message`. Fails with kInvalidArgument for malformed bytes, invalid UTF-8, an unknown field,
+// or a message that is too heavy (base/request_bounds.h). The error names the message's type.
 absl::Status ParseStrictly(absl::string_view bytes, google::protobuf::Message* message);
 
-// Like ParseStrictly, but ignores unknown fields.
+// Like ParseStrictly, but ignores unknown fields and the weight.
 absl::Status ParseResponse(absl::string_view bytes, google::protobuf::Message* message);
 
 }  // namespace quorate::requests

@@ -79,7 +79,6 @@ inline int Millis(absl::Duration d) {
 }
 
 inline constexpr int kConcurrentStreamsMax = 1024;
-inline constexpr size_t kServerMemoryBytesMax = 1u << 30;
 inline constexpr int kServerThreadsMax = 64;
 
 }  // namespace quorate::transport

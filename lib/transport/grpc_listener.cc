@@ -11,6 +11,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/memory_budget.h"
 #include "base/threads.h"
 #include "net/descriptor_budget.h"
 #include "net/monotonic.h"
@@ -122,7 +123,7 @@ void GrpcListenerImpl::Configure(grpc::ServerBuilder* builder) {
   builder->AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
   builder->AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);
   grpc::ResourceQuota quota("quorate-listener");
-  quota.Resize(kServerMemoryBytesMax);
+  quota.Resize(MemoryBudget::OfProcess().grpc());
   quota.SetMaxThreads(kServerThreadsMax);
   builder->SetResourceQuota(quota);
   acceptor_ = builder->experimental().AddExternalConnectionAcceptor(

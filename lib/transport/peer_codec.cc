@@ -14,6 +14,7 @@
 #include "quorate/status.h"
 #include "quorate/v1/peer.pb.h"
 #include "transport/admission.h"
+#include "transport/proto_weight.h"
 
 namespace quorate::transport {
 
@@ -522,6 +523,12 @@ absl::StatusOr<Message> DecodeWith(absl::string_view bytes, const StreamEnds& en
   if (absl::Status s = CheckSize(bytes.size()); !s.ok()) return s;
   const absl::StatusOr<size_t> head = HeadLength(bytes);
   if (!head.ok()) return head.status();
+  // Every node must accept what any other sends, so this limit doesn't follow the node's memory.
+  constexpr size_t kUnweighedBytesMax = 4096;
+  if (MessageWeight weight(5 * limits::kPeerMessageBytesMax);
+      *head > kUnweighedBytesMax && !WeighProto(bytes.substr(0, *head), *v1::PeerMessage::descriptor(), &weight)) {
+    return Malformed(weight.fits() ? "protobuf can't parse it" : "it has too many fields");
+  }
   StackArena arena;
   v1::PeerMessage* in = arena.NewMessage();
   if (!in->ParseFromArray(bytes.data(), static_cast<int>(*head))) return Malformed("protobuf can't parse it");

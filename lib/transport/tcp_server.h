@@ -19,6 +19,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
+#include "base/memory_budget.h"
 #include "base/mutex.h"
 #include "net/byte_budget.h"
 #include "net/connection.h"
@@ -82,7 +83,7 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
 
   const absl::Duration timeout_max_;
   absl::flat_hash_map<std::string, RpcHandler*> handlers_;  // RpcRequest::method points into these keys
-  net::ByteBudget budget_{size_t{256} << 20};
+  net::ByteBudget budget_{MemoryBudget::OfProcess().requests()};
   std::atomic<bool> refusing_{false};
 
   Mutex mutex_;

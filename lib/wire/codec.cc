@@ -16,7 +16,8 @@ using Kind = Type::Kind;
 // tag.
 class FieldReader final : public Fields {
  public:
-  FieldReader(Reader* in, int16_t version, bool flexible) : Fields(version), in_(*in), flexible_(flexible) {}
+  FieldReader(Reader* in, int16_t version, bool flexible, Weighing weighing = {})
+      : Fields(version), in_(*in), flexible_(flexible), weight_(weighing.weight), name_bytes_(weighing.name_bytes) {}
 
   void ReadStruct(Value value) {
     PassOver(value);
@@ -134,6 +135,8 @@ class FieldReader final : public Fields {
     if (value.type->kind == Kind::kArray) return FillArray(value, static_cast<size_t>(length));
     const absl::string_view bytes = in_.Bytes(static_cast<size_t>(length));
     if (value.type->kind == Kind::kString) {
+      if (weight_ != nullptr && !weight_->AddText(bytes.size())) return in_.Fail();
+      name_bytes_ += bytes.size();
       value.As<std::string>().assign(bytes.data(), bytes.size());
     } else if (value.type->kind == Kind::kView) {
       value.As<absl::string_view>() = bytes;
@@ -148,13 +151,20 @@ class FieldReader final : public Fields {
     // Each element takes at least one byte, so a valid count can't exceed the number of bytes left. Check this before
     // allocating memory.
     if (count > in_.rest().size()) return in_.Fail();
+    if (weight_ != nullptr && !weight_->AddItems(count, name_bytes_)) return in_.Fail();
     if (!in_.TakeMemory(count * array.type->element->size)) return;
     void* const first = array.type->reset(array.address, count);
-    for (size_t i = 0; i < count && in_.ok(); ++i) Read(array.Element(first, i), {});
+    const size_t outer_name_bytes = name_bytes_;
+    for (size_t i = 0; i < count && in_.ok(); ++i) {
+      Read(array.Element(first, i), {});
+      name_bytes_ = outer_name_bytes;
+    }
   }
 
   Reader& in_;
   const bool flexible_;
+  MessageWeight* const weight_;
+  size_t name_bytes_;  // of the strings that the enclosing structs have had so far
   const char* failed_ = nullptr;
 };
 
@@ -287,14 +297,20 @@ const char* ReadFields(Value of_struct, int16_t version, bool flexible, Reader* 
 }
 
 absl::Status DecodeInto(Value message, ApiKey key, absl::string_view body, int16_t version,
-                        std::shared_ptr<const void> owner) {
+                        std::shared_ptr<const void> owner, Weighing weighing) {
   const Api& api = ApiOf(key);
   if (!api.Serves(version)) {
     return absl::InvalidArgumentError(absl::StrCat(api.name, " version ", version, " isn't supported"));
   }
   Reader in(body, std::move(owner));
-  const char* const failed = ReadFields(message, version, api.IsFlexible(version), &in);
+  FieldReader reader(&in, version, api.IsFlexible(version), weighing);
+  reader.ReadStruct(message);
   if (in.ok()) return absl::OkStatus();
+  const char* const failed = reader.failed();
+  if (weighing.weight != nullptr && !weighing.weight->fits()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the request is too large at ", failed, ": ", weighing.weight->Objection()));
+  }
   if (in.is_over_memory_limit()) {
     return absl::InvalidArgumentError(absl::StrCat(api.name, " version ", version, ": ", failed,
                                                    " has too many elements. A message of this size may take at most ",

@@ -17,6 +17,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "base/request_bounds.h"
 #include "wire/api.h"
 #include "wire/fields.h"
 #include "wire/reader.h"
@@ -40,9 +41,15 @@ std::string PrintFields(Value of_struct, int16_t version);
 template <typename Message>
 Value MessageValue(const Message& message);
 
+// Makes the decoder weigh a request, and fail before it allocates what exceeds the weight's limit.
+struct Weighing {
+  MessageWeight* weight = nullptr;  // null weighs nothing
+  size_t name_bytes = 0;            // of the names outside the body that all its items stand under
+};
+
 // Like Decode, but fills a message that the caller provides.
 absl::Status DecodeInto(Value message, ApiKey key, absl::string_view body, int16_t version,
-                        std::shared_ptr<const void> owner);
+                        std::shared_ptr<const void> owner, Weighing weighing = {});
 
 // Fails with InvalidArgument if a field is truncated or invalid; the caller must then close the connection. Bytes after
 // a complete message are ignored, as in Kafka (K-B3). Fields that the version lacks keep their defaults. Records aren't

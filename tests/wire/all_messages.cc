@@ -37,11 +37,17 @@ absl::StatusOr<Again> ReadAndWrite(absl::string_view body, int16_t version) {
   return ReadAndWrite(MessageValue(message), Message::kKey, body, version);
 }
 
+template <typename Message>
+void WithEmpty(absl::FunctionRef<void(Value)> use) {
+  Message message;
+  use(MessageValue(message));
+}
+
 }  // namespace
 
-#define QUORATE_CODECS(Api)                                             \
-  {                                                                     \
-#Api, { &ReadAndWrite<Api##Request>, &ReadAndWrite<Api##Response> } \
+#define QUORATE_CODECS(Api)                                                                       \
+  {                                                                                               \
+#Api, { &ReadAndWrite<Api##Request>, &ReadAndWrite<Api##Response>, &WithEmpty<Api##Request> } \
   }
 
 const std::map<std::string, Codecs>& AllCodecs() {

@@ -7,8 +7,10 @@
 #include <map>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "wire/fields.h"
 
 namespace quorate::wire {
 
@@ -22,6 +24,7 @@ struct Codecs {
   using Codec = absl::StatusOr<Again> (*)(absl::string_view body, int16_t version);
   Codec request;
   Codec response;
+  void (*with_request)(absl::FunctionRef<void(Value)> use);  // passes an empty request to `use`
 };
 
 const std::map<std::string, Codecs>& AllCodecs();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/request_bounds.h"
 #include "broker/serve/leader_hints.h"
 #include "wire/errors.h"
 
@@ -436,8 +437,7 @@ void FetchSessionCache::Fetch(const CallContext& context, int16_t version, wire:
         sessions_.erase(old);
       }
       if (epoch == 0) {
-        call.session_id = Begin(context.principal, version >= kFetchVersionWithTopicIds, follower,
-                                CountPartitions(request), &session);
+        call.session_id = Begin(context.principal, version >= kFetchVersionWithTopicIds, follower, request, &session);
       }
     }
     evicted = std::move(evicted_);
@@ -462,7 +462,7 @@ wire::ErrorCode FetchSessionCache::Continue(const std::string& principal, int16_
   Entry& entry = found->second;
   if (entry.by_id != (version >= kFetchVersionWithTopicIds)) return wire::kFetchSessionTopicIdError;
   if (entry.next_epoch != request.session_epoch) return wire::kInvalidFetchSessionEpoch;
-  if (entry.session->size() + CountPartitions(request) > 2 * kSessionPartitionsMax)
+  if (entry.session->size() + CountPartitions(request) > 2 * kSessionPartitionsMax || !Grow(&entry, request))
     return wire::kFetchSessionIdNotFound;
   entry.next_epoch = request.session_epoch == kLastEpoch ? 1 : request.session_epoch + 1;
   entry.last_used = context_->clock->Now();
@@ -470,16 +470,43 @@ wire::ErrorCode FetchSessionCache::Continue(const std::string& principal, int16_
   return wire::kNone;
 }
 
-int32_t FetchSessionCache::Begin(const std::string& principal, bool by_id, NodeId follower, size_t partitions,
-                                 std::shared_ptr<FetchSession>* session) {
+int32_t FetchSessionCache::Begin(const std::string& principal, bool by_id, NodeId follower,
+                                 const wire::FetchRequest& request, std::shared_ptr<FetchSession>* session) {
   if (follower != kNoNode) EvictSessionOf(follower);
+  const size_t partitions = CountPartitions(request);
   if (stopped_ || partitions == 0 || partitions > kSessionPartitionsMax) return 0;
-  if (!EvictFor(follower != kNoNode, partitions)) return 0;
+  Entry entry{nullptr, 1, by_id, follower, context_->clock->Now(), principal};
+  if (!Grow(&entry, request) || !EvictFor(follower != kNoNode, partitions)) return 0;
   int32_t id = 0;
   while (id == 0 || sessions_.contains(id)) id = static_cast<int32_t>(random_->Next() & INT32_MAX);
-  *session = MakeSession(id);
-  sessions_[id] = {*session, 1, by_id, follower, context_->clock->Now(), principal};
+  *session = entry.session = MakeSession(id);
+  sessions_[id] = std::move(entry);
   return id;
+}
+
+bool FetchSessionCache::Grow(Entry* entry, const wire::FetchRequest& request) {
+  if (entry->follower != kNoNode) return true;
+  for (const auto& topic : request.topics) entry->name_bytes = std::max(entry->name_bytes, topic.topic.size());
+  MessageWeight weight(context_->options.fetch_sessions_bytes_max);
+  weight.AddItems((entry->session == nullptr ? 0 : entry->session->size()) + CountPartitions(request),
+                  2 * entry->name_bytes);
+  const uint64_t bytes = weight.bytes();
+  if (bytes <= entry->bytes) return true;
+  for (const auto& [id, other] : sessions_) weight.AddBytes(&other == entry ? 0 : other.bytes);
+  if (weight.fits()) {
+    entry->bytes = bytes;
+    return true;
+  }
+  // The client asks for a session with every fetch, so evicting one idle session at a time makes room soon.
+  const Instant now = context_->clock->Now();
+  const auto idle = std::find_if(sessions_.begin(), sessions_.end(), [&](const auto& other) {
+    return other.second.bytes > 0 && now - other.second.last_used >= kIdleMin;
+  });
+  if (idle != sessions_.end()) {
+    evicted_ = std::move(idle->second.session);
+    sessions_.erase(idle);
+  }
+  return false;
 }
 
 // A follower may have only one session. The leader records the follower's fetch position from each request. If the

@@ -176,6 +176,8 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
     NodeId follower = kNoNode;  // the follower that owns the session, or kNoNode for a consumer
     Instant last_used;
     std::string principal;  // only this principal can use or close the session
+    size_t name_bytes = 0;  // of the longest topic name that a consumer's session has had
+    uint64_t bytes = 0;     // the most memory that it may have taken
   };
 
   // ---- With mutex_ held ----
@@ -184,8 +186,10 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
                            std::shared_ptr<FetchSession>* session) QUORATE_REQUIRES(mutex_);
   // Creates a session and returns its id. Returns 0 if the client gets no session, for example because the cache is
   // full.
-  int32_t Begin(const std::string& principal, bool by_id, NodeId follower, size_t partitions,
+  int32_t Begin(const std::string& principal, bool by_id, NodeId follower, const wire::FetchRequest& request,
                 std::shared_ptr<FetchSession>* session) QUORATE_REQUIRES(mutex_);
+  // Counts `request` against the memory of consumers' sessions. Returns false if it doesn't fit.
+  bool Grow(Entry* entry, const wire::FetchRequest& request) QUORATE_REQUIRES(mutex_);
   void EvictSessionOf(NodeId follower) QUORATE_REQUIRES(mutex_);
   bool EvictFor(bool follower, size_t partitions) QUORATE_REQUIRES(mutex_);
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/coordinator/coordinators.h"
+#include "kafka/handlers/auto_create.h"
 #include "kafka/handlers/backend.h"
 #include "wire/coordinator_key.h"
 
@@ -47,8 +48,8 @@ void ServeAddOffsetsToTxn(const Backend& backend, ApiTable* table) {
         // __consumer_offsets doesn't exist yet, so create it here. Normally the first FindCoordinator for a group
         // creates the topic. However, a producer sends AddOffsetsToTxn before it looks up the group's coordinator.
         CreateTopicsAndThen(backend, call, GroupsTopic(PropertiesOf(backend), *image),
-                            [backend, version = call.version(), request = std::move(request),
-                             reply = std::move(reply)](const MetadataImage& now) mutable {
+                            [backend, version = call.version(), request = std::move(request), reply = std::move(reply)](
+                                const MetadataImage& now, const RefusedTopics& /*refused*/) mutable {
                               AddOffsetsToTxn(backend, now, version, request, std::move(reply));
                             });
       });

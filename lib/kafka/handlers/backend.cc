@@ -11,10 +11,6 @@ namespace quorate::kafka {
 
 namespace {
 
-// How long a request waits for an auto-created topic. Most topics are created within milliseconds, so a short wait
-// usually saves the client a retry.
-constexpr int32_t kCreationWaitMaxMs = 500;
-
 // Whether the request's version is too old to know the error THROTTLING_QUOTA_EXCEEDED (KIP-599).
 bool PredatesQuotaError(const Call& call) {
   switch (call.header.api->key) {
@@ -33,28 +29,10 @@ bool PredatesQuotaError(const Call& call) {
 
 CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeout_ms) {
   CallContext context = call.context;
-  const absl::Duration timeout = absl::Milliseconds(std::max(timeout_ms, 0));
+  const absl::Duration timeout = absl::Milliseconds(AdminTimeoutMs(timeout_ms));
   context.deadline = std::min(context.deadline, backend.clock->Now() + timeout);
   context.waits_for_quota = PredatesQuotaError(call);
   return context;
-}
-
-void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
-                         absl::AnyInvocable<void(const MetadataImage& image) &&> then) {
-  CallContext context = WithTimeout(backend, call, kCreationWaitMaxMs);
-  // Create an internal topic with the broker's own permissions. The client then doesn't need the permission to create
-  // topics.
-  context.as_node = creation.topics.size() == 1 && IsInternalTopic(creation.topics.front().name);
-  requests::Requests* const requests = backend.requests;
-  requests->Call(std::move(creation), context,
-                 [requests, context,
-                  then = std::move(then)](const absl::StatusOr<controller::CreateTopicsResponse>& /*created*/) mutable {
-                   requests->FreshImage(context, [requests, then = std::move(then)](
-                                                     const absl::StatusOr<requests::FreshImage>& fresh) mutable {
-                     const MetadataImagePtr image = fresh.ok() ? fresh->image : requests->Image();
-                     std::move(then)(*image);
-                   });
-                 });
 }
 
 void ServeRecords(const Backend& backend, ApiTable* table) {

@@ -14,15 +14,17 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "config/keys.h"
 #include "controller/requests.h"
 #include "kafka/api_table.h"
+#include "net/log_throttle.h"
 #include "quorate/environment.h"
+#include "quorate/log_sink.h"
 #include "quorate/metadata.h"
 #include "quorate/types.h"
 #include "requests/requests.h"
@@ -81,20 +83,20 @@ struct Backend {
   // Returns true while this node's disk hangs and another broker is healthy. Clients should then use another broker,
   // because this node's metadata may be stale. Must be thread-safe and quick.
   std::function<bool()> redirects_clients = [] { return false; };
+  std::shared_ptr<LogSink> log_sink = NullLogSink();
+  std::shared_ptr<net::LogThrottle> log_throttle = std::make_shared<net::LogThrottle>(absl::Seconds(10));
 };
 
 // The logged reason for closing a connection while Backend::redirects_clients returns true. An error response isn't
 // enough: clients keep asking the same broker for leaders and coordinators as long as their connection to it is open.
 inline constexpr absl::string_view kRedirected = "this broker's disk hangs, so the client must ask another broker";
 
-// Returns the call's context, with its deadline limited to the timeout that the client set in the request.
-CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeout_ms);
+// Returns how long an admin request may take. Clients that don't care for the result send a timeout of 0 or less, and
+// expect the change to be made all the same. Such a request gets long enough for a healthy cluster.
+constexpr int32_t AdminTimeoutMs(int32_t requested_ms) { return requested_ms > 0 ? requested_ms : 5000; }
 
-// Auto-creates topics for a client, and waits briefly for them to appear in this node's metadata. Afterwards, passes
-// the newest metadata to the callback `then`. The callback runs even if the creation fails. If a topic is still missing
-// from that metadata, the client retries its request.
-void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
-                         absl::AnyInvocable<void(const MetadataImage& image) &&> then);
+// Returns the call's context, with its deadline limited to the AdminTimeoutMs of the request's timeout.
+CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeout_ms);
 
 void ServeMetadata(const Backend& backend, ApiTable* table);
 void ServeDescribeCluster(const Backend& backend, ApiTable* table);

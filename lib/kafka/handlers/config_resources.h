@@ -2,7 +2,7 @@
 //
 // Kafka's codes for the types of configuration resources. In quorate only topics and brokers have a configuration.
 //
-// The functions keep no state, so any thread may call them.
+// Any thread may call the functions. A ConfigDescriber is not thread-safe.
 #ifndef QUORATE_KAFKA_HANDLERS_CONFIG_RESOURCES_H_
 #define QUORATE_KAFKA_HANDLERS_CONFIG_RESOURCES_H_
 
@@ -11,6 +11,8 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/memory_budget.h"
+#include "base/request_bounds.h"
 #include "kafka/handlers/backend.h"
 #include "quorate/status.h"
 #include "requests/describe_configs.h"
@@ -34,15 +36,25 @@ inline absl::Status UnknownResourceType(int8_t type) {
   return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("Unknown resource type ", type));
 }
 
-// Returns the effective configuration of one topic or broker. See requests/describe_configs.h for the rules.
-inline requests::DescribeConfigsResponse::Resource DescribeOne(const Backend& backend, const MetadataImage& image,
-                                                               requests::DescribeConfigsRequest::Resource requested) {
-  static const auto* const nothing = new config::Values;
-  requests::DescribeConfigsRequest request;
-  request.resources.push_back(std::move(requested));
-  const config::Values& file = backend.properties == nullptr ? *nothing : *backend.properties;
-  return std::move(requests::DescribeConfigs(request, image, backend.self, file).resources.front());
-}
+// Describes the topics and brokers of one response, until it is full. See requests/describe_configs.h for the rules.
+class ConfigDescriber {
+ public:
+  ConfigDescriber(const Backend& backend, const MetadataImage& image, bool with_synonyms, bool with_documentation)
+      : backend_(backend), image_(image), request_{{}, with_synonyms, with_documentation} {}
+
+  requests::DescribeConfigsResponse::Resource Describe(requests::DescribeConfigsRequest::Resource requested) {
+    request_.resources.clear();
+    request_.resources.push_back(std::move(requested));
+    return std::move(
+        requests::DescribeConfigs(request_, image_, backend_.self, PropertiesOf(backend_), &weight_).resources.front());
+  }
+
+ private:
+  const Backend& backend_;
+  const MetadataImage& image_;
+  requests::DescribeConfigsRequest request_;
+  MessageWeight weight_{MemoryBudget::OfProcess().one_message()};
+};
 
 }  // namespace quorate::kafka
 

@@ -41,16 +41,15 @@ controller::CreateTopicsRequest ToController(const CreateTopicsRequest& request)
   return requested;
 }
 
-// Returns the effective configuration of the new topic (KIP-525). `own` holds the configs that the request set.
-std::vector<CreateTopicsResponse::CreatableTopicConfigs> ShowConfigs(const Backend& backend, const MetadataImage& image,
-                                                                     const std::string& name, const ConfigMap& own) {
-  std::vector<CreateTopicsResponse::CreatableTopicConfigs> configs;
-  const metadata::ConfigResource topic{metadata::ConfigResourceType::kTopic, name};
-  for (const requests::ConfigState& config : DescribeOne(backend, image, {topic, {}, own}).configs) {
-    configs.push_back(
+// Adds the effective configuration of the new topic (KIP-525). `own` holds the configs that the request set.
+void ShowConfigs(ConfigDescriber& describer, const ConfigMap& own, Result* result) {
+  const auto described = describer.Describe({{metadata::ConfigResourceType::kTopic, result->name}, {}, own});
+  result->topic_config_error_code = ErrorCodeOf(described.status);
+  result->configs.emplace();
+  for (const requests::ConfigState& config : described.configs) {
+    result->configs->push_back(
         {config.key, config.value, config.read_only, static_cast<int8_t>(config.source), config.sensitive});
   }
-  return configs;
 }
 
 Result Refused(const std::string& name, const absl::Status& status) {
@@ -75,13 +74,14 @@ CreateTopicsResponse MakeResponse(const Backend& backend, int16_t version, const
                                   const controller::CreateTopicsResponse& reply) {
   const MetadataImagePtr image = backend.requests->Image();
   CreateTopicsResponse response;
+  ConfigDescriber describer(backend, *image, /*with_synonyms=*/false, /*with_documentation=*/false);
   // If the request names a topic twice, the response lists it only once.
   absl::flat_hash_set<std::string> responded;
   for (size_t i = 0; i < reply.topics.size(); ++i) {
     if (!responded.insert(reply.topics[i].name).second) continue;
     Result& result = response.topics.emplace_back(FromController(reply.topics[i]));
     if (version < kVersionWithConfigs || result.error_code != wire::kNone || i >= configs.size()) continue;
-    result.configs = ShowConfigs(backend, *image, result.name, configs[i]);
+    ShowConfigs(describer, configs[i], &result);
   }
   return response;
 }

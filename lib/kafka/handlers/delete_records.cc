@@ -12,6 +12,7 @@ void ServeDeleteRecords(const Backend& backend, ApiTable* table) {
   table->Serve<wire::DeleteRecordsRequest, wire::DeleteRecordsResponse>(
       {}, [replicas = backend.replicas](const Call& call, wire::DeleteRecordsRequest request,
                                         Reply<wire::DeleteRecordsResponse> reply) {
+        request.timeout_ms = AdminTimeoutMs(request.timeout_ms);
         replicas->DeleteRecords(call.context, call.version(), std::move(request), std::move(reply));
       });
 }

@@ -30,7 +30,6 @@ DescribeConfigsResponse::DescribeConfigsResourceResult Show(const requests::Conf
   shown.is_sensitive = config.sensitive;
   shown.config_type = static_cast<int8_t>(config.type);
   if (request.include_documentation) shown.documentation = config.documentation;
-  if (!request.include_synonyms) return shown;
   for (const config::Setting& setting : config.synonyms) {
     DescribeConfigsResponse::DescribeConfigsSynonym& synonym = shown.synonyms.emplace_back();
     synonym.name = setting.name;
@@ -40,7 +39,7 @@ DescribeConfigsResponse::DescribeConfigsResourceResult Show(const requests::Conf
   return shown;
 }
 
-DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, const MetadataImage& image,
+DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, ConfigDescriber& describer,
                                                         const DescribeConfigsRequest& request,
                                                         const RequestedResource& requested) {
   DescribeConfigsResponse::DescribeConfigsResult result;
@@ -53,9 +52,10 @@ DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, 
     const metadata::ConfigResource resource{static_cast<metadata::ConfigResourceType>(requested.resource_type),
                                             requested.resource_name};
     const std::vector<std::string> keys = requested.configuration_keys.value_or(std::vector<std::string>());
-    requests::DescribeConfigsResponse::Resource found = DescribeOne(backend, image, {resource, keys});
+    requests::DescribeConfigsResponse::Resource found = describer.Describe({resource, keys});
     if (backend.own_configs.describe != nullptr) requests::AddOwnConfigs(backend.own_configs.describe, keys, &found);
     status = found.status;
+    result.configs.reserve(found.configs.size());
     for (const requests::ConfigState& config : found.configs) result.configs.push_back(Show(config, request));
   }
   result.error_code = ErrorCodeOf(status);
@@ -66,8 +66,10 @@ DescribeConfigsResponse::DescribeConfigsResult Describe(const Backend& backend, 
 DescribeConfigsResponse MakeResponse(const Backend& backend, const MetadataImage& image,
                                      const DescribeConfigsRequest& request) {
   DescribeConfigsResponse response;
+  response.results.reserve(request.resources.size());
+  ConfigDescriber describer(backend, image, request.include_synonyms, request.include_documentation);
   for (const RequestedResource& requested : request.resources)
-    response.results.push_back(Describe(backend, image, request, requested));
+    response.results.push_back(Describe(backend, describer, request, requested));
   return response;
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/coordinator/coordinators.h"
 #include "config/option_fields.h"
+#include "kafka/handlers/auto_create.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
 #include "metadata/version_gate.h"
@@ -158,11 +159,11 @@ void ServeFindCoordinator(const Backend& backend, ApiTable* table) {
           return std::move(reply)(std::move(response));
         }
         const auto make_topic = request.key_type == kGroup ? GroupsTopic : TransactionsTopic;
-        CreateTopicsAndThen(
-            backend, call, make_topic(PropertiesOf(backend), *image),
-            [&call, request = std::move(request), reply = std::move(reply)](const MetadataImage& now) mutable {
-              std::move(reply)(MakeResponse(now, call, request));
-            });
+        CreateTopicsAndThen(backend, call, make_topic(PropertiesOf(backend), *image),
+                            [&call, request = std::move(request), reply = std::move(reply)](
+                                const MetadataImage& now, const RefusedTopics& /*refused*/) mutable {
+                              std::move(reply)(MakeResponse(now, call, request));
+                            });
       });
 }
 

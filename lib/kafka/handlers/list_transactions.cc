@@ -1,12 +1,26 @@
 // ListTransactions: lists the transactional ids that this broker coordinates. Each partition of __transaction_state has
 // a coordinator, which builds its own list (transactions/coordinator.cc). The lists are merged in
 // broker/coordinator/node_transactions.cc.
+#include <cstdint>
+#include <utility>
+
 #include "kafka/handlers/transaction_routing.h"
 
 namespace quorate::kafka {
 
 void ServeListTransactions(const Backend& backend, ApiTable* table) {
-  ServeByCoordinator<wire::ListTransactionsRequest, wire::ListTransactionsResponse>(backend, table);
+  using wire::ListTransactionsRequest;
+  using wire::ListTransactionsResponse;
+  table->Serve<ListTransactionsRequest, ListTransactionsResponse>(
+      {}, [backend](const Call& call, ListTransactionsRequest request, Reply<ListTransactionsResponse> reply) {
+        // Every coordinator compiles the pattern, which takes seconds for one that is longer than Kafka's strings.
+        if (request.transactional_id_pattern.has_value() && request.transactional_id_pattern->size() > INT16_MAX) {
+          ListTransactionsResponse refusal;
+          refusal.error_code = wire::kInvalidRegularExpression;
+          return std::move(reply)(std::move(refusal));
+        }
+        RouteToTransaction<ListTransactionsResponse>(backend, call.version(), std::move(request), std::move(reply));
+      });
 }
 
 }  // namespace quorate::kafka

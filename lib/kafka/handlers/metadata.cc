@@ -13,6 +13,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "config/option_fields.h"
 #include "controller/topics.h"
+#include "kafka/handlers/auto_create.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
 #include "wire/errors.h"
@@ -170,22 +171,24 @@ controller::CreateTopicsRequest AutoCreation(const config::Values& properties, s
 
 // Shortens `missing`, the list of topics to auto-create, so that the cluster's total number of topics doesn't grow
 // beyond quorate.auto.create.topics.max. Returns the topics that were removed from the list.
-absl::flat_hash_set<std::string> TakeExcess(const Backend& backend, const MetadataImage& image,
-                                            std::vector<std::string>* missing) {
+RefusedTopics TakeExcess(const Backend& backend, const MetadataImage& image, std::vector<std::string>* missing) {
   const size_t room = backend.auto_create_topics_max - std::min(image.topic_count(), backend.auto_create_topics_max);
-  absl::flat_hash_set<std::string> excess;
-  for (; missing->size() > room; missing->pop_back()) excess.insert(std::move(missing->back()));
+  if (missing->size() > room) {
+    LogFailedCreation(backend, (*missing)[room], missing->size() - room,
+                      "the cluster has reached quorate.auto.create.topics.max");
+  }
+  RefusedTopics excess;
+  for (; missing->size() > room; missing->pop_back())
+    excess.emplace(std::move(missing->back()), wire::kPolicyViolation);
   return excess;
 }
 
-// Reports POLICY_VIOLATION for the topics that weren't auto-created because of quorate.auto.create.topics.max. With
-// UNKNOWN_TOPIC_OR_PARTITION, the client would keep waiting for these topics to be created.
-MetadataResponse RefuseExcess(MetadataResponse response, const absl::flat_hash_set<std::string>& excess) {
-  if (excess.empty()) return response;
+// Reports why topics weren't auto-created. With UNKNOWN_TOPIC_OR_PARTITION, the client would keep waiting for them.
+MetadataResponse WithRefusals(MetadataResponse response, const RefusedTopics& refused) {
+  if (refused.empty()) return response;
   for (MetadataResponse::Topic& topic : response.topics) {
-    if (topic.error_code == wire::kUnknownTopicOrPartition && excess.contains(topic.name.value_or(""))) {
-      topic.error_code = wire::kPolicyViolation;
-    }
+    const auto found = refused.find(topic.name.value_or(""));
+    if (topic.error_code == wire::kUnknownTopicOrPartition && found != refused.end()) topic.error_code = found->second;
   }
   return response;
 }
@@ -220,13 +223,14 @@ void ServeMetadata(const Backend& backend, ApiTable* table) {
           return std::move(reply).Close(kRedirected);
         std::vector<std::string> missing = TopicsToCreate(backend, *image, request);
         std::erase_if(missing, [&](const std::string& name) { return !Allows(call.context.topic_filter, name); });
-        absl::flat_hash_set<std::string> excess = TakeExcess(backend, *image, &missing);
+        RefusedTopics excess = TakeExcess(backend, *image, &missing);
         if (missing.empty())
-          return std::move(reply)(RefuseExcess(MakeResponse(backend, *image, call, request), excess));
+          return std::move(reply)(WithRefusals(MakeResponse(backend, *image, call, request), excess));
         CreateTopicsAndThen(backend, call, AutoCreation(PropertiesOf(backend), std::move(missing)),
                             [backend, &call, request = std::move(request), excess = std::move(excess),
-                             reply = std::move(reply)](const MetadataImage& now) mutable {
-                              std::move(reply)(RefuseExcess(MakeResponse(backend, now, call, request), excess));
+                             reply = std::move(reply)](const MetadataImage& now, RefusedTopics refused) mutable {
+                              excess.merge(refused);
+                              std::move(reply)(WithRefusals(MakeResponse(backend, now, call, request), excess));
                             });
       });
 }

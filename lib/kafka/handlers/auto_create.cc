@@ -1,0 +1,112 @@
+#include "kafka/handlers/auto_create.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/utf8.h"
+#include "kafka/handlers/errors.h"
+#include "kafka/handlers/listener_view.h"
+
+namespace quorate::kafka {
+namespace {
+
+// How long a request waits for one slice of its topics. Most topics are created within milliseconds, so a short wait
+// usually saves the client a retry.
+constexpr int32_t kCreationWaitMaxMs = 500;
+// After this time, the client's next request creates the remaining topics.
+constexpr absl::Duration kSlicingTimeMax = absl::Seconds(5);
+constexpr size_t kSliceTopicsMax = 500;
+
+// Sends the topics to the controller in slices, one at a time, because the controller refuses a request as a whole if
+// it takes too many metadata records. Only the controller knows its default number of partitions, so a refused slice is
+// halved.
+class SlicedCreation : public std::enable_shared_from_this<SlicedCreation> {
+ public:
+  SlicedCreation(const Backend& backend, const Call& call, controller::CreateTopicsRequest all, AfterCreation then)
+      : backend_(backend),
+        call_(call),
+        topics_(std::move(all.topics)),
+        end_(backend.clock->Now() + kSlicingTimeMax),
+        then_(std::move(then)) {}
+
+  void SendSlice() {
+    if (next_ == topics_.size() || backend_.clock->Now() >= end_) return Finish();
+    context_ = WithTimeout(backend_, call_, kCreationWaitMaxMs);
+    // An internal topic is created with the broker's own permissions, so the client needn't have the right to create.
+    context_.as_node = topics_.size() == 1 && IsInternalTopic(topics_.front().name);
+    slice_ = std::min(slice_, topics_.size() - next_);
+    controller::CreateTopicsRequest request;
+    for (size_t i = 0; i < slice_; ++i) request.topics.push_back(topics_[next_ + i]);
+    // The context is copied, because the response may start the next slice before Call returns.
+    backend_.requests->Call(
+        std::move(request), CallContext(context_),
+        [self = shared_from_this()](const absl::StatusOr<controller::CreateTopicsResponse>& response) {
+          response.ok() ? self->OnResponse(*response) : self->OnFailure(response.status());
+        });
+  }
+
+ private:
+  void OnResponse(const controller::CreateTopicsResponse& response) {
+    for (const auto& topic : response.topics) Note(topic.name, topic.status);
+    next_ += slice_;
+    SendSlice();
+  }
+
+  void OnFailure(const absl::Status& failure) {
+    if (ErrorCodeOf(failure) == wire::kPolicyViolation && slice_ > 1) {
+      slice_ /= 2;
+      return SendSlice();
+    }
+    for (; next_ < topics_.size(); ++next_) Note(topics_[next_].name, failure);
+    Finish();
+  }
+
+  void Note(const std::string& topic, const absl::Status& status) {
+    const wire::ErrorCode error = ErrorCodeOf(status);
+    if (error == wire::kNone || error == wire::kTopicAlreadyExists || error == wire::kRequestTimedOut) return;
+    // Other causes pass, such as a lack of brokers, so the client must keep asking.
+    if (error == wire::kPolicyViolation || error == wire::kInvalidTopicException) refused_[topic] = error;
+    if (failures_++ == 0) first_failure_ = {topic, status};
+  }
+
+  void Finish() {
+    if (failures_ > 0) LogFailedCreation(backend_, first_failure_.first, failures_, first_failure_.second.message());
+    backend_.requests->FreshImage(
+        context_, [self = shared_from_this()](const absl::StatusOr<requests::FreshImage>& fresh) {
+          const MetadataImagePtr image = fresh.ok() ? fresh->image : self->backend_.requests->Image();
+          std::move(self->then_)(*image, std::move(self->refused_));
+        });
+  }
+
+  const Backend backend_;
+  const Call& call_;
+  const std::vector<controller::CreateTopicsRequest::Topic> topics_;
+  const Instant end_;
+  AfterCreation then_;
+  CallContext context_;  // of the latest slice
+  size_t next_ = 0;
+  size_t slice_ = kSliceTopicsMax;
+  RefusedTopics refused_;
+  size_t failures_ = 0;
+  std::pair<std::string, absl::Status> first_failure_;
+};
+
+}  // namespace
+
+void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
+                         AfterCreation then) {
+  std::make_shared<SlicedCreation>(backend, call, std::move(creation), std::move(then))->SendSlice();
+}
+
+void LogFailedCreation(const Backend& backend, absl::string_view example, size_t count, absl::string_view why) {
+  if (!backend.log_throttle->Allow(absl::StrCat("create ", example), backend.clock->Now())) return;
+  backend.log_sink->Write(
+      LogLevel::kWarning, "kafka",
+      absl::StrCat("event=auto_create_failed topic=", example, " topics=", count, " cause=", QuotedText(why)));
+}
+
+}  // namespace quorate::kafka

@@ -1,0 +1,36 @@
+// File: kafka/handlers/auto_create.h
+//
+// Creates the topics that a client needs but didn't ask to create. The responses of Metadata and FindCoordinator can't
+// say why that failed, so the reason is logged.
+//
+// Calls may come from any thread.
+#ifndef QUORATE_KAFKA_HANDLERS_AUTO_CREATE_H_
+#define QUORATE_KAFKA_HANDLERS_AUTO_CREATE_H_
+
+#include <cstddef>
+#include <string>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/strings/string_view.h"
+#include "kafka/handlers/backend.h"
+#include "wire/errors.h"
+
+namespace quorate::kafka {
+
+// The topics that no retry will create, with their errors.
+using RefusedTopics = absl::flat_hash_map<std::string, wire::ErrorCode>;
+using AfterCreation = absl::AnyInvocable<void(const MetadataImage& image, RefusedTopics refused) &&>;
+
+// Creates any number of topics that differ only in their names, and waits briefly for them to appear in this node's
+// metadata. `then` gets the newest metadata, even if the creation fails. The client retries if a topic is still
+// missing. `call` must live until `then` has run.
+void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
+                         AfterCreation then);
+
+// Logs that `count` topics, among them `example`, weren't created.
+void LogFailedCreation(const Backend& backend, absl::string_view example, size_t count, absl::string_view why);
+
+}  // namespace quorate::kafka
+
+#endif  // QUORATE_KAFKA_HANDLERS_AUTO_CREATE_H_
