@@ -537,6 +537,21 @@ void DiskJournal::Compact(PartitionKey key, CompactionLimits limits, Done done) 
   compactor_->Compact(key, limits, std::move(done));
 }
 
+CompactionState DiskJournal::CompactionOf(PartitionKey key) const {
+  return catalog_.With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    if (log == nullptr) return CompactionState();
+    return CompactionState{std::max(log->cleaned_to, log->start), log->purged_to, !log->damaged.empty()};
+  });
+}
+
+void DiskJournal::RaisePurged(PartitionKey key, Offset offset, Done done) {
+  Change change;
+  change.type = Change::Type::kPurge;
+  change.offset = offset;
+  queue_.PushChange(key, std::move(change), std::move(done));
+}
+
 void DiskJournal::Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) {
   if (queue_.RunUnlessStopping([&] { repairer_->Repair(key, range, std::move(batches), std::move(done)); })) return;
   // NOLINTNEXTLINE(bugprone-use-after-move): it wasn't posted

@@ -66,6 +66,8 @@ class DiskJournal final : public Journal {
   void Flush(Done done) override;
   void RaiseWatermark(PartitionKey key, Offset high_watermark) override;
   void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override;
+  [[nodiscard]] CompactionState CompactionOf(PartitionKey key) const override;
+  void RaisePurged(PartitionKey key, Offset offset, Done done) override;
   void Compact(PartitionKey key, CompactionLimits limits, Done done) override;
   void SetSegmentLimits(PartitionKey key, SegmentLimits limits) override;
   void OnSegmentLimitsSet() override;

@@ -166,6 +166,7 @@ struct CopiedLog;  // journal/import/log_copy.h
 struct RetentionLimits {
   uint64_t bytes = UINT64_MAX;                    // retention.bytes
   absl::Duration age = absl::InfiniteDuration();  // retention.ms
+  int64_t now_ms_max = INT64_MAX;                 // ages count up to this time at most, whatever the clock says
 };
 
 // The topic configuration that decides when a partition is compacted, and which records stay.
@@ -182,6 +183,16 @@ struct CompactionLimits {
   // Called before each step of the compaction, on the settler's thread and without a lock held. Returning false cancels
   // the rest of the pass. If the function is null, every step is permitted.
   std::function<bool()> permitted = nullptr;
+  int64_t now_ms_max = INT64_MAX;  // ages count up to this time at most, whatever the clock says
+  // The offset below which all other replicas have compacted. If set, tombstones and markers go only below it, and the
+  // log records CompactionState::purged_to, which release 0.3 can't read.
+  std::optional<Offset> compacted_elsewhere = std::nullopt;
+};
+
+struct CompactionState {
+  Offset compacted_to{0};  // unless the log is damaged, no key occurs twice below this offset
+  Offset purged_to{0};     // expired tombstones and markers may be missing below this offset
+  bool is_damaged = false;
 };
 
 enum class FlushMode {
@@ -327,6 +338,10 @@ class Journal {
   // `done` runs when the pass is over, regardless of call order. The result is OK even if there was nothing to do, or
   // if a truncation cancelled the pass.
   virtual void Compact(PartitionKey key, CompactionLimits limits, Done done) = 0;
+  // Returns zeros for an unknown partition.
+  [[nodiscard]] virtual CompactionState CompactionOf(PartitionKey key) const = 0;
+  // Raises CompactionState::purged_to. Call it before storing batches from a log that is purged up to `offset`.
+  virtual void RaisePurged(PartitionKey key, Offset offset, Done done) = 0;
   // The limits apply to new segments. They aren't persisted, so the caller must set non-default limits after each
   // start.
   virtual void SetSegmentLimits(PartitionKey key, SegmentLimits limits) = 0;

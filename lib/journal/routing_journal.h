@@ -78,6 +78,10 @@ class RoutingJournal final : public Journal {
   void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override {
     Of(key)->Retain(key, limits, std::move(done));
   }
+  [[nodiscard]] CompactionState CompactionOf(PartitionKey key) const override { return Of(key)->CompactionOf(key); }
+  void RaisePurged(PartitionKey key, Offset offset, Done done) override {
+    Of(key)->RaisePurged(key, offset, std::move(done));
+  }
   void Compact(PartitionKey key, CompactionLimits limits, Done done) override {
     Of(key)->Compact(key, std::move(limits), std::move(done));
   }

@@ -1,4 +1,5 @@
 // Tests log compaction, which keeps the newest record of each key at its original offset.
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -370,9 +371,48 @@ TEST_CASE("Compaction removes aborted records at once, but keeps a marker while 
     log.limits.keeps_markers = false;
     log.Append({}, {{kNow, "c", "new"}});
   }
+  SECTION("the abort marker stays until the other replicas have compacted as far as this one") {
+    log.limits.compacted_elsewhere = Offset(GENERATE(4, 6));
+    log.Roll();
+    log.Compact();
+    CHECK(markers() == std::set<int64_t>{1, 2});
+    log.limits.compacted_elsewhere = Offset(log.end);
+  }
   log.Roll();
   log.Compact();
   CHECK(markers() == std::set<int64_t>{2});
+  log.machine.Stop();
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  CHECK(log.machine.journal->CompactionOf(Key(0)).purged_to == Offset(log.limits.compacted_elsewhere ? 5 : 0));
+}
+
+TEST_CASE("Compaction needs no memory for commits, and takes several passes over many aborts", "[journal]") {
+  const bool commits = GENERATE(false, true);
+  Compacted log;
+  log.machine.Stop();
+  log.machine.options.compaction_bytes = 100'000;  // room for 1,024 aborts and as many producers
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 5000});
+  log.Append({}, {{kNow, "key", "old"}});
+  for (int producer = 0; producer < 1100; ++producer) {
+    log.Append({.producer_id = producer, .producer_epoch = 0, .transactional = true}, {{kNow, "key", "new"}});
+    log.Append(wire::EndTransactionMarker(commits, producer, 0, 0, kNow));
+  }
+  log.Roll();
+  const auto values = [&] {
+    return std::ranges::count_if(log.Records(), [](const auto& entry) { return entry.second.key == "key"; });
+  };
+  log.Compact();
+  CHECK(values() == (commits ? 1 : 1 + 1100 - 1024));
+  log.Compact();
+  CHECK(values() == 1);
+  CHECK(TableOf(log.Records()).at("key") == (commits ? "new" : "old"));
+  std::set<int64_t> producers;
+  const std::string bytes = log.Bytes();
+  for (absl::string_view rest = bytes; const auto batch = wire::TakeBatch(&rest);) {
+    if (batch->header.is_transactional() && !batch->header.is_control()) producers.insert(batch->header.producer_id);
+  }
+  CHECK(producers.size() == 1100);
 }
 
 TEST_CASE("Compaction treats a transaction without a marker as aborted, even if a later producer epoch commits",

@@ -111,6 +111,9 @@ void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
     case Change::Type::kReplace:
       log->Replace(change);
       break;
+    case Change::Type::kPurge:
+      log->purged_to = std::max(log->purged_to, change.offset);
+      break;
     case Change::Type::kImport:
       log->Import(change);
       break;

@@ -25,6 +25,7 @@ namespace {
 enum class EntryType : uint8_t { kPartition = 1, kRemoval = 2 };
 constexpr uint8_t kSweepFlag = 1;
 constexpr uint8_t kEpochsFellFlag = 2;
+constexpr uint8_t kPurgedFlag = 4;
 constexpr size_t kDamageBytesMax = 1024;
 
 void AppendKey(EntryType type, const PartitionKey& key, absl::string_view topic, std::string* out) {
@@ -54,6 +55,7 @@ bool TakePartition(ByteReader* reader, PartitionLog* log) {
   const auto flags = reader->Take<uint8_t>();
   log->sweep = (flags & kSweepFlag) != 0;
   log->epochs_fell = (flags & kEpochsFellFlag) != 0;
+  if ((flags & kPurgedFlag) != 0) log->purged_to = Offset(reader->Take<int64_t>());
   log->damage = DecodeDamage(reader->TakeString<uint16_t>(kDamageBytesMax), &log->damaged);
   // Release 0.2.0 could record damage below the log's start or beyond its end, so clip the damaged ranges.
   RemoveRange({Offset(0), log->start}, &log->damaged);
@@ -89,8 +91,10 @@ void AppendPartition(const PartitionKey& key, const PartitionLog& log, uint64_t 
   AppendLittleEndian(log.high_watermark.value(), out);
   AppendLittleEndian(log.end.value(), out);
   AppendLittleEndian(log.cleaned_to.value(), out);
-  const int flags = (log.sweep || log.direct ? kSweepFlag : 0) | (log.epochs_fell ? kEpochsFellFlag : 0);
+  const int flags = (log.sweep || log.direct ? kSweepFlag : 0) | (log.epochs_fell ? kEpochsFellFlag : 0) |
+                    (log.purged_to > Offset(0) ? kPurgedFlag : 0);
   AppendLittleEndian(static_cast<uint8_t>(flags), out);
+  if ((flags & kPurgedFlag) != 0) AppendLittleEndian(log.purged_to.value(), out);
   const std::string damage = EncodeDamage(log.damaged, log.damage).substr(0, kDamageBytesMax);
   AppendLittleEndian(static_cast<uint16_t>(damage.size()), out);
   out->append(damage.data(), damage.size());

@@ -17,6 +17,7 @@ std::string EncodeChange(const Change& change) {
   if (change.type == Change::Type::kReplace) {
     AppendLogSegment(change.segment, &out);
     AppendLittleEndian(change.cleaned_to.value(), &out);
+    if (change.purged_to > Offset(0)) AppendLittleEndian(change.purged_to.value(), &out);
   }
   if (change.type == Change::Type::kImport) {
     AppendLittleEndian(change.start.value(), &out);
@@ -39,6 +40,7 @@ std::optional<Change> DecodeChange(absl::string_view bytes) {
   if (change.type == Change::Type::kReplace) {
     change.segment = TakeLogSegment(&reader);
     change.cleaned_to = Offset(reader.Take<int64_t>());
+    if (!reader.AtEnd()) change.purged_to = Offset(reader.Take<int64_t>());
   }
   if (change.type == Change::Type::kImport) {
     change.start = Offset(reader.Take<int64_t>());
@@ -48,7 +50,7 @@ std::optional<Change> DecodeChange(absl::string_view bytes) {
     change.damage.push_back(static_cast<char>(reader.Take<uint8_t>()));
   }
   const bool known =
-      type >= static_cast<uint32_t>(Change::Type::kCreate) && type <= static_cast<uint32_t>(Change::Type::kDamage);
+      type >= static_cast<uint32_t>(Change::Type::kCreate) && type <= static_cast<uint32_t>(Change::Type::kPurge);
   if (!known || !reader.AtEnd()) return std::nullopt;
   return change;
 }

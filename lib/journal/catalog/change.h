@@ -33,6 +33,7 @@ struct Change {
                            // repaired offset, and segment_bytes is the number of repaired offsets.
     kImport = 9,           // segments; start; offset: the log end; epoch: the epoch of all batches
     kDamage = 10,          // damage: the log's corrupt offset ranges. Only recovery applies this type.
+    kPurge = 11,           // offset: the new minimum of PartitionLog::purged_to
   };
   Type type = Type::kCreate;
   Epoch epoch;
@@ -45,6 +46,7 @@ struct Change {
   std::vector<LogSegment> segments = {};
   Offset start = {};
   std::string damage = {};  // the result of EncodeDamage (damaged_ranges.h)
+  Offset purged_to{0};      // for kReplace: the new segment lacks expired tombstones or markers below this offset
 };
 
 std::string EncodeChange(const Change& change);

@@ -129,6 +129,7 @@ void PartitionLog::Truncate(const Change& change) {
   // Drop epochs even if no batch is removed: a leader that wrote nothing may have left an epoch at the log end.
   while (!epochs.empty() && epochs.back().start >= std::min(new_end, end)) epochs.pop_back();
   if (new_end >= end) return;
+  purged_to = std::min(purged_to, new_end);
   if (new_end <= start) return Reset(new_end);
   ++generation;
   pass = 0;
@@ -171,6 +172,7 @@ void PartitionLog::Reset(Offset offset) {
 
 void PartitionLog::Replace(const Change& change) {
   cleaned_to = std::max(cleaned_to, change.cleaned_to);
+  purged_to = std::max(purged_to, change.purged_to);
   const auto first = std::find_if(segments.begin(), segments.end(),
                                   [&](const LogSegment& segment) { return segment.base >= change.segment.base; });
   const auto last =
@@ -315,6 +317,7 @@ const ProducerSnapshot* PartitionLog::NewestSnapshot() const { return snapshots.
 
 Offset StartAfterRetention(const PartitionLog& log, const RetentionLimits& limits, Offset high_watermark,
                            int64_t now_ms) {
+  now_ms = std::min(now_ms, limits.now_ms_max);
   uint64_t left = log.TotalBytes();
   Offset start = log.start;
   for (size_t i = 0; i < log.segments.size(); ++i) {

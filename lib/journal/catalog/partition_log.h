@@ -72,6 +72,7 @@ struct PartitionLog {
   Offset cleaned_to;                 // compaction left no duplicate keys below this offset
   // Set if the leader epoch has decreased from one batch to the next. `epochs` is then wrong for some batches.
   bool epochs_fell = false;
+  Offset purged_to{0};  // see CompactionState; while the log is being copied, it may lie above `end`
 
   // ---- In memory only ----
   // This number changes whenever segments or runs are removed. Code that reads or copies batches checks the number

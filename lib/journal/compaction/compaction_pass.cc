@@ -28,48 +28,67 @@
 
 namespace quorate::journal {
 
-void CompactionSurvey::Add(const wire::Batch& batch) {
-  const wire::BatchHeader& header = batch.header;
-  if (header.producer_id < 0) return;
-  Producer& producer = producers_[header.producer_id];
-  producer.newest_ms = std::max(producer.newest_ms, header.max_timestamp);
-  if (producer.open_since >= 0 && wire::FollowsLostMarker(header.producer_epoch, header.is_control(), producer.epoch)) {
-    producer.endings[producer.last_data] = false;
-    producer.open_since = -1;
-  }
-  if (!header.is_control()) {
-    producer.epoch = header.producer_epoch;
-    producer.last_data = header.base_offset;
-    if (header.is_transactional() && producer.open_since < 0) producer.open_since = header.base_offset;
-    return;
-  }
-  producer.last_marker = header.base_offset;
-  const std::optional<bool> commits = wire::CommitsTransaction(batch);
-  if (!commits.has_value()) return;
-  producer.endings[header.base_offset] = *commits;
-  producer.open_since = -1;
+namespace {
+
+constexpr size_t kSurveyEntryBytes = 48;  // in a B-tree whose nodes are half full
+constexpr size_t kSurveyEntriesMin = 1024;
+
+// A negative horizon on disk is an unlimited retention time that has overflowed, so it never passes.
+bool IsPast(const wire::BatchHeader& header, const CleaningTimes& times) {
+  return header.has_delete_horizon() && header.base_timestamp >= 0 && header.base_timestamp <= times.now_ms;
 }
 
-CompactionSurvey::Ending CompactionSurvey::EndingOf(const wire::BatchHeader& batch) const {
-  if (!batch.is_transactional()) return Ending::kCommitted;
-  const auto found = producers_.find(batch.producer_id);
-  if (found == producers_.end()) return Ending::kUnknown;
-  const auto ending = found->second.endings.lower_bound(batch.base_offset);
-  if (ending == found->second.endings.end()) return Ending::kUnknown;
-  return ending->second ? Ending::kCommitted : Ending::kAborted;
+}  // namespace
+
+CompactionSurvey::CompactionSurvey(int64_t since_ms, Offset cleaned_to, size_t bytes_max)
+    : since_ms_(since_ms),
+      cleaned_to_(cleaned_to),
+      entries_max_(std::max(bytes_max / 2 / kSurveyEntryBytes, kSurveyEntriesMin)) {}
+
+void CompactionSurvey::Add(const wire::Batch& batch) {
+  const wire::BatchHeader& header = batch.header;
+  const int64_t id = header.producer_id;
+  if (id < 0) return;
+  const auto open = open_.find(id);
+  if (header.max_timestamp >= since_ms_ && active_.size() < entries_max_)
+    active_.try_emplace(id, Active{.last_data = open == open_.end() ? -1 : open->second.last});
+  if (const auto active = active_.find(id); active != active_.end())
+    (header.is_control() ? active->second.last_marker : active->second.last_data) = header.base_offset;
+  if (open != open_.end()) {
+    std::optional<bool> commits = header.is_control() ? wire::CommitsTransaction(batch) : std::nullopt;
+    if (wire::FollowsLostMarker(header.producer_epoch, header.is_control(), open->second.epoch)) commits = false;
+    if (commits == false) Abort(id, open->second);
+    if (commits.has_value()) open_.erase(open);
+  }
+  if (header.is_control() || !header.is_transactional()) return;
+  Open& transaction = open_.try_emplace(id, Open{.first = header.base_offset}).first->second;
+  transaction.last = header.base_offset;
+  transaction.epoch = header.producer_epoch;
+  transaction.has_records = transaction.has_records || header.records_count > 0;
+}
+
+void CompactionSurvey::Abort(int64_t producer_id, const Open& transaction) {
+  if (!transaction.has_records || Offset(transaction.first) >= unlisted_from_) return;
+  aborted_[{producer_id, transaction.last}] = transaction.first;
+  if (aborted_.size() >= entries_max_ && Offset(transaction.last) >= cleaned_to_ && unlisted_from_ == Offset(INT64_MAX))
+    unlisted_from_ = Offset(transaction.last + 1);
+}
+
+bool CompactionSurvey::IsAborted(const wire::BatchHeader& batch) const {
+  if (!batch.is_transactional()) return false;
+  const auto next = aborted_.lower_bound({batch.producer_id, batch.base_offset});
+  return next != aborted_.end() && next->first.first == batch.producer_id && next->second <= batch.base_offset;
 }
 
 Offset CompactionSurvey::FirstUnknown(Offset end) const {
-  for (const auto& [id, producer] : producers_) {
-    if (producer.open_since >= 0) end = std::min(end, Offset(producer.open_since));
-  }
-  return end;
+  for (const auto& [id, transaction] : open_) end = std::min(end, Offset(transaction.first));
+  return std::min(end, unlisted_from_);
 }
 
-bool CompactionSurvey::IsLastOfProducer(const wire::BatchHeader& batch, int64_t since_ms) const {
-  const auto found = producers_.find(batch.producer_id);
-  if (found == producers_.end() || found->second.newest_ms < since_ms) return false;
-  const Producer& producer = found->second;
+bool CompactionSurvey::IsLastOfProducer(const wire::BatchHeader& batch) const {
+  const auto found = active_.find(batch.producer_id);
+  if (found == active_.end()) return batch.producer_id >= 0 && batch.max_timestamp >= since_ms_;
+  const Active& producer = found->second;
   return batch.base_offset == (producer.last_data >= 0 ? producer.last_data : producer.last_marker);
 }
 
@@ -109,7 +128,13 @@ constexpr uint64_t kGroupReservationMax = 64u << 10;  // the disk space that a p
 }  // namespace
 
 CompactionPass::CompactionPass(Job job)
-    : job_(std::move(job)), segments_end_(job_.log.size()), keys_(job_.keys_bytes_max), keys_end_(job_.end) {}
+    : job_(std::move(job)),
+      expiry_ms_(std::min(job_.now_ms, job_.limits.now_ms_max)),
+      segments_end_(job_.log.size()),
+      survey_(expiry_ms_ - absl::ToInt64Milliseconds(job_.limits.producer_expiration), job_.cleaned_to,
+              job_.keys_bytes_max / 2),
+      keys_(job_.keys_bytes_max),
+      keys_end_(job_.end) {}
 
 Offset CompactionPass::EndOf(size_t index) const {
   return index + 1 < job_.log.size() ? job_.log[index + 1].base : job_.end;
@@ -208,9 +233,7 @@ absl::Status CompactionPass::TakeKeys(const wire::Batch& batch) {
     scanner_ = nullptr;
     return absl::OkStatus();
   }
-  const bool counts =
-      !batch.header.is_control() && survey_.EndingOf(batch.header) == CompactionSurvey::Ending::kCommitted;
-  if (!counts) return absl::OkStatus();
+  if (batch.header.is_control() || survey_.IsAborted(batch.header)) return absl::OkStatus();
   const auto take = [&](const wire::RecordView& record, int64_t offset) {
     if (record.key.has_value()) keys_.Put(*record.key, offset);
   };
@@ -259,29 +282,37 @@ absl::Status CompactionPass::BeginGroup() {
   return writer_->BeginSegment(job_.log[group_begin_].base);
 }
 
+// Returns whether the batch may lose its expired tombstones or its marker. They must stay while the records that they
+// apply to may still exist: in the segments that a partial pass skips, or on a replica from which a repair copies.
+bool CompactionPass::MayPurge(const wire::BatchHeader& header) const {
+  const Offset elsewhere = job_.limits.compacted_elsewhere.value_or(Offset(INT64_MAX));
+  if (job_.is_partial || Offset(header.next_offset()) > elsewhere) return false;
+  // The records that replaced a transaction's records may lie anywhere in this log's compacted part.
+  return !header.is_control() || elsewhere >= job_.cleaned_to;
+}
+
 BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed) {
   const wire::BatchHeader& header = batch.header;
   if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
-  CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
-  // A partial pass must keep all tombstones and markers, because they may apply to records in the skipped segments. The
-  // pass sets now_ms to 0, so that no delete horizon appears to have passed.
-  //
-  // A new horizon is computed as now_ms + delete_retention_ms. To keep that sum right, the pass adds the current time
-  // to delete_retention_ms.
-  if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
-  const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
+  // At time 0, no delete horizon has passed. A new horizon is the sum of the two times, and counts from the real time.
+  CleaningTimes times{MayPurge(header) ? expiry_ms_ : 0, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
+  times.delete_retention_ms = job_.now_ms - times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - job_.now_ms);
+  const auto note_purge = [&](BatchFate fate) {
+    if (fate != BatchFate::kAsItIs && IsPast(header, times)) purged_to_ = Offset(header.next_offset());
+    return fate;
+  };
   // The first segment of a partial pass must not become empty, because its base offset shows where the damaged range
   // ends.
   const bool holds_border = job_.is_partial && group_begin_ == 0 && writer_->segments().front().bytes == 0;
   const bool holds_end = job_.has_last_segment && Offset(header.next_offset()) == job_.end;
-  const bool keep = holds_border || holds_end || survey_.IsLastOfProducer(header, since_ms);
+  const bool keep = holds_border || holds_end || survey_.IsLastOfProducer(header);
   if (header.is_control()) {
     if (open_data_.erase(header.producer_id) > 0 || job_.limits.keeps_markers) return BatchFate::kAsItIs;
-    return CleanMarker(batch, keep, times, changed);
+    return note_purge(CleanMarker(batch, keep, times, changed));
   }
-  const bool aborted = survey_.EndingOf(header) == CompactionSurvey::Ending::kAborted;
+  const bool aborted = survey_.IsAborted(header);
   const auto stays = [&](absl::string_view key, int64_t offset) { return !aborted && keys_.IsNewest(key, offset); };
-  const BatchFate fate = CleanBatch(batch, stays, keep, times, changed);
+  const BatchFate fate = note_purge(CleanBatch(batch, stays, keep, times, changed));
   if (fate != BatchFate::kGone && header.is_transactional()) open_data_.insert(header.producer_id);
   return fate;
 }
@@ -330,6 +361,7 @@ absl::StatusOr<CompactionPass::Progress> CompactionPass::EndGroup() {
     if (absl::Status status = writer_->MakeIndexes(); !status.ok()) return status;
     if (absl::Status status = writer_->SyncEach(); !status.ok()) return status;
     change_.offset = end;
+    if (job_.limits.compacted_elsewhere.has_value()) change_.purged_to = purged_to_;
     change_.segment = writer_->segments().front();
     change_.segment.pass = job_.number;
     writer_ = nullptr;
@@ -417,11 +449,6 @@ std::string Rebuild(wire::BatchHeader header, const std::vector<wire::RecordView
 std::optional<int64_t> NewDeleteHorizon(const CleaningTimes& times) {
   if (times.now_ms >= INT64_MAX - times.delete_retention_ms) return std::nullopt;
   return times.now_ms + times.delete_retention_ms;
-}
-
-// A negative horizon on disk is an unlimited retention time that has overflowed, so it never passes.
-bool IsPast(const wire::BatchHeader& header, const CleaningTimes& times) {
-  return header.has_delete_horizon() && header.base_timestamp >= 0 && header.base_timestamp <= times.now_ms;
 }
 
 }  // namespace

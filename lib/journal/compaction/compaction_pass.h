@@ -13,12 +13,13 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
@@ -78,31 +79,44 @@ std::string EpochPlaceholder(const wire::Batch& batch);
 // Not thread-safe.
 class CompactionSurvey {
  public:
-  enum class Ending { kCommitted, kAborted, kUnknown };
+  // A producer is active if it has written since `since_ms`. The survey's tables stop growing at about `bytes_max`, but
+  // it always decides some transactions above `cleaned_to`.
+  CompactionSurvey(int64_t since_ms, Offset cleaned_to, size_t bytes_max);
 
   // Takes each batch of the compacted range, in order.
   void Add(const wire::Batch& batch);
 
-  // The outcome of this batch's transaction. Batches outside of transactions count as committed.
-  [[nodiscard]] Ending EndingOf(const wire::BatchHeader& batch) const;
-  // Returns the first offset of the oldest transaction that has no marker in the surveyed range, or `end` if there is
+  // Returns the first offset of the oldest transaction whose outcome the survey doesn't know, or `end` if there is
   // none.
   [[nodiscard]] Offset FirstUnknown(Offset end) const;
+  // The batch must have records, and lie below FirstUnknown.
+  [[nodiscard]] bool IsAborted(const wire::BatchHeader& batch) const;
   // Returns true if `batch` must be kept to preserve its producer's epoch and sequence number (K-L44). This applies to
-  // the last data batch of each producer that has written since `since_ms`. For a producer without data batches, it
-  // applies to the last transaction marker.
-  [[nodiscard]] bool IsLastOfProducer(const wire::BatchHeader& batch, int64_t since_ms) const;
+  // the last data batch of each active producer, or to its last marker if it has no data batches. It applies to all
+  // recent batches of a producer that the survey had no room for.
+  [[nodiscard]] bool IsLastOfProducer(const wire::BatchHeader& batch) const;
 
  private:
-  struct Producer {
-    int64_t last_data = -1;  // base offset of the last data batch
-    int16_t epoch = -1;      // producer epoch of the last data batch
-    int64_t last_marker = -1;
-    int64_t newest_ms = -1;
-    int64_t open_since = -1;               // first offset of the open transaction; -1 if there is none
-    std::map<int64_t, bool> endings = {};  // offset of a marker → whether it commits
+  struct Open {
+    int64_t first = -1;
+    int64_t last = -1;  // base offset of the last data batch
+    int16_t epoch = -1;
+    bool has_records = false;
   };
-  absl::flat_hash_map<int64_t, Producer> producers_;
+  struct Active {
+    int64_t last_data = -1;
+    int64_t last_marker = -1;
+  };
+  void Abort(int64_t producer_id, const Open& transaction);
+
+  const int64_t since_ms_;
+  const Offset cleaned_to_;
+  const size_t entries_max_;  // for each of active_ and aborted_
+  absl::flat_hash_map<int64_t, Open> open_;
+  absl::btree_map<int64_t, Active> active_;
+  // (producer id, last offset) → first offset. A pass removes these records, so the next pass has room for later ones.
+  absl::btree_map<std::pair<int64_t, int64_t>, int64_t> aborted_;
+  Offset unlisted_from_{INT64_MAX};  // aborted_ lacks transactions that begin here or later
 };
 
 // The newest offset of each key in a part of a log, for compaction. It stores whole keys instead of hashes, because a
@@ -177,6 +191,7 @@ class CompactionPass {
   absl::Status TakeKeys(const wire::Batch& batch);
   absl::Status Copy(const wire::Batch& batch);
   [[nodiscard]] BatchFate FateOf(const wire::Batch& batch, std::string* changed);
+  [[nodiscard]] bool MayPurge(const wire::BatchHeader& header) const;
   [[nodiscard]] bool BeginsEpoch(const wire::BatchHeader& header);
   [[nodiscard]] Offset EndOf(size_t index) const;
   [[nodiscard]] size_t GroupEnd(size_t begin) const;  // returns the end of the next group of segments to merge
@@ -186,6 +201,7 @@ class CompactionPass {
   absl::StatusOr<Progress> EndGroup();
 
   const Job job_;
+  const int64_t expiry_ms_;  // the time up to which ages count
   Phase phase_ = Phase::kSurvey;
   size_t next_segment_ = 0;  // index of the next segment to open
   size_t segments_end_ = 0;  // index at which this phase, or the current group, ends
@@ -209,6 +225,7 @@ class CompactionPass {
   bool differs_ = false;
   absl::flat_hash_set<int64_t> open_data_;  // producers with retained records in their current transaction
   int32_t newest_epoch_ = 0;                // the highest leader epoch that the copy phase has read
+  Offset purged_to_{0};
   Change change_;
 };
 

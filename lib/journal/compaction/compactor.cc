@@ -94,8 +94,9 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
         found.job.is_partial = true;
         continue;
       }
-      const bool too_young = limits.min_lag > absl::ZeroDuration() &&
-                             now_ms - segment.max_timestamp < absl::ToInt64Milliseconds(limits.min_lag);
+      const bool too_young =
+          limits.min_lag > absl::ZeroDuration() &&
+          std::min(now_ms, limits.now_ms_max) - segment.max_timestamp < absl::ToInt64Milliseconds(limits.min_lag);
       if (too_young) break;
       found.job.log.push_back(segment);
       found.job.end = log->SegmentEnd(i);
