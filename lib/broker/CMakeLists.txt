@@ -8,6 +8,6 @@ quorate_room(broker
           replication/fetch_session_client.cc replication/fetchers.cc replication/isr_keeper.cc
           replication/isr_proposals.cc replication/wakeups.cc serve/fetch_partition.cc serve/fetch_session.cc
           serve/leader_hints.cc serve/offset_handlers.cc serve/produce_handler.cc serve/producer_id_pool.cc
-          aborted_transactions.cc
+          aborted_transactions.cc lost_markers.cc marker_search.cc replication/peer_polls.cc
   SEEDED_SOURCES housekeeping.cc partition.cc
   DEPENDS quorate::groups quorate::metadata quorate::journal quorate::partition quorate::transactions quorate::wire)

@@ -1,48 +1,15 @@
 #include "broker/aborted_transactions.h"
 
 #include <algorithm>
-#include <functional>
-#include <memory>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "broker/batch_walk.h"
+#include "broker/marker_search.h"
 #include "wire/batch_builder.h"
 
 namespace quorate::broker {
 namespace {
-
-// Finds the commit or abort marker of each transaction in a Fetch response. The search replays the response's batches
-// into `producers`, which starts empty and tracks each producer's transactions. If transactions are still open at the
-// end of the response, the search goes on with the log's later batches.
-struct MarkerSearch {
-  void Observe(const partition::BatchInfo& batch) {
-    producers.Observe(batch, 0);
-    if (producers.ContinuesTransaction(batch)) {
-      open.insert(batch.producer_id);
-    } else {
-      open.erase(batch.producer_id);
-    }
-  }
-
-  partition::Producers producers{SIZE_MAX};
-  std::set<int64_t> open;
-};
-
-std::map<Offset, BufferSlice> MarkersByOffset(const partition::Replica& replica, partition::OffsetRange range) {
-  std::map<Offset, BufferSlice> markers;
-  for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(range.begin, range.end)) {
-    if (aborted.last >= range.end) break;
-    const int16_t epoch = replica.producers().EpochOf(aborted.producer_id).value_or(0);
-    const auto marker = std::make_shared<std::string>(
-        wire::EndTransactionMarker(false, aborted.producer_id, epoch, /*coordinator_epoch=*/-1, /*timestamp=*/-1));
-    wire::SetBaseOffset(aborted.last.value(), marker->data());
-    wire::SetLeaderEpoch(LeaderEpochAt(replica, aborted.last), marker->data());
-    markers.try_emplace(aborted.last, BufferSlice{marker, *marker});
-  }
-  return markers;
-}
 
 // A hole is a damaged range of the log that was skipped when the producer state was built. A transaction that was open
 // at the start of a hole is treated as if its abort marker lay inside the hole. Its real outcome is unknown.
@@ -63,9 +30,7 @@ std::vector<BufferSlice> InOffsetOrder(const std::map<Offset, BufferSlice>& batc
 
 AbortedInResponse::AbortedInResponse(const std::vector<BufferSlice>& slices) {
   BatchWalk walk(slices);
-  uint64_t bytes = 0;
-  for (wire::BatchHeader header; walk.Next(&header); bytes += header.size()) {
-    if (begin_ == kNoOffset) begin_ = Offset(header.base_offset);
+  for (wire::BatchHeader header; walk.Next(&header); bytes_ += header.size()) {
     end_ = Offset(header.next_offset());
     if (!header.is_transactional()) continue;
     batches_.push_back(ToInfo(header, walk));
@@ -73,52 +38,25 @@ AbortedInResponse::AbortedInResponse(const std::vector<BufferSlice>& slices) {
     // positive records_count rules out the first case.
     if (batches_.back().marker == partition::Marker::kEmptied && header.records_count > 0) is_readable_ = false;
   }
-  if (bytes != SizeOf(slices)) is_readable_ = false;
+  if (bytes_ != SizeOf(slices)) is_readable_ = false;
 }
 
-void AbortedInResponse::Add(const partition::Producers& producers, Offset from) {
-  for (const partition::Producers::Aborted& aborted : producers.AbortedIn(from, end_)) {
+void AbortedInResponse::AddKnown(const partition::Replica& replica, Offset from) {
+  for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(from, end_)) {
     aborted_.try_emplace({aborted.last, aborted.producer_id}, aborted.first);
   }
 }
 
-void AbortedInResponse::AddKnown(const partition::Replica& replica, Offset from) { Add(replica.producers(), from); }
-
-void AbortedInResponse::AddForgotten(journal::Journal* journal, journal::PartitionKey key,
-                                     const partition::Replica& replica, journal::Journal::Done done) {
+void AbortedInResponse::AddForgotten(MarkerSearch* search, const partition::Replica& replica,
+                                     journal::Journal::Done done) {
   if (!is_readable_) return std::move(done)(absl::UnavailableError("a batch of the response can't be read"));
-  const partition::Producers::Forgotten forgotten = replica.producers().forgotten();
-  if (batches_.empty() || begin_ >= forgotten.below) return std::move(done)(absl::OkStatus());
-  const auto search = std::make_shared<MarkerSearch>();
-  for (const partition::BatchInfo& batch : batches_) search->Observe(batch);
-  // The search needs only the markers of the aborted transactions that the replica has dropped from memory. It stops at
-  // the lower of two bounds:
-  // * `end_ + forgotten.length`, because none of these transactions spans more than `forgotten.length` offsets.
-  // * `forgotten.below`, because all of their markers lie below that offset.
-  //
-  // The + 1 includes a batch that begins exactly at the bound. That batch matters if disk damage has destroyed a
-  // marker, because then only the producer's next batch shows that the transaction has ended.
-  const Offset to = search->open.empty() ? end_ : std::min(end_ + forgotten.length, forgotten.below) + 1;
-  const Offset limit = std::min(to, replica.end());
-  if (limit > replica.durable()) return std::move(done)(absl::UnavailableError("the markers aren't on disk yet"));
-  std::function<void(journal::OffsetRange)> on_skip;
-  if (replica.assignment().replicas.size() <= 1) {
-    on_skip = [search](journal::OffsetRange damaged) {
-      search->producers.OnHole(damaged.begin, damaged.end);
-      search->open.clear();
-    };
-  }
-  WalkLog(
-      journal, key, end_, limit,
-      [search](const wire::BatchHeader& header, const BatchWalk& walk) {
-        if (search->open.contains(header.producer_id)) search->Observe(ToInfo(header, walk));
-        return !search->open.empty();
-      },
-      [this, search, done = std::move(done)](absl::Status status) mutable {
-        Add(search->producers, begin_);
-        std::move(done)(std::move(status));
-      },
-      std::move(on_skip));
+  if (search == nullptr) return std::move(done)(absl::OkStatus());
+  search->Decide(batches_, end_, bytes_, replica, [this, search, done = std::move(done)](absl::Status status) mutable {
+    for (const partition::Producers::Aborted& aborted : search->aborted()) {
+      if (aborted.first < end_) aborted_.try_emplace({aborted.last, aborted.producer_id}, aborted.first);
+    }
+    std::move(done)(std::move(status));
+  });
 }
 
 std::vector<wire::FetchResponse::AbortedTransaction> AbortedInResponse::Finish(std::vector<BufferSlice>* slices) const {
@@ -148,14 +86,30 @@ int32_t LeaderEpochAt(const partition::Replica& replica, Offset offset) {
   return epoch;
 }
 
-std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, partition::OffsetRange range) {
-  return InOffsetOrder(MarkersByOffset(replica, range));
+BufferSlice RebuiltMarker::BuildAt(Offset offset, const partition::Replica& replica) const {
+  std::string batch =
+      wire::EndTransactionMarker(commits, producer_id, producer_epoch, /*coordinator_epoch=*/-1, /*timestamp=*/-1);
+  wire::SetBaseOffset(offset.value(), batch.data());
+  wire::SetLeaderEpoch(LeaderEpochAt(replica, offset), batch.data());
+  return CopyToSlice(batch);
+}
+
+std::map<Offset, RebuiltMarker> RememberedAborts(const partition::Replica& replica, partition::OffsetRange range) {
+  std::map<Offset, RebuiltMarker> markers;
+  for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(range.begin, range.end)) {
+    if (aborted.last >= range.end) break;
+    if (IsInHole(replica, aborted.last)) continue;
+    const int16_t epoch = replica.producers().EpochOf(aborted.producer_id).value_or(0);
+    markers.try_emplace(aborted.last, RebuiltMarker{aborted.producer_id, epoch});
+  }
+  return markers;
 }
 
 void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRange range,
                         std::vector<BufferSlice>* batches) {
-  std::map<Offset, BufferSlice> merged = MarkersByOffset(replica, range);
-  std::erase_if(merged, [&](const auto& marker) { return IsInHole(replica, marker.first); });
+  std::map<Offset, BufferSlice> merged;
+  for (const auto& [offset, marker] : RememberedAborts(replica, range))
+    merged[offset] = marker.BuildAt(offset, replica);
   std::map<int64_t, Offset> dropped_from;  // producer id → the first offset to drop
   for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(range.end, range.end)) {
     if (replica.compacted() && !IsInHole(replica, aborted.last)) dropped_from[aborted.producer_id] = aborted.first;

@@ -23,6 +23,8 @@
 
 namespace quorate::broker {
 
+class MarkerSearch;
+
 class AbortedInResponse {
  public:
   explicit AbortedInResponse(const std::vector<BufferSlice>& slices);
@@ -32,8 +34,8 @@ class AbortedInResponse {
   // A replica keeps only a limited number of aborted transactions in memory. This function adds the aborted
   // transactions that the replica has dropped. It searches for their markers, first in the response and then in the
   // log's later batches. `done` runs once, possibly before the call returns. `done` must keep this object alive.
-  void AddForgotten(journal::Journal* journal, journal::PartitionKey key, const partition::Replica& replica,
-                    journal::Journal::Done done);
+  // `search` is null if the replica has dropped none at or after the response's start.
+  void AddForgotten(MarkerSearch* search, const partition::Replica& replica, journal::Journal::Done done);
   // Returns the aborted transactions that have a batch in the response.
   //
   // A consumer that meets an aborted transaction skips the producer's batches until it sees an abort marker. If the log
@@ -42,10 +44,8 @@ class AbortedInResponse {
   std::vector<wire::FetchResponse::AbortedTransaction> Finish(std::vector<BufferSlice>* slices) const;
 
  private:
-  void Add(const partition::Producers& producers, Offset from);
-
   std::vector<partition::BatchInfo> batches_;  // the response's transactional batches
-  Offset begin_ = kNoOffset;
+  uint64_t bytes_ = 0;
   Offset end_ = kNoOffset;
   bool is_readable_ = true;
   std::map<std::pair<Offset, int64_t>, Offset> aborted_;  // (last offset, producer id) → first offset
@@ -53,12 +53,16 @@ class AbortedInResponse {
 
 [[nodiscard]] int32_t LeaderEpochAt(const partition::Replica& replica, Offset offset);
 
-// Builds an abort marker for each aborted transaction that ends in `range`. The leader uses this function when all
-// replicas have lost that range. It sends the rebuilt markers to its followers in place of the lost batches.
-//
-// Without the abort marker, a follower would consider the transaction open until the producer's next marker. That next
-// marker may be a commit, and the aborted records would then count as committed.
-std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, partition::OffsetRange range);
+struct RebuiltMarker {
+  int64_t producer_id = -1;
+  int16_t producer_epoch = 0;
+  bool commits = false;
+
+  [[nodiscard]] BufferSlice BuildAt(Offset offset, const partition::Replica& replica) const;
+};
+
+// Returns the abort markers that the replica has seen in `range`, and still remembers.
+std::map<Offset, RebuiltMarker> RememberedAborts(const partition::Replica& replica, partition::OffsetRange range);
 // Adjusts a repair, so that the repaired log never holds aborted records without their abort marker. `range` is the
 // damaged part of this replica's log, and `batches` are the leader's replacement. Replicas compact their logs
 // independently, so either the leader or this replica may have removed a marker.

@@ -14,8 +14,6 @@
 namespace quorate::broker {
 namespace {
 
-constexpr size_t kStepBytes = 1 << 20;
-
 absl::Status ReadSlice(const BufferSlice& slice, uint64_t at, size_t length, std::string* out) {
   if (slice.is_in_memory()) {
     *out = std::string(slice.memory.substr(at, length));
@@ -47,12 +45,15 @@ struct Walk {
   Visitor visit;
   absl::AnyInvocable<void(absl::Status) &&> done;
   std::function<void(journal::OffsetRange)> on_skip;
+  size_t step_bytes;
 };
 
 void Step(std::shared_ptr<Walk> walk) {
   if (walk->from >= walk->to) return std::move(walk->done)(absl::OkStatus());
   journal::Journal* journal = walk->journal;
-  journal->Read(walk->key, walk->from, kStepBytes, [walk](absl::StatusOr<std::vector<BufferSlice>> slices) mutable {
+  const size_t bytes = std::min(walk->step_bytes, kWalkStepBytes);
+  walk->step_bytes = 2 * bytes;
+  journal->Read(walk->key, walk->from, bytes, [walk](absl::StatusOr<std::vector<BufferSlice>> slices) mutable {
     if (!slices.ok()) {
       const Offset damaged = journal::DamagedOffsetOf(slices.status());
       if (damaged >= walk->to) return std::move(walk->done)(absl::OkStatus());
@@ -180,8 +181,10 @@ void TruncateForConsumer(Offset limit, std::vector<BufferSlice>* slices) {
 }
 
 void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,
-             absl::AnyInvocable<void(absl::Status) &&> done, std::function<void(journal::OffsetRange)> on_skip) {
-  Step(std::make_shared<Walk>(Walk{journal, key, from, to, std::move(visit), std::move(done), std::move(on_skip)}));
+             absl::AnyInvocable<void(absl::Status) &&> done, std::function<void(journal::OffsetRange)> on_skip,
+             size_t first_step_bytes) {
+  Step(std::make_shared<Walk>(
+      Walk{journal, key, from, to, std::move(visit), std::move(done), std::move(on_skip), first_step_bytes}));
 }
 
 }  // namespace quorate::broker

@@ -28,6 +28,8 @@ class BatchWalk {
   bool Next(wire::BatchHeader* header);
   // Whether Next has returned false because it couldn't read a file.
   [[nodiscard]] bool failed() const { return failed_; }
+  // Whether the batch that Next returned last ends the slices.
+  [[nodiscard]] bool is_at_last() const { return slice_ + 1 == slices_.size() && next_ == slices_.back().size(); }
   // Reads the whole batch that Next returned last.
   absl::Status ReadBatch(std::string* bytes) const;
   // Whether the current batch is an LZ4 frame with linked blocks. Kafka's Java client can't decompress such frames.
@@ -65,13 +67,16 @@ void TruncateAt(Offset limit, std::vector<BufferSlice>* slices);
 // may hold such frames. Recompression may change the result's size a little.
 void TruncateForConsumer(Offset limit, std::vector<BufferSlice>* slices);
 
+inline constexpr size_t kWalkStepBytes = 1 << 20;
+
 // WalkLog calls `visit` for each batch that overlaps the offsets [`from`, `to`), until `visit` returns false. Then it
 // calls `done`. A damaged range is a range of offsets whose records are corrupt or lost. By default, it ends the walk
 // with kCorruption. If `on_skip` is set, the walk instead calls `on_skip` and continues after the range.
+// The size of its reads doubles from `first_step_bytes` up to kWalkStepBytes.
 using Visitor = absl::AnyInvocable<bool(const wire::BatchHeader& header, const BatchWalk& walk)>;
 void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,
              absl::AnyInvocable<void(absl::Status) &&> done,
-             std::function<void(journal::OffsetRange)> on_skip = nullptr);
+             std::function<void(journal::OffsetRange)> on_skip = nullptr, size_t first_step_bytes = kWalkStepBytes);
 
 }  // namespace quorate::broker
 

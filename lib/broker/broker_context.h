@@ -21,6 +21,7 @@
 #include "base/mutex.h"
 #include "base/retry.h"
 #include "broker/broker_metrics.h"
+#include "broker/expiry_clock.h"
 #include "broker/replicas.h"
 #include "broker/replication/throttle.h"
 #include "journal/journal.h"
@@ -111,6 +112,7 @@ class FollowerStalls final : public partition::StallCounts {
 
 // ---- Broker context -------------------------------------------------------------------------------------------------
 
+class MarkerSearches;
 class Partition;
 
 // Callbacks from a partition to the broker-wide components, such as the replica fetchers. The hooks are set before the
@@ -145,6 +147,8 @@ struct BrokerContext {
   std::shared_ptr<FollowerStalls> stalls = std::make_shared<FollowerStalls>();
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
+  std::shared_ptr<MarkerSearches> marker_searches;
+  ExpiryClock expiry_clock;
   // Whether the metadata identifies lossy leader elections: those that may have lost committed records, such as unclean
   // elections. True once the feature quorate.version has reached the level kQuorateVersionElr.
   std::atomic<bool> knows_lossy_elections{false};
@@ -152,6 +156,11 @@ struct BrokerContext {
   std::atomic<bool> saw_superseded_metadata{false};  // see Replicas::AwaitRegistration
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
+  // The time for every decision to delete something because of its age.
+  [[nodiscard]] int64_t ExpiryMs() const {
+    const int64_t wall_ms = WallMs();
+    return expiry_clock.Limit(wall_ms, clock->Now());
+  }
 
   // Returns the backoff before the next request to another broker, after `tries` failed attempts (K-R36).
   [[nodiscard]] absl::Duration BackoffAfter(int tries) const {

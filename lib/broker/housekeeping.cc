@@ -5,6 +5,8 @@
 #include <optional>
 
 #include "base/simulation.h"
+#include "broker/marker_search.h"
+#include "quorate/status.h"
 
 namespace quorate::broker {
 namespace {
@@ -62,7 +64,7 @@ void Housekeeping::Check(const MetadataImage& image, const journal::KnownPartiti
   const std::shared_ptr<Partition> partition = table_->FindIfOpen({TopicId(known.key.topic), known.key.partition});
   if (partition != nullptr) ForgetProducers(partition.get(), settings);
   if (partition == nullptr) RaiseSoleWatermark(image, known);
-  if (settings.delete_old) Retain(known.key, settings);
+  if (settings.delete_old) Retain(image, known.key, settings);
   // A partition that hasn't been opened since the broker started may still have records that are due for compaction.
   // Compaction must stop at the last stable offset, but an unopened partition doesn't have that offset in memory. So
   // pass the high watermark as the limit. Compaction then finds the ongoing transactions by reading the segments.
@@ -88,15 +90,25 @@ void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal:
 // can create the object without opening the log.
 void Housekeeping::ForgetProducers(Partition* partition, const partition::Settings& settings) {
   partition->Do(
-      [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),
+      [now_ms = context_->ExpiryMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),
        max = static_cast<size_t>(settings.producers_max)](partition::Replica& replica, partition::Effects* /*out*/) {
         replica.producers().Expire(now_ms, after_ms, max);
       });
 }
 
-void Housekeeping::Retain(const journal::PartitionKey& key, const partition::Settings& settings) {
+// A follower normally takes its leader's log start offset. On a full disk it may be unable to fetch that offset.
+bool Housekeeping::RetainsByAge(const MetadataImage& image, const journal::PartitionKey& key) const {
+  if (image.quorate_version() < kQuorateVersionPolls) return true;
+  const std::optional<PartitionInfo> info = image.FindPartition(TopicId(key.topic), key.partition);
+  if (info.has_value() && info->leader == context_->options.self) return true;
+  return ReasonOf(context_->journal->CheckAppendTo(key)) == Reason::kDiskFull;
+}
+
+void Housekeeping::Retain(const MetadataImage& image, const journal::PartitionKey& key,
+                          const partition::Settings& settings) {
   journal::RetentionLimits limits;
-  limits.age = settings.retention;
+  if (RetainsByAge(image, key)) limits.age = settings.retention;
+  limits.now_ms_max = context_->ExpiryMs();
   if (settings.retention_bytes >= 0) limits.bytes = static_cast<uint64_t>(settings.retention_bytes);
   context_->journal->Retain(key, limits, [self = shared_from_this(), key](absl::StatusOr<Offset> start) {
     const PartitionId id{TopicId(key.topic), key.partition};
@@ -121,10 +133,12 @@ journal::CompactionLimits Housekeeping::LimitsOf(const partition::Settings& sett
   limits.max_lag = settings.max_compaction_lag;
   limits.delete_retention = settings.delete_retention;
   limits.producer_expiration = ProducerExpiration(settings);
+  limits.now_ms_max = context_->ExpiryMs();
   return limits;
 }
 
 void Housekeeping::CheckCompacted() {
+  context_->marker_searches->DropIdle(context_->clock->Now());
   const std::vector<PartitionTable::Compacted> all = table_->CompactedPartitions();
   absl::Duration interval = context_->options.compaction_check_interval;
   if (!all.empty()) interval = all.front().rules->settings.compaction_interval.value_or(interval);
@@ -163,8 +177,15 @@ void Housekeeping::CompactAll() {
 void Housekeeping::Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable) {
   journal::CompactionLimits limits = LimitsOf(settings);
   limits.last_stable = last_stable;
-  const std::optional<PartitionInfo> info = table_->image()->FindPartition(TopicId(key.topic), key.partition);
-  limits.keeps_markers = !info.has_value() || info->isr.size() < info->replicas.size();
+  const MetadataImagePtr image = table_->image();
+  const PartitionId id{TopicId(key.topic), key.partition};
+  const std::optional<PartitionInfo> info = image->FindPartition(id.topic, id.partition);
+  if (image->quorate_version() < kQuorateVersionPolls) {
+    limits.keeps_markers = !info.has_value() || info->isr.size() < info->replicas.size();
+  } else {
+    const absl::Duration absence_max = std::max(settings.delete_retention, context_->options.replica_lag_time_max);
+    limits.compacted_elsewhere = info.has_value() ? polls_->CompactedElsewhere(id, *info, absence_max) : Offset(0);
+  }
   limits.permitted = [weak = weak_from_this(), topic = TopicId(key.topic), settings] {
     const std::shared_ptr<Housekeeping> self = weak.lock();
     return self != nullptr && self->MayCompact(topic, settings);

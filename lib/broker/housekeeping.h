@@ -5,6 +5,8 @@
 // broker holds the MetadataLease, a short-lived proof that the broker's metadata are current. A compaction is cancelled
 // when the lease expires, or when a change of the topic's settings forbids the compaction.
 //
+// Nor do they trust this broker's clock or log alone: PeerPolls supplies the other nodes' view.
+//
 // Thread-safe.
 #ifndef QUORATE_BROKER_HOUSEKEEPING_H_
 #define QUORATE_BROKER_HOUSEKEEPING_H_
@@ -16,14 +18,15 @@
 
 #include "broker/lifecycle/metadata_lease.h"
 #include "broker/partition_table.h"
+#include "broker/replication/peer_polls.h"
 
 namespace quorate::broker {
 
 class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
  public:
   Housekeeping(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table,
-               std::shared_ptr<MetadataLease> lease)
-      : context_(std::move(context)), table_(std::move(table)), lease_(std::move(lease)) {}
+               std::shared_ptr<MetadataLease> lease, std::shared_ptr<PeerPolls> polls)
+      : context_(std::move(context)), table_(std::move(table)), lease_(std::move(lease)), polls_(std::move(polls)) {}
 
   void Start();
   void Stop() { stopped_ = true; }
@@ -38,7 +41,8 @@ class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
   void Check(const MetadataImage& image, const journal::KnownPartition& known, const partition::Settings& settings);
   void RaiseSoleWatermark(const MetadataImage& image, const journal::KnownPartition& known);
   void ForgetProducers(Partition* partition, const partition::Settings& settings);
-  void Retain(const journal::PartitionKey& key, const partition::Settings& settings);
+  [[nodiscard]] bool RetainsByAge(const MetadataImage& image, const journal::PartitionKey& key) const;
+  void Retain(const MetadataImage& image, const journal::PartitionKey& key, const partition::Settings& settings);
 
   // Compacts the open partitions, once per log.cleaner.backoff.ms. CheckAll compacts the unopened partitions.
   void CheckCompacted();
@@ -53,6 +57,7 @@ class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
   const std::shared_ptr<BrokerContext> context_;
   const std::shared_ptr<PartitionTable> table_;
   const std::shared_ptr<MetadataLease> lease_;
+  const std::shared_ptr<PeerPolls> polls_;
   std::atomic<bool> stopped_{false};
   std::atomic<int64_t> compactions_{0};  // the number of compactions that are queued or running
   std::atomic<bool> keeps_lease_{false};

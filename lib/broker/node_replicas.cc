@@ -9,16 +9,19 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/mutex.h"
+#include "base/response_budget.h"
 #include "broker/broker_context.h"
 #include "broker/coordinator/coordinator_shards.h"
 #include "broker/coordinator/node_transactions.h"
 #include "broker/housekeeping.h"
 #include "broker/lifecycle/metadata_lease.h"
 #include "broker/lifecycle/strays.h"
+#include "broker/marker_search.h"
 #include "broker/partition_table.h"
 #include "broker/replicas.h"
 #include "broker/replication/fetchers.h"
 #include "broker/replication/isr_proposals.h"
+#include "broker/replication/peer_polls.h"
 #include "broker/replication/wakeups.h"
 #include "broker/serve/fetch_session.h"
 #include "broker/serve/offset_handlers.h"
@@ -258,6 +261,7 @@ class NodeReplicas final : public Replicas {
   const std::shared_ptr<MetadataLease> lease_;
   const std::shared_ptr<Strays> strays_;
   const std::shared_ptr<RemovedReplicas> removed_;
+  const std::shared_ptr<PeerPolls> polls_;
   const std::shared_ptr<Housekeeping> housekeeping_;
   const std::shared_ptr<HeldProbes> held_probes_ = std::make_shared<HeldProbes>();
   std::shared_ptr<Fetchers> fetchers_;           // null without a channel to other brokers
@@ -279,6 +283,11 @@ std::shared_ptr<NodeReplicas::Context> NodeReplicas::MakeContext(const ReplicasO
   context->executor = &context->lent;
   context->journal = dependencies.journal;
   context->log_sink = SinkOrNone(dependencies.log_sink);
+  // The searches together keep at most as much as one response may hold.
+  uint64_t read_ahead_bytes = 64u << 20;
+  if (options.response_budget != nullptr)
+    read_ahead_bytes = std::min(read_ahead_bytes, options.response_budget->Grant(0));
+  context->marker_searches = std::make_shared<MarkerSearches>(dependencies.journal, read_ahead_bytes);
   context->on_broken = dependencies.on_broken;
   if (dependencies.contact != nullptr) context->contact = dependencies.contact;
   if (dependencies.metrics != nullptr) context->metrics = dependencies.metrics;
@@ -301,7 +310,8 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
       lease_(std::make_shared<MetadataLease>(context_, table_, dependencies_.metadata_barrier)),
       strays_(std::make_shared<Strays>(context_, table_, lease_)),
       removed_(std::make_shared<RemovedReplicas>(context_, table_, lease_)),
-      housekeeping_(std::make_shared<Housekeeping>(context_, table_, lease_)) {
+      polls_(std::make_shared<PeerPolls>(context_, table_, dependencies_)),
+      housekeeping_(std::make_shared<Housekeeping>(context_, table_, lease_, polls_)) {
   context_->hooks.confirm_leader =
       std::bind_front(&LeaderCheck::Confirm, LeaderCheck(table_, dependencies_.metadata_barrier, context_->contact));
   context_->hooks.on_removed = CallWeakly(removed_, &RemovedReplicas::Add);
@@ -349,6 +359,7 @@ void NodeReplicas::ListOffsets(const CallContext& /*context*/, int16_t version, 
     context_->contact->OnProbe(sender, dependencies_.clock->Now());
     if (context_->contact->disk_hangs()) return held_probes_->Hold(context_, sender, std::move(respond));
   }
+  if (PeerPolls::IsPoll(request)) return std::move(respond)(polls_->Answer(request));
   HandleListOffsets(*table_, dependencies_.journal, version, request, std::move(respond));
 }
 
@@ -424,7 +435,9 @@ void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t versio
 void NodeReplicas::OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) {
   context_->knows_lossy_elections = image->quorate_version() >= kQuorateVersionElr;
   context_->recovery_epoch = metadata::LastRecovery(*image).leader_epoch;
+  polls_->OnMetadata(*image);
   table_->OnMetadata(std::move(image), delta);
+  polls_->StartIfUnfenced();
   strays_->OnMetadata();
   if (groups_ != nullptr) groups_->OnMetadata(delta);
   transactions_.shards().OnMetadata(delta);
@@ -434,6 +447,7 @@ void NodeReplicas::OnSettingsChanged() { table_->OnSettingsChanged(); }
 
 void NodeReplicas::SetBrokerEpoch(BrokerEpoch epoch) {
   table_->SetBrokerEpoch(epoch);
+  polls_->StartIfUnfenced();
   strays_->OnMetadata();
   if (groups_ != nullptr) groups_->SetBrokerEpoch(epoch);
   transactions_.shards().SetBrokerEpoch(epoch);
@@ -450,6 +464,7 @@ void NodeReplicas::OnControllerChanged() {
 void NodeReplicas::End() {
   held_probes_->End();
   housekeeping_->Stop();
+  polls_->Stop();
   lease_->Stop();
   transactions_.shards().Stop();
   if (groups_ != nullptr) groups_->Stop();

@@ -57,6 +57,10 @@ std::string DescribeIncident(absl::string_view topic, int32_t partition, const p
     case Kind::kRepairImpossible:
       return line("replica_repair_postponed", "leader",
                   "the leader's log is damaged at this offset, too; the repair is retried when the leader changes");
+    case Kind::kCopiedAgain:
+      return line("replica_copied_again", "leader",
+                  "compaction has removed tombstones or markers below this offset without waiting for this replica, "
+                  "which therefore copies the whole log again");
     case Kind::kGapCopied:
       return line("gap_copied", "follower",
                   "no registered replica has the damaged records at this offset; they are lost, and the follower's log "
@@ -164,7 +168,8 @@ void Partition::CarryOut() {
     if (!node.empty()) std::move(node.mapped())();
   }
   for (const partition::Incident& incident : effects_.incidents) {
-    const bool is_repair = incident.kind == partition::Incident::Kind::kRepairStarted;
+    const bool is_repair = incident.kind == partition::Incident::Kind::kRepairStarted ||
+                           incident.kind == partition::Incident::Kind::kCopiedAgain;
     context_->log_sink->Write(is_repair ? LogLevel::kWarning : LogLevel::kError, "broker",
                               DescribeIncident(topic_, id_.partition, incident));
   }
@@ -528,6 +533,28 @@ void Partition::ReportFailure(const absl::Status& why) {
   context_->log_sink->Write(LogLevel::kError, "broker",
                             absl::StrCat("event=replica_failed topic=", topic_, " partition=", id_.partition,
                                          " cause=\"", ShownStatus(why), "\""));
+}
+
+void Partition::ReportRejection(const partition::FetchPosition& requested, const partition::BatchInfo* first) {
+  const Instant now = context_->clock->Now();
+  if (now < report_rejection_at_) return;
+  std::string cause = "the batch is incomplete, or has a wrong checksum or impossible offsets";
+  absl::string_view remedy = "check the leader's disk and the network, or move the leadership";
+  if (first != nullptr && first->leader_epoch > requested.leader_epoch) {
+    cause = absl::StrCat("the batch has leader epoch ", first->leader_epoch, ", but the partition is at epoch ",
+                         requested.leader_epoch);
+    remedy = "if the leader's log comes from another cluster, import it again into a new topic";
+  } else if (first != nullptr) {
+    if (first->base >= requested.from || requested.last_epoch == partition::kRepairEpoch) return;
+    cause = absl::StrCat("the batch covers the offsets ", first->base.value(), " to ", first->last().value(),
+                         ", which overlap this replica's log");
+    remedy = "the two logs differ; to keep the leader's, reassign the partition away from this broker and back";
+  }
+  report_rejection_at_ = now + kReportInterval;
+  context_->log_sink->Write(LogLevel::kError, "broker",
+                            absl::StrCat("event=batches_rejected topic=", topic_, " partition=", id_.partition,
+                                         " leader=", requested.leader.value(), " offset=", requested.from.value(),
+                                         " cause=\"", cause, "\" remedy=\"", remedy, "\""));
 }
 
 void Partition::ReportDamage() {

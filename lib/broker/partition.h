@@ -31,6 +31,7 @@
 #include "base/invariant.h"
 #include "base/strand.h"
 #include "broker/broker_context.h"
+#include "broker/lost_markers.h"
 #include "broker/oversized_batches.h"
 #include "broker/producer_snapshots.h"
 #include "broker/replicas.h"
@@ -119,6 +120,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // a fetch at the position `requested`.
   void Repair(const partition::FetchPosition& requested, partition::OffsetRange range,
               std::vector<BufferSlice> batches);
+  // Call it inside an action, when this follower keeps rejecting the response to `requested`. `first` is the response's
+  // first batch, or null if that can't be read.
+  void ReportRejection(const partition::FetchPosition& requested, const partition::BatchInfo* first);
 
   // Call it inside an action, before returning a non-retriable `error` to a client. A deposed leader could derive a
   // wrong error from its stale log. So this function asks the quorum whether this broker still leads the partition. If
@@ -136,7 +140,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Like ForgetWait, but any thread may call it.
   void StopWaiting(uint64_t token);
 
-  // Call it inside an action.
+  // Call these inside an action.
+  LostMarkers& lost_markers() { return lost_markers_; }
   OversizedBatches& oversized_batches() { return oversized_batches_; }
 
   // The log start offset, for responses. Any thread may call it.
@@ -204,6 +209,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   absl::flat_hash_map<uint64_t, Finish> finishes_;
   absl::flat_hash_map<uint64_t, Task> wakes_;
   OversizedBatches oversized_batches_;
+  LostMarkers lost_markers_;
+  Instant report_rejection_at_;  // the earliest time for the next batches_rejected log line
   Instant timer_at_ = Instant::Infinite();
   Offset last_sent_watermark_;  // the high watermark that was last passed to the journal
   // The start time of the oldest open transaction, as last reported to the metrics.

@@ -118,6 +118,11 @@ struct ReplicasOptions {
   absl::Duration stray_delete_delay = absl::InfiniteDuration();  // quorate.stray.delete.delay.ms; infinite means never
 };
 
+struct NodeTime {
+  NodeId node = kNoNode;
+  int64_t wall_ms = 0;
+};
+
 // The dependencies of Replicas. The raw pointers must stay valid until the Replicas object is destroyed.
 struct ReplicasDependencies {
   Clock* clock = nullptr;
@@ -140,6 +145,8 @@ struct ReplicasDependencies {
   // was committed before the call lies below that offset. `done` gets an error if the quorum can't confirm such an
   // offset. If this function is null, the broker treats the metadata from OnMetadata as current.
   std::function<void(ChannelDone<Offset> done)> metadata_barrier;
+  // Reads the active controller's wall clock. Calls `done` once, on any thread. May be null.
+  std::function<void(absl::Duration timeout, ChannelDone<NodeTime> done)> controller_clock;
   // Runs when an invariant breaks: this node can't be trusted with records, and has to stop. It may run on any thread,
   // more than once, and must not block. May be null.
   std::function<void(absl::Status)> on_broken;

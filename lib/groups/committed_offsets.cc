@@ -348,7 +348,7 @@ bool CommittedOffsets::DropAll(Event* event, const Group& group) {
 }
 
 bool CommittedOffsets::DropUnused(Event* event, const Group& group) {
-  const int64_t now = event->now.wall_ms;
+  const int64_t now = event->now.expiry_ms();
   const int64_t retention = absl::ToInt64Milliseconds(event->options.offsets_retention);
   return Drop(event, group, [&](const std::string& name, const std::optional<TopicInfo>& topic, const OffsetValue& o) {
     if (IsOrphan(topic, o)) return true;

@@ -82,7 +82,7 @@ bool IsExpiredGroup(const Event& event, const Group& group) {
   if (group.has_members() || group.busy()) return false;
   const int64_t empty_since = group.UnusedSince("", 0).value_or(INT64_MAX);
   const absl::Duration least = std::min(kEmptyMin, event.options.offsets_check_interval);
-  return empty_since <= event.now.wall_ms - absl::ToInt64Milliseconds(least);
+  return empty_since <= event.now.expiry_ms() - absl::ToInt64Milliseconds(least);
 }
 
 // Whether `group` is a KIP-848 group with this member. Such a group fails an offset fetch with UNKNOWN_MEMBER_ID

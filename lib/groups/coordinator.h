@@ -94,8 +94,11 @@ struct Options {
 };
 
 struct Now {
-  Instant time;         // for session and rebalance timeouts
-  int64_t wall_ms = 0;  // for commit timestamps and offset expiry
+  Instant time;                       // for session and rebalance timeouts
+  int64_t wall_ms = 0;                // for commit timestamps
+  int64_t expiry_ms_max = INT64_MAX;  // earlier than wall_ms while the wall clock is in doubt
+
+  [[nodiscard]] int64_t expiry_ms() const { return wall_ms < expiry_ms_max ? wall_ms : expiry_ms_max; }
 };
 
 class Coordinator {

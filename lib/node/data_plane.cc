@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <future>
 #include <initializer_list>
 #include <optional>
@@ -205,6 +206,23 @@ class DataPlane::ProducerIds final : public broker::ProducerIdSource {
 
 namespace {
 
+// The leader's own row in the quorum's description carries its current time.
+void ReadControllerClock(requests::Requests* service, Clock* clock, absl::Duration timeout,
+                         broker::ChannelDone<broker::NodeTime> done) {
+  CallContext context;
+  context.as_node = true;
+  context.deadline = clock->Now() + timeout;
+  service->Call(requests::DescribeQuorumRequest{}, context,
+                [done = std::move(done)](absl::StatusOr<QuorumDescription> quorum) mutable {
+                  if (!quorum.ok()) return std::move(done)(quorum.status());
+                  for (const ReplicaStatus& voter : quorum->voters) {
+                    if (voter.key.id == quorum->leader && voter.last_fetch != absl::InfinitePast())
+                      return std::move(done)(broker::NodeTime{quorum->leader, absl::ToUnixMillis(voter.last_fetch)});
+                  }
+                  std::move(done)(absl::UnavailableError("the quorum's description lacks the leader's time"));
+                });
+}
+
 // The node's static configuration, plus its cluster's name.
 config::Values PropertiesOf(const DataPlaneDependencies& given) {
   config::Values properties = config::FileValues(*given.options);
@@ -369,6 +387,7 @@ void DataPlane::MakeReplicas() {
       std::move(done)(fresh->image->provenance().end);
     });
   };
+  dependencies.controller_clock = std::bind_front(&ReadControllerClock, given_.requests, given_.clock);
   dependencies.on_broken = [this](absl::Status why) { Fail(std::move(why)); };
   replicas_ = broker::Replicas::Make(replicas, std::move(dependencies));
 }

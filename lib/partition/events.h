@@ -55,6 +55,7 @@ struct Incident {
     kRepairStarted,      // this follower fetches its damaged ranges from `peer`, the first at `offset`
     kRepairImpossible,   // the log of leader `peer` is damaged at `offset`, too
     kGapCopied,          // no replica has the records at `offset`, so the log of follower `peer` gets a gap there
+    kCopiedAgain,        // leader `peer` has removed tombstones below `offset`, so this follower copies the log again
   };
   Kind kind = Kind::kTruncationRefused;
   NodeId peer = kNoNode;
@@ -236,6 +237,8 @@ struct Fetched {
   Offset high_watermark = kNoOffset;
   Offset start = kNoOffset;
   absl::Span<const BatchInfo> batches = {};
+  // Set if the leader has removed tombstones or markers below this offset, and this replica hasn't compacted that far.
+  Offset missed_purge = kNoOffset;
 };
 
 }  // namespace quorate::partition

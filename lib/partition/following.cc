@@ -75,6 +75,7 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
     stands_still_ = true;  // the leader has a newer epoch; wait for the metadata to catch up
     return 0;
   }
+  if (CopyAgainIfOutdated(now, response, out)) return 0;
   if (requested.last_epoch == kRepairEpoch) {
     Repair(now, requested, response, out);
     return 0;
@@ -109,6 +110,25 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   }
   ReloadIfDue(out);
   return !log_.open() || NextRepair().has_value() ? 0 : AppendBatches(now, response, wall_ms, out);
+}
+
+bool Following::CopyAgainIfOutdated(Instant now, const Fetched& response, Effects* out) {
+  if (response.missed_purge == kNoOffset || response.error != wire::kNone || response.diverging.has_value())
+    return false;
+  if (log_.start() == log_.end() || response.missed_purge > response.high_watermark) return false;
+  // A replica that the controller may elect keeps its log if it has all those tombstones itself. Otherwise it lacks
+  // committed records, and the leader is about to remove it from the ISR.
+  const bool in_isr = Contains(assignment_.isr, options_.self);
+  if (response.missed_purge <= log_.end() && (in_isr || Contains(assignment_.elr, options_.self))) return false;
+  if (in_isr) {
+    BackOff(now + kBackoff);
+    return true;
+  }
+  out->incidents.push_back({Incident::Kind::kCopiedAgain, assignment_.leader, response.missed_purge});
+  history_matches_ = true;
+  repaired_ = {};
+  log_.Reset(std::max(response.start, Offset(0)), out);
+  return true;
 }
 
 // Returns true if this log is empty and the leader may have records below this log's start offset. That can happen

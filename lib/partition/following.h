@@ -53,6 +53,9 @@ class Following {
   [[nodiscard]] bool IsCurrent(Instant now, const FetchPosition& requested) const;
   [[nodiscard]] bool MayHideRecords() const;
   size_t AppendBatches(Instant now, const Fetched& response, int64_t wall_ms, Effects* out);
+  // Returns true if the response must be dropped, because this log may hold keys whose tombstones the leader has
+  // removed.
+  bool CopyAgainIfOutdated(Instant now, const Fetched& response, Effects* out);
   void TakeLeaderStart(Offset leader_start, Effects* out);
   // Call it when the leader lacks the records at and after `offset`. Drops those records from this log, unless they may
   // be the last copy of committed data.

@@ -399,7 +399,8 @@ void Coordinator::TrackIdleness(Now now, Entries::iterator at) {
 
 void Coordinator::ScheduleExpiry(Now now) {
   if (idle_.empty()) return;
-  const absl::Duration idle_for = absl::Milliseconds(now.wall_ms) - absl::Milliseconds(idle_.begin()->first);
+  const absl::Duration idle_for =
+      std::max(absl::Milliseconds(now.expiry_ms()) - absl::Milliseconds(idle_.begin()->first), absl::ZeroDuration());
   next_expiry_ = std::min(next_expiry_,
                           now.time + std::clamp(options_.id_expiration - idle_for, kExpiryCheckMin, kExpiryCheckMax));
 }
@@ -431,7 +432,7 @@ void Coordinator::OnTime(Now now, Effects* out) {
     bytes += BytesOf(out->append.back());
   }
   if (now.time < next_expiry_) return;
-  const absl::Duration expired_up_to = absl::Milliseconds(now.wall_ms) - options_.id_expiration;
+  const absl::Duration expired_up_to = absl::Milliseconds(now.expiry_ms()) - options_.id_expiration;
   while (!idle_.empty() && absl::Milliseconds(idle_.begin()->first) <= expired_up_to && bytes < kSliceBytes) {
     ExpireOldest(out);
     bytes += BytesOf(out->append.back());

@@ -46,8 +46,11 @@ struct Options {
 };
 
 struct Now {
-  Instant time;         // for timeouts
-  int64_t wall_ms = 0;  // for records and the expiry of ids
+  Instant time;                       // for timeouts
+  int64_t wall_ms = 0;                // for records
+  int64_t expiry_ms_max = INT64_MAX;  // earlier than wall_ms while the wall clock is in doubt
+
+  [[nodiscard]] int64_t expiry_ms() const { return wall_ms < expiry_ms_max ? wall_ms : expiry_ms_max; }
 };
 
 struct Record {

@@ -111,11 +111,17 @@ struct BrokerWithLog {
       for (; !coming.empty() && coming.begin()->first <= header.last_offset(); coming.erase(coming.begin()))
         hidden.insert(coming.begin()->second);
       if (header.is_control() && wire::CommitsTransaction(*batch) == false) hidden.erase(header.producer_id);
-      if (!header.is_control() && !hidden.contains(header.producer_id))
+      if (header.records_count > 0 && !header.is_control() && !hidden.contains(header.producer_id))
         values->emplace_back(*wire::RecordReader(batch->records()).Next()->value);
       end = header.next_offset();
     }
     return end;
+  }
+  // Drops the copies of the batches in memory and in the journal, which would hide damage.
+  void LeaveOnlySegments() {
+    one.machine.Settle();
+    Restart();
+    one.machine.RunFor(absl::Seconds(30));
   }
   void Restart() {
     one.Stop();
@@ -165,6 +171,78 @@ TEST_CASE("A leader sends its follower an abort marker in place of a damaged mar
   CHECK(first.header.base_offset == 2);
   CHECK(first.header.producer_id == 5);
   CHECK((first.header.is_control() && wire::CommitsTransaction(first) == false));
+}
+
+// Adds a second replica, and returns the log that it fetches. Lost offsets become empty batches.
+TransactionLog CopyOf(BrokerWithLog* broker, size_t size) {
+  metadata::PartitionChangeRecord change;
+  change.id = {TopicId(broker->key.topic), 0};
+  change.replicas = ReplicaList{NodeId(1), NodeId(2)};
+  change.leader = NodeId(1);
+  broker->one.Apply({change});
+  broker->one.machine.Run();
+  TransactionLog copy;
+  while (copy.batches.size() < size) {
+    wire::FetchRequest request = OneBroker::From("orders", static_cast<int64_t>(copy.batches.size()));
+    request.max_wait_ms = 0;
+    request.replica_id = 2;
+    request.topics[0].partitions[0].log_start_offset = 0;
+    const std::string bytes = journal::Join(broker->one.FetchNow(request).responses.at(0).partitions.at(0).records);
+    REQUIRE_FALSE(bytes.empty());
+    for (absl::string_view rest = bytes; const auto batch = wire::TakeBatch(&rest);) {
+      while (std::ssize(copy.batches) < batch->header.base_offset) copy.Add(wire::EmptyBatch(0, 0));
+      copy.Add(std::string(batch->bytes));
+    }
+  }
+  REQUIRE_FALSE(broker->one.machine.journal->DamagedRanges(broker->key).empty());
+  return copy;
+}
+
+TEST_CASE("A new replica learns each transaction's outcome, whichever batches its leader has lost", "[transactions]") {
+  TransactionLog log;
+  std::map<size_t, std::string> committed;
+  const auto write = [&](int64_t producer, bool commits, int16_t epoch = 0) {
+    const std::string value = absl::StrCat(log.batches.size());
+    if (commits) committed[log.batches.size()] = value;
+    log.Write(producer, value, epoch);
+  };
+  for (const int producer : {4, 5, 6}) write(producer, true);
+  log.End(6, true, 1);
+  log.End(5, true);
+  write(5, false);
+  write(6, true, 1);
+  log.End(5, false);
+  write(5, true);
+  log.End(6, true, 2);
+  log.End(5, true);
+  log.End(4, true);
+  write(-1, true);
+  const auto first = static_cast<size_t>(GENERATE(0, 3, 4, 5, 7, 9, 10, 11));
+  const std::set<size_t> lost = {first, static_cast<size_t>(GENERATE(3, 4, 10))};
+  CAPTURE(lost);
+  BrokerWithLog broker(log);
+  broker.ReadCommitted();
+  broker.LeaveOnlySegments();
+  for (const size_t offset : lost) {
+    log.Flip(&broker.one.machine, offset);
+    committed.erase(offset);
+  }
+  Strings expected;
+  for (const auto& [offset, value] : committed) expected.push_back(value);
+  CHECK(BrokerWithLog(CopyOf(&broker, log.batches.size())).ReadCommitted() == expected);
+}
+
+TEST_CASE("A marker whose outcome nobody knows doesn't stall the readers of a new replica", "[transactions]") {
+  TransactionLog log;
+  log.Write(4, "committed");
+  log.Write(5, "unknown");
+  log.End(5, true);
+  log.End(4, true);
+  log.Write(-1, "plain");
+  BrokerWithLog broker(log);
+  broker.LeaveOnlySegments();
+  log.Flip(&broker.one.machine, 2);
+  CHECK(BrokerWithLog(CopyOf(&broker, log.batches.size())).ReadCommitted() == Strings{"committed", "plain"});
 }
 
 // Corrupts a follower's batch at offset `damaged` in a compacted topic, and lets the follower repair it. `sent` is the
@@ -233,6 +311,30 @@ TEST_CASE("Aborted transactions take bounded memory, and readers still skip them
   broker.Restart();
   CHECK(broker.one.machine.Open(broker.key).value().snapshot.size() < 200'000);
   CHECK(broker.ReadCommitted(0, 33'333) == expected);
+}
+
+TEST_CASE("A replay reads the log about once, although most aborted transactions are forgotten", "[transactions]") {
+  const int producers = GENERATE(3, 1000);  // they take turns, so this is also the length of a transaction
+  TransactionLog log;
+  Strings expected;
+  for (int i = 0; i < 9000 + producers; ++i) {
+    if (i >= producers) log.End(i % producers, (i - producers) % 50 == 0);
+    if (i < 9000) log.Write(i % producers, i % 50 == 0 ? expected.emplace_back(absl::StrCat(i)) : "aborted");
+  }
+  BrokerWithLog broker(log);
+  broker.ReadCommitted(std::ssize(log.batches));
+  const auto size = static_cast<double>(broker.one.machine.journal->Partitions().at(0).bytes);
+  for (const int32_t fetch_bytes : {16'000, 100'000}) {
+    double read = 0;
+    broker.one.machine.files.SetHook([&](const testing::FileCallInfo& call) {
+      if (call.call == testing::FileCall::kRead) read += static_cast<double>(call.length);
+      return absl::OkStatus();
+    });
+    CAPTURE(producers, fetch_bytes);
+    CHECK(broker.ReadCommitted(0, fetch_bytes) == expected);
+    CHECK(read / size < 1.25);
+    broker.one.machine.files.SetHook(nullptr);
+  }
 }
 
 TEST_CASE("A fetch response frees the records that were read beyond the last stable offset", "[transactions]") {

@@ -5,11 +5,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
 #include "base/xoshiro.h"
+#include "broker/kept_log.h"
 #include "broker/lifecycle/lifecycle.h"
 #include "broker/replicas.h"
 #include "journal/journal.h"
@@ -35,6 +37,8 @@ struct ClusterOptions {
   absl::Duration fetch_wait_max = absl::Milliseconds(100);
   uint64_t reserve_bytes = 0;  // the space that each broker keeps free on its disk
   partition::SilenceBounds silence = {};
+  // If set, segments are written, checked for retention and compacted this often.
+  std::optional<absl::Duration> housekeeping_interval = std::nullopt;
 };
 
 struct ClusterTotals {
@@ -43,9 +47,20 @@ struct ClusterTotals {
   int isr_changes = 0;
 };
 
+struct NodeClock final : Clock {
+  Instant Now() override { return shared->Now(); }
+  absl::Time WallNow() override { return shared->WallNow() + ahead; }
+
+  Clock* shared = nullptr;
+  absl::Duration ahead;
+};
+
 struct ClusterNode {
   explicit ClusterNode(uint64_t seed) : files(seed) {}
   testing::SimFileSystem files;
+  NodeClock clock;
+  partition::Settings settings;
+  std::shared_ptr<KeptLog> log = std::make_shared<KeptLog>();
   std::unique_ptr<ExecutorFactory> disk_threads;
   std::unique_ptr<testing::ManualExecutorFactory> threads;
   std::unique_ptr<journal::Journal> journal;

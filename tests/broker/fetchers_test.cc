@@ -6,6 +6,7 @@
 #include <deque>
 #include <optional>
 
+#include "broker/kept_log.h"
 #include "broker/partitions_fixture.h"
 #include "broker/replication/wakeups.h"
 #include "quorate/status.h"
@@ -109,6 +110,23 @@ std::string Named(const ScriptedLeaders::Asked& asked) {
     }
   }
   return text;
+}
+
+TEST_CASE("A follower that keeps rejecting batches says why") {
+  const std::string cause = GENERATE("leader epoch 9", "overlap", "checksum");
+  std::string batch = journal::MakeBatch(cause == "overlap" ? 1 : 2, cause == "leader epoch 9" ? 9 : 4, 2, 10);
+  if (cause == "checksum") batch.back() ^= 1;
+  FetchersFixture f;
+  const auto log = std::make_shared<KeptLog>();
+  f.context->log_sink = log;
+  f.Assign(0, 2, 4);
+  f.Answer(f.Next(), {FetchersFixture::Data(0, 0, journal::MakeBatch(0, 4, 2, 10))});
+  for (int i = 0; i < 30; ++i) {
+    if (i == 2) CHECK(log->Count("event=batches_rejected") == 0);
+    f.Answer(f.Next(absl::Seconds(5)), {FetchersFixture::Data(0, 0, batch)});
+  }
+  CHECK(log->Count("event=batches_rejected topic=orders partition=0 leader=2 offset=2") == 1);
+  CHECK(log->Count(cause) == 1);
 }
 
 TEST_CASE("Nothing is fetched before the broker is registered") {

@@ -21,6 +21,8 @@ ReplicasCluster::ReplicasCluster(const ClusterOptions& options) : stage_(options
   for (int id = 1; id <= stage_.options.brokers; ++id) {
     stage_.nodes.push_back(std::make_unique<ClusterNode>(stage_.options.seed * 100 + static_cast<uint64_t>(id)));
     ClusterNode& self = stage_.node(id);
+    self.clock.shared = &stage_.clock;
+    self.settings.min_insync_replicas = options.min_insync_replicas;
     links_.try_emplace(id, stage_, controller_, calls_, id);
     REQUIRE(self.files.CreateDirectories(kPath).ok());
     REQUIRE(self.files.SyncDirectory("/").ok());
@@ -72,7 +74,8 @@ void ReplicasCluster::Start(int id) {
   journal.reserve_bytes = stage_.options.reserve_bytes;
   journal.files = &self.files;
   journal.executors = self.disk_threads.get();
-  journal.clock = &stage_.clock;
+  journal.clock = &self.clock;
+  journal.settle_age = stage_.options.housekeeping_interval.value_or(journal.settle_age);
   const auto damage = std::make_shared<DamageRelay>();
   journal.on_damage = [damage](journal::PartitionKey key) { damage->Report(key); };
   absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::Open(std::move(journal));
@@ -87,8 +90,10 @@ void ReplicasCluster::Start(int id) {
   options.fetch_wait_max = stage_.options.fetch_wait_max;
   options.silence = stage_.options.silence;
   options.fetch_backoff = absl::Milliseconds(200);
+  if (const auto interval = stage_.options.housekeeping_interval)
+    options.retention_check_interval = options.compaction_check_interval = *interval;
   ReplicasDependencies needs;
-  needs.clock = &stage_.clock;
+  needs.clock = &self.clock;
   needs.random = &stage_.random;
   needs.executors = self.threads.get();
   needs.journal = self.journal.get();
@@ -96,12 +101,8 @@ void ReplicasCluster::Start(int id) {
   needs.producer_ids = &links_.at(id);
   needs.channel = &links_.at(id);
   needs.damage = damage;
-  needs.log_sink = NullLogSink();
-  needs.settings = [min = stage_.options.min_insync_replicas](const MetadataImage&, const TopicInfo&) {
-    partition::Settings settings;
-    settings.min_insync_replicas = min;
-    return settings;
-  };
+  needs.log_sink = self.log;
+  needs.settings = [&self](const MetadataImage&, const TopicInfo&) { return self.settings; };
   self.replicas = Replicas::Make(options, std::move(needs));
 
   LifecycleOptions broker;

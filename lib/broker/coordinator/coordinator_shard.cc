@@ -175,7 +175,7 @@ CoordinatorShard<Kind>::CoordinatorShard(std::shared_ptr<const ShardContext<Kind
 
 template <typename Kind>
 auto CoordinatorShard<Kind>::Now() const -> typename Kind::Now {
-  return {context_->broker->clock->Now(), context_->broker->WallMs()};
+  return {context_->broker->clock->Now(), context_->broker->WallMs(), context_->broker->ExpiryMs()};
 }
 
 // ---- Metadata changes ----

@@ -61,6 +61,8 @@ constexpr uint64_t kRepeatedBytesMax = 16u << 10;
 constexpr absl::Duration kBackoffPerPartition = absl::Microseconds(2);
 // While a replica is being repaired, a request without a session waits at the leader for at most this long.
 constexpr int32_t kRepairWaitMs = 20;
+// A replica may reject a response or two while its metadata or its fetch position changes.
+constexpr int kRejectionsUntilReport = 5;
 // While requests wait for the disk, the follower looks for stuck directories at this interval.
 constexpr absl::Duration kStuckCheckInterval = absl::Milliseconds(250);
 
@@ -698,7 +700,8 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       if (data.error_code == wire::kNone) to.leader_watermark = Offset(data.high_watermark);
       if (HasBytes(data.records)) EndTurn(to, data.records);
       if (HasBytes(data.records)) SetWriting(to, true);  // OnChange clears the flag after the write
-      deliveries.push_back({to.partition, *requested, &data, context_->BackoffAfter(std::max(to.errors - 1, 0))});
+      deliveries.push_back({to.partition, *requested, &data, context_->BackoffAfter(std::max(to.errors - 1, 0)),
+                            HasBytes(data.records) && to.errors >= kRejectionsUntilReport});
     }
   }
   return deliveries;
@@ -715,12 +718,25 @@ void Fetchers::Deliver(Delivery delivery, bool copies) {
   response.high_watermark = Offset(data.high_watermark);
   response.start = Offset(data.log_start_offset);
   Partition& partition = *delivery.partition;
+  Offset purged_to(data.snapshot_id.end_offset);  // see FetchPartition::TakeSlices
+  if (purged_to > Offset(0)) {
+    const journal::CompactionState own = context_->journal->CompactionOf(partition.key());
+    if (purged_to <= own.purged_to) purged_to = kNoOffset;
+    if (purged_to > own.compacted_to) response.missed_purge = purged_to;
+  }
   partition.Notify([self = shared_from_this(), &partition, requested = delivery.requested, backoff = delivery.backoff,
-                    copies, pinned = copies ? 0 : SizeOf(data.records), response = std::move(response),
+                    purged_to, is_repeated = delivery.is_repeated, copies, pinned = copies ? 0 : SizeOf(data.records),
+                    response = std::move(response),
                     batches = std::move(batches)](Replica& replica, Effects* out) mutable {
     const Instant now = self->context_->clock->Now();
     response.batches = batches.infos;
+    const bool may_report = is_repeated && replica.NextFetch(now) == requested;
     const size_t taken = replica.OnFetched(now, requested, response, self->context_->WallMs(), out);
+    const bool is_stored = taken > 0 || out->repair.has_value();
+    if (may_report && !is_stored && out->log.empty())
+      partition.ReportRejection(requested, batches.infos.empty() ? nullptr : &batches.infos.front());
+    if (is_stored && purged_to > Offset(0))
+      self->context_->journal->RaisePurged(partition.key(), purged_to, [](const absl::Status& /*status*/) {});
     std::vector<BufferSlice> stored = batches.First(taken);
     self->pinned_.Count(pinned, SizeOf(stored));
     if (copies) {

@@ -106,7 +106,8 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     std::shared_ptr<Partition> partition;
     Position requested;
     const wire::FetchResponse::PartitionData* data = nullptr;
-    absl::Duration backoff;  // how long the partition backs off if this delivery fails
+    absl::Duration backoff;    // how long the partition backs off if this delivery fails
+    bool is_repeated = false;  // the leader keeps sending records for the same offset
   };
 
   Fetchers(std::shared_ptr<BrokerContext> context, ReplicaChannel* channel)

@@ -1,6 +1,7 @@
 #include "broker/serve/fetch_partition.h"
 
 #include <algorithm>
+#include <atomic>
 #include <optional>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "base/response_budget.h"
 #include "broker/aborted_transactions.h"
 #include "broker/batch_walk.h"
+#include "broker/marker_search.h"
 #include "journal/errors.h"
 #include "partition/replica.h"
 #include "quorate/metadata.h"
@@ -20,6 +22,9 @@ namespace {
 
 using partition::ReadLimit;
 using PartitionData = wire::FetchResponse::PartitionData;
+
+// A fetch waits only this long for the lost markers, because it holds up the follower's other partitions.
+constexpr absl::Duration kLostMarkersWait = absl::Milliseconds(100);
 
 PartitionData Failure(int32_t partition, wire::ErrorCode error) {
   PartitionData data;
@@ -232,6 +237,8 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   data.log_start_offset = plan.start.value();
   data.aborted_transactions.reset();
   has_more_ = false;
+  // A follower may discard its log because of this report. A damaged leader may still need that copy.
+  reports_purge_ = params.follower != kNoNode && from < plan.high_watermark && replica.damaged().empty();
   if (plan.diverging.has_value()) {
     data.diverging_epoch = {plan.diverging->epoch, plan.diverging->end.value()};
     return owner->OnEntryRead();
@@ -241,9 +248,11 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     if (data.preferred_read_replica >= 0) return owner->OnEntryRead();
   }
   if (params.follower != kNoNode && plan.skip_to != kNoOffset) {
-    std::vector<BufferSlice> markers = AbortMarkersIn(replica, {from, std::min(plan.skip_to, plan.limit)});
-    if (!markers.empty()) {
-      TakeSlices(*owner, budget, plan.limit, std::move(markers));
+    std::optional<std::vector<BufferSlice>> markers =
+        place_->partition->lost_markers().In(replica, {from, std::min(plan.skip_to, plan.limit)});
+    if (!markers.has_value()) return AwaitLostMarkers(owner, budget, replica);
+    if (!markers->empty()) {
+      TakeSlices(*owner, budget, plan.limit, *std::move(markers));
       return owner->OnEntryRead();
     }
   }
@@ -268,6 +277,10 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   }
   std::optional<std::vector<BufferSlice>> slices =
       owner->context().journal->ReadTail(place_->partition->key(), from, budget.bytes);
+  if (!slices.has_value() && has_aborted && from < replica.producers().forgotten().below) {
+    slices = owner->context().marker_searches->Read(place_->partition->key(), from, budget.bytes, replica,
+                                                    owner->context().clock->Now());
+  }
   if (!slices.has_value()) return ReadFromDisk(owner, budget, plan.limit, has_aborted);
   if (params.follower == kNoNode) {
     TruncateForConsumer(plan.limit, &*slices);
@@ -289,6 +302,20 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   ChargeThrottle(owner->context());
   if (bytes_ == 0 && !has_more_) WaitHere(owner, plan);
   owner->OnEntryRead();
+}
+
+void FetchPartition::AwaitLostMarkers(const OwnerPtr& owner, Budget budget, const partition::Replica& replica) {
+  LostMarkers& lost = place_->partition->lost_markers();
+  if (lost.is_searching()) return FailRead(owner, wire::kKafkaStorageError);
+  const auto resume = [self = shared_from_this(), owner, budget,
+                       resumed = std::make_shared<std::atomic<bool>>(false)](bool is_ready) {
+    if (resumed->exchange(true)) return;
+    is_ready ? self->Read(owner, budget) : self->FailRead(owner, wire::kKafkaStorageError);
+  };
+  const BrokerContext& context = owner->context();
+  lost.Search(context.journal, place_->partition->key(), replica,
+              [resume](const absl::Status& status) { resume(status.ok()); });
+  context.executor->PostAt(context.clock->Now() + kLostMarkersWait, [resume] { resume(false); });
 }
 
 bool FetchPartition::PassThrottle(const OwnerPtr& owner, const partition::Replica& replica, Budget& budget) {
@@ -344,6 +371,11 @@ void FetchPartition::TakeSlices(const Owner& owner, Budget budget, Offset limit,
   available_ = is_full_ ? std::max(size, budget.bytes) : size;
   for (BufferSlice& slice : slices) KeepFileOrMemory(owner.context().options.response_budget.get(), &slice);
   result_.records = std::move(slices);
+  if (!reports_purge_) return;
+  // The follower must know which tombstones these batches may lack, so the offset is looked up after the read. Kafka
+  // uses this field only for its metadata log.
+  const Offset purged_to = owner.context().journal->CompactionOf(place_->partition->key()).purged_to;
+  if (purged_to > Offset(0)) result_.snapshot_id.end_offset = purged_to.value();
 }
 
 void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted) {
@@ -422,10 +454,14 @@ void FetchPartition::TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget,
       return self->ReadHere(owner, budget, replica, out);
     }
     aborted->AddKnown(replica, from);
+    std::shared_ptr<MarkerSearch> search;
+    if (from < replica.producers().forgotten().below)
+      search = owner->context().marker_searches->Take(self->place_->partition->key(), from, replica);
     aborted->AddForgotten(
-        owner->context().journal, self->place_->partition->key(), replica,
-        [self, owner, budget, limit, slices = std::move(slices), aborted](const absl::Status& status) mutable {
+        search.get(), replica,
+        [self, search, owner, budget, limit, slices = std::move(slices), aborted](const absl::Status& status) mutable {
           if (status.ok()) {
+            if (search != nullptr) owner->context().marker_searches->PutBack(search, owner->context().clock->Now());
             self->result_.aborted_transactions = aborted->Finish(&slices);
             self->TakeSlices(*owner, budget, limit, std::move(slices));
           } else {

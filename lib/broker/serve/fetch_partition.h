@@ -112,6 +112,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
 
   // ---- On the partition's strand ----
   void ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out);
+  // Has the markers of the lost ranges rebuilt, and then reads again.
+  void AwaitLostMarkers(const OwnerPtr& owner, Budget budget, const partition::Replica& replica);
   // Applies the replication throttle. Returns true if the read may proceed, and may reduce `budget` in that case.
   // Returns false if the follower must wait. If the request may wait, a timer triggers another read.
   bool PassThrottle(const OwnerPtr& owner, const partition::Replica& replica, Budget& budget);
@@ -160,6 +162,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // If the last read reached a damaged range before it found any batch, this field holds the first offset of that
   // range. The next read resets this field.
   Offset gap_end_ = kNoOffset;
+  bool reports_purge_ = false;    // the result tells a lagging follower the log's CompactionState::purged_to
   std::shared_ptr<Place> place_;  // null if the partition is still to be looked up
 };
 
