@@ -39,6 +39,8 @@ struct StoredQuorum {
   // The directory has the file accept-loss: damaged records are set aside, and the replica needs a recovery to start.
   bool loss_accepted = false;
   HistoryId history = {};  // zero if the log has no id
+  // It has halted at a leader that lacks its committed records. Its log_end can't be compared with that leader's side.
+  bool contradicted = false;
 };
 
 absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage);

@@ -67,6 +67,14 @@ std::vector<Batch> DamagedLog::Proven(const RepairResponse& response) const {
   return batches;
 }
 
+bool DamagedLog::IsContradicted(LogPosition committed, const RepairResponse& response) const {
+  const LogPosition snapshot = response.snapshot;
+  const std::optional<LogPosition>& anchor = survey.gaps.front().anchor;
+  if (anchor.has_value() && response.anchor == Holds::kNo && anchor->end <= std::min(committed.end, snapshot.end))
+    return true;
+  return snapshot.end <= committed.end ? snapshot.epoch > committed.epoch : snapshot.epoch < committed.epoch;
+}
+
 std::map<Offset, DamagedLog::VotersAt>::const_iterator DamagedLog::VotersBeforeGap() const {
   return std::prev(voter_sets_.lower_bound(survey.gaps.front().begin));
 }

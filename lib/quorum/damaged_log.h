@@ -39,6 +39,8 @@ class DamagedLog {
   [[nodiscard]] RepairRequest Request() const;
   // Those batches of `response` that this log provably had.
   [[nodiscard]] std::vector<Batch> Proven(const RepairResponse& response) const;
+  // Whether the sender's snapshot stands for other records than this log has up to `committed` (M-47).
+  [[nodiscard]] bool IsContradicted(LogPosition committed, const RepairResponse& response) const;
   // The voters just before the gap and all later ones, without `self`.
   [[nodiscard]] std::vector<ReplicaKey> Witnesses(NodeId self) const;
   struct GiveUp {

@@ -63,6 +63,7 @@ class StoppedReplica {
     stored_.replica = {identity.node_id, identity.directory_id};
     stored_.log_end = state.log.end;
     vote_ = state.election.value_or(ElectionState());
+    stored_.contradicted = vote_.standing.contradicted;
     stored_.epoch = std::max(state.log.end.epoch, vote_.epoch);
     if (!state.voters.empty()) {
       voters_ = state.voters.back();

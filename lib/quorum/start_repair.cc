@@ -39,6 +39,8 @@ std::map<NodeId, Endpoint> KnownAddresses(const QuorumOptions& options, const Da
 }  // namespace
 
 bool StartRepair::IsPossible(const EngineContext& context, const StoreRecovery& stores) {
+  // M-47: the peers may have other records at the same positions.
+  if (stores.election().standing.contradicted) return false;
   if (stores.lacks_prefix() && context.snapshots == nullptr) return false;
   return context.dependencies.transport->carries_repairs() && !KnownAddresses(context.options, stores.log()).empty();
 }
@@ -154,6 +156,8 @@ void StartRepair::Serve(const Message& message, const RepairRequest& request) {
 void StartRepair::OnAnswer(const Message& message, RepairResponse response) {
   const DamagedLog& log = stores_.log();
   const LogGap gap = log.survey.gaps.front();
+  const LogPosition committed = stores_.election().standing.committed;
+  if (log.IsContradicted(committed, response)) return Report("; one has other committed records");
   if (response.voters.offset > addresses_as_of_) {
     addresses_as_of_ = response.voters.offset;
     std::map<NodeId, Endpoint> addresses;
@@ -173,6 +177,7 @@ void StartRepair::OnAnswer(const Message& message, RepairResponse response) {
   response.batches.clear();
   std::erase_if(answers_, [&](const auto& answer) { return answer.first.id == message.from.id; });
   answers_[message.from] = std::move(response);
+  if (gap.anchor.has_value() && gap.anchor->end <= committed.end) return;  // M-47: whoever denies it has lost it
   if (const auto verdict = log.Judge(answers_, context_.options.self.id, stores_.election().epoch)) {
     Proceed(stores_.Cut(*verdict));
   }

@@ -8,13 +8,13 @@ namespace quorate::raft {
 
 void CommittedPrefix::Start() {
   StoredStanding& stored = state_.stored;
-  if (IsKept() && state_.log.Covers(stored.committed)) {
+  if (state_.log_is_empty()) stored.contradicted = false;
+  if (state_.log.Covers(stored.committed)) {
     return state_.log.LearnFingerprint(stored.committed.epoch, stored.committed_fingerprint);
   }
-  // Damage has cut the log.
-  stored.committed = {};
+  // Damage has cut the log. What is left is committed, unless a later leader has appended to it.
+  stored.committed = state_.log.end() < stored.committed ? state_.log.end() : LogPosition();
   stored.committed_fingerprint = 0;
-  stored.contradicted = false;
 }
 
 Offset CommittedPrefix::end() const { return std::max(state_.high_watermark, state_.stored.committed.end); }
@@ -47,8 +47,7 @@ void CommittedPrefix::RefuseLeader(absl::string_view what) {
   halt_cause_ = absl::StrCat(
       what,
       ". Voters were probably started from older copies. This node keeps its files. Bring their newer directories "
-      "back; or stop all nodes, and run quorate storage recover-quorum or call FormNewQuorum on the one whose records "
-      "you want to keep");
+      "back, or keep one side and replace the other's disks: see \"Older copies\" in docs/manual/operations.md");
   if (!IsKept()) return roles_.HaltWith(Reason::kCorruption, halt_cause_);
   Advance();
   state_.stored.contradicted = true;

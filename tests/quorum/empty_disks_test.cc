@@ -420,6 +420,35 @@ TEST_CASE("A member that a restored leader has contradicted takes no snapshot fr
   CHECK_THAT(std::string(cluster.At(2).fault.message()), Contains("an earlier leader has contradicted"));
 }
 
+TEST_CASE("A repair gives up no committed record for a restored leader", "[quorum]") {
+  const bool has_halted = GENERATE(false, true);
+  const bool has_snapshot = GENERATE(false, true);
+  EmptyDisks cluster(1);
+  cluster.AddMember();
+  cluster.Run({1, 2});
+  cluster.WriteToAll("1");
+  const testing::SimDisk backup = cluster.At(1).files.SaveDisk();
+  for (const char* record : {"7654321", "1234567", "1", "1"}) cluster.WriteToAll(record);
+  cluster.Await([] { return false; }, absl::Seconds(10));
+  if (!has_halted) cluster.Crash(2);
+  cluster.Crash(1);
+  cluster.At(1).files.LoadDisk(backup);
+  cluster.Run({1});
+  if (has_halted) {
+    REQUIRE(cluster.Await([&] { return !cluster.At(2).fault.ok(); }));
+    cluster.Crash(2);
+  }
+  CHECK(InspectQuorumDirectory({.path = "/data", .segment_bytes = cluster.segment_bytes, .files = &cluster.At(2).files})
+            .value()
+            .contradicted == has_halted);
+  for (int i = 0; i < 10; ++i) REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"100"}).ok());
+  if (has_snapshot) REQUIRE(cluster.TakeSnapshot(1).ok());
+  cluster.Damage(2, "7654321");
+  CHECK(cluster.Start(2).ok() != has_halted);
+  cluster.Await([] { return false; }, absl::Seconds(10));
+  CHECK(absl::StrContains(cluster.At(2).files.Contents("/data/00000000000000000000.log"), "1234567"));
+}
+
 TEST_CASE("A member finds the leader although every other voter has a newer disk than its log names", "[quorum]") {
   EmptyDisks cluster(3);
   const int away = cluster.AddMember();

@@ -45,6 +45,9 @@ struct RecoveryArgs {
 namespace {
 
 constexpr size_t kLostPartitionsShown = 20;
+constexpr absl::string_view kContradicted =
+    " has committed records that the last leader lacked. The two sides' logs can't be compared, and their partitions "
+    "may differ at the same offsets. Follow \"Older copies\" in docs/manual/operations.md";
 
 struct Survivor {
   NodeOptions options = {};
@@ -75,6 +78,10 @@ absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args,
         return Bad(absl::StrCat(*path, " and ", other.storage.path,
                                 " were founded separately, so their logs can't be compared. Run this command on each "
                                 "alone, and then pass only the nodes of the history to keep"));
+      }
+      if (other.stored.contradicted != stored->contradicted) {
+        return Bad(absl::StrCat(stored->contradicted ? *path : other.storage.path, kContradicted,
+                                ", and pass only the nodes of one side"));
       }
       if (other.options.id == options->id) return Bad(absl::StrCat("node ", options->id.value(), " is given twice"));
     }
@@ -244,6 +251,8 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
   const absl::StatusOr<std::vector<Survivor>> survivors = InspectSurvivors(args, context);
   if (!survivors.ok()) return Fail(context, survivors.status());
   std::ostream& out = *context.out;
+  if (survivors->front().stored.contradicted)
+    Warn(context, absl::StrCat(survivors->front().storage.path, kContradicted));
   if (args.rejoin_epoch != 0) {
     const absl::Status rejoined = RejoinSurvivors(*survivors, Epoch(args.rejoin_epoch), out);
     return rejoined.ok() ? kExitOk : Fail(context, rejoined);
