@@ -34,6 +34,8 @@ struct StoredStanding {
   LogPosition committed = {};          // its log is committed at least up to here
   uint32_t committed_fingerprint = 0;  // of the epoch `committed.epoch`; 0: unknown
   bool contradicted = false;           // a leader lacked these records, and nothing was committed here since
+  Epoch start_epoch = {};              // of the record before its log's first
+  uint32_t start_fingerprint = 0;
   friend bool operator==(const StoredStanding&, const StoredStanding&) = default;
 };
 

@@ -9,6 +9,8 @@ namespace quorate::raft {
 void CommittedPrefix::Start() {
   StoredStanding& stored = state_.stored;
   if (state_.log_is_empty()) stored.contradicted = false;
+  if (stored.start_epoch == state_.log.start().epoch)
+    state_.log.LearnFingerprint(stored.start_epoch, stored.start_fingerprint);
   if (state_.log.Covers(stored.committed)) {
     return state_.log.LearnFingerprint(stored.committed.epoch, stored.committed_fingerprint);
   }
@@ -36,6 +38,14 @@ void CommittedPrefix::Store() {
 
 void CommittedPrefix::Save() {
   if (IsKept() && !is_halting() && Advance()) Store();
+}
+
+void CommittedPrefix::LogTrimmed() {
+  const Epoch epoch = state_.log.start().epoch;
+  if (!IsKept() || epoch == state_.stored.start_epoch || state_.log.fingerprint(epoch) == 0) return;
+  state_.stored.start_epoch = epoch;
+  state_.stored.start_fingerprint = state_.log.fingerprint(epoch);
+  Store();
 }
 
 void CommittedPrefix::Stored() {

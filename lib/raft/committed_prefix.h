@@ -28,6 +28,8 @@ class CommittedPrefix {
   Offset end() const;
   // Stores the position if it has moved. No message waits for that.
   void Save();
+  // Stores the fingerprint of the epoch whose first batch the log has just lost.
+  void LogTrimmed();
   bool is_saving() const { return !state_.outbox.IsStored(last_store_); }
   void Stored();  // call it when an election state has reached the disk
 

@@ -351,6 +351,7 @@ void CoreImpl::SnapshotTaken(Instant now, const SnapshotInfo& info, LogPosition 
   const LogPosition start = state_.log.start();
   state_.log.SnapshotTaken();
   protocol_.snapshots.SnapshotTaken(info, trim_to);
+  protocol_.committed.LogTrimmed();
   if (Leader* role = state_.As<Leader>(); role != nullptr && state_.log.start() != start)
     protocol_.leading.OfferSnapshot(*role);
 }

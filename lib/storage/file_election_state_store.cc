@@ -25,6 +25,8 @@ std::string EncodeStanding(const StoredStanding& standing) {
   AppendLittleEndian(standing.committed.end.value(), &out);
   AppendLittleEndian(standing.committed_fingerprint, &out);
   AppendLittleEndian(static_cast<uint8_t>(standing.contradicted), &out);
+  AppendLittleEndian(standing.start_epoch.value(), &out);
+  AppendLittleEndian(standing.start_fingerprint, &out);
   return out;
 }
 
@@ -42,6 +44,8 @@ StoredStanding ParseStanding(absl::string_view annex) {
   standing.committed.end = Offset(reader.Take<int64_t>());
   standing.committed_fingerprint = reader.Take<uint32_t>();
   standing.contradicted = reader.Take<uint8_t>() != 0;
+  standing.start_epoch = Epoch(reader.Take<int32_t>());
+  standing.start_fingerprint = reader.Take<uint32_t>();
   return standing;
 }
 

@@ -47,6 +47,8 @@ absl::Status KeepsTheLatest(ElectionStateFixture& fixture) {
       stored.standing.committed = {Epoch(static_cast<int32_t>(i)), Offset(INT64_MAX - static_cast<int64_t>(i))};
       stored.standing.committed_fingerprint = ~static_cast<uint32_t>(i);
       stored.standing.contradicted = i % 3 == 0;
+      stored.standing.start_epoch = Epoch(INT32_MAX - static_cast<int32_t>(i));
+      stored.standing.start_fingerprint = ~static_cast<uint32_t>(i) << 8;
     }
     QUORATE_EXPECT_OK(Store(fixture, *store, stored));
     if (!fixture.survives_restart()) continue;

@@ -420,6 +420,31 @@ TEST_CASE("A member that a restored leader has contradicted takes no snapshot fr
   CHECK_THAT(std::string(cluster.At(2).fault.message()), Contains("an earlier leader has contradicted"));
 }
 
+TEST_CASE("A reused epoch is noticed after its first batch was trimmed", "[quorum]") {
+  EmptyDisks cluster(1);
+  cluster.AddMember();
+  cluster.Run({1, 2});
+  cluster.WriteToAll("1");
+  cluster.Crash(1);
+  const testing::SimDisk backup = cluster.At(1).files.SaveDisk();
+  cluster.Run({1});
+  for (int i = 0; i < 10; ++i) cluster.WriteToAll("7");
+  cluster.Await([] { return false; }, absl::Seconds(10));
+  cluster.CrashAll();
+  cluster.At(1).files.LoadDisk(backup);
+  for (int start = 0; start < 3; ++start) {
+    cluster.Run({1});
+    for (int i = 0; i < 20; ++i) {
+      REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"100"}).ok());
+      if (start == 0 && i < 2) REQUIRE(cluster.TakeSnapshot(1).ok());
+    }
+    cluster.Await([] { return false; }, absl::Seconds(10));
+    cluster.Crash(1);
+  }
+  cluster.Run({1, 2});
+  CHECK(cluster.Await([&] { return !cluster.At(2).fault.ok(); }));
+}
+
 TEST_CASE("A repair gives up no committed record for a restored leader", "[quorum]") {
   const bool has_halted = GENERATE(false, true);
   const bool has_snapshot = GENERATE(false, true);
