@@ -272,6 +272,12 @@ struct PartitionOffset {
   absl::Status status = {};   // of a result
 };
 
+// A group's offset, with the text that was committed along with it. Kafka Streams keeps its stream time there.
+struct OffsetWithMetadata {
+  PartitionOffset position = {};
+  std::string metadata = {};
+};
+
 struct GroupListing {
   std::string group = {};
   std::string state = {};          // "Stable"
@@ -526,6 +532,15 @@ class AdminClient {
   }
   // Aborts the producer's open transaction in this partition alone. Use it only if no coordinator will end it.
   virtual absl::Status AbortTransaction(const TopicPartition& /*partition*/, const ProducerDescription& /*producer*/) {
+    return Unsupported();
+  }
+
+  // ---- ListGroupOffsets and AlterGroupOffsets, with each offset's metadata.
+  virtual absl::StatusOr<std::vector<OffsetWithMetadata>> ListGroupOffsetsWithMetadata(const std::string& /*group*/) {
+    return Unsupported();
+  }
+  virtual absl::StatusOr<std::vector<PartitionOffset>> AlterGroupOffsetsWithMetadata(
+      const std::string& /*group*/, const std::vector<OffsetWithMetadata>& /*offsets*/) {
     return Unsupported();
   }
 

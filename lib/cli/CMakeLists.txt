@@ -38,6 +38,7 @@ add_library(quorate_cli STATIC
   common/arguments.cc common/client_properties.cc common/connection.cc common/context.cc common/hidden_topics.cc
   common/output.cc common/partition_selection.cc common/signals.cc common/text_input.cc
   groups/consumer_groups_command.cc groups/groups_text.cc groups/offset_reset.cc
+  migrate/migrate_command.cc migrate/source_cluster.cc migrate/target_cluster.cc migrate/transfer_commands.cc
   records/delete_records_command.cc records/get_offsets_command.cc
   server/dev_command.cc server/health_command.cc server/server_command.cc server/spdlog_sink.cc
   server/container_environment.cc server/systemd.cc

@@ -32,6 +32,10 @@ void AddLogDirsCommand(CLI::App* app, Context* context);             // log_dirs
 void AddGetOffsetsCommand(CLI::App* app, Context* context);          // get_offsets_command.cc
 void AddDeleteRecordsCommand(CLI::App* app, Context* context);       // delete_records_command.cc
 void AddConsumerGroupsCommand(CLI::App* app, Context* context);      // consumer_groups_command.cc
+void AddMigrateCommand(CLI::App* app, Context* context);             // migrate_command.cc
+
+// The imports and the export of `quorate storage`.
+void AddTransferCommands(CLI::App* storage, Context* context);  // transfer_commands.cc
 
 // With librdkafka only.
 void AddConsoleProducerCommand(CLI::App* app, Context* context);  // console_producer_command.cc

@@ -124,6 +124,7 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
   AddDevCommand(&app, context);
   AddHealthCommand(&app, context);
   AddStorageCommand(&app, context);
+  AddMigrateCommand(&app, context);
   AddTopicsCommand(&app, context);
   AddConfigsCommand(&app, context);
   AddAclsCommand(&app, context);

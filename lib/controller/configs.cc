@@ -23,6 +23,7 @@
 #include "metadata/image_state.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
+#include "quorate/migration.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -235,6 +236,7 @@ absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& to
   if (absl::Status old = RequireConfigs(image); !old.ok()) return old;
   std::vector<absl::string_view> without_value;
   for (const CreateTopicsRequest::Config& config : topic.configs) {
+    if (config.key == kImportLeaderEpochKey) continue;  // see ImportEpochOf
     if (!config.value.has_value()) without_value.push_back(config.key);
     values.insert_or_assign(config.key, config.value.value_or(""));
   }

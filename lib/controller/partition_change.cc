@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "controller/configs.h"
+#include "controller/imports.h"
 #include "controller/recovery.h"
 
 namespace quorate::controller {
@@ -70,6 +71,7 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
                                                                     const PartitionTarget& target,
                                                                     Acceptable acceptable,
                                                                     const PartitionRules& rules) {
+  if (KeepsAwaitingImport(current, target)) return std::nullopt;
   metadata::PartitionChangeRecord record{id, {}, {}, {}, {}};
   const bool has_elr = rules.level >= kQuorateVersionElr;
   ReplicaList isr = InReplicaOrder(current.replicas, target.isr);

@@ -11,6 +11,7 @@
 #include "controller/partition_change.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
+#include "quorate/migration.h"
 #include "quorate/status.h"
 
 namespace quorate::controller {
@@ -32,6 +33,7 @@ struct ReassignedPartition {
 // 3 have been unregistered, the target [1,4,3] is valid.
 absl::Status CheckTarget(const ReassignedPartition& partition, const ReplicaList& target, const MetadataImage& image) {
   if (target.empty()) return partition.Refuse("has no replica");
+  if (AwaitsImport(partition.info)) return partition.Refuse("must wait until its records are imported");
   absl::btree_set<NodeId> all;
   for (const NodeId broker : target) {
     if (!all.insert(broker).second) return partition.Refuse(absl::StrCat("names broker ", broker.value(), " twice"));

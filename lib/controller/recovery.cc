@@ -18,7 +18,7 @@ constexpr int64_t kLeaderEpochsPerQuorumEpoch = 64;
 constexpr int64_t kLeaderEpochJumpMin = int64_t{1} << 24;
 // Broker epochs stay below 2^53, which JSON's readers hold exactly.
 constexpr int kBrokerEpochShift = 22;
-// Producer ids stay below 2^48, where the imported ones begin (journal/import/log_copy.h).
+// Producer ids stay below 2^48, where the imported ones begin (quorate/migration.h).
 constexpr int kProducerIdShift = 17;
 
 // Returns the highest number in use, on the scale of leader epochs.

@@ -17,6 +17,7 @@
 #include "controller/bounds.h"
 #include "controller/configs.h"
 #include "controller/errors.h"
+#include "controller/imports.h"
 #include "controller/new_partitions.h"
 #include "controller/partition_change.h"
 #include "controller/placement.h"
@@ -122,6 +123,8 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
   if (absl::Status status = CheckName(asked.name, image, taken); !status.ok()) return status;
   const absl::StatusOr<ConfigMap> configs = ConfigsOfNewTopic(asked, image);
   if (!configs.ok()) return configs.status();
+  const absl::StatusOr<std::optional<int32_t>> import_epoch = ImportEpochOf(asked, image);
+  if (!import_epoch.ok()) return import_epoch.status();
   absl::StatusOr<std::vector<ReplicaList>> placed =
       asked.assignments.empty() ? Place(asked, config, random, image) : TakeAssignments(asked, image);
   if (!placed.ok()) return placed.status();
@@ -133,6 +136,7 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
   for (ReplicaList& replicas : *placed) {
     absl::StatusOr<PartitionInfo> partition = NewPartition(std::move(replicas), image);
     if (!partition.ok()) return partition.status();
+    if (import_epoch->has_value()) AwaitImport(**import_epoch, *partition);
     partitions.push_back(*std::move(partition));
   }
   if (draft.size() + partitions.size() + configs->size() + 1 > limits::kRecordsPerOperationMax) return TooManyRecords();

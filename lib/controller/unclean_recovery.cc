@@ -12,6 +12,7 @@
 #include "controller/recovery.h"
 #include "controller/registry.h"
 #include "metadata/version_gate.h"
+#include "quorate/migration.h"
 
 namespace quorate::controller {
 namespace {
@@ -59,6 +60,9 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
       better.push_back(replica);
     }
   }
+  if (!silent.empty() && AwaitsImport(partition))
+    return absl::StrCat("the election waits for quorate storage import-log-dirs on these brokers: ",
+                        JoinBrokers(silent));
   if (!silent.empty()) {
     return absl::StrCat("no replica can prove that it is complete; the election waits for the logs of these brokers: ",
                         JoinBrokers(silent));

@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "base/utf8.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/migration.h"
 #include "quorate/status.h"
 
 namespace quorate::http {
@@ -174,6 +175,8 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
   const PartitionFacts& partitions = facts.partitions;
   report("partitions_offline", partitions.offline, "without a leader", "",
          "; if no replica returns, run quorate leader-election --election-type unclean, which may lose records");
+  report("import_pending", partitions.awaiting_import, "waiting for the records from Kafka", "",
+         "; each broker needs quorate storage import-log-dirs");
   report("under_min_isr", partitions.under_min_isr, "below min.insync.replicas, so acks=all fails", "", "");
   report("under_replicated", partitions.under_replicated, "under-replicated", ", and wait for the replicas to catch up",
          "");
@@ -228,6 +231,7 @@ void PartitionFacts::Add(absl::string_view topic, int32_t index, const Partition
     size_t& fewest = internal_replicas.try_emplace(std::string(topic), SIZE_MAX).first->second;
     fewest = std::min(fewest, partition.replicas.size());
   }
+  if (AwaitsImport(partition)) return Count(topic, index, partition, &awaiting_import);
   const PartitionHealth health = HealthOf(partition, min_isr);
   if (health == PartitionHealth::kOk) return;
   if (health == PartitionHealth::kUnderMinIsr) Count(topic, index, partition, &under_min_isr);

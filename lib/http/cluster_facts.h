@@ -61,6 +61,7 @@ struct PartitionFacts {
   Tally under_replicated = {};                           // includes the partitions of `under_min_isr`
   std::map<std::string, size_t> internal_replicas = {};  // each internal topic's lowest replica count
   std::vector<LoneLeader> lone_leaders = {};             // at most 1,000
+  Tally awaiting_import = {};                            // not included in `offline`
 };
 
 struct BrokerFacts {

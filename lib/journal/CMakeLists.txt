@@ -3,7 +3,7 @@ quorate_room(journal
   SOURCES disk_journal.cc free_space.cc file_names.cc placement_file.cc routing_journal.cc
           catalog/catalog.cc catalog/catalog_file.cc catalog/change.cc catalog/damaged_ranges.cc
           catalog/extent.cc catalog/partition_log.cc compaction/compaction_pass.cc compaction/compactor.cc
-          import/log_copy.cc
+          import/kafka_files.cc import/log_copy.cc
           segments/bad_blocks.cc segments/damage_tracker.cc segments/log_reader.cc segments/log_segment.cc
           segments/direct_io_appender.cc segments/direct_writer.cc
           segments/log_writer.cc segments/partition_directories.cc segments/repairer.cc segments/scrubber.cc

@@ -279,7 +279,7 @@ absl::Status RoutingJournal::CheckAppendTo(PartitionKey key) const {
 
 // ---- Routes ----
 
-void RoutingJournal::Create(PartitionKey key, std::string topic, Done done) {
+void RoutingJournal::CreateIn(absl::string_view path, PartitionKey key, std::string topic, Done done) {
   if (absl::Status absent = CheckPresent(key); !absent.ok()) return Refuse(std::move(absent), std::move(done));
   std::vector<int> obstacles;  // per directory: 0 usable, 1 refuses appends, 2 hung or offline
   for (size_t i = 0, places = CountPlaces(); i < places; ++i) {
@@ -288,8 +288,9 @@ void RoutingJournal::Create(PartitionKey key, std::string topic, Done done) {
   }
   const MutexLock lock(mutex_);
   size_t best = 0;
-  for (size_t i = 1; i < obstacles.size(); ++i) {
-    if (std::pair(obstacles[i], counts_[i]) < std::pair(obstacles[best], counts_[best])) best = i;
+  for (size_t i = 1; i < obstacles.size() && journals_[best]->path() != path; ++i) {
+    if (journals_[i]->path() == path || std::pair(obstacles[i], counts_[i]) < std::pair(obstacles[best], counts_[best]))
+      best = i;
   }
   const auto [route, is_new] = routes_.emplace(key, best);
   if (is_new) ++counts_[best];

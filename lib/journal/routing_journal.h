@@ -114,7 +114,11 @@ class RoutingJournal final : public Journal {
   [[nodiscard]] bool HasQueueSpaceFor(PartitionKey key) const override { return Of(key)->HasQueueSpace(); }
 
   // ---- Calls that change the routes ----
-  void Create(PartitionKey key, std::string topic, Done done) override;
+  void Create(PartitionKey key, std::string topic, Done done) override {
+    CreateIn("", key, std::move(topic), std::move(done));
+  }
+  // Like Create, but a new partition goes to the directory `path`, if that directory may take new partitions.
+  void CreateIn(absl::string_view path, PartitionKey key, std::string topic, Done done);
   void Remove(PartitionKey key, Done done) override;
   void CopyAside(PartitionKey key, std::string topic, OffsetRange range, PathDone done) override {
     Of(key)->CopyAside(key, std::move(topic), range, std::move(done));

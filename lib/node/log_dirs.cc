@@ -58,9 +58,10 @@ absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
   const auto has = [&](absl::string_view name) { return std::count(names->begin(), names->end(), name) > 0; };
   const bool is_ours = has(storage::kElectionStateName) || has(storage::kCheckpointName);
   if (is_ours || !(has("__cluster_metadata-0") || has("recovery-point-offset-checkpoint"))) return absl::OkStatus();
-  return RefuseDirectory(Reason::kNotFormatted, path,
-                         " is a directory of Apache Kafka, which quorate doesn't run on: format an empty directory, "
-                         "and copy the partitions into it with quorate storage import-partition");
+  return RefuseDirectory(
+      Reason::kNotFormatted, path,
+      " is a directory of Apache Kafka, which quorate doesn't run on: format an empty directory, "
+      "and move the cluster with quorate migrate, or one partition with quorate storage import-partition");
 }
 
 absl::Status UnformattedError(const std::string& path) {

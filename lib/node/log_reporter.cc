@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "metadata/image_state.h"
+#include "quorate/migration.h"
 #include "quorate/status.h"
 
 namespace quorate::node {
@@ -13,7 +14,8 @@ constexpr absl::Duration kReportTimeout = absl::Seconds(5);
 
 bool NeedsLogReport(const metadata::PartitionState& partition, NodeId self) {
   if (partition.leader() != kNoNode) return partition.InElr(self);
-  return partition.replica_count() > 1 && partition.HasReplica(self);
+  // A sole replica leads without a report, unless the partition is new and waits for its import.
+  return (partition.replica_count() > 1 || partition.partition_epoch() == 0) && partition.HasReplica(self);
 }
 
 bool HasRoleOrMayGetOne(const PartitionInfo& partition, NodeId self) {
@@ -150,7 +152,7 @@ void LogReporter::ReadBatchLocked(const PartitionId& from) {
       journal_->Open(
           key, [self = shared_from_this(), id = *at, partition = *std::move(partition)](
                    const absl::StatusOr<journal::PartitionState>& state) { self->OnLogRead(id, partition, state); });
-    } else if (partition->leader == kNoNode) {
+    } else if (partition->leader == kNoNode && !AwaitsImport(*partition)) {
       batch_->request.partitions.push_back({*at, partition->leader_epoch});
     }
   }
@@ -163,7 +165,8 @@ void LogReporter::OnLogRead(const PartitionId& id, const PartitionInfo& partitio
   const MutexLock lock(mutex_);
   if (stopped_) return;
   // Don't report a log that can't be read. If it were reported as empty, the controller could elect a worse replica.
-  if (state.ok()) {
+  // The same holds for a log that isn't imported yet. An import gives even an empty log an epoch.
+  if (state.ok() && !(AwaitsImport(partition) && state->epochs.empty() && state->end == Offset(0))) {
     const controller::ReplicaLog log = DescribeLog(*state);
     if (partition.leader == kNoNode || log.intact_end < log.end)
       batch_->request.partitions.push_back({id, partition.leader_epoch, log});

@@ -459,6 +459,8 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
   if (set != topic.configs.end() && !absl::SimpleAtoi(set->second, &min_isr)) min_isr = 1;
   for (const PartitionDescription& partition : topic.partitions) {
     PartitionInfo info{.replicas = partition.replicas, .isr = partition.isr, .leader = partition.leader};
+    info.leader_epoch = partition.leader_epoch;
+    info.partition_epoch = partition.partition_epoch;
     if (const auto move = adding.find({topic.name, partition.partition}); move != adding.end()) {
       info.adding_replicas = move->second;
     }

@@ -7,6 +7,7 @@
 
 #include "base/invariant.h"
 #include "metadata/records.h"
+#include "quorate/migration.h"
 
 namespace quorate::transactions {
 namespace {
@@ -204,7 +205,9 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
   // A quorum recovery may have restored an older state than the partitions have. They would then know the next epochs
   // of this producer id, and take new batches for duplicates.
   const bool predates_recovery = transaction.producer_id < metadata::LastRecovery(*image_).next_producer_id;
-  if (IsExhausted(transaction) || predates_recovery) {
+  // An imported id is above those of every recovery, so that check would never replace it.
+  const bool is_imported = transaction.producer_id >= kImportedProducerIdShift;
+  if (IsExhausted(transaction) || predates_recovery || is_imported) {
     const std::optional<int64_t> id = TakeProducerId(&call, out);
     if (!id.has_value()) return;
     ReplaceProducerId(*id, &transaction);

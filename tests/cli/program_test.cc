@@ -92,10 +92,12 @@ TEST_CASE("A usage error names what is wrong, what is right, and where to read o
   const std::vector<Example> examples = {
       {{"storage"},
        "say which command of quorate storage you mean: random-uuid, format, info, version-mapping, "
-       "feature-dependencies, import-partition, export-partition and recover-quorum. See quorate storage --help."},
+       "feature-dependencies, import-log-dirs, import-partition, export-partition and recover-quorum. See quorate "
+       "storage --help."},
       {{"storage", "bogus"},
        "'bogus' isn't a command of quorate storage; the commands are random-uuid, format, info, version-mapping, "
-       "feature-dependencies, import-partition, export-partition and recover-quorum. See quorate storage --help."},
+       "feature-dependencies, import-log-dirs, import-partition, export-partition and recover-quorum. See quorate "
+       "storage --help."},
       {{"configs", "--describe", "--group=x"},
        "'--group=x' of Kafka's tool isn't here yet. See quorate configs --help."},
       {{"delegation-tokens", "--describe"}, "Kafka's kafka-delegation-tokens isn't here yet. See quorate --help."},

@@ -69,6 +69,9 @@ TEST_CASE("AdminClient finds leaders and coordinators from one bootstrap server"
   }
   CHECK(Shown(admin->DeleteGroupOffsets("a", {{"mail", 0}})) == "mail-0:-1 ");
   CHECK(Shown(admin->ListGroupOffsets("a")) == "mail-1:2 ");
+  CHECK(Shown(admin->AlterGroupOffsetsWithMetadata("a", {{{{"mail", 1}, 2, 7}, "note"}})) == "mail-1:2 ");
+  const OffsetWithMetadata noted = Must(admin->ListGroupOffsetsWithMetadata("a")).at(0);
+  CHECK((noted.position.leader_epoch == 7 && noted.metadata == "note"));
   CHECK(Must(admin->ListGroups()).size() == 4);
   const std::vector<GroupDescription> described = Must(admin->DescribeGroups({"missing", "d"}));
   CHECK(KafkaErrorOf(described[0].status) == kafka_errors::kGroupIdNotFound);

@@ -23,6 +23,8 @@ set(tests operations_ways_in operations_secured operations_securing operations_m
   operations_keepsake_0_3 operations_empty_volumes operations_rounds_static operations_rounds_initial)
 add_test(NAME operations_file_systems COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/file_systems.py $<TARGET_FILE:quorate>)
 list(APPEND tests operations_file_systems)
+add_test(NAME operations_migrate COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/migrate.py $<TARGET_FILE:quorate>)
+list(APPEND tests operations_migrate)
 if(QUORATE_BUILD_EXAMPLES)
   add_test(NAME operations_rounds_kv COMMAND ${rounds} kv --example $<TARGET_FILE:replicated_kv>)
   list(APPEND tests operations_rounds_kv)

@@ -1,5 +1,5 @@
 // `quorate storage` is the counterpart of kafka-storage.sh. It generates ids, and formats and inspects data
-// directories. It also imports and exports partitions, and recovers a lost quorum.
+// directories. It also recovers a lost quorum.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>
@@ -24,7 +24,6 @@
 #include "cli/storage/storage_format.h"
 #include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
-#include "quorate/partition_import.h"
 #include "quorate/quorum_recovery.h"
 #include "quorate/storage_adapters.h"
 
@@ -416,72 +415,6 @@ int RunStorageInfo(const InfoArgs& args, const Context& context) {
 
 namespace {
 
-// The arguments of import-partition and export-partition. An import copies a partition from a Kafka broker's directory
-// to this node. An export copies a partition from this node to a Kafka broker's directory.
-struct ImportArgs {
-  std::string directory;
-  std::string config;
-  std::string topic;
-  int32_t partition = 0;
-};
-
-constexpr uint64_t kMegabyte = 1'000'000;
-constexpr uint64_t kPercentPerLine = 5;
-
-// Returns a callback that prints a progress line every 5 percent. The lines go to stderr, so that stdout holds only the
-// result.
-std::function<void(uint64_t, uint64_t)> ProgressOn(std::ostream* err) {
-  return [err, reported = uint64_t{0}](uint64_t bytes, uint64_t all) mutable {
-    const uint64_t percent = all == 0 ? 100 : bytes * 100 / all;
-    if (percent < reported + kPercentPerLine && percent < 100) return;
-    reported = percent;
-    *err << "Copied " << bytes / kMegabyte << " of " << all / kMegabyte << " MB (" << percent << " %)\n" << std::flush;
-  };
-}
-
-PartitionImport JobOf(const ImportArgs& args, const Context& context) {
-  PartitionImport import;
-  import.directory = args.directory;
-  import.topic = args.topic;
-  import.partition = args.partition;
-  import.files = context.files;
-  import.on_progress = ProgressOn(context.err);
-  return import;
-}
-
-int RunStorageExport(const ImportArgs& args, const Context& context) {
-  const absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
-  if (!options.ok()) return Fail(context, options.status());
-  const absl::StatusOr<ExportedPartition> done = ExportPartition(*options, JobOf(args, context));
-  if (!done.ok()) return Fail(context, done.status());
-  *context.out << "Exported " << args.topic << "-" << args.partition << ": offsets " << done->start.value() << " to "
-               << done->end.value() << ". Aborted transactions: " << done->aborted_transactions << ".\n";
-  for (const std::string& warning : done->warnings) Warn(context, warning);
-  if (done->open_transactions == 0) return kExitOk;
-  Warn(context, absl::StrCat("open transactions: ", done->open_transactions,
-                             ". In Kafka they block read_committed consumers until you abort the transactions with "
-                             "kafka-transactions.sh"));
-  return kExitOk;
-}
-
-int RunStorageImport(const ImportArgs& args, const Context& context) {
-  const absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
-  if (!options.ok()) return Fail(context, options.status());
-  const absl::StatusOr<ImportedPartition> done = ImportPartition(*options, JobOf(args, context));
-  if (!done.ok()) return Fail(context, done.status());
-  const std::string name = absl::StrCat(args.topic, "-", args.partition);
-  *context.out << "Imported " << done->batches << " batches, " << done->bytes << " bytes, into " << name << ": offsets "
-               << done->start.value() << " to " << done->end.value() << ".\n";
-  for (const std::string& warning : done->warnings) Warn(context, warning);
-  if (done->other_replicas.empty()) return kExitOk;
-  const std::string brokers =
-      absl::StrJoin(done->other_replicas, ", ", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
-  Warn(context, absl::StrCat(name, " has replicas on other brokers, too (", brokers,
-                             "). Import it on each of them before you start any broker. If a replica without these "
-                             "records becomes the leader, its followers drop the records"));
-  return kExitOk;
-}
-
 void AddFormat(CLI::App* storage, Context* context) {
   CLI::App* command = storage->add_subcommand("format", "Prepare a node's data directories for their first start");
   auto args = std::make_shared<FormatArgs>();
@@ -534,38 +467,6 @@ void AddVersions(CLI::App* storage, Context* context) {
   dependencies->callback([features, context] { context->exit_code = RunFeatureDependencies(*features, *context); });
 }
 
-void AddImport(CLI::App* storage, Context* context) {
-  CLI::App* command = storage->add_subcommand(
-      "import-partition", "Import a partition's records from a Kafka broker; stop that broker and this node first");
-  auto args = std::make_shared<ImportArgs>();
-  command->add_option("directory", args->directory, "The partition's directory in log.dirs of the Kafka broker")
-      ->type_name("DIRECTORY")
-      ->required();
-  command->add_option("-c,--config", args->config, "The node's properties file")->type_name("FILE")->required();
-  command->add_option("--topic", args->topic, "The target topic, which must exist")->type_name("NAME")->required();
-  command->add_option("--partition", args->partition, "The target partition; it must never have had a record")
-      ->type_name("N")
-      ->transform(WholeNumber(0, INT32_MAX))
-      ->required();
-  command->callback([args, context] { context->exit_code = RunStorageImport(*args, *context); });
-}
-
-void AddExport(CLI::App* storage, Context* context) {
-  CLI::App* command = storage->add_subcommand(
-      "export-partition", "Copy a partition's records to a Kafka broker; stop that broker and this node first");
-  auto args = std::make_shared<ImportArgs>();
-  command->add_option("directory", args->directory, "The directory of an empty partition in Kafka's log.dirs")
-      ->type_name("DIRECTORY")
-      ->required();
-  command->add_option("-c,--config", args->config, "The node's properties file")->type_name("FILE")->required();
-  command->add_option("--topic", args->topic, "The source topic")->type_name("NAME")->required();
-  command->add_option("--partition", args->partition, "The source partition")
-      ->type_name("N")
-      ->transform(WholeNumber(0, INT32_MAX))
-      ->required();
-  command->callback([args, context] { context->exit_code = RunStorageExport(*args, *context); });
-}
-
 void AddRecovery(CLI::App* storage, Context* context) {
   CLI::App* command = storage->add_subcommand(
       "recover-quorum", "After losing most voters: compare the stopped survivors' logs, and form a new quorum");
@@ -601,8 +502,7 @@ void AddStorageCommand(CLI::App* app, Context* context) {
   AddFormat(storage, context);
   AddInfo(storage, context);
   AddVersions(storage, context);
-  AddImport(storage, context);
-  AddExport(storage, context);
+  AddTransferCommands(storage, context);
   AddRecovery(storage, context);
 }
 

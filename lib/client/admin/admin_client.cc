@@ -157,10 +157,21 @@ class KafkaAdminClient final : public AdminClient {
     return client::DeleteGroups(cluster_, groups);
   }
   Results<PartitionOffset> ListGroupOffsets(const std::string& group) override {
+    const Results<OffsetWithMetadata> offsets = client::ListGroupOffsets(cluster_, group);
+    if (!offsets.ok()) return offsets.status();
+    return WithoutMetadata(*offsets);
+  }
+  Results<OffsetWithMetadata> ListGroupOffsetsWithMetadata(const std::string& group) override {
     return client::ListGroupOffsets(cluster_, group);
   }
   Results<PartitionOffset> AlterGroupOffsets(const std::string& group,
                                              const std::vector<PartitionOffset>& offsets) override {
+    std::vector<OffsetWithMetadata> bare;
+    for (const PartitionOffset& offset : offsets) bare.push_back({offset});
+    return client::AlterGroupOffsets(cluster_, group, bare);
+  }
+  Results<PartitionOffset> AlterGroupOffsetsWithMetadata(const std::string& group,
+                                                         const std::vector<OffsetWithMetadata>& offsets) override {
     return client::AlterGroupOffsets(cluster_, group, offsets);
   }
   Results<PartitionOffset> DeleteGroupOffsets(const std::string& group,

@@ -128,9 +128,10 @@ Results<PartitionOffset> DeleteRecords(ClusterClient& cluster, const std::vector
 Results<GroupListing> ListGroups(ClusterClient& cluster);
 Results<GroupDescription> DescribeGroups(ClusterClient& cluster, const std::vector<std::string>& groups);
 Results<GroupResult> DeleteGroups(ClusterClient& cluster, const std::vector<std::string>& groups);
-Results<PartitionOffset> ListGroupOffsets(ClusterClient& cluster, const std::string& group);
+std::vector<PartitionOffset> WithoutMetadata(const std::vector<OffsetWithMetadata>& offsets);
+Results<OffsetWithMetadata> ListGroupOffsets(ClusterClient& cluster, const std::string& group);
 Results<PartitionOffset> AlterGroupOffsets(ClusterClient& cluster, const std::string& group,
-                                           const std::vector<PartitionOffset>& offsets);
+                                           const std::vector<OffsetWithMetadata>& offsets);
 Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::string& group,
                                             const std::vector<TopicPartition>& partitions);
 

@@ -188,35 +188,44 @@ Results<GroupResult> DeleteGroups(ClusterClient& cluster, const std::vector<std:
   return results;
 }
 
-Results<PartitionOffset> ListGroupOffsets(ClusterClient& cluster, const std::string& group) {
+std::vector<PartitionOffset> WithoutMetadata(const std::vector<OffsetWithMetadata>& offsets) {
+  std::vector<PartitionOffset> positions;
+  for (const OffsetWithMetadata& offset : offsets) positions.push_back(offset.position);
+  return positions;
+}
+
+Results<OffsetWithMetadata> ListGroupOffsets(ClusterClient& cluster, const std::string& group) {
   wire::OffsetFetchRequest request;
   request.groups.push_back({group, std::nullopt, -1, std::nullopt});
-  const auto attempt = [&](const Server& server) -> Results<PartitionOffset> {
+  const auto attempt = [&](const Server& server) -> Results<OffsetWithMetadata> {
     const auto response = cluster.connections().Exchange<wire::OffsetFetchResponse>(server, request, kOffsetVersions);
     if (!response.ok()) return response.status();
     if (response->groups.size() != 1) return MismatchedResponse();
     if (response->groups[0].error_code != wire::kNone) return StatusOf(response->groups[0]);
-    std::vector<PartitionOffset> offsets;
+    std::vector<OffsetWithMetadata> offsets;
     for (const auto& topic : response->groups[0].topics) {
       for (const auto& partition : topic.partitions) {
         if (partition.error_code == wire::kNone && partition.committed_offset < 0) continue;
-        offsets.push_back({{topic.name, partition.partition_index},
-                           partition.committed_offset,
-                           partition.committed_leader_epoch,
-                           StatusOf(partition)});
+        offsets.push_back({{{topic.name, partition.partition_index},
+                            partition.committed_offset,
+                            partition.committed_leader_epoch,
+                            StatusOf(partition)},
+                           partition.metadata.value_or("")});
       }
     }
-    std::sort(offsets.begin(), offsets.end(), [](const auto& a, const auto& b) { return a.partition < b.partition; });
+    std::sort(offsets.begin(), offsets.end(),
+              [](const auto& a, const auto& b) { return a.position.partition < b.position.partition; });
     return offsets;
   };
-  return cluster.Run<std::vector<PartitionOffset>>(CoordinatorOf(group), Effect::kNone, cluster.NewDeadline(), attempt);
+  return cluster.Run<std::vector<OffsetWithMetadata>>(CoordinatorOf(group), Effect::kNone, cluster.NewDeadline(),
+                                                      attempt);
 }
 
 Results<PartitionOffset> AlterGroupOffsets(ClusterClient& cluster, const std::string& group,
-                                           const std::vector<PartitionOffset>& offsets) {
+                                           const std::vector<OffsetWithMetadata>& offsets) {
   std::map<std::string, std::vector<wire::OffsetCommitRequest::Partition>> topics;
-  for (const PartitionOffset& offset : offsets) {
-    topics[offset.partition.topic].push_back({offset.partition.partition, offset.offset, offset.leader_epoch, ""});
+  for (const auto& [offset, text] : offsets) {
+    topics[offset.partition.topic].push_back({offset.partition.partition, offset.offset, offset.leader_epoch, text});
   }
   wire::OffsetCommitRequest request;
   request.group_id = group;
@@ -224,7 +233,7 @@ Results<PartitionOffset> AlterGroupOffsets(ClusterClient& cluster, const std::st
   const auto attempt = [&](const Server& server) -> Results<PartitionOffset> {
     const auto response = cluster.connections().Exchange<wire::OffsetCommitResponse>(server, request, kOffsetVersions);
     if (!response.ok()) return response.status();
-    return WithStatuses(offsets, response->topics);
+    return WithStatuses(WithoutMetadata(offsets), response->topics);
   };
   return RunChange<PartitionOffset>(cluster, CoordinatorOf(group), Effect::kIdempotent, attempt);
 }

@@ -21,6 +21,10 @@ std::string EncodeChange(const Change& change) {
   }
   if (change.type == Change::Type::kImport) {
     AppendLittleEndian(change.start.value(), &out);
+    for (const EpochStart& epoch : change.epochs) {
+      AppendLittleEndian(epoch.epoch.value(), &out);
+      AppendLittleEndian(epoch.start.value(), &out);
+    }
     for (const LogSegment& segment : change.segments) AppendLogSegment(segment, &out);
   }
   if (change.type == Change::Type::kDamage) out.append(change.damage);
@@ -44,6 +48,8 @@ std::optional<Change> DecodeChange(absl::string_view bytes) {
   }
   if (change.type == Change::Type::kImport) {
     change.start = Offset(reader.Take<int64_t>());
+    while (reader.ok() && change.epochs.size() < change.segment_bytes)
+      change.epochs.push_back({Epoch(reader.Take<int32_t>()), Offset(reader.Take<int64_t>())});
     while (reader.ok() && !reader.AtEnd()) change.segments.push_back(TakeLogSegment(&reader));
   }
   while (change.type == Change::Type::kDamage && reader.ok() && !reader.AtEnd()) {

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "journal/journal.h"
 #include "journal/segments/log_segment.h"
 #include "quorate/types.h"
 
@@ -31,7 +32,9 @@ struct Change {
     kReplace = 8,          // `segment` replaces all segments in [segment.base, offset). Also uses cleaned_to.
                            // If the new segment repairs corruption, two fields are reused: segment_base is the first
                            // repaired offset, and segment_bytes is the number of repaired offsets.
-    kImport = 9,           // segments; start; offset: the log end; epoch: the epoch of all batches
+    kImport = 9,           // segments; start; offset: the log end; epoch: the epoch of all batches.
+                           // From quorate.version 7 on, `epochs` may replace `epoch`. segment_bytes is then their
+                           // number, and segment_base is the high watermark.
     kDamage = 10,          // damage: the log's corrupt offset ranges. Only recovery applies this type.
     kPurge = 11,           // offset: the new minimum of PartitionLog::purged_to
   };
@@ -47,6 +50,7 @@ struct Change {
   Offset start = {};
   std::string damage = {};  // the result of EncodeDamage (damaged_ranges.h)
   Offset purged_to{0};      // for kReplace: the new segment lacks expired tombstones or markers below this offset
+  std::vector<EpochStart> epochs = {};
 };
 
 std::string EncodeChange(const Change& change);

@@ -199,6 +199,10 @@ void PartitionLog::Import(const Change& change) {
   for (LogSegment& segment : segments) segment.complete_at = 0;
   end = high_watermark = change.offset;
   if (end > start) epochs = {EpochStart{change.epoch, start}};
+  if (!change.epochs.empty()) {
+    epochs = change.epochs;
+    high_watermark = change.segment_base;
+  }
   roll = sweep = true;
   CheckInvariants(*this);
 }

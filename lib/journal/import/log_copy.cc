@@ -9,15 +9,15 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "journal/errors.h"
 #include "journal/file_names.h"
+#include "journal/import/kafka_files.h"
 #include "journal/segments/log_segment.h"
 #include "journal/segments/log_writer.h"
 #include "journal/segments/partition_directories.h"
 #include "quorate/file_system.h"
+#include "quorate/migration.h"
 #include "wire/record_batch.h"
 
 namespace quorate::journal {
@@ -41,6 +41,8 @@ class LogScanner {
   // The result is valid until the next call, and is nullopt at the end. Fails with kCorruption if the next bytes aren't
   // a valid batch.
   absl::StatusOr<std::optional<wire::Batch>> Next();
+  // Skips the next message if it has an old format. Call it after Next has failed.
+  std::optional<OldMessage> SkipOldMessage();
   // Whether the last batch returned is followed only by zeros, or by kSegmentEndMark.
   bool IsAtUnusedTail();
   // Whether the file begins with an intact batch whose base offset is below `offset`. Call it after Next has failed.
@@ -104,60 +106,97 @@ bool LogScanner::IsAtUnusedTail() {
   return true;
 }
 
-// This value is added to each imported producer id, so that the id is above any id that a cluster hands out.
-//
-// The value must be added, not ORed in. A log that has been imported before can contain both id 5 and id 2^48 + 5, and
-// an OR would turn them into the same id.
-constexpr int64_t kImportedIdShift = int64_t{1} << 48;
+std::optional<OldMessage> LogScanner::SkipOldMessage() {
+  const auto parse = [&] { return ParseOldMessage(absl::string_view(window_).substr(position_ - window_position_)); };
+  std::optional<OldMessage> message = parse();
+  // Next doesn't read a rest of the file that is shorter than a batch's header.
+  if (!message.has_value() && Fill(0).ok()) message = parse();
+  if (message.has_value()) position_ += message->bytes;
+  return message;
+}
 
-void ShiftProducerId(const wire::Batch& batch, char* copy) {
-  wire::BatchHeader header = batch.header;
-  if (header.producer_id < 0 || header.producer_id > INT64_MAX - kImportedIdShift) return;
-  header.producer_id += kImportedIdShift;
-  header.crc = wire::CrcOf(header, batch.records());
-  wire::WriteBatchHeader(header, copy);
+void ShiftProducerId(std::string* bytes) {
+  wire::BatchHeader header = wire::ReadBatchHeader(bytes->data());
+  if (header.producer_id < 0) return;
+  header.producer_id = ImportedProducerId(header.producer_id);
+  header.crc = wire::CrcOf(header, absl::string_view(*bytes).substr(wire::kBatchHeaderBytes));
+  wire::WriteBatchHeader(header, bytes->data());
+}
+
+// Only `base` and `bytes` of the segments are set.
+absl::StatusOr<std::vector<LogSegment>> FindSources(FileSystem* files, const std::string& directory) {
+  std::vector<LogSegment> sources;
+  const absl::StatusOr<std::vector<std::string>> names = files->List(directory);
+  if (!names.ok()) {
+    return InvalidError(absl::StrCat("the directory ", directory, " can't be read: ", names.status().message()));
+  }
+  for (const std::string& name : *names) {
+    if (absl::EndsWith(name, ".swap")) {
+      return InvalidError(absl::StrCat(JoinPath(directory, name),
+                                       " is left from an interrupted compaction: start that Kafka broker once "
+                                       "more, and stop it in order (with a graceful shutdown)"));
+    }
+    const std::optional<Offset> base = ParseOffsetFileName(name, kLogSuffix);
+    if (!base.has_value()) continue;
+    const absl::StatusOr<std::unique_ptr<File>> file = files->Open(JoinPath(directory, name), OpenMode::kRead);
+    if (!file.ok()) return file.status();
+    const absl::StatusOr<uint64_t> bytes = (*file)->Size();
+    if (!bytes.ok()) return bytes.status();
+    sources.push_back(LogSegment{*base, *bytes});
+  }
+  if (sources.empty()) {
+    return InvalidError(absl::StrCat(directory,
+                                     " is no partition's directory: it has no file like 00000000000000000000.log. "
+                                     "Specify a TOPIC-PARTITION directory from the Kafka broker's log.dirs"));
+  }
+  return sources;  // List() sorts the zero-padded names, so the segments are in offset order
 }
 
 constexpr uint64_t kProgressBytes = 64u << 20;
-constexpr size_t kCheckpointBytesMax = 64u << 20;
-constexpr absl::string_view kStartsName = "log-start-offset-checkpoint";
-constexpr absl::string_view kWatermarksName = "replication-offset-checkpoint";
 
 class Copier {
  public:
   explicit Copier(const LogCopy& job) : job_(job) { out_.directory = JoinPath(job.data_directory, kCopyDirectoryName); }
 
   absl::StatusOr<CopiedLog> Run() {
-    if (absl::Status status = FindFiles(); !status.ok()) return status;
-    if (absl::Status status = FindStart(); !status.ok()) return status;
+    absl::StatusOr<std::vector<LogSegment>> sources = FindSources(job_.files, job_.from);
+    if (!sources.ok()) return sources.status();
+    sources_ = *std::move(sources);
+    for (const LogSegment& source : sources_) all_bytes_ += source.bytes;
+    if (absl::Status status = ReadCheckpoints(); !status.ok()) return status;
     if (absl::Status status = MakeDirectory(); !status.ok()) return status;
     for (size_t i = 0; i < sources_.size(); ++i) {
       const bool is_deleted = i + 1 < sources_.size() && sources_[i + 1].base <= out_.start;
       if (is_deleted) continue;
       if (absl::Status status = CopySegment(sources_[i]); !status.ok()) return status;
     }
+    if (absl::Status status = CheckFormat(); !status.ok()) return status;
     out_.end = std::max(end_, sources_.back().base);
-    const Offset committed = ReadCheckpoint(kWatermarksName).value_or(kNoOffset);
-    if (committed > out_.end) out_.offsets_after_segments = static_cast<uint64_t>(committed - out_.end);
+    if (out_.committed > out_.end) out_.offsets_after_segments = static_cast<uint64_t>(out_.committed - out_.end);
     out_.start = std::clamp(out_.start, sources_.front().base, out_.end);
     if (job_.drops_placeholders && !out_.segments.empty()) out_.start = std::max(out_.start, out_.segments[0].base);
     if (out_.start == out_.end) out_.segments.clear();  // the source log has no undeleted records
+    if (job_.keeps_epochs) FinishEpochs();
     if (job_.on_progress) job_.on_progress(all_bytes_, all_bytes_);
     if (absl::Status status = job_.files->SyncDirectory(out_.directory); !status.ok()) return status;
     return std::move(out_);
   }
 
  private:
-  absl::Status FindFiles();
-  [[nodiscard]] absl::StatusOr<Offset> ReadCheckpoint(absl::string_view name) const;
-  absl::Status FindStart();
+  absl::Status ReadCheckpoints();
+  void NoteEpoch(Epoch epoch, Offset base);
+  void FinishEpochs();
+  [[nodiscard]] absl::Status CheckFormat() const;
   [[nodiscard]] bool MayEndEarly(const LogSegment& source) const;
   absl::Status MakeDirectory();
   absl::Status CopySegment(const LogSegment& source);
   absl::Status Check(const wire::Batch& batch, Offset segment_base, const std::string& path, uint64_t position);
 
   const LogCopy& job_;
-  std::vector<LogSegment> sources_;  // only `base` and `bytes` are set
+  std::vector<LogSegment> sources_;
+  std::vector<EpochStart> listed_epochs_;  // from Kafka's leader-epoch-checkpoint
+  size_t next_listed_ = 0;
+  std::optional<OldMessage> old_message_;  // the last one so far
   uint64_t all_bytes_ = 0;
   uint64_t reported_bytes_ = 0;
   Offset end_;          // end offset of the batches copied so far
@@ -165,84 +204,56 @@ class Copier {
   CopiedLog out_;
 };
 
-absl::Status Copier::FindFiles() {
-  const absl::StatusOr<std::vector<std::string>> names = job_.files->List(job_.from);
-  if (!names.ok()) {
-    return InvalidError(absl::StrCat("the directory ", job_.from, " can't be read: ", names.status().message()));
-  }
-  for (const std::string& name : *names) {
-    if (absl::EndsWith(name, ".swap")) {
-      return InvalidError(absl::StrCat(JoinPath(job_.from, name),
-                                       " is left from an interrupted compaction: start that Kafka broker once "
-                                       "more, and stop it in order (with a graceful shutdown)"));
-    }
-    const std::optional<Offset> base = ParseOffsetFileName(name, kLogSuffix);
-    if (!base.has_value()) continue;
-    const absl::StatusOr<std::unique_ptr<File>> file = job_.files->Open(JoinPath(job_.from, name), OpenMode::kRead);
-    if (!file.ok()) return file.status();
-    const absl::StatusOr<uint64_t> bytes = (*file)->Size();
-    if (!bytes.ok()) return bytes.status();
-    sources_.push_back(LogSegment{*base, *bytes});
-    all_bytes_ += *bytes;
-  }
-  if (sources_.empty()) {
-    return InvalidError(absl::StrCat(job_.from,
-                                     " is no partition's directory: it has no file like 00000000000000000000.log. "
-                                     "Specify a TOPIC-PARTITION directory from the Kafka broker's log.dirs"));
-  }
-  return absl::OkStatus();  // List() sorts the zero-padded names, so sources_ is in offset order
-}
-
-// Looks a partition up in Kafka's checkpoint file `name`, and returns its offset, or 0 if there is no entry.
-// `directory` is the partition's directory, and the checkpoint file is in its parent. Returns kNoOffset if the file is
-// missing, or if the directory isn't named TOPIC-PARTITION.
-absl::StatusOr<Offset> ReadCheckpointOf(FileSystem* files, absl::string_view directory, absl::string_view name) {
-  while (absl::EndsWith(directory, "/")) directory.remove_suffix(1);
-  const size_t slash = directory.rfind('/');
-  const absl::string_view partition = slash == absl::string_view::npos ? directory : directory.substr(slash + 1);
-  const absl::string_view parent = slash == absl::string_view::npos ? "." : directory.substr(0, slash);
-  const size_t dash = partition.rfind('-');
-  uint32_t index = 0;
-  if (dash == absl::string_view::npos || !absl::SimpleAtoi(partition.substr(dash + 1), &index)) return kNoOffset;
-  const absl::StatusOr<std::unique_ptr<File>> file = files->Open(JoinPath(parent, name), OpenMode::kRead);
-  if (absl::IsNotFound(file.status())) return kNoOffset;
-  if (!file.ok()) return file.status();
-  std::string text;
-  if (absl::Status status = (*file)->ReadAt(0, kCheckpointBytesMax, &text); !status.ok()) return status;
-  for (absl::string_view line : absl::StrSplit(text, '\n')) {
-    const std::vector<absl::string_view> words = absl::StrSplit(line, ' ');
-    int64_t offset = 0;
-    if (words.size() != 3 || partition != absl::StrCat(words[0], "-", words[1])) continue;
-    if (absl::SimpleAtoi(words[2], &offset)) return Offset(offset);
-  }
-  return Offset(0);
-}
-
-// The checkpoint file is in the parent of the partition's directory. The path may contain symbolic links, so this
-// function looks in two places:
-// 1. The parent of the path as the user gave it. The file is there if Kafka's partition directory is a link to
-//    another disk.
-// 2. The parent of the resolved path. The file is there if the user gave "." or a link to Kafka's partition directory.
-absl::StatusOr<Offset> Copier::ReadCheckpoint(absl::string_view name) const {
-  absl::StatusOr<Offset> given = ReadCheckpointOf(job_.files, job_.from, name);
-  if (!given.ok() || *given > Offset(0)) return given;
-  const absl::StatusOr<std::string> path = job_.files->AbsolutePath(job_.from);
-  if (!path.ok()) return path.status();
-  absl::StatusOr<Offset> resolved = ReadCheckpointOf(job_.files, *path, name);
-  if (!resolved.ok()) return resolved;
-  return std::max(*given, *resolved);
-}
-
-// Takes the log start offset from Kafka's checkpoint file, because the log may start in the middle of a segment.
-absl::Status Copier::FindStart() {
-  const absl::StatusOr<Offset> start = ReadCheckpoint(kStartsName);
+absl::Status Copier::ReadCheckpoints() {
+  // The log may start in the middle of a segment. Kafka omits a partition that starts at its first segment.
+  const absl::StatusOr<KafkaCheckpoint> start = ReadKafkaCheckpoint(job_.files, job_.from, kKafkaStartsName);
   if (!start.ok()) return start.status();
-  out_.is_start_known = *start != kNoOffset;
-  out_.start = std::max(sources_.front().base, *start);
-  // Kafka's checkpoint file omits a partition whose log starts at its first segment's base offset. ReadCheckpoint then
-  // returns 0, so a 0 doesn't mean that offsets are missing before the first segment.
-  if (*start > Offset(0)) out_.offsets_before_segments = static_cast<uint64_t>(out_.start - *start);
+  out_.is_start_known = start->has_file;
+  out_.start = std::max(sources_.front().base, start->offset);
+  if (start->offset > Offset(0)) out_.offsets_before_segments = static_cast<uint64_t>(out_.start - start->offset);
+  const absl::StatusOr<KafkaCheckpoint> committed = ReadKafkaCheckpoint(job_.files, job_.from, kKafkaWatermarksName);
+  if (!committed.ok()) return committed.status();
+  out_.committed = committed->offset;
+  if (!job_.keeps_epochs) return absl::OkStatus();
+  absl::StatusOr<std::vector<EpochStart>> listed = ReadKafkaEpochs(job_.files, job_.from);
+  if (!listed.ok()) return listed.status();
+  listed_epochs_ = *std::move(listed);
   return absl::OkStatus();
+}
+
+// Notes that the next batch, which begins at `base`, has `epoch`. Compaction may have removed an epoch's first batches,
+// or all of them, and differently on each replica. So Kafka's own list says where the epochs begin within a gap.
+void Copier::NoteEpoch(Epoch epoch, Offset base) {
+  std::vector<EpochStart>& epochs = out_.epochs;
+  const auto begin = [&](Epoch next, Offset start) {
+    if (!epochs.empty() && epochs.back().epoch >= next) return;
+    start = std::max(start, out_.start);
+    while (!epochs.empty() && epochs.back().start >= start) epochs.pop_back();
+    epochs.push_back({next, epochs.empty() ? out_.start : start});
+  };
+  for (; next_listed_ < listed_epochs_.size() && listed_epochs_[next_listed_].epoch <= epoch; ++next_listed_) {
+    const EpochStart& listed = listed_epochs_[next_listed_];
+    if (end_ <= listed.start && listed.start <= base) begin(listed.epoch, listed.start);
+  }
+  begin(epoch, base);
+}
+
+// An emptied log needs its last epoch, or a stale replica that still has the deleted records would look better.
+void Copier::FinishEpochs() {
+  if (!out_.segments.empty()) return;
+  for (const EpochStart& listed : listed_epochs_) {
+    if (listed.start <= out_.end) out_.source_epoch = std::max(out_.source_epoch, listed.epoch);
+  }
+  out_.epochs = {{out_.source_epoch, out_.start}};
+}
+
+absl::Status Copier::CheckFormat() const {
+  if (!old_message_.has_value() || old_message_->last < out_.start) return absl::OkStatus();
+  return InvalidError(absl::StrCat(job_.from, " has records in the old message format v", old_message_->format,
+                                   " (before Kafka 0.11), up to offset ", old_message_->last.value(),
+                                   ". quorate stores only format v2: copy this topic with MirrorMaker 2, or delete the "
+                                   "records before offset ",
+                                   old_message_->last.value() + 1, " with kafka-delete-records.sh"));
 }
 
 // Returns true if an unused tail of `source` is harmless. A segment can be preallocated or recycled, and a crash then
@@ -252,8 +263,7 @@ absl::Status Copier::FindStart() {
 // * If `source` is the last segment, its batches must reach the high watermark in Kafka's checkpoint file.
 bool Copier::MayEndEarly(const LogSegment& source) const {
   if (&source != &sources_.back()) return (&source + 1)->base == end_;
-  const absl::StatusOr<Offset> committed = ReadCheckpoint(kWatermarksName);
-  return committed.ok() && *committed <= std::max(end_, source.base);
+  return out_.committed <= std::max(end_, source.base);
 }
 
 absl::Status Copier::MakeDirectory() {
@@ -278,8 +288,10 @@ absl::Status Copier::Check(const wire::Batch& batch, Offset segment_base, const 
                      " (that is, later in the log). Leader epochs must not decrease within a log"));
   }
   epoch_ = header.partition_leader_epoch;
+  out_.source_epoch = Epoch(std::max(epoch_, 0));
+  if (job_.keeps_epochs) NoteEpoch(out_.source_epoch, Offset(header.base_offset));
   end_ = Offset(header.next_offset());
-  return absl::OkStatus();
+  return CheckFormat();
 }
 
 absl::Status Copier::CopySegment(const LogSegment& source) {
@@ -305,6 +317,11 @@ absl::Status Copier::CopySegment(const LogSegment& source) {
   while (true) {
     const uint64_t position = scanner.position();
     const absl::StatusOr<std::optional<wire::Batch>> batch = scanner.Next();
+    if (const std::optional<OldMessage> old = batch.ok() ? std::nullopt : scanner.SkipOldMessage()) {
+      old_message_ = old;
+      end_ = std::max(end_, old->last + 1);
+      continue;
+    }
     // A crash can leave a recycled file with its new name, before its first write.
     const bool may_be_unwritten = &source == &sources_.back() && source.base == end_;
     if (!batch.ok() && MayEndEarly(source) &&
@@ -315,9 +332,11 @@ absl::Status Copier::CopySegment(const LogSegment& source) {
     if (!batch->has_value()) break;
     if (absl::Status status = Check(**batch, source.base, path, position); !status.ok()) return status;
     if (drops_placeholders && (*batch)->header.records_count == 0 && (*batch)->header.producer_id < 0) continue;
-    std::string bytes((*batch)->bytes);
-    ShiftProducerId(**batch, bytes.data());
-    wire::SetLeaderEpoch(kImportEpoch.value(), bytes.data());
+    absl::StatusOr<std::string> copied = job_.rewrite ? job_.rewrite(**batch) : std::string((*batch)->bytes);
+    if (!copied.ok()) return copied.status();
+    std::string bytes = *std::move(copied);
+    ShiftProducerId(&bytes);
+    wire::SetLeaderEpoch((job_.keeps_epochs ? out_.source_epoch : kImportEpoch).value(), bytes.data());
     absl::string_view view = bytes;
     if (job_.on_batch) job_.on_batch(*wire::TakeBatch(&view));
     if (writer.segments().empty()) {
@@ -343,6 +362,42 @@ absl::Status Copier::CopySegment(const LogSegment& source) {
 }  // namespace
 
 absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job) { return Copier(job).Run(); }
+
+absl::StatusOr<uint64_t> SourceBytes(FileSystem* files, const std::string& directory) {
+  const absl::StatusOr<std::vector<LogSegment>> sources = FindSources(files, directory);
+  if (!sources.ok()) return sources.status();
+  uint64_t bytes = 0;
+  for (const LogSegment& source : *sources) bytes += source.bytes;
+  return bytes;
+}
+
+absl::StatusOr<Offset> SourceEnd(FileSystem* files, const std::string& directory) {
+  const absl::StatusOr<std::vector<LogSegment>> sources = FindSources(files, directory);
+  if (!sources.ok()) return sources.status();
+  const std::string path = JoinPath(directory, OffsetFileName(sources->back().base, kLogSuffix));
+  absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  LogScanner scanner(*std::move(file), path, sources->back());
+  for (Offset end = sources->back().base;;) {
+    const absl::StatusOr<std::optional<wire::Batch>> batch = scanner.Next();
+    if (batch.ok()) {
+      if (!batch->has_value()) return end;
+      end = Offset((*batch)->header.next_offset());
+    } else if (const std::optional<OldMessage> old = scanner.SkipOldMessage()) {
+      end = old->last + 1;
+    } else if (scanner.IsAtUnusedTail()) {
+      return end;
+    } else {
+      return batch.status();
+    }
+  }
+}
+
+// The shift must be added, not ORed in. A log that has been imported before can contain both id 5 and id 2^48 + 5, and
+// an OR would turn them into the same id.
+int64_t ImportedProducerId(int64_t id) {
+  return id < 0 || id > INT64_MAX - kImportedProducerIdShift ? id : id + kImportedProducerIdShift;
+}
 
 absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory) {
   const std::string directory = JoinPath(data_directory, kCopyDirectoryName);
@@ -375,6 +430,11 @@ absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, Sha
   }
   change.start = log.start;
   change.offset = log.end;
+  if (!log.epochs.empty()) {
+    change.epochs = log.epochs;
+    change.segment_bytes = log.epochs.size();
+    change.segment_base = std::clamp(log.committed, log.start, log.end);
+  }
   return change;
 }
 

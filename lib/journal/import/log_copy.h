@@ -4,10 +4,10 @@
 // segments, with new indexes. It is written to a directory that belongs to no partition yet. After a crash the copy
 // starts over.
 //
-// The source's leader epochs belong to another cluster, and mean nothing here. The copy therefore sets every batch's
-// epoch to 0, so that the epochs never decrease when this cluster's leaders append. The producer ids belong to the
-// other cluster too. The copy adds 2^48 to each id, so that imported ids can't collide with the ids of this cluster's
-// producers.
+// The source's leader epochs belong to another cluster. The copy keeps them if this cluster's epochs begin above them
+// (quorate/migration.h). Otherwise it sets every batch's epoch to 0, so that the epochs never decrease when this
+// cluster's leaders append. The producer ids belong to the other cluster too. The copy adds 2^48 to each id, so that
+// imported ids can't collide with the ids of this cluster's producers.
 //
 //   absl::StatusOr<CopiedLog> copy = CopyLog(job);
 //   if (copy.ok()) journal->Import(key, *copy, done);
@@ -42,6 +42,9 @@ struct LogCopy {
   std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // about every 64 MiB, and at the end
   // Leaves out the empty batches without a producer, except in the last segment, where one may mark the log's end.
   bool drops_placeholders = false;
+  bool keeps_epochs = false;
+  // If set, returns the batch to store instead. That batch must cover the same offsets.
+  std::function<absl::StatusOr<std::string>(const wire::Batch& batch)> rewrite = {};
 };
 
 struct CopiedLog {
@@ -59,11 +62,21 @@ struct CopiedLog {
   uint64_t offsets_before_segments = 0;
   // The number of offsets between the log's end and the high watermark in Kafka's checkpoint file.
   uint64_t offsets_after_segments = 0;
+  Offset committed = kNoOffset;  // the high watermark in Kafka's checkpoint file, if it has one
+  Epoch source_epoch = {};       // the source's newest leader epoch
+  // With LogCopy::keeps_epochs, the log's epochs. Even an empty log then has one.
+  std::vector<EpochStart> epochs = {};
 };
 
-// Fails with kInvalidArgument if the source isn't a partition's directory, or wasn't shut down cleanly. A kCorruption
-// error names the damaged file and position.
+// Fails with kInvalidArgument if the source isn't a partition's directory, wasn't shut down cleanly, or has undeleted
+// records in a format from before Kafka 0.11. A kCorruption error names the damaged file and position.
 absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job);
+// Returns the size of the segments in a partition's directory.
+absl::StatusOr<uint64_t> SourceBytes(FileSystem* files, const std::string& directory);
+// Returns the offset at which a copy of the partition's directory ends. Reads only the last segment.
+absl::StatusOr<Offset> SourceEnd(FileSystem* files, const std::string& directory);
+// Returns the id that the copy gives to a producer.
+int64_t ImportedProducerId(int64_t id);
 // Removes the files that CopyLog left behind, whether or not the copy was imported. Returns OK if there is nothing to
 // remove.
 absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);

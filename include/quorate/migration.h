@@ -1,0 +1,42 @@
+// File: quorate/migration.h
+//
+// Topics that wait for their records from Kafka (docs/manual/migrate.md). `quorate migrate` creates such topics, and
+// ImportLogDirs (quorate/partition_import.h) fills them.
+//
+// A waiting partition has no leader, so no client can write to it. Once all its replicas are imported and their brokers
+// run, the best log leads. The other replicas then use Kafka's leader epochs to find where they differ from that log.
+//
+// The header keeps no state, so any thread may use it.
+#ifndef QUORATE_MIGRATION_H_
+#define QUORATE_MIGRATION_H_
+
+#include <cstdint>
+
+#include "absl/strings/string_view.h"
+#include "quorate/types.h"
+
+namespace quorate {
+
+// A new topic waits for an import if NewTopic::configs has this key. The value becomes the partitions' leader epoch,
+// and must exceed all leader epochs of the imported logs. The key isn't stored. It needs quorate.version 7.
+inline constexpr absl::string_view kImportLeaderEpochKey = "quorate.import.leader.epoch";
+inline constexpr int32_t kImportLeaderEpochMax = 1 << 30;
+
+// An import adds this number to each producer id. A cluster hands out only lower ids.
+inline constexpr int64_t kImportedProducerIdShift = int64_t{1} << 48;
+
+// Returns true for Kafka's internal topics whose records don't move. The groups' offsets are committed anew instead.
+inline bool StaysInKafka(absl::string_view topic) {
+  return topic == "__consumer_offsets" || topic == "__share_group_state" || topic == "__cluster_metadata" ||
+         topic == "__remote_log_metadata";
+}
+
+// Takes a PartitionInfo, or a PartitionDescription from a quorate cluster. All other partitions begin with a leader.
+template <typename Partition>
+bool AwaitsImport(const Partition& partition) {
+  return partition.leader == kNoNode && partition.partition_epoch == 0 && partition.leader_epoch > 0;
+}
+
+}  // namespace quorate
+
+#endif  // QUORATE_MIGRATION_H_

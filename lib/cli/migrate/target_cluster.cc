@@ -1,0 +1,237 @@
+#include "cli/migrate/target_cluster.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "cli/common/batches.h"
+#include "cli/migrate/names.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/migration.h"
+#include "quorate/status.h"
+
+namespace quorate::cli {
+namespace {
+
+// Kafka keeps electing leaders until its last broker has stopped, so this cluster's epochs begin far above Kafka's.
+constexpr int64_t kLeaderEpochMargin = 100'000;
+
+NewTopic WaitingTopic(const std::string& name, const SourceTopic& source) {
+  NewTopic topic{.name = name, .assignments = source.replicas};
+  topic.configs[std::string(kImportLeaderEpochKey)] = absl::StrCat(source.leader_epoch + kLeaderEpochMargin);
+  // These settings delete records. The topic has them from the start, so no node's default ever applies.
+  for (const char* key : {"cleanup.policy", "retention.ms", "retention.bytes"}) {
+    if (const auto found = source.settings.find(key); found != source.settings.end())
+      topic.configs[key] = found->second.value;
+  }
+  return topic;
+}
+
+}  // namespace
+
+absl::Status TargetCluster::Check() {
+  if (source_.acls.has_value()) {
+    const absl::Status status = admin_.DescribeAcls({.resource_type = AclResourceType::kCluster}).status();
+    if (KafkaErrorOf(status) == kafka_errors::kSecurityDisabled) {
+      return Bad(
+          "Kafka checks ACLs, but this cluster has no authorizer and would allow everything. Set "
+          "authorizer.class.name on all nodes, or add --skip-acls");
+    }
+    if (!status.ok()) return OfRead(status);
+  }
+  absl::Status status = CheckBrokers();
+  if (status.ok()) status = FindNewTopics();
+  if (status.ok()) status = CreateTopics(/*validate_only=*/true);
+  return status.ok() ? status : OfRead(status);
+}
+
+absl::Status TargetCluster::Fill() {
+  absl::Status status = CreateTopics(/*validate_only=*/false);
+  for (const BrokerVersions& broker : brokers_) {
+    if (status.ok()) status = AwaitTopics(broker);
+  }
+  if (status.ok()) status = CopySettings();
+  if (status.ok()) status = CopyOffsets();
+  // Quotas and ACLs come last, because they may apply to this command's own user.
+  if (status.ok()) status = CopyQuotas();
+  if (status.ok()) status = CopyAcls();
+  return status;
+}
+
+absl::Status TargetCluster::CheckBrokers() {
+  auto brokers = admin_.DescribeBrokerVersions();
+  if (!brokers.ok()) return brokers.status();
+  brokers_ = *std::move(brokers);
+  std::set<NodeId> needed;
+  for (const auto& [name, topic] : source_.topics) {
+    for (const std::vector<NodeId>& replicas : topic.replicas) needed.insert(replicas.begin(), replicas.end());
+  }
+  for (const BrokerVersions& broker : brokers_) needed.erase(broker.id);
+  if (needed.empty()) return absl::OkStatus();
+  return Bad(absl::StrCat("Kafka's replicas need broker ", needed.begin()->value(),
+                          ", which doesn't run in this cluster. Start "
+                          "one broker for each of Kafka's. If their ids differ, pair them with --broker-map"));
+}
+
+absl::Status TargetCluster::FindNewTopics() {
+  const auto present = admin_.DescribeTopics(std::nullopt);
+  if (!present.ok()) return present.status();
+  std::set<std::string> waiting;
+  for (const TopicDescription& topic : *present) {
+    if (topic.stale) return StaleError();
+    const auto source = source_.topics.find(topic.name);
+    if (source == source_.topics.end()) continue;
+    // This also keeps a late repetition from rewinding the groups.
+    if (!std::ranges::all_of(topic.partitions, AwaitsImport<PartitionDescription>)) {
+      return Bad(absl::StrCat("the topic ", topic.name,
+                              " is already in service in this cluster. Move into a new cluster, "
+                              "or leave the topic out with --exclude-topic"));
+    }
+    const auto has_replicas = [](const PartitionDescription& partition, const std::vector<NodeId>& replicas) {
+      return std::ranges::is_permutation(partition.replicas, replicas);
+    };
+    const std::vector<std::vector<NodeId>>& wanted = source->second.replicas;
+    if (!std::equal(topic.partitions.begin(), topic.partitions.end(), wanted.begin(), wanted.end(), has_replicas)) {
+      return Bad(absl::StrCat("an earlier run created the topic ", topic.name,
+                              " with other partitions or replicas than "
+                              "Kafka has now. Delete it in this cluster, and repeat the command"));
+    }
+    waiting.insert(topic.name);
+  }
+  for (const auto& [name, topic] : source_.topics) {
+    if (!waiting.contains(name)) new_topics_.push_back(WaitingTopic(name, topic));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TargetCluster::CreateTopics(bool validate_only) {
+  constexpr size_t kPartitionsPerRequest = 1000;
+  for (auto next = new_topics_.begin(); next != new_topics_.end();) {
+    std::vector<NewTopic> batch;
+    for (size_t partitions = 0; next != new_topics_.end(); ++next) {
+      partitions += next->assignments.size();
+      if (!batch.empty() && partitions > kPartitionsPerRequest) break;
+      batch.push_back(*next);
+    }
+    const auto results = admin_.CreateTopics(std::move(batch), validate_only);
+    if (!results.ok()) return results.status();
+    for (const TopicResult& result : *results) {
+      if (!result.status.ok()) return ErrorAbout(absl::StrCat("topic ", result.name), result.status);
+    }
+  }
+  return absl::OkStatus();
+}
+
+// A broker must know the topics before it accepts offsets for them, and before it stops for the import.
+absl::Status TargetCluster::AwaitTopics(const BrokerVersions& broker) {
+  absl::StatusOr<AdminClientOptions> options = ResolveConnection(context_, connection_);
+  if (!options.ok()) return options.status();
+  options->servers = {broker.endpoint};
+  const Instant deadline = context_.clock->Now() + options->timeout;
+  const auto admin = context_.make_admin(*std::move(options));
+  if (!admin.ok()) return admin.status();
+  for (; context_.clock->Now() < deadline; absl::SleepFor(absl::Milliseconds(100))) {
+    const absl::StatusOr<TopicList> listed = (*admin)->ListTopics();
+    if (!listed.ok()) return listed.status();
+    const auto known =
+        std::ranges::count_if(listed->names, [&](const std::string& name) { return source_.topics.contains(name); });
+    if (std::cmp_equal(known, source_.topics.size())) return absl::OkStatus();
+  }
+  return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
+                   absl::StrCat("broker ", broker.id.value(), " doesn't list the new topics yet"));
+}
+
+// A topic gets its own settings, and those of Kafka's defaults that differ in this cluster.
+absl::Status TargetCluster::CopySettings() {
+  std::vector<ConfigResource> resources;
+  for (const auto& [name, topic] : source_.topics) resources.push_back({ConfigResource::Type::kTopic, name});
+  std::map<std::string, std::vector<std::string>> unknown;  // the topics that use each key
+  for (const std::vector<ConfigResource>& batch : InBatches(resources)) {
+    const auto described = admin_.DescribeConfigs(batch);
+    if (!described.ok()) return described.status();
+    for (const ResourceDescription& topic : *described) {
+      const auto source = source_.topics.find(topic.resource.name);
+      if (source == source_.topics.end()) continue;
+      ResourceChange change{topic.resource};
+      for (const auto& [key, theirs] : source->second.settings) {
+        const auto ours = std::ranges::find(topic.configs, key, &ConfigDescription::key);
+        if (ours == topic.configs.end()) {
+          if (theirs.source != ConfigSource::kDefault) unknown[key].push_back(source->first);
+        } else if (ours->value != theirs.value ||
+                   (theirs.source == ConfigSource::kTopic && ours->source != theirs.source)) {
+          change.changes.push_back({.key = key, .value = theirs.value});
+        }
+      }
+      const absl::Status status = topic.status.ok() ? AlterSettings(change) : topic.status;
+      if (!status.ok()) return ErrorAbout(absl::StrCat("the settings of topic ", source->first), status);
+    }
+  }
+  for (const auto& [key, topics] : unknown)
+    Warn(context_, absl::StrCat("quorate has no setting ", key, ", so these topics lose it: ", SomeNames(topics)));
+  return absl::OkStatus();
+}
+
+// An older Kafka allows values that quorate refuses. The topic's other settings are then copied one by one.
+absl::Status TargetCluster::AlterSettings(const ResourceChange& topic) {
+  if (topic.changes.empty()) return absl::OkStatus();
+  const auto results = admin_.AlterConfigs({topic}, /*validate_only=*/false);
+  absl::Status status = results.ok() && !results->empty() ? results->front().status : results.status();
+  if (KafkaErrorOf(status) != kafka_errors::kInvalidConfig) return status;
+  if (topic.changes.size() == 1) {
+    Warn(context_, absl::StrCat("the topic ", topic.resource.name, " loses a setting: ", status.message()));
+    return absl::OkStatus();
+  }
+  for (const ConfigChange& change : topic.changes) {
+    if (absl::Status one = AlterSettings({topic.resource, {change}}); !one.ok()) return one;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TargetCluster::CopyOffsets() {
+  for (const auto& [group, offsets] : source_.groups.offsets) {
+    for (const std::vector<OffsetWithMetadata>& batch : InBatches(offsets)) {
+      const auto results = admin_.AlterGroupOffsetsWithMetadata(group, batch);
+      absl::Status status = results.status();
+      for (size_t i = 0; status.ok() && i < results->size(); ++i) status = (*results)[i].status;
+      if (!status.ok()) return ErrorAbout(absl::StrCat("the offsets of group ", group), status);
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TargetCluster::CopyQuotas() {
+  std::vector<ClientQuotaChange> changes;
+  for (const ClientQuota& quota : source_.quotas)
+    changes.push_back({quota.entity, {quota.values.begin(), quota.values.end()}});
+  for (const std::vector<ClientQuotaChange>& batch : InBatches(changes)) {
+    const auto results = admin_.AlterClientQuotas(batch, /*validate_only=*/false);
+    if (!results.ok()) return ErrorAbout("quotas", results.status());
+    for (size_t i = 0; i < results->size(); ++i) {
+      if (!(*results)[i].ok())
+        return ErrorAbout(absl::StrCat("the quota of ", batch[i].entity.ToString()), (*results)[i]);
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TargetCluster::CopyAcls() {
+  std::vector<AclBinding> acls = source_.acls.value_or(std::vector<AclBinding>());
+  // The denials go first, so that an interrupted run grants nothing that Kafka denies.
+  std::stable_partition(acls.begin(), acls.end(),
+                        [](const AclBinding& acl) { return acl.permission == AclPermission::kDeny; });
+  for (const std::vector<AclBinding>& batch : InBatches(acls)) {
+    const auto results = admin_.CreateAcls(batch);
+    if (!results.ok()) return ErrorAbout("ACLs", results.status());
+    for (size_t i = 0; i < results->size(); ++i) {
+      if ((*results)[i].ok()) continue;
+      return ErrorAbout(absl::StrCat("the ACL of ", batch[i].principal, " on ", batch[i].resource_name), (*results)[i]);
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace quorate::cli
