@@ -255,7 +255,8 @@ void Partition::SetTailAside(Offset offset) {
           LogLevel::kWarning, "broker",
           absl::StrCat("event=tail_set_aside topic=", partition.topic_, " partition=", partition.id_.partition,
                        " offset=", offset.value(), " path=", *path,
-                       " remedy=\"the leader lacks these records from before the quorum recovery; to get them back, "
+                       " remedy=\"the leader lacks these records from before a lossy election or a quorum recovery; to "
+                       "get them back, "
                        "move the directory out of log.dirs and use quorate storage import-partition\""));
       // The copy can take long, and another leader may have these records.
       epoch == partition.replica_.assignment().leader_epoch ? partition.Truncate(offset) : partition.ReadLog();

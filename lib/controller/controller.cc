@@ -25,6 +25,7 @@
 #include "controller/suspicions.h"
 #include "controller/topics.h"
 #include "metadata/image_builder.h"
+#include "metadata/log_doubt.h"
 #include "quorate/status.h"
 
 namespace quorate::controller {
@@ -278,8 +279,14 @@ absl::StatusOr<Decision<BrokerRegistrationResponse>> Controller::RegisterBroker(
 
 absl::StatusOr<Decision<BrokerHeartbeatResponse>> Controller::Heartbeat(const BrokerHeartbeatRequest& request,
                                                                         const RequestContext& ctx) {
-  return Make<BrokerHeartbeatResponse>(
-      ctx, [&](Draft& draft) { return controller::Heartbeat(request, config_, reports_, ctx.now, sessions_, draft); });
+  return Make<BrokerHeartbeatResponse>(ctx, [&](Draft& draft) {
+    // A broker with doubts first leaves all ISRs that have a leader. It could otherwise succeed that leader unchecked.
+    BrokerHeartbeatRequest heeded = request;
+    const BrokerInfo* broker = draft.image().FindBroker(request.broker);
+    if (broker != nullptr && broker->fenced && sweeper_.IsLeaving(broker->id))
+      heeded.want_fence = heeded.want_fence || metadata::DoubtOf(*broker) != metadata::LogDoubt::kNone;
+    return controller::Heartbeat(heeded, config_, reports_, ctx.now, sessions_, draft);
+  });
 }
 
 absl::StatusOr<Decision<UnregisterBrokerResponse>> Controller::UnregisterBroker(const UnregisterBrokerRequest& request,
@@ -392,7 +399,7 @@ absl::StatusOr<Decision<BrokerGoneResponse>> Controller::BrokerGone(const Broker
 absl::StatusOr<Decision<ReportLogsResponse>> Controller::ReportLogs(const ReportLogsRequest& request,
                                                                     const RequestContext& ctx) {
   return Make<ReportLogsResponse>(
-      ctx, [&](Draft& draft) { return controller::ReportLogs(request, config_, reports_, draft); });
+      ctx, [&](Draft& draft) { return controller::ReportLogs(request, config_, ctx.now, reports_, draft); });
 }
 
 absl::StatusOr<Decision<RaiseVersionResponse>> Controller::RaiseVersion(const RaiseVersionRequest& request,
@@ -504,6 +511,9 @@ void Controller::NoteBroker(NodeId id) {
     sessions_.Track(id);
   }
   sweeper_.OnBrokerChanged(*uncommitted_, id);
+  // Unclean elections may have waited for this broker's reports.
+  if (broker != nullptr && !broker->active() && metadata::DoubtOf(*broker) != metadata::LogDoubt::kNone)
+    sweeper_.OnRulesChanged(*uncommitted_);
   balance_.OnChanged();
 }
 

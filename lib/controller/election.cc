@@ -24,9 +24,12 @@ Election Elect(const PartitionInfo& current, const ReplicaList& isr, ElectionMod
 }
 
 Election Elect(const PartitionInfo& current, const ReplicaList& isr, const ReplicaList& elr, NodeId best_log,
-               ElectionMode mode, Acceptable acceptable) {
+               ElectionMode mode, Acceptable acceptable, const ReplicaList& doubted) {
+  auto trusted = [&](NodeId replica) {
+    return acceptable(replica) && std::find(doubted.begin(), doubted.end(), replica) == doubted.end();
+  };
   auto valid = [&](NodeId replica) {
-    return std::find(isr.begin(), isr.end(), replica) != isr.end() && acceptable(replica);
+    return std::find(isr.begin(), isr.end(), replica) != isr.end() && trusted(replica);
   };
   if (mode == ElectionMode::kPreferred && valid(current.replicas.front())) return {current.replicas.front()};
   if (current.leader != kNoNode && valid(current.leader)) return {current.leader};
@@ -34,7 +37,7 @@ Election Elect(const PartitionInfo& current, const ReplicaList& isr, const Repli
     if (valid(replica)) return {replica};
   }
   for (NodeId replica : elr) {
-    if (acceptable(replica)) return {replica};
+    if (trusted(replica)) return {replica};
   }
   if (isr.empty() && elr.empty()) {
     // A sole replica has the best log without being asked.

@@ -40,8 +40,9 @@ struct Election {
 // `isr` is the one that the partition is going to have; `current` the partition as it is.
 Election Elect(const PartitionInfo& current, const ReplicaList& isr, ElectionMode mode, Acceptable acceptable);
 // The same with `elr`, the eligible replicas. `best_log` is the replica known to have the best log, or kNoNode.
+// Only an unclean election takes one of the `doubted` replicas.
 Election Elect(const PartitionInfo& current, const ReplicaList& isr, const ReplicaList& elr, NodeId best_log,
-               ElectionMode mode, Acceptable acceptable);
+               ElectionMode mode, Acceptable acceptable, const ReplicaList& doubted = {});
 
 inline constexpr absl::string_view kUncleanElectionKey = "unclean.leader.election.enable";
 

@@ -6,6 +6,7 @@
 #include "controller/configs.h"
 #include "controller/imports.h"
 #include "controller/recovery.h"
+#include "metadata/log_doubt.h"
 
 namespace quorate::controller {
 namespace {
@@ -52,10 +53,33 @@ ReplicaList EligibleBeside(const ReplicaList& isr, const PartitionInfo& current,
   return elr;
 }
 
+// The members of the ISR and the ELR that may not use their places yet.
+ReplicaList InDoubt(const PartitionInfo& current, const PartitionTarget& target, const PartitionRules& rules) {
+  ReplicaList doubted;
+  if (rules.image == nullptr || (current.leader != kNoNode && current.elr.empty())) return doubted;
+  for (const NodeId replica : current.replicas) {
+    // An eligible replica that its leader adds to the ISR has fetched the whole log.
+    const bool joins = !current.InIsr(replica) && IsAmong(target.isr, replica);
+    if (joins || replica == target.distrusted || IsAmong(target.confirmed, replica)) continue;
+    if (metadata::MustReportLog(*rules.image, current, replica)) doubted.push_back(replica);
+  }
+  return doubted;
+}
+
+// unclean.leader.election.enable would elect whichever replica starts first, so it waits while logs are compared: after
+// a quorum recovery, and while a running replica is in doubt.
+ElectionMode ModeInForce(const PartitionInfo& current, const PartitionTarget& target, const ReplicaList& doubted,
+                         Acceptable acceptable, const PartitionRules& rules) {
+  if (target.mode != ElectionMode::kUnclean || target.by_operator) return target.mode;
+  const bool waits =
+      AwaitsFirstLeader(current, rules.recovery_epoch) || std::any_of(doubted.begin(), doubted.end(), acceptable);
+  return waits ? ElectionMode::kOnline : target.mode;
+}
+
 }  // namespace
 
 PartitionRules RulesOf(const MetadataImage& image, const TopicId& topic) {
-  return {image.quorate_version(), MinIsrOf(image, topic), metadata::LastRecovery(image).leader_epoch};
+  return {image.quorate_version(), MinIsrOf(image, topic), metadata::LastRecovery(image).leader_epoch, &image};
 }
 
 ReplicaList InReplicaOrder(const ReplicaList& replicas, const ReplicaList& members) {
@@ -79,15 +103,15 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   std::erase(isr, target.distrusted);
   std::erase(elr, target.distrusted);
   LeaderRecoveryState recovery = target.recovery.value_or(current.recovery);
-  // After a quorum recovery, unclean.leader.election.enable would elect whichever backup starts first.
-  const bool waits =
-      target.mode == ElectionMode::kUnclean && !target.by_operator && AwaitsFirstLeader(current, rules.recovery_epoch);
-  const ElectionMode mode = waits ? ElectionMode::kOnline : target.mode;
-  const Election election = Elect(current, isr, elr, target.best_log, mode, acceptable);
-  const bool lossy = election.unclean || election.recovered;
+  const ReplicaList doubted = InDoubt(current, target, rules);
+  const auto is_doubted = [&](NodeId replica) { return IsAmong(doubted, replica); };
+  const auto is_trusted = [&](NodeId replica) { return acceptable(replica) && !is_doubted(replica); };
+  const ElectionMode mode = ModeInForce(current, target, doubted, acceptable, rules);
+  const Election election = Elect(current, isr, elr, target.best_log, mode, acceptable, doubted);
+  const bool lossy = election.unclean || election.recovered || (target.is_lossy && election.leader != kNoNode);
   if (election.unclean) recovery = LeaderRecoveryState::kRecovering;
   if (election.leader != kNoNode) {
-    std::erase_if(isr, [&](NodeId member) { return !acceptable(member); });
+    std::erase_if(isr, [&](NodeId member) { return !is_trusted(member); });
     if (isr.empty()) isr = {election.leader};
   }
   // The last member stays where no other replica can hold records: at level 0 there are none. Otherwise the partition
@@ -107,6 +131,8 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
     const bool watermark_stands = !lossy && isr.size() < std::min(rules.min_isr, replica_count);
     elr = watermark_stands ? EligibleBeside(isr, current, target.distrusted) : ReplicaList();
     std::erase_if(elr, [&](NodeId replica) { return !IsAmong(replicas, replica); });
+    // A running member that lost the comparison of logs may lack committed records.
+    std::erase_if(elr, [&](NodeId id) { return is_doubted(id) && current.InIsr(id) && acceptable(id); });
     if (elr != current.elr) record.elr = std::move(elr);
     if (lossy) record.lossy_leader_epoch = current.leader_epoch + 1;
   }

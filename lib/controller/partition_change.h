@@ -13,6 +13,8 @@
 //   * a replica that leaves an ISR which is then below min.insync.replicas is eligible to lead (KIP-966), until the ISR
 //     has that size again;
 //   * a replica that may have lost records leaves both lists, even as their last member;
+//   * a replica whose log is in doubt (metadata/log_doubt.h) neither leads nor stays beside a leader, unless the target
+//     confirms it;
 //   * a reassignment completes with the change that brings its last adding replica into the ISR, unless that would
 //     leave fewer replicas in sync than before. A leader that is removed hands over in the same record.
 //
@@ -38,13 +40,16 @@ struct PartitionTarget {
   NodeId best_log = kNoNode;          // for kUnclean and kRecovery: the replica with the best log, if one is known
   bool cancels_reassignment = false;  // the adding replicas go, and the removing ones stay
   bool by_operator = false;           // an operator has asked for this election
+  ReplicaList confirmed = {};         // replicas whose reports have settled their doubts
+  bool is_lossy = false;              // the confirmed replicas may still lack committed records
 };
 
 // The part of the metadata that the rules depend on.
 struct PartitionRules {
   int16_t level = 0;  // of quorate.version
   size_t min_isr = 1;
-  int32_t recovery_epoch = 0;  // RecoveryRecord::leader_epoch
+  int32_t recovery_epoch = 0;            // RecoveryRecord::leader_epoch
+  const MetadataImage* image = nullptr;  // for the brokers' doubts; null: there are none
 };
 PartitionRules RulesOf(const MetadataImage& image, const TopicId& topic);
 

@@ -15,6 +15,7 @@
 #include "controller/isr.h"
 #include "controller/recovery.h"
 #include "controller/requests.h"
+#include "metadata/log_doubt.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -73,12 +74,16 @@ BrokerState NextState(const BrokerInfo& broker, const BrokerHeartbeatRequest& re
   return BrokerState::kShutdownNow;
 }
 
-// Whether a new incarnation has everything that the former one acknowledged.
-bool KeepsItsData(const BrokerRegistrationRequest& request, const BrokerInfo& former) {
+// Whether a new incarnation has everything that the former one acknowledged, or will report the logs that don't.
+bool KeepsItsData(const BrokerRegistrationRequest& request, const BrokerInfo& former, int16_t level) {
   if (request.previous_epoch < former.epoch || former.log_dirs.empty()) return false;
-  return std::all_of(former.log_dirs.begin(), former.log_dirs.end(), [&](const DirectoryId& directory) {
+  const auto remains = [&](const DirectoryId& directory) {
     return std::find(request.log_dirs.begin(), request.log_dirs.end(), directory) != request.log_dirs.end();
-  });
+  };
+  const metadata::LogDoubt doubt = metadata::DoubtIn(request.features);
+  if (doubt > metadata::LogDoubt::kCrashed && level < metadata::kQuorateVersionDoubts) return false;
+  if (doubt == metadata::LogDoubt::kLost) return std::any_of(former.log_dirs.begin(), former.log_dirs.end(), remains);
+  return std::all_of(former.log_dirs.begin(), former.log_dirs.end(), remains);
 }
 
 // For whoever starts a second process by mistake, and looks for the first.
@@ -255,7 +260,7 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
   }
   // Whoever has the former process's directory has its lock, so that process has ended, whatever its session says. That
   // it knows the last registration tells it from a copy of the directory.
-  const bool keeps_its_data = existing != nullptr && KeepsItsData(request, *existing);
+  const bool keeps_its_data = existing != nullptr && KeepsItsData(request, *existing, image.quorate_version());
   const bool succeeds = keeps_its_data && request.previous_epoch == existing->epoch;
   const bool in_session = existing != nullptr && !same_process && sessions.Valid(request.broker, now);
   if (in_session && !succeeds) {

@@ -20,6 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "metadata/broker_requests.h"
+#include "metadata/log_doubt.h"
 #include "metadata/records.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
@@ -98,6 +99,7 @@ struct ReportLogsRequest {
     int32_t leader_epoch = -1;  // of the partition, when the log was read
     ReplicaLog log = {};
     bool offline = false;  // its directory has failed; `log` says nothing
+    metadata::LogDoubt doubt = metadata::LogDoubt::kNone;
   };
   NodeId broker = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;

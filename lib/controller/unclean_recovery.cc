@@ -9,13 +9,14 @@
 #include "absl/container/btree_set.h"
 #include "absl/strings/str_cat.h"
 #include "controller/partition_change.h"
-#include "controller/recovery.h"
 #include "controller/registry.h"
 #include "metadata/version_gate.h"
 #include "quorate/migration.h"
 
 namespace quorate::controller {
 namespace {
+
+using metadata::LogDoubt;
 
 // Summarizes a request's partitions in one log line, so that a million partitions don't flood the log.
 struct PartitionTally {
@@ -49,10 +50,8 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
   const ReplicaLog* best_log = reports.Find(image, id, partition, best);
   ReplicaList silent;
   ReplicaList better;
-  // After a quorum recovery, the operator unregisters the brokers that won't return.
-  const bool is_first = AwaitsFirstLeader(partition, metadata::LastRecovery(image).leader_epoch);
   for (const NodeId replica : partition.replicas) {
-    if (is_first && image.FindBroker(replica) == nullptr) continue;
+    if (image.FindBroker(replica) == nullptr) continue;  // the operator has given this broker up
     const ReplicaLog* log = reports.Find(image, id, partition, replica);
     if (log == nullptr) {
       silent.push_back(replica);
@@ -65,11 +64,84 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
                         JoinBrokers(silent));
   if (!silent.empty()) {
     return absl::StrCat("no replica can prove that it is complete; the election waits for the logs of these brokers: ",
-                        JoinBrokers(silent));
+                        JoinBrokers(silent), "; unregister those that are lost for good");
   }
   if (!better.empty())
     return absl::StrCat("the election waits for these fenced brokers, which have a better log: ", JoinBrokers(better));
   return {};
+}
+
+// Returns why the report costs the replica its place in the ISR or the ELR, or an empty string if it doesn't.
+absl::string_view LossOfClaim(const PartitionInfo& partition, NodeId broker,
+                              const ReportLogsRequest::Partition& reported) {
+  if (!metadata::HasClaim(partition, broker)) return {};
+  if (!partition.InIsr(broker) && reported.log.intact_end < reported.log.end) return "is damaged";
+  if (!metadata::SuspendsClaim(reported.doubt, partition, broker)) return {};
+  if (reported.doubt == LogDoubt::kLost) return "was in a directory that has lost records";
+  const bool is_last = partition.isr.size() + partition.elr.size() == 1;
+  return reported.doubt == LogDoubt::kTorn && is_last ? "may lack its last write" : "";
+}
+
+// What the reports mean for a partition without a leader.
+struct Verdict {
+  std::optional<PartitionTarget> target;  // absent: the partition waits
+  std::string cause;                      // why it waits, or why records may be missing
+};
+
+std::string DescribeWinner(absl::string_view why, NodeId broker, const ReplicaLog& log) {
+  return absl::StrCat(why, "; broker ", broker.value(), " leads with the best log, whose last epoch is ",
+                      log.last_epoch, "; records from offset ", log.end, " on may be missing");
+}
+
+// Chooses among the members of the ISR and the ELR. Returns nullopt if no active member has reported.
+std::optional<Verdict> CompareMembers(const MetadataImage& image, const LogReports& reports, const PartitionId& id,
+                                      const PartitionInfo& partition, ElectionMode mode, Instant now) {
+  PartitionTarget target{partition.isr, ElectionMode::kOnline, std::nullopt};
+  std::vector<const LogReports::Report*> heard;
+  const LogReports::Report* best = nullptr;  // of an active member
+  ReplicaList awaited;
+  for (const NodeId replica : partition.replicas) {
+    if (!metadata::HasClaim(partition, replica)) continue;
+    const LogReports::Report* report = reports.FindReport(image, id, partition, replica);
+    if (report != nullptr) heard.push_back(report);
+    if (report == nullptr || !IsActive(image, replica)) {
+      awaited.push_back(replica);
+      continue;
+    }
+    if (best == nullptr || report->log > best->log) best = report;
+    if (!metadata::SuspendsClaim(report->doubt, partition, replica)) target.confirmed.push_back(replica);
+  }
+  if (best == nullptr) return std::nullopt;
+  if (!target.confirmed.empty()) return Verdict{std::move(target), {}};
+
+  bool is_compared = heard.size() > 1;
+  bool are_all_torn = true;
+  for (const LogReports::Report* report : heard) {
+    if (report->log == best->log) target.confirmed.push_back(report->broker);
+    is_compared = is_compared && report->log <= best->log;
+    are_all_torn = are_all_torn && report->doubt == LogDoubt::kTorn;
+  }
+  if (is_compared && !are_all_torn) return Verdict{std::move(target), {}};
+  const bool may_lead_alone = best->doubt == LogDoubt::kCrashed || mode == ElectionMode::kUnclean;
+  if (!is_compared && !(may_lead_alone && now - best->since >= kSecondReportWait)) {
+    return Verdict{std::nullopt,
+                   absl::StrCat("broker ", best->broker.value(), " may have lost its last writes; the election waits ",
+                                may_lead_alone ? "up to a minute " : "", "for one of these brokers: ",
+                                JoinBrokers(awaited), "; unregister those that are lost for good")};
+  }
+  target.is_lossy = true;
+  const char* why = is_compared ? "each returned replica has dropped a torn write" : "no second replica has returned";
+  return Verdict{std::move(target), DescribeWinner(why, best->broker, best->log)};
+}
+
+Verdict Judge(const MetadataImage& image, const LogReports& reports, const PartitionId& id,
+              const PartitionInfo& partition, ElectionMode mode, Instant now) {
+  if (auto verdict = CompareMembers(image, reports, id, partition, mode, now)) return *std::move(verdict);
+  const NodeId best = reports.BestActive(image, id, partition);
+  if (std::string obstacle = RecoveryObstacle(image, reports, id, partition, best); !obstacle.empty())
+    return {std::nullopt, std::move(obstacle)};
+  return {PartitionTarget{partition.isr, ElectionMode::kRecovery, std::nullopt, kNoNode, best},
+          DescribeWinner("no replica can prove that it is complete", best, *reports.Find(image, id, partition, best))};
 }
 
 // Handles a replica on `broker` whose directory has failed. The replica may have lost records, so it leaves the ISR and
@@ -94,9 +166,14 @@ std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& 
 
 }  // namespace
 
-bool LogReports::Add(NodeId broker, BrokerEpoch epoch, const ReportLogsRequest::Partition& reported) {
-  const Report report{broker, epoch, reported.leader_epoch, reported.log};
+bool LogReports::Add(const BrokerInfo& sender, const ReportLogsRequest::Partition& reported, Instant now) {
+  const NodeId broker = sender.id;
+  Report report{broker, sender.epoch, reported.leader_epoch, reported.log, reported.doubt, sender.active(), now};
   std::vector<Report>& known = reports_[reported.id];
+  for (const Report& other : known) {
+    if (other.broker == broker && other.broker_epoch == sender.epoch && other.leader_epoch == report.leader_epoch)
+      report.since = other.since;
+  }
   if (std::find(known.begin(), known.end(), report) != known.end()) return false;
   std::erase_if(known, [broker](const Report& other) { return other.broker == broker; });
   known.push_back(report);
@@ -123,13 +200,19 @@ bool LogReports::IsOffline(const MetadataImage& image, const PartitionId& id, No
 
 const ReplicaLog* LogReports::Find(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition,
                                    NodeId replica) const {
+  const Report* report = FindReport(image, id, partition, replica);
+  return report == nullptr ? nullptr : &report->log;
+}
+
+const LogReports::Report* LogReports::FindReport(const MetadataImage& image, const PartitionId& id,
+                                                 const PartitionInfo& partition, NodeId replica) const {
   const auto known = reports_.find(id);
   const BrokerInfo* broker = known == reports_.end() ? nullptr : image.FindBroker(replica);
   if (broker == nullptr) return nullptr;
   for (const Report& report : known->second) {
     if (report.broker == replica && report.broker_epoch == broker->epoch &&
         report.leader_epoch == partition.leader_epoch) {
-      return &report.log;
+      return &report;
     }
   }
   return nullptr;
@@ -148,12 +231,11 @@ NodeId LogReports::BestActive(const MetadataImage& image, const PartitionId& id,
 }
 
 absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, const ControllerConfig& config,
-                                              LogReports& reports, Draft& draft) {
+                                              Instant now, LogReports& reports, Draft& draft) {
   const MetadataImage& image = draft.image();
   if (absl::Status old = metadata::RequireQuorateVersion(image, kQuorateVersionElr, "Reporting logs"); !old.ok())
     return old;
   if (absl::Status stale = RequireBrokerEpoch(image, request.broker, request.epoch); !stale.ok()) return stale;
-  const auto is_active = [&image](NodeId replica) { return IsActive(image, replica); };
   UncleanElections unclean(config, image);
   PartitionTally failed;
   PartitionTally damaged;
@@ -175,29 +257,27 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
       }
       continue;
     }
-    PartitionTarget target{current->isr, ElectionMode::kOnline, std::nullopt};
-    const bool is_eligible = std::find(current->elr.begin(), current->elr.end(), request.broker) != current->elr.end();
-    if (is_eligible && reported.log.intact_end < reported.log.end) {
+    PartitionTarget target{current->isr, unclean.ModeOf(id.topic), std::nullopt};
+    if (const absl::string_view loss = LossOfClaim(*current, request.broker, reported); !loss.empty()) {
       target.distrusted = request.broker;
-      damaged.Add(image, id, absl::StrCat("the log of broker ", request.broker.value(), " is damaged"));
-    } else if (current->leader == kNoNode) {
-      const bool is_new = reports.Add(request.broker, request.epoch, reported);
-      target.mode = ElectionMode::kRecovery;
       target.best_log = reports.BestActive(image, id, *current);
-      if (const std::string obstacle = RecoveryObstacle(image, reports, id, *current, target.best_log);
-          !obstacle.empty()) {
-        if (is_new) offline.Add(image, id, obstacle);
+      damaged.Add(image, id, absl::StrCat("the log of broker ", request.broker.value(), " ", loss));
+    } else if (current->leader == kNoNode) {
+      const bool is_new = reports.Add(*image.FindBroker(request.broker), reported, now);
+      Verdict verdict = Judge(image, reports, id, *current, target.mode, now);
+      if (!verdict.target.has_value()) {
+        if (is_new) offline.Add(image, id, verdict.cause);
         continue;
       }
-      const ReplicaLog& log = *reports.Find(image, id, *current, target.best_log);
-      recovered.Add(image, id,
-                    absl::StrCat("no replica can prove that it is complete; broker ", target.best_log.value(),
-                                 " leads with the best log, whose last epoch is ", log.last_epoch,
-                                 "; records from offset ", log.end, " on may be missing"));
+      if (!verdict.cause.empty()) recovered.Add(image, id, verdict.cause);
+      target = *std::move(verdict.target);
     } else {
       continue;
     }
-    if (auto record = BuildPartitionChange(id, *current, target, is_active, RulesOf(image, id.topic)))
+    const auto can_lead = [&](NodeId replica) {
+      return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
+    };
+    if (auto record = BuildPartitionChange(id, *current, target, can_lead, RulesOf(image, id.topic)))
       draft.Add(*std::move(record));
   }
   ReportLogsResponse response;

@@ -1,10 +1,13 @@
 // File: controller/unclean_recovery.h
 //
 // Elects a leader for a partition that has an empty ISR and no eligible leader replicas (ELR, KIP-966). First, every
-// broker with a replica must report where its log ends. A report becomes invalid when its broker registers again. The
-// replica with the best log wins the election. The best log is the one whose last record has the highest leader epoch.
-// If several logs end in that epoch, the longest of them is the best. Length alone isn't enough, because a deposed
-// leader may have a long log that ends in uncommitted records.
+// registered broker with a replica must report where its log ends. A report becomes invalid when its broker registers
+// again. The replica with the best log wins the election. The best log is the one whose last record has the highest
+// leader epoch. If several logs end in that epoch, the longest of them is the best. Length alone isn't enough, because
+// a deposed leader may have a long log that ends in uncommitted records.
+//
+// The reports also settle doubts about members of the ISR or the ELR (metadata/log_doubt.h). Each member once had all
+// committed records, so the better of two members' logs is complete unless both disks have failed.
 //
 // If a data directory fails, the broker reports the replicas in that directory as offline. An offline replica loses its
 // leadership and leaves the ISR and the ELR. For the election above, an offline replica counts as not having reported
@@ -23,17 +26,35 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/requests.h"
+#include "metadata/log_doubt.h"
+#include "quorate/environment.h"
 #include "quorate/metadata.h"
 
 namespace quorate::controller {
 
+// How long a member that crashed waits for a second member's report. Its own next report ends the wait, and reports
+// come at most eight seconds apart, so it leads within a minute.
+inline constexpr absl::Duration kSecondReportWait = absl::Seconds(50);
+
 class LogReports {
  public:
+  struct Report {
+    NodeId broker;
+    BrokerEpoch broker_epoch;
+    int32_t leader_epoch = -1;
+    ReplicaLog log;
+    metadata::LogDoubt doubt = metadata::LogDoubt::kNone;
+    bool is_active = false;  // the broker's state, which changes what the partition waits for
+    Instant since;           // when the broker first reported in these two epochs
+    friend bool operator==(const Report&, const Report&) = default;
+  };
+
   // Stores the report. Returns false if an identical report was already stored.
-  bool Add(NodeId broker, BrokerEpoch epoch, const ReportLogsRequest::Partition& reported);
+  bool Add(const BrokerInfo& sender, const ReportLogsRequest::Partition& reported, Instant now);
   void Forget(const PartitionId& id) { reports_.erase(id); }
   void ForgetTopic(const TopicId& topic);
   void Clear() {
@@ -52,26 +73,21 @@ class LogReports {
   // epoch is out of date.
   [[nodiscard]] const ReplicaLog* Find(const MetadataImage& image, const PartitionId& id,
                                        const PartitionInfo& partition, NodeId replica) const;
+  // Like Find, but returns the whole report.
+  [[nodiscard]] const Report* FindReport(const MetadataImage& image, const PartitionId& id,
+                                         const PartitionInfo& partition, NodeId replica) const;
   // Returns the replica with the best reported log, or kNoNode if there is none. Replicas on brokers that are fenced or
   // shutting down don't count.
   [[nodiscard]] NodeId BestActive(const MetadataImage& image, const PartitionId& id,
                                   const PartitionInfo& partition) const;
 
  private:
-  struct Report {
-    NodeId broker;
-    BrokerEpoch broker_epoch;
-    int32_t leader_epoch = -1;
-    ReplicaLog log;
-    friend bool operator==(const Report&, const Report&) = default;
-  };
-
   absl::btree_map<PartitionId, std::vector<Report>> reports_;  // at most one report per replica
   absl::btree_map<std::pair<PartitionId, NodeId>, BrokerEpoch> offline_;
 };
 
 absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, const ControllerConfig& config,
-                                              LogReports& reports, Draft& draft);
+                                              Instant now, LogReports& reports, Draft& draft);
 
 }  // namespace quorate::controller
 

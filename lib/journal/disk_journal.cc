@@ -286,7 +286,15 @@ void DiskJournal::SaveProducerSnapshot(PartitionKey key, Offset offset, std::str
   queue_.SaveProducerSnapshot(key, offset, std::move(snapshot), std::move(done));
 }
 
+std::optional<int64_t> DiskJournal::LastBrokerEpoch() const {
+  const Proof proof = Proof::Unpack(last_broker_epoch_.value_or(kNoEpoch));
+  if (proof.broker_epoch < 0 || proof.state == Proof::State::kTorn) return std::nullopt;
+  return proof.broker_epoch;
+}
+
 void DiskJournal::SetBrokerEpoch(int64_t broker_epoch, Done done) {
+  // A tool writes back the epoch that it found. That must not erase how the epoch ended.
+  if (broker_epoch == LastBrokerEpoch()) broker_epoch = *last_broker_epoch_;
   broker_epoch_ = broker_epoch;
   // Store no epoch with FlushMode::kNone. A stored epoch promises that no acknowledged write is lost, but in that mode
   // a crash may lose such writes.
@@ -492,7 +500,8 @@ std::vector<KnownPartition> DiskJournal::Partitions() const {
 
 std::vector<DirectoryState> DiskJournal::Directories() const {
   std::vector<DirectoryState> one(1);
-  one.front() = {options_.path, queue_.health().failure, Partitions()};
+  one.front() = {options_.path, queue_.health().failure, Partitions(),
+                 Proof::Unpack(last_broker_epoch_.value_or(kNoEpoch))};
   if (one.front().status.ok() && WriteAge() > kHungAfter) {
     one.front().status = MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "a write hangs");
   }

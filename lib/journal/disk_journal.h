@@ -51,7 +51,7 @@ class DiskJournal final : public Journal {
   [[nodiscard]] bool Has(PartitionKey key) override;
   [[nodiscard]] bool IsOffline(PartitionKey /*key*/) const override { return is_offline(); }
   [[nodiscard]] std::vector<OffsetRange> DamagedRanges(PartitionKey key) const override;
-  [[nodiscard]] std::optional<int64_t> LastBrokerEpoch() const override { return last_broker_epoch_; }
+  [[nodiscard]] std::optional<int64_t> LastBrokerEpoch() const override;
 
   void Create(PartitionKey key, std::string topic, Done done) override;
   void Remove(PartitionKey key, Done done) override;
@@ -138,7 +138,7 @@ class DiskJournal final : public Journal {
   absl::Status CopySome(size_t lane, StrayCopy& copy);
 
   const JournalOptions options_;
-  const std::optional<int64_t> last_broker_epoch_;
+  const std::optional<int64_t> last_broker_epoch_;  // a packed Proof
   std::atomic<int16_t> quorate_version_;
   std::unique_ptr<JournalSegments> segments_;
   SharedCatalog catalog_;

@@ -52,6 +52,7 @@
 #include "absl/time/time.h"
 #include "base/buffer_slice.h"
 #include "base/metrics.h"
+#include "journal/proof.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
 #include "quorate/log_sink.h"
@@ -142,6 +143,7 @@ struct DirectoryState {
   std::string path;
   absl::Status status = absl::OkStatus();  // why the directory is offline; OK if it is online
   std::vector<KnownPartition> partitions = {};
+  Proof proof = {};  // as Open found it
 };
 
 // The topic configuration that decides when a partition's segment is rolled.
@@ -319,7 +321,7 @@ class Journal {
   // Stores a producer snapshot of the log up to `offset`. The snapshot must not exceed 1 MiB. Open(key) returns the
   // snapshot with the partition's state.
   virtual void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) = 0;
-  // Stores the epoch that LastBrokerEpoch returns after the next start.
+  // Stores the epoch that LastBrokerEpoch returns after the next start. The number may be a packed Proof.
   virtual void SetBrokerEpoch(int64_t broker_epoch, Done done) = 0;
   // Sets the cluster's level of quorate.version, which decides the formats that may be written. It isn't persisted.
   virtual void SetQuorateVersion(int16_t level) = 0;

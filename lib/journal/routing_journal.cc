@@ -375,7 +375,7 @@ std::optional<int64_t> RoutingJournal::LastBrokerEpoch() const {
 }
 
 void RoutingJournal::SetBrokerEpoch(int64_t broker_epoch, Done done) {
-  if (placement_ != nullptr) placement_->SetBrokerEpoch(broker_epoch);
+  if (placement_ != nullptr) placement_->SetBrokerEpoch(Proof::Unpack(broker_epoch).broker_epoch);
   const auto joined = AfterAll(journals_.size(), std::move(done));
   for (const auto& journal : journals_) journal->SetBrokerEpoch(broker_epoch, joined);
 }

@@ -29,6 +29,7 @@ struct BrokerRegistrationRequest {
   // it acknowledged in broker epoch `previous_epoch` or earlier. Kafka's brokers can make that promise only after a
   // clean shutdown. A quorate broker syncs before each acknowledgement, so it can make the promise after a crash too.
   // A broker that is sure to have lost nothing may set this field to the largest possible epoch.
+  // A doubt in `features` limits the promise (log_doubt.h).
   BrokerEpoch previous_epoch = kNoBrokerEpoch;
 };
 struct BrokerRegistrationResponse {

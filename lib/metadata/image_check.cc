@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "metadata/digest.h"
 #include "metadata/image_state.h"
+#include "metadata/log_doubt.h"
 #include "quorate/status.h"
 
 namespace quorate::metadata {
@@ -47,10 +48,11 @@ absl::Status CheckPartition(const MetadataImage& image, const PartitionId& id, c
     const BrokerInfo* info = image.FindBroker(broker);
     return info != nullptr && info->active();
   };
+  const auto may_lead = [&](NodeId broker) { return active(broker) && !MustReportLog(image, p, broker); };
   const std::string where = absl::StrCat("partition ", Show(id), " (", Show(p), ")");
   for (NodeId member : p.elr) {
     if (p.InIsr(member)) return Broken(absl::StrCat(where, " has a replica in both its ISR and its ELR"));
-    if (moment == CheckMoment::kAfterBatch && p.leader == kNoNode && active(member)) {
+    if (moment == CheckMoment::kAfterBatch && p.leader == kNoNode && may_lead(member)) {
       return Broken(absl::StrCat(where, " has no leader although an eligible replica is active"));
     }
   }
@@ -61,7 +63,7 @@ absl::Status CheckPartition(const MetadataImage& image, const PartitionId& id, c
     }
   }
   if (p.leader != kNoNode && !p.InIsr(p.leader)) return Broken(absl::StrCat(where, " is led from outside its ISR"));
-  if (moment == CheckMoment::kAfterBatch && p.leader == kNoNode && std::any_of(p.isr.begin(), p.isr.end(), active)) {
+  if (moment == CheckMoment::kAfterBatch && p.leader == kNoNode && std::any_of(p.isr.begin(), p.isr.end(), may_lead)) {
     return Broken(absl::StrCat(where, " has no leader although an ISR member is active"));
   }
   return absl::OkStatus();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/log_doubt.h"
 #include "metadata/records.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
@@ -17,7 +18,9 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
   broker.endpoints = parts_.endpoints;
   broker.features = parts_.features;
   broker.log_dirs = parts_.data->directory_ids();
-  broker.previous_epoch = parts_.data->proven_epoch();
+  const LogDoubts& doubts = parts_.data->doubts();
+  broker.previous_epoch = doubts.proven_epoch();
+  if (doubts.worst() != metadata::LogDoubt::kNone) broker.features.push_back(metadata::FeatureOf(doubts.worst()));
   if (!options_.rack.empty()) broker.rack = options_.rack;
   broker.heartbeat_interval = options_.broker_heartbeat_interval;
   broker.session_timeout = options_.broker_session_timeout;

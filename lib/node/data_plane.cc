@@ -296,11 +296,7 @@ absl::Status DataPlane::OpenJournal() {
   unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
-  // When the broker registers, it must prove to the controller that it still has its records. As proof, it sends the
-  // broker epoch of its previous registration. The journal (the write-ahead log) stores that epoch together with the
-  // records. A newly created journal has no epoch, so the controller then treats the start as unclean. The directory id
-  // would be no proof, because an operator can format a new, empty disk with the old id.
-  proven_epoch_ = BrokerEpoch(journal_->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()));
+  doubts_ = std::make_shared<LogDoubts>(given_.options->id, journal_.get());
   return absl::OkStatus();
 }
 
@@ -589,8 +585,8 @@ std::vector<kafka::LogDir> DataPlane::DescribeDirectories() const {
 }
 
 std::shared_ptr<LogReporter> DataPlane::MakeLogReporter(Executor* executor) {
-  auto reporter =
-      std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, journal_.get(), given_.requests);
+  auto reporter = std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, journal_.get(),
+                                                given_.requests, doubts_);
   log_reporter_ = reporter;
   if (failed_directories_ > 0) reporter->OnDirectoryFailed();
   return reporter;
@@ -610,6 +606,7 @@ void DataPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& d
   if (listening_) unlisted_.clear();
   quorate_version_ = image->quorate_version();
   journal_->SetQuorateVersion(image->quorate_version());
+  doubts_->OnMetadata(image, delta);
   replicas_->OnMetadata(image, delta);
   ListenIfCaughtUp(*image);
   if (watch_ != nullptr) watch_->OnMetadata(image, delta);
@@ -621,7 +618,7 @@ void DataPlane::OnRegistered(BrokerEpoch epoch) {
   if (journal_ == nullptr || epoch_.exchange(epoch.value()) == epoch.value()) return;
   ListenIfCaughtUp(*given_.requests->Image());
   if (watch_ != nullptr) watch_->SetBrokerEpoch(epoch);
-  journal_->SetBrokerEpoch(epoch.value(), [](const absl::Status&) {});
+  doubts_->OnRegistered(epoch);
 }
 
 void DataPlane::SetLeadingEpoch(BrokerEpoch epoch) {
@@ -698,6 +695,7 @@ void DataPlane::Stop(absl::Duration limit) {
   if (watch_ != nullptr) watch_->SetClient(nullptr);
   if (replica_client_ != nullptr) replica_client_->Stop();
   if (rpc_channel_ != nullptr) rpc_channel_->Stop();
+  if (doubts_ != nullptr) doubts_->Stop(is_graceful);
   if (journal_ != nullptr && is_graceful) {
     WaitFor(limit / kSteps,
             [&](auto done) { journal_->Settle(limit / kSteps, [done](const absl::Status&) { done(); }); });

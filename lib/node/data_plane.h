@@ -39,6 +39,7 @@
 #include "node/access_control.h"
 #include "node/failure_detection.h"
 #include "node/log_dirs.h"
+#include "node/log_doubts.h"
 #include "node/log_reporter.h"
 #include "node/rpc_replica_channel.h"
 #include "quorate/node.h"
@@ -82,9 +83,8 @@ class DataPlane {
 
   // The ids of the directories that hold the records (log.dirs).
   [[nodiscard]] std::vector<DirectoryId> directory_ids() const;
-  // Returns the broker epoch that this broker had before its restart, or kNoBrokerEpoch if records may have been lost.
-  // By sending its old epoch, the broker tells the controller that it still has every acknowledged record (K-R6).
-  [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
+  // What this broker can prove about its logs. Only a broker may call this method.
+  [[nodiscard]] const LogDoubts& doubts() const { return *doubts_; }
   // Only a broker may call this method. The caller must stop the reporter before the DataPlane is destroyed.
   std::shared_ptr<LogReporter> MakeLogReporter(Executor* executor);
 
@@ -152,7 +152,7 @@ class DataPlane {
   // True if a partition in `unlisted_` belongs to an existing topic. The broker would treat that partition as empty and
   // overwrite its records. To prevent that, OnMetadata fails the data plane and ignores further metadata.
   bool refuses_directories_ = false;
-  BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
+  std::shared_ptr<LogDoubts> doubts_;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // the epoch of this broker's registration
   std::vector<std::unique_ptr<File>> locks_;            // the lock files of log.dirs
   std::shared_ptr<broker::DamageRelay> damage_;

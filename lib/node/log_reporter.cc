@@ -12,15 +12,15 @@ namespace {
 
 constexpr absl::Duration kReportTimeout = absl::Seconds(5);
 
-bool NeedsLogReport(const metadata::PartitionState& partition, NodeId self) {
+bool NeedsLogReport(const metadata::PartitionState& partition, NodeId self, const LogDoubts& doubts) {
   if (partition.leader() != kNoNode) return partition.InElr(self);
-  // A sole replica leads without a report, unless the partition is new and waits for its import.
-  return (partition.replica_count() > 1 || partition.partition_epoch() == 0) && partition.HasReplica(self);
+  // A sole replica leads without a report, unless it waits for its import or may have lost records.
+  const bool sole_reports = partition.partition_epoch() == 0 || doubts.worst() > metadata::LogDoubt::kCrashed;
+  return (partition.replica_count() > 1 || sole_reports) && partition.HasReplica(self);
 }
 
 bool HasRoleOrMayGetOne(const PartitionInfo& partition, NodeId self) {
-  return partition.leader == kNoNode || partition.InIsr(self) ||
-         std::find(partition.elr.begin(), partition.elr.end(), self) != partition.elr.end();
+  return partition.leader == kNoNode || metadata::HasClaim(partition, self);
 }
 
 }  // namespace
@@ -45,8 +45,13 @@ controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
 }
 
 LogReporter::LogReporter(NodeId self, Clock* clock, Executor* executor, journal::Journal* journal,
-                         requests::Requests* requests)
-    : self_(self), clock_(clock), executor_(executor), journal_(journal), requests_(requests) {}
+                         requests::Requests* requests, std::shared_ptr<const LogDoubts> doubts)
+    : self_(self),
+      clock_(clock),
+      executor_(executor),
+      journal_(journal),
+      requests_(requests),
+      doubts_(std::move(doubts)) {}
 
 void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
   const metadata::TopicsState& topics = image->state().topics();
@@ -60,7 +65,8 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
     if (const metadata::Holdings* held = topics.holdings.Find(self_); held != nullptr) {
       held->replicates.ForEachFrom(0, [&](metadata::Slot slot) {
         mutex_.AssertHeld();
-        if (NeedsLogReport(topics.partitions[slot], self_)) watched_.insert(topics.IdOf(topics.partitions[slot]));
+        if (NeedsLogReport(topics.partitions[slot], self_, *doubts_))
+          watched_.insert(topics.IdOf(topics.partitions[slot]));
         return true;
       });
     }
@@ -77,7 +83,7 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
       topic = slot.has_value() ? &topics.topics[*slot] : nullptr;
     }
     if (topic != nullptr && id.partition < topic->partition_count &&
-        NeedsLogReport(topics.partitions[topic->SlotOf(id.partition)], self_)) {
+        NeedsLogReport(topics.partitions[topic->SlotOf(id.partition)], self_, *doubts_)) {
       watched_.insert(id);
       changed = true;
     } else {
@@ -152,8 +158,8 @@ void LogReporter::ReadBatchLocked(const PartitionId& from) {
       journal_->Open(
           key, [self = shared_from_this(), id = *at, partition = *std::move(partition)](
                    const absl::StatusOr<journal::PartitionState>& state) { self->OnLogRead(id, partition, state); });
-    } else if (partition->leader == kNoNode && !AwaitsImport(*partition)) {
-      batch_->request.partitions.push_back({*at, partition->leader_epoch});
+    } else if (!AwaitsImport(*partition)) {
+      AddLocked(*at, *partition, {});
     }
   }
   if (at != watched_.end()) batch_->next = *at;
@@ -167,11 +173,16 @@ void LogReporter::OnLogRead(const PartitionId& id, const PartitionInfo& partitio
   // Don't report a log that can't be read. If it were reported as empty, the controller could elect a worse replica.
   // The same holds for a log that isn't imported yet. An import gives even an empty log an epoch.
   if (state.ok() && !(AwaitsImport(partition) && state->epochs.empty() && state->end == Offset(0))) {
-    const controller::ReplicaLog log = DescribeLog(*state);
-    if (partition.leader == kNoNode || log.intact_end < log.end)
-      batch_->request.partitions.push_back({id, partition.leader_epoch, log});
+    AddLocked(id, partition, DescribeLog(*state));
   }
   FinishReadLocked();
+}
+
+void LogReporter::AddLocked(const PartitionId& id, const PartitionInfo& partition, const controller::ReplicaLog& log) {
+  const bool knows_doubts = image_->quorate_version() >= metadata::kQuorateVersionDoubts;
+  const metadata::LogDoubt doubt = knows_doubts ? doubts_->Of(id) : metadata::LogDoubt::kNone;
+  if (partition.leader == kNoNode || log.intact_end < log.end || doubt == metadata::LogDoubt::kLost)
+    batch_->request.partitions.push_back({id, partition.leader_epoch, log, false, doubt});
 }
 
 void LogReporter::FinishReadLocked() {

@@ -3,7 +3,7 @@
 // Reports the state of this broker's logs to the active controller, which uses the reports to choose leaders
 // (controller/unclean_recovery.h). A log is reported in three cases:
 //   - Its partition has no leader.
-//   - The log is damaged, and the partition lists this broker as an eligible leader replica (ELR).
+//   - The log is damaged or lost, and the partition lists this broker as an eligible leader replica (ELR).
 //   - The log is in a failed directory.
 // The state comes from the journal (the shared write-ahead log), so no replica has to be opened for a report.
 //
@@ -26,6 +26,7 @@
 #include "base/retry.h"
 #include "controller/requests.h"
 #include "journal/journal.h"
+#include "node/log_doubts.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 #include "requests/requests.h"
@@ -37,7 +38,8 @@ controller::ReplicaLog DescribeLog(const journal::PartitionState& state);
 class LogReporter : public std::enable_shared_from_this<LogReporter> {
  public:
   // The pointers must stay valid until Stop has returned and the executor has finished its current task.
-  LogReporter(NodeId self, Clock* clock, Executor* executor, journal::Journal* journal, requests::Requests* requests);
+  LogReporter(NodeId self, Clock* clock, Executor* executor, journal::Journal* journal, requests::Requests* requests,
+              std::shared_ptr<const LogDoubts> doubts);
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void SetBrokerEpoch(BrokerEpoch epoch);
@@ -58,6 +60,8 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   void ReadBatchLocked(const PartitionId& from) QUORATE_REQUIRES(mutex_);
   void OnLogRead(const PartitionId& id, const PartitionInfo& partition,
                  const absl::StatusOr<journal::PartitionState>& state);
+  void AddLocked(const PartitionId& id, const PartitionInfo& partition, const controller::ReplicaLog& log)
+      QUORATE_REQUIRES(mutex_);
   void FinishReadLocked() QUORATE_REQUIRES(mutex_);
   void Send();
   void OnSent(bool ok);
@@ -67,6 +71,7 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   Executor* const executor_;
   journal::Journal* const journal_;
   requests::Requests* const requests_;
+  const std::shared_ptr<const LogDoubts> doubts_;
 
   Mutex mutex_;
   MetadataImagePtr image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();

@@ -187,12 +187,12 @@ void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects
 }
 
 bool Following::SetAsideOldHistory(Offset offset, Effects* out) {
-  // A topic that was created after the recovery has lower epochs, and no old history.
-  if (assignment_.leader_epoch < options_.recovery_epoch) return false;
+  // A quorum recovery counts as a lossy election of every partition.
   const auto is_new = [&](const EpochStart& each) {
-    return each.epoch >= options_.recovery_epoch && each.start <= offset;
+    return each.epoch >= assignment_.lossy_leader_epoch && each.start <= offset;
   };
-  if (options_.recovery_epoch == 0 || offset >= log_.end() || std::ranges::any_of(log_.epochs().entries(), is_new))
+  if (assignment_.lossy_leader_epoch < 0 || offset >= log_.end() ||
+      std::ranges::any_of(log_.epochs().entries(), is_new))
     return false;
   log_.Truncate(offset, out, /*sets_aside=*/true);
   return true;
@@ -208,7 +208,9 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Off
   } else if (log_.end() < leader_start) {
     // The logs can't be compared. Unless this one has records of the new history, the leader may never have had its
     // records.
-    const bool may_differ = !history_matches_ && log_.epochs().last_epoch() < options_.recovery_epoch;
+    // A topic that was created after the recovery has lower epochs, and no old history.
+    const bool may_differ = !history_matches_ && log_.epochs().last_epoch() < options_.recovery_epoch &&
+                            assignment_.leader_epoch >= options_.recovery_epoch;
     if (may_differ && SetAsideOldHistory(log_.start(), out)) return;
     log_.Reset(leader_start, out);
     history_matches_ = true;

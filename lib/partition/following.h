@@ -7,7 +7,7 @@
 // A follower protects records that may be the last copy of committed data:
 //   - It refuses to truncate below its own high watermark. The exception is an election that is allowed to lose
 //     committed records, such as an unclean election. If such an election took place after the last epoch in the
-//     follower's log, the follower accepts the loss and truncates.
+//     follower's log, the follower sets the records aside and truncates.
 //   - If its log is damaged, it fetches only the damaged ranges, and the replica's owner writes them into the log. The
 //     follower stays out of the ISR meanwhile. If the leader's copy of a range is damaged too, the repair waits for the
 //     next leader.
@@ -60,7 +60,7 @@ class Following {
   // Call it when the leader lacks the records at and after `offset`. Drops those records from this log, unless they may
   // be the last copy of committed data.
   void Discard(Instant now, Offset offset, Offset leader_start, Effects* out);
-  // Truncates at `offset` and keeps a copy, if that drops records from before the last quorum recovery. Otherwise does
+  // Truncates at `offset` and keeps a copy, if that drops records from before the last lossy election. Otherwise does
   // nothing, and returns false.
   bool SetAsideOldHistory(Offset offset, Effects* out);
 

@@ -320,6 +320,7 @@ std::string EncodeLogReport(const controller::ReportLogsRequest& request) {
     to->set_intact_end(partition.log.intact_end);
     to->set_end(partition.log.end);
     to->set_offline(partition.offline);
+    to->set_doubt(static_cast<uint32_t>(partition.doubt));
   }
   return out.SerializeAsString();
 }
@@ -336,10 +337,12 @@ absl::StatusOr<controller::ReportLogsRequest> DecodeLogReport(absl::string_view 
     if (from.last_epoch() < -1 || from.intact_end() < 0 || from.intact_end() > from.end()) {
       return Invalid("last_epoch must be -1 or more, and intact_end between 0 and end");
     }
+    if (from.doubt() > static_cast<uint32_t>(metadata::LogDoubt::kLost)) return Invalid("doubt must be 0 to 3");
     request.partitions.push_back({{TopicId(UuidFromWire(from.topic_id())), from.partition()},
                                   from.leader_epoch(),
                                   {from.last_epoch(), from.intact_end(), from.end()},
-                                  from.offline()});
+                                  from.offline(),
+                                  static_cast<metadata::LogDoubt>(from.doubt())});
   }
   return request;
 }

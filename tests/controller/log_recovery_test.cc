@@ -9,9 +9,12 @@
 #include "controller/cluster.h"
 #include "controller/configs.h"
 #include "controller/unclean_recovery.h"
+#include "metadata/log_doubt.h"
 
 namespace quorate::controller {
 namespace {
+
+using metadata::LogDoubt;
 
 // Brokers 1, 2 and 3, and the topic "t" with a replica on each. Broker 1 is the first leader.
 struct ProofCluster : Cluster {
@@ -31,13 +34,14 @@ struct ProofCluster : Cluster {
     }
   }
   // If `has_proof` is true, the broker registers with its previous broker epoch, which proves that it lost no data.
-  void Restart(int broker, bool has_proof) {
+  void Restart(int broker, bool has_proof, LogDoubt doubt = LogDoubt::kNone) {
     Pass(absl::Seconds(10));
     image()->ForEachBroker([this](const BrokerInfo& other) {
       if (!other.fenced) controller().Hear(other.id, other.epoch, now());
       return true;
     });
     BrokerRegistrationRequest request = Registration(broker, ++incarnation);
+    if (doubt != LogDoubt::kNone) request.features.push_back(metadata::FeatureOf(doubt));
     if (has_proof) request.previous_epoch = image()->FindBroker(NodeId(broker))->epoch;
     if (!Take(controller().RegisterBroker(request, ctx())).ok()) {
       PartitionSweeper();
@@ -46,15 +50,19 @@ struct ProofCluster : Cluster {
     REQUIRE_FALSE(Send(Beat(broker)).is_fenced);
     PartitionSweeper();
   }
+  void CutPower() {
+    Pass(absl::Seconds(10));
+    REQUIRE(Take(controller().Tick(ctx())).ok());
+  }
   void RestartAllWithoutProof() {
     Stop({3, 2, 1});
     for (const int broker : {1, 2, 3}) Restart(broker, false);
   }
   // Reports the state of the broker's replica to the controller, and returns the messages that the controller logs.
   // `log` is {last leader epoch, end offset of the undamaged prefix, log end offset}.
-  std::string Report(int broker, ReplicaLog log) {
-    const auto response =
-        Take(controller().ReportLogs({NodeId(broker), Beat(broker).epoch, {{id, At(id).leader_epoch, log}}}, ctx()));
+  std::string Report(int broker, ReplicaLog log, LogDoubt doubt = LogDoubt::kNone) {
+    const auto response = Take(controller().ReportLogs(
+        {NodeId(broker), Beat(broker).epoch, {{id, At(id).leader_epoch, log, false, doubt}}}, ctx()));
     REQUIRE(response.ok());
     return absl::StrJoin(response->log_lines, "\n");
   }
@@ -175,6 +183,90 @@ TEST_CASE("if all brokers may have lost data, the most complete log wins once al
   CHECK(now.leader == NodeId(3));
   CHECK(now.isr == Nodes({3}));
   CHECK(now.lossy_leader_epoch == now.leader_epoch);
+}
+
+TEST_CASE("the best log doesn't wait for an unregistered broker") {
+  ProofCluster c("2");
+  c.CutPower();
+  for (const int broker : {1, 2}) c.Restart(broker, false);
+  c.Report(1, {0, 10, 10});
+  c.Report(2, {0, 20, 20});
+  REQUIRE(c.At(c.id).leader == kNoNode);
+  REQUIRE(c.Take(c.controller().UnregisterBroker({NodeId(3)}, c.ctx())).ok());
+  c.Report(1, {0, 10, 10});
+  CHECK(c.At(c.id).leader == NodeId(2));
+}
+
+TEST_CASE("a crashed member of a leaderless ISR waits for a second report") {
+  ProofCluster c("2");
+  REQUIRE(c.Configure(kProofTopic, "unclean.leader.election.enable", GENERATE("false", "true")).ok());
+  c.CutPower();
+  c.Restart(1, true, LogDoubt::kCrashed);
+  c.Elect();
+  CHECK(absl::StrContains(c.Report(1, {0, 10, 10}, LogDoubt::kCrashed), "a minute for one of these brokers: 2,3"));
+  REQUIRE(c.At(c.id).leader == kNoNode);
+  ReplicaList isr = Nodes({2});
+  bool is_lossy = false;
+  SECTION("a member that stopped cleanly leads at once") { c.Restart(2, true); }
+  SECTION("the better log leads, and the worse one isn't eligible") {
+    c.Restart(2, true, LogDoubt::kTorn);
+    c.Report(2, {0, 20, 20}, LogDoubt::kTorn);
+    CHECK(c.At(c.id).elr == Nodes({3}));
+  }
+  SECTION("equal logs both stay in sync") {
+    c.Restart(2, true, LogDoubt::kCrashed);
+    c.Report(2, {0, 10, 10}, LogDoubt::kCrashed);
+    isr = Nodes({1, 2});
+  }
+  SECTION("a lost log is no second report, and the wait ends") {
+    c.Restart(2, true, LogDoubt::kLost);
+    c.Report(2, {}, LogDoubt::kLost);
+    c.Report(2, {});
+    REQUIRE(c.At(c.id).leader == kNoNode);
+    c.Pass(kSecondReportWait);
+    c.Report(1, {0, 10, 10}, LogDoubt::kCrashed);
+    isr = Nodes({1});
+    is_lossy = true;
+  }
+  SECTION("an operator ends the wait") {
+    ElectLeadersRequest request;
+    request.unclean = true;
+    REQUIRE(c.Take(c.controller().ElectLeaders(request, c.ctx())).ok());
+    isr = Nodes({1});
+    is_lossy = true;
+  }
+  CHECK(c.At(c.id).leader == isr.front());
+  CHECK(c.At(c.id).isr == isr);
+  CHECK((c.At(c.id).lossy_leader_epoch >= 0) == is_lossy);
+}
+
+TEST_CASE("an eligible replica with a torn write leads only after a comparison") {
+  ProofCluster c("2");
+  c.Stop({3, 2});
+  c.Restart(2, true, LogDoubt::kTorn);
+  c.Stop({1});
+  c.Report(2, {0, 20, 20}, LogDoubt::kTorn);
+  REQUIRE(c.At(c.id).leader == kNoNode);
+  c.Restart(1, true, LogDoubt::kTorn);
+  c.Report(1, {0, 10, 10}, LogDoubt::kTorn);
+  CHECK(c.At(c.id).leader == NodeId(2));
+  CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
+}
+
+TEST_CASE("a crashed broker doesn't inherit partitions from a dead leader whose sweep is unfinished") {
+  ControllerConfig config = TestConfig();
+  config.slice_records = 4;
+  ProofCluster c("2", config, 20);
+  c.CutPower();
+  BrokerRegistrationRequest request = Registration(2, 2);
+  request.previous_epoch = c.Beat(2).epoch;
+  request.features.push_back(metadata::FeatureOf(LogDoubt::kCrashed));
+  REQUIRE(c.Take(c.controller().RegisterBroker(request, c.ctx())).ok());
+  CHECK(c.Send(c.Beat(2)).is_fenced);
+  c.PartitionSweeper();
+  CHECK_FALSE(c.Send(c.Beat(2)).is_fenced);
+  c.PartitionSweeper();
+  CHECK(c.image()->leaderless_count() == 20);
 }
 
 TEST_CASE("a longer log with a damaged range wins the election over a shorter intact log") {

@@ -112,7 +112,8 @@ class Recovery {
   absl::Status VerifyExtents();
   bool DropTorn();
   [[nodiscard]] bool IsCutShort(uint64_t end) const;
-  [[nodiscard]] bool HasBrokerEpoch() const;
+  [[nodiscard]] bool LacksSyncedWrite() const;
+  [[nodiscard]] Proof StoredProof() const;
   void RevokeBrokerEpoch();
   absl::Status CopyUncertain();
   absl::Status WriteCopies(JournalSegment* target);
@@ -499,8 +500,13 @@ bool Recovery::DropTorn() {
   });
   const bool drops = torn != pending_.end();
   pending_.erase(torn, pending_.end());
+  return drops || has_remains_ || LacksSyncedWrite();
+}
+
+// Returns true if a crash in the middle of a write can't explain the journal's end. Call it after DropTorn.
+bool Recovery::LacksSyncedWrite() const {
   const uint64_t end = pending_.empty() ? out_.durable_end : pending_.back().header.end();
-  return drops || has_remains_ || synced_end_ > end || !unknown_ends_.empty() || IsCutShort(end);
+  return synced_end_ > end || !unknown_ends_.empty() || IsCutShort(end);
 }
 
 // Returns true if the last journal file was truncated. `end` is the position after the last valid frame.
@@ -514,18 +520,19 @@ bool Recovery::IsCutShort(uint64_t end) const {
          file.position + file.filled <= RoundUp(std::max(end, file.position + 1), kBlockBytes);
 }
 
-bool Recovery::HasBrokerEpoch() const {
+Proof Recovery::StoredProof() const {
   int64_t epoch = out_.catalog.broker_epoch.value_or(-1);
   for (const PendingFrame& frame : pending_) {
     const std::optional<Change> change =
         frame.header.kind == FrameKind::kChange ? DecodeChange(frame.body) : std::nullopt;
     if (change.has_value() && change->type == Change::Type::kBrokerEpoch) epoch = change->offset.value();
   }
-  return epoch >= 0;
+  return Proof::Unpack(epoch);
 }
 
 // The stored broker epoch proves to the controller that the directory has lost no acknowledged record. This function
-// withdraws the proof: it adds a frame that erases the epoch.
+// withdraws the proof: it adds a frame that erases the epoch. If the write was merely torn, the frame only marks
+// the epoch, so that the logs can still be compared with those of another replica.
 //
 // CopyUncertain copies the pending frames to a new segment, whose header tells later recoveries to ignore the dropped
 // frames. The erasing frame must be written atomically with that segment. If it were written afterwards, and the node
@@ -536,7 +543,10 @@ void Recovery::RevokeBrokerEpoch() {
                                         " effect=\"the broker can't prove that its logs are complete\""));
   Change change;
   change.type = Change::Type::kBrokerEpoch;
-  change.offset = kNoOffset;
+  Proof proof = StoredProof();
+  const bool is_void = proof.state == Proof::State::kUnknown || LacksSyncedWrite();
+  proof.state = Proof::State::kTorn;
+  change.offset = is_void ? kNoOffset : Offset(proof.Pack());
   PendingFrame frame;
   frame.body = EncodeChange(change);
   frame.header.kind = FrameKind::kChange;
@@ -547,7 +557,7 @@ void Recovery::RevokeBrokerEpoch() {
 
 absl::Status Recovery::CopyUncertain() {
   const bool may_have_lost = DropTorn();
-  const bool revokes = may_have_lost && HasBrokerEpoch();
+  const bool revokes = may_have_lost && StoredProof().broker_epoch >= 0;
   // New writes go after all old segments. The journal never reuses a position, not even the position of a torn frame.
   uint64_t next = RoundUp(std::max(out_.durable_end, mark_), kBlockBytes);
   for (const OldSegment& segment : old_) next = std::max(next, segment.file.end());
