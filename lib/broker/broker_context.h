@@ -22,6 +22,7 @@
 #include "base/retry.h"
 #include "broker/broker_metrics.h"
 #include "broker/expiry_clock.h"
+#include "broker/producer_budget.h"
 #include "broker/replicas.h"
 #include "broker/replication/throttle.h"
 #include "journal/journal.h"
@@ -145,6 +146,7 @@ struct BrokerContext {
   std::function<void(absl::Status)> on_broken;
   std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
   std::shared_ptr<FollowerStalls> stalls = std::make_shared<FollowerStalls>();
+  std::shared_ptr<ProducerBudget> producers = std::make_shared<ProducerBudget>();
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
   std::shared_ptr<MarkerSearches> marker_searches;

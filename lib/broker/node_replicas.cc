@@ -279,6 +279,7 @@ std::shared_ptr<NodeReplicas::Context> NodeReplicas::MakeContext(const ReplicasO
                                                                  const ReplicasDependencies& dependencies) {
   auto context = std::make_shared<Context>(dependencies.executors->MakeSerial("quorate-replicas"));
   context->options = options;
+  context->producers->Configure(options.producer_state_bytes, options.producer_retry_window);
   context->clock = dependencies.clock;
   context->executor = &context->lent;
   context->journal = dependencies.journal;
@@ -433,6 +434,7 @@ void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t versio
 }
 
 void NodeReplicas::OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) {
+  context_->producers->SetEnabled(image->quorate_version() >= kQuorateVersionProducerBudget);
   context_->knows_lossy_elections = image->quorate_version() >= kQuorateVersionElr;
   context_->recovery_epoch = metadata::LastRecovery(*image).leader_epoch;
   polls_->OnMetadata(*image);

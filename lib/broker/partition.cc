@@ -181,6 +181,7 @@ void Partition::CarryOut() {
   if (oldest_ms != oldest_transaction_ms_) {
     context_->metrics->OnOldestTransaction(id_, std::exchange(oldest_transaction_ms_, oldest_ms), oldest_ms);
   }
+  AccountForProducers();
   const bool fetch = effects_.fetch;
   const bool isr = effects_.isr;
   effects_.clear();
@@ -228,7 +229,7 @@ void Partition::CarryOutChange(const partition::LogChange& change) {
                           }));
       return;
     case Kind::kAdvanceLogStart:
-      if (to_store_.empty()) snapshots_.Flush(replica_);
+      if (to_store_.empty()) snapshots_.Cover(replica_, offset);
       journal->AdvanceLogStart(key(), offset, written([clock, offset](Replica& r, Effects* out) {
                                  r.OnStartDurable(clock->Now(), offset, out);
                                }));
@@ -236,6 +237,7 @@ void Partition::CarryOutChange(const partition::LogChange& change) {
     case Kind::kReset:
       LogTruncation("this replica empties its log and continues at this offset", offset);
       stored_end_ = last_sent_watermark_ = offset;
+      snapshots_.OnReset();
       journal->Reset(key(), offset,
                      written([clock, offset](Replica& r, Effects* out) { r.OnDurable(clock->Now(), offset, out); }));
       return;
@@ -321,6 +323,8 @@ void Partition::Append(NewBatch batch, partition::Write write, Finish finish) {
 void Partition::AppendNow(NewBatch batch, partition::Write write, Finish finish, Effects* out) {
   if (write.refused == wire::kNone && !context_->journal->CheckAppendTo(key()).ok())
     write.refused = wire::kKafkaStorageError;
+  if (write.refused == wire::kNone && !write.coordinator_of_epoch.has_value() && !HasRoomFor(batch.info))
+    write.refused = wire::kNotEnoughReplicas;  // every client retries this error, and knows that nothing was written
   write.token = ++last_token_;
   if (write.refused == wire::kKafkaStorageError) replica_.HandOver(context_->clock->Now(), out);
   replica_.SetIsolated(context_->contact->isolated());
@@ -399,6 +403,45 @@ void Partition::StoreNow() {
   snapshots_.OnAppended(replica_, size);
 }
 
+// ---- The producers' memory ----
+
+void Partition::SetProducerCapacity() {
+  const ProducerBudget& budget = *context_->producers;
+  replica_.producers().SetCapacity(budget.enabled() ? std::optional(budget.partition_capacity()) : std::nullopt);
+}
+
+bool Partition::HasRoomFor(const partition::BatchInfo& batch) {
+  if (batch.producer_id < 0 || batch.marker != partition::Marker::kNone) return true;
+  if (replica_.producers().EpochOf(batch.producer_id).has_value() || replica_.CheckLeader(-1) != wire::kNone)
+    return true;
+  if (context_->producers->MakeRoom(replica_.producers(), context_->ExpiryMs())) return true;
+  if (context_->producers->ShouldLogRefusal(context_->clock->Now())) {
+    context_->log_sink->Write(
+        LogLevel::kWarning, "broker",
+        absl::StrCat("event=producer_budget_full topic=", topic_, " partition=", id_.partition,
+                     " effect=\"new producers get NOT_ENOUGH_REPLICAS until others have become idle\" remedy=\"raise "
+                     "quorate.producer.state.bytes, lower quorate.producer.retry.window.ms, or reuse producers\""));
+  }
+  return false;
+}
+
+// Each slice of evictions ends with another call of this function, which begins the next slice.
+void Partition::AccountForProducers() {
+  closed_ ? producer_account_.Close() : producer_account_.Update(replica_.producers(), this);
+  if (closed_ || !context_->producers->is_exceeded()) return;
+  std::optional<ProducerBudget::Eviction> next = context_->producers->BeginEviction(context_->ExpiryMs());
+  if (!next.has_value()) return;
+  context_->executor->Post([budget = context_->producers, eviction = *std::move(next)] {
+    const std::shared_ptr<Partition> oldest = eviction.partition.lock();
+    if (oldest == nullptr) return budget->EndEviction();
+    oldest->Notify([&partition = *oldest, budget, eviction](Replica& replica, Effects* /*out*/) {
+      replica.producers().Evict(eviction.count, eviction.until_ms);
+      partition.AccountForProducers();
+      budget->EndEviction();
+    });
+  });
+}
+
 // ---- Waiting ----
 
 uint64_t Partition::WaitForFinish(Finish finish) {
@@ -452,7 +495,7 @@ void Partition::OpenLog() {
 }
 
 void Partition::ReadLog() {
-  ReadStoredLog(context_->journal, key(), context_->WallMs(),
+  ReadStoredLog(context_->journal, key(), context_->WallMs(), context_->producers->partition_capacity(),
                 [self = shared_from_this(), generation = generation_](absl::StatusOr<partition::StoredLog> log) {
                   self->Enter([&partition = *self, generation, log = std::move(log)]() mutable {
                     if (generation == partition.generation_) partition.OnLogRead(std::move(log));

@@ -161,6 +161,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   }
   template <typename F>
   void Run(F action) {
+    SetProducerCapacity();
     std::move(action)(replica_, &effects_);
     CarryOut();
   }
@@ -173,6 +174,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void SetTailAside(Offset offset);
   void Truncate(Offset offset);
   void ArmTimer();
+
+  void SetProducerCapacity();
+  bool HasRoomFor(const partition::BatchInfo& batch);
+  void AccountForProducers();
 
   void OpenLog();
   void ReadLog();
@@ -218,7 +223,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   std::atomic<int64_t> log_start_{0};
   std::atomic<int64_t> leader_rate_{partition::kUnthrottled};
   std::atomic<int64_t> follower_rate_{partition::kUnthrottled};
-  ProducerSnapshots snapshots_{context_->journal, key()};
+  ProducerSnapshots snapshots_{context_->journal, context_->producers.get(), key()};
+  ProducerBudget::Account producer_account_{context_->producers.get()};
 };
 
 }  // namespace quorate::broker

@@ -34,8 +34,9 @@ bool HolesAreStillDamaged(const partition::Producers& producers, const journal::
 // Rebuilds the producer state: loads a snapshot, and replays the batches that follow it.
 class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
  public:
-  ProducerReplay(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, StoredLogDone done)
-      : journal_(journal), key_(key), now_ms_(now_ms), done_(std::move(done)) {}
+  ProducerReplay(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, size_t capacity,
+                 StoredLogDone done)
+      : journal_(journal), key_(key), now_ms_(now_ms), capacity_(capacity), done_(std::move(done)) {}
 
   void Start(absl::StatusOr<journal::PartitionState> state) {
     if (!state.ok()) return std::move(done_)(state.status());
@@ -54,6 +55,8 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
         NoteOpenTransactions();
       }
     }
+    // The capacity applies at every quorate.version, because a starting broker may still see an old level.
+    log_.producers.SetCapacity(capacity_);
     Walk(std::max(next_, log_.start));
   }
 
@@ -141,6 +144,7 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
   journal::Journal* const journal_;
   const journal::PartitionKey key_;
   const int64_t now_ms_;
+  const size_t capacity_;
   StoredLogDone done_;
   partition::StoredLog log_;
   Offset next_;  // the producer state covers all batches below this offset
@@ -155,6 +159,7 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
 
 void ProducerSnapshots::OnOpened(const partition::Replica& replica, uint64_t replayed_bytes) {
   unsaved_bytes_ = 0;
+  saved_at_ = kNoOffset;
   OnAppended(replica, replayed_bytes);
 }
 
@@ -167,18 +172,27 @@ void ProducerSnapshots::Flush(const partition::Replica& replica) {
   if (unsaved_bytes_ > 0 && replica.producers().size() > 0) Save(replica);
 }
 
+void ProducerSnapshots::Cover(const partition::Replica& replica, Offset start) {
+  // A truncation may remove a snapshot above the high watermark.
+  if (saved_at_ < start || saved_at_ > replica.high_watermark()) Flush(replica);
+}
+
 void ProducerSnapshots::Save(const partition::Replica& replica) {
   if (!replica.open() || replica.awaits_producers()) return;
-  std::string snapshot = replica.producers().Encode(journal::kProducerSnapshotBytesMax);
+  const size_t bytes_max =
+      budget_->enabled() ? journal::kLargeProducerSnapshotBytesMax : journal::kProducerSnapshotBytesMax;
+  std::string snapshot = replica.producers().Encode(bytes_max);
   unsaved_bytes_ = 0;
   snapshot_bytes_ = snapshot.size();
   // It is harmless to skip or lose a snapshot: the log is then replayed from an older snapshot when it is next opened.
-  if (snapshot.size() > journal::kProducerSnapshotBytesMax) return;
+  if (snapshot.size() > bytes_max) return;
+  saved_at_ = replica.end();
   journal_->SaveProducerSnapshot(key_, replica.end(), std::move(snapshot), [](const absl::Status& /*status*/) {});
 }
 
-void ReadStoredLog(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, StoredLogDone done) {
-  journal->Open(key, [replay = std::make_shared<ProducerReplay>(journal, key, now_ms, std::move(done))](
+void ReadStoredLog(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, size_t capacity,
+                   StoredLogDone done) {
+  journal->Open(key, [replay = std::make_shared<ProducerReplay>(journal, key, now_ms, capacity, std::move(done))](
                          absl::StatusOr<journal::PartitionState> state) { replay->Start(std::move(state)); });
 }
 

@@ -17,6 +17,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "broker/producer_budget.h"
 #include "journal/journal.h"
 #include "partition/replica.h"
 
@@ -26,29 +27,37 @@ namespace quorate::broker {
 // method, pass all batches below that offset to the journal.
 class ProducerSnapshots {
  public:
-  ProducerSnapshots(journal::Journal* journal, journal::PartitionKey key) : journal_(journal), key_(key) {}
+  ProducerSnapshots(journal::Journal* journal, const ProducerBudget* budget, journal::PartitionKey key)
+      : journal_(journal), budget_(budget), key_(key) {}
 
   void OnOpened(const partition::Replica& replica, uint64_t replayed_bytes);
   void OnAppended(const partition::Replica& replica, uint64_t bytes);
   // Saves an extra snapshot if the partition has producers and the log has grown since the newest snapshot.
   //
-  // The broker can't rebuild the producer state from deleted batches. So call Flush before the log start offset
-  // advances. Also call Flush before the replica closes, because retention may delete batches while the log is closed.
+  // The broker can't rebuild the producer state from deleted batches. So call Flush before the replica closes, because
+  // retention may delete batches while the log is closed.
   void Flush(const partition::Replica& replica);
+  // Call it before the log start offset advances to `start`. Flushes, unless the newest snapshot covers the deleted
+  // batches.
+  void Cover(const partition::Replica& replica, Offset start);
+  void OnReset() { saved_at_ = kNoOffset; }
 
  private:
   void Save(const partition::Replica& replica);
 
   journal::Journal* const journal_;
+  const ProducerBudget* const budget_;
   const journal::PartitionKey key_;
-  uint64_t unsaved_bytes_ = 0;  // bytes appended since the newest snapshot
-  size_t snapshot_bytes_ = 0;   // the size of the newest snapshot
+  Offset saved_at_ = kNoOffset;  // the offset of the newest snapshot since the log was opened
+  uint64_t unsaved_bytes_ = 0;   // bytes appended since the newest snapshot
+  size_t snapshot_bytes_ = 0;    // the size of the newest snapshot
 };
 
 // ReadStoredLog reads a log's offsets and leader epochs from the journal, and rebuilds the producer state. It calls
-// `done` once, with the result.
+// `done` once, with the result. `capacity` is for Producers::SetCapacity.
 using StoredLogDone = absl::AnyInvocable<void(absl::StatusOr<partition::StoredLog>) &&>;
-void ReadStoredLog(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, StoredLogDone done);
+void ReadStoredLog(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, size_t capacity,
+                   StoredLogDone done);
 
 }  // namespace quorate::broker
 

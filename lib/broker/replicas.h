@@ -116,6 +116,8 @@ struct ReplicasOptions {
   absl::Duration transaction_timeout_max = absl::Minutes(15);        // transaction.max.timeout.ms
   absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
   absl::Duration stray_delete_delay = absl::InfiniteDuration();  // quorate.stray.delete.delay.ms; infinite means never
+  uint64_t producer_state_bytes = 256u << 20;                    // quorate.producer.state.bytes
+  absl::Duration producer_retry_window = absl::Minutes(10);      // quorate.producer.retry.window.ms
 };
 
 struct NodeTime {

@@ -185,8 +185,12 @@ constexpr Key kBrokerRows[] = {
         List("cordoned.log.dirs", "", kAnything, "If this is set to * at run time, the broker gets no new replicas.")),
     ClusterWide(Int("producer.id.expiration.ms", "86400000", AtLeast(1),
                     "How long a partition remembers an idle idempotent producer.")),
-    ClusterWide(Int("quorate.partition.producers.max", "50000", Bounds{1, 50'000},
+    ClusterWide(Int("quorate.partition.producers.max", "2147483647", AtLeast(1),
                     "The most idempotent producers per partition; further producers are refused.")),
+    Long("quorate.producer.state.bytes", "0", AtLeast(0),
+         "The memory for the producers of all replicas on a broker; 0 derives it from the memory limit."),
+    Int("quorate.producer.retry.window.ms", "600000", AtLeast(60'000),
+        "How long after its last write a producer is safe from eviction."),
     ClusterWide(
         Int("quorate.decompression.ratio.max", "200", AtLeast(1),
             "Limits a batch's decompressed size to this multiple of its compressed size; 16 MiB is always allowed.")),

@@ -318,7 +318,7 @@ class Journal {
   virtual void Truncate(PartitionKey key, Offset offset, OffsetDone done) = 0;
   // Empties the partition: start, high watermark and end become `offset`.
   virtual void Reset(PartitionKey key, Offset offset, Done done) = 0;
-  // Stores a producer snapshot of the log up to `offset`. The snapshot must not exceed 1 MiB. Open(key) returns the
+  // Stores a producer snapshot of the log up to `offset`. catalog/catalog.h limits its size. Open(key) returns the
   // snapshot with the partition's state.
   virtual void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) = 0;
   // Stores the epoch that LastBrokerEpoch returns after the next start. The number may be a packed Proof.

@@ -163,6 +163,8 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   settings.follower_throttle =
       ThrottleOf(now.follower_throttled_replicas, broker, broker_number("follower.replication.throttled.rate"));
   settings.producers_max = broker_int("quorate.partition.producers.max");
+  if (image.quorate_version() < broker::kQuorateVersionProducerBudget)
+    settings.producers_max = std::min<int32_t>(settings.producers_max, partition::Producers::kProducersMax);
   settings.decompression_ratio_max = broker_int("quorate.decompression.ratio.max");
   return settings;
 }
@@ -347,6 +349,11 @@ void DataPlane::MakeReplicas() {
   replicas.fetch_partition_max_bytes = options.broker.replica_fetch_bytes_max;
   replicas.client_fetch_max_bytes = options.broker.fetch_bytes_max;
   replicas.producer_id_expiration = options.broker.producer_id_expiration;
+  replicas.producer_state_bytes =
+      static_cast<uint64_t>(config::BrokerNumber(properties_, "quorate.producer.state.bytes"));
+  if (replicas.producer_state_bytes == 0) replicas.producer_state_bytes = MemoryBudget::OfProcess().producers();
+  replicas.producer_retry_window =
+      absl::Milliseconds(config::BrokerNumber(properties_, "quorate.producer.retry.window.ms"));
   replicas.fetch_sessions_max = static_cast<size_t>(options.broker.fetch_sessions_max);
   replicas.fetch_sessions_bytes_max = MemoryBudget::OfProcess().one_message();  // a session keeps its request
   replicas.retention_check_interval = options.broker.retention_check_interval;

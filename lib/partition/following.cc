@@ -155,7 +155,7 @@ size_t Following::AppendBatches(Instant now, const Fetched& response, int64_t wa
       log_.Reset(batch.base, out);
     }
     if (batch.leader_epoch > log_.epochs().last_epoch()) log_.BeginEpoch(batch.leader_epoch, batch.base);
-    log_.Append(batch, wall_ms);
+    log_.Append(batch, wall_ms, /*is_backlog=*/batch.end() <= response.high_watermark);
     ++taken;
   }
   const Offset committed = std::min(response.high_watermark, log_.end());

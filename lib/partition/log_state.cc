@@ -109,11 +109,11 @@ void LogState::Open(StoredLog log, Effects* out) {
   readers_.WakeAll(&out->wake);
 }
 
-void LogState::Append(const BatchInfo& batch, int64_t wall_ms) {
+void LogState::Append(const BatchInfo& batch, int64_t wall_ms, bool is_backlog) {
   QUORATE_INVARIANT(batch.end() > end_, "base=", batch.base.value(), " last_delta=", batch.last_delta,
                     " end=", end_.value());
   if (batch.base > end_ || batch.is_placeholder) producers_.OnGap();
-  producers_.Observe(batch, wall_ms);
+  producers_.Observe(batch, wall_ms, is_backlog);
   end_ = batch.end();
 }
 

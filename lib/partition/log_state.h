@@ -82,8 +82,8 @@ class LogState {
   void Open(StoredLog log, Effects* out);
   void Close() { open_ = false; }
 
-  // The batch must already have its offsets and its leader epoch.
-  void Append(const BatchInfo& batch, int64_t wall_ms);
+  // The batch must already have its offsets and its leader epoch. Producers::Observe explains `is_backlog`.
+  void Append(const BatchInfo& batch, int64_t wall_ms, bool is_backlog = false);
   void BeginEpoch(int32_t epoch, Offset start) { epochs_.Begin(epoch, start); }
   void OnDurable(Offset end) { durable_ = std::max(durable_, std::min(end, end_)); }
   void SetWatermark(Offset offset, Effects* out);

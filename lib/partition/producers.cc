@@ -171,10 +171,26 @@ bool Producers::MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordi
          (found->second.last_marker >= log_end || found->second.coordinator_epoch > coordinator_epoch);
 }
 
-void Producers::Observe(const BatchInfo& batch, int64_t now_ms) {
+void Producers::Observe(const BatchInfo& batch, int64_t now_ms, bool is_backlog) {
   if (batch.producer_id < 0) return;
-  if (producers_.size() >= kProducersMax + kProducersMax / 8) ForgetOldest();
-  Producer& producer = producers_[batch.producer_id];
+  const size_t kept = std::max(capacity_.value_or(0), kProducersMax);
+  if (producers_.size() >= kept + kept / 8 && idle_.size() >= kept / 8) ForgetOldest(kept);
+  const auto [entry, is_new] = producers_.try_emplace(batch.producer_id);
+  Producer& producer = entry->second;
+  const std::optional<int64_t> before_ms = is_new ? std::nullopt : producer.IdleSinceMs();
+  producer.is_backlog = is_backlog;
+  Apply(batch, now_ms, producer);
+  Reindex(batch.producer_id, before_ms, producer.IdleSinceMs());
+}
+
+void Producers::Reindex(int64_t producer_id, std::optional<int64_t> before_ms, std::optional<int64_t> after_ms) {
+  if (before_ms == after_ms) return;
+  // The insertion comes first, because an emptied tree frees its node.
+  if (after_ms.has_value()) idle_.insert({*after_ms, producer_id});
+  if (before_ms.has_value()) idle_.erase({*before_ms, producer_id});
+}
+
+void Producers::Apply(const BatchInfo& batch, int64_t now_ms, Producer& producer) {
   producer.last_seen_ms = now_ms;
   producer.timestamp_ms = batch.max_timestamp < 0 ? now_ms : std::min(batch.max_timestamp, now_ms);
   producer.gaps = gaps_;
@@ -250,33 +266,51 @@ void Producers::OnHole(Offset begin, Offset end) {
   for (Offset last = begin; !open_.empty(); last = std::min(last + 1, end - 1)) {
     const int64_t id = open_.begin()->second;
     EndTransaction(id, producers_[id], last, /*aborts=*/true);
+    Reindex(id, std::nullopt, producers_[id].IdleSinceMs());
   }
 }
 
 void Producers::Expire(int64_t now_ms, int64_t after_ms, size_t producers_max) {
   const bool is_crowded = producers_.size() * 2 >= producers_max;
-  absl::erase_if(producers_, [&](const auto& entry) {
-    const Producer& producer = entry.second;
-    const int64_t since_ms = is_crowded ? producer.timestamp_ms : producer.last_seen_ms;
-    return producer.transaction == kNoOffset && now_ms - since_ms >= after_ms;
-  });
+  // IdleSinceMs is at most last_seen_ms, so a table that isn't crowded has all expired producers at the front.
+  for (auto at = idle_.begin(); at != idle_.end() && (is_crowded || now_ms - at->first >= after_ms);) {
+    const auto entry = producers_.find(at->second);
+    const int64_t since_ms = is_crowded ? entry->second.timestamp_ms : entry->second.last_seen_ms;
+    if (now_ms - since_ms < after_ms) {
+      ++at;
+      continue;
+    }
+    producers_.erase(entry);
+    at = idle_.erase(at);
+  }
 }
 
-// Drops the oldest producers, down to kProducersMax. Producers with an open transaction stay.
+void Producers::Evict(size_t count, int64_t until_ms) {
+  for (; count > 0 && !idle_.empty() && idle_.begin()->first <= until_ms; --count) {
+    producers_.erase(idle_.begin()->second);
+    idle_.erase(idle_.begin());
+  }
+}
+
+// Drops the oldest producers, down to `kept`. Producers with an open transaction stay.
 //
 // A leader that has reached the limit refuses new producers. So a replica exceeds the limit only while it copies or
 // replays a log. The leader that wrote that log stayed within the limit, which means that it had expired some older
 // producers. It is therefore safe to drop the oldest producers here too.
-void Producers::ForgetOldest() {
+void Producers::ForgetOldest(size_t kept) {
   std::vector<std::pair<Offset, int64_t>> by_age;
   by_age.reserve(producers_.size());
   for (const auto& [id, producer] : producers_) {
     if (producer.transaction != kNoOffset) continue;
     by_age.emplace_back(LastBaseOf(producer), id);
   }
-  const size_t excess = std::min(by_age.size(), producers_.size() - kProducersMax);
+  const size_t excess = std::min(by_age.size(), producers_.size() - kept);
   std::nth_element(by_age.begin(), by_age.begin() + static_cast<std::ptrdiff_t>(excess), by_age.end());
-  for (size_t i = 0; i < excess; ++i) producers_.erase(by_age[i].second);
+  for (size_t i = 0; i < excess; ++i) {
+    const auto entry = producers_.find(by_age[i].second);
+    Reindex(entry->first, entry->second.IdleSinceMs(), std::nullopt);
+    producers_.erase(entry);
+  }
 }
 
 Offset Producers::LastStable(Offset high_watermark) const {
@@ -323,7 +357,6 @@ std::vector<Producers::Description> Producers::Describe() const {
     const Sent& last = producer.sent[producer.batches - 1];
     all.back().last_sequence = SequenceAfter(last.first_sequence, last.last_delta);
   }
-  std::sort(all.begin(), all.end(), [](const Description& a, const Description& b) { return a.id < b.id; });
   return all;
 }
 
@@ -338,8 +371,9 @@ void Producers::AdvanceLogStart(Offset start) {
 // ---- The producer snapshot ----
 
 std::string Producers::Encode(size_t bytes_max) const {
-  std::string bytes = EncodeAs(false, kBatchesKept);
-  if (bytes.size() > bytes_max) bytes = EncodeAs(true, kBatchesKept);
+  const bool is_large = producers_.size() > kProducersMax / 2;
+  std::string bytes = EncodeAs(/*varints=*/is_large, kBatchesKept);
+  if (bytes.size() > bytes_max && !is_large) bytes = EncodeAs(true, kBatchesKept);
   // If the snapshot is still too large, keep only each producer's last batch. A retry of an earlier batch still can't
   // create a duplicate: the leader refuses the retry as out of order, as Kafka does.
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, 1);
@@ -355,10 +389,6 @@ std::string Producers::Encode(size_t bytes_max) const {
 }
 
 std::string Producers::EncodeAs(bool varints, size_t batches_max) const {
-  std::vector<std::pair<int64_t, const Producer*>> by_id;
-  by_id.reserve(producers_.size());
-  for (const auto& [id, producer] : producers_) by_id.emplace_back(id, &producer);
-  std::sort(by_id.begin(), by_id.end());
   std::string bytes;
   const bool is_partial = !holes_.empty() || forgotten_.below != kNoOffset;
   AppendLittleEndian(is_partial ? kPartialMagic : varints ? kVarintMagic : kFixedMagic, &bytes);
@@ -368,22 +398,24 @@ std::string Producers::EncodeAs(bool varints, size_t batches_max) const {
   // look active after a reload, and could fill the table. So the older producers of a crowded table store their
   // timestamps, which Expire uses for such a table anyway. The newest producers keep last_seen_ms, because a leader
   // whose table isn't crowded may still know them. So does a producer whose open transaction takes its age from it.
+  // Under a memory budget, so do all producers that this replica saw writing, because they may still retry.
   const Offset newest_from = StartOfNewest(producers_, kProducersMax / 2);
-  out.Put(static_cast<uint32_t>(by_id.size()));
-  for (const auto& [id, producer] : by_id) {
-    const size_t batches = std::min<size_t>(producer->batches, batches_max);
-    const bool may_skip = producer->gaps != gaps_;
-    const bool is_old = LastBaseOf(*producer) < newest_from && producer->transaction == kNoOffset;
+  out.Put(static_cast<uint32_t>(producers_.size()));
+  for (const auto& [id, producer] : producers_) {
+    const size_t batches = std::min<size_t>(producer.batches, batches_max);
+    const bool may_skip = producer.gaps != gaps_;
+    const bool is_old = LastBaseOf(producer) < newest_from && producer.transaction == kNoOffset &&
+                        (producer.is_backlog || !capacity_.has_value());
     out.Put(id, &previous.id);
-    out.Put(producer->epoch);
+    out.Put(producer.epoch);
     out.Put(static_cast<uint8_t>(batches));
-    out.Put(may_skip ? MirrorEpoch(producer->coordinator_epoch) : producer->coordinator_epoch);
-    out.Put(is_old ? producer->timestamp_ms : producer->last_seen_ms, &previous.time);
-    out.Put(producer->transaction.value());
-    for (size_t i = producer->batches - batches; i < producer->batches; ++i) {
-      out.Put(producer->sent[i].first_sequence);
-      out.Put(producer->sent[i].last_delta);
-      out.Put(producer->sent[i].base.value(), &previous.base);
+    out.Put(may_skip ? MirrorEpoch(producer.coordinator_epoch) : producer.coordinator_epoch);
+    out.Put(is_old ? producer.timestamp_ms : producer.last_seen_ms, &previous.time);
+    out.Put(producer.transaction.value());
+    for (size_t i = producer.batches - batches; i < producer.batches; ++i) {
+      out.Put(producer.sent[i].first_sequence);
+      out.Put(producer.sent[i].last_delta);
+      out.Put(producer.sent[i].base.value(), &previous.base);
     }
   }
   out.Put(static_cast<uint32_t>(ended_.size()));
@@ -441,7 +473,7 @@ absl::StatusOr<Producers> Producers::Decode(absl::string_view snapshot) {
       sent.base = Offset(in.Take<int64_t>(&previous.base));
     }
     if (producer.transaction != kNoOffset) table.open_.emplace(producer.transaction, id);
-    table.producers_.emplace(id, producer);
+    if (table.producers_.emplace(id, producer).second) table.Reindex(id, std::nullopt, producer.IdleSinceMs());
   }
   const auto ended = in.Take<uint32_t>();
   for (uint32_t i = 0; i < ended && bytes.ok(); ++i) {

@@ -5,8 +5,8 @@
 //
 // This class keeps each producer's epoch and last five batches, because a client has at most five batches in flight.
 // Each replica learns these batches from the log (Observe), and saves them in a producer snapshot (Encode). So the
-// information survives a restart and a leader change. The number of producers is limited. At the limit, a leader
-// refuses new producers instead of forgetting producers that haven't expired.
+// information survives a restart and a leader change. At its partition's limit, a leader refuses new producers. The
+// broker's memory budget evicts idle ones (broker/producer_budget.h).
 //
 // Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_PRODUCERS_H_
@@ -14,13 +14,14 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
+#include "absl/container/btree_set.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "partition/batch_info.h"
@@ -30,7 +31,7 @@ namespace quorate::partition {
 
 class Producers {
  public:
-  // The largest allowed value of `producers_max`. This many producers still fit into a producer snapshot.
+  // The most producers without a memory budget. This many still fit into a producer snapshot of 1 MiB.
   static constexpr size_t kProducersMax = 50'000;
   static constexpr size_t kBatchesKept = 5;
   static constexpr size_t kAbortedMax = 8192;
@@ -55,7 +56,18 @@ class Producers {
 
   // Updates the state for a `batch` that is in the log. The batch isn't checked, because a follower must accept every
   // batch that its leader accepted. The producer's idle time counts from `now_ms` (see Expire).
-  void Observe(const BatchInfo& batch, int64_t now_ms);
+  //
+  // `is_backlog` says that the batch was committed before this replica copied it. Only its timestamp then tells Evict
+  // how long the producer has been idle.
+  void Observe(const BatchInfo& batch, int64_t now_ms, bool is_backlog = false);
+
+  // Replaces kProducersMax with the most producers that a leader's memory budget allows; nullopt if there is no budget.
+  void SetCapacity(std::optional<size_t> capacity) { capacity_ = capacity; }
+  // Forgets up to `count` producers that have been idle since `until_ms` or earlier, the longest idle first. A producer
+  // with an open transaction isn't idle.
+  void Evict(size_t count, int64_t until_ms);
+  // Returns since when the next producer to evict has been idle, or INT64_MAX if there is none.
+  [[nodiscard]] int64_t LongestIdleSinceMs() const { return idle_.empty() ? INT64_MAX : idle_.begin()->first; }
 
   // Call it when the log has a gap before the next batch, because batches were deleted, compacted or damaged. Any known
   // producer may have written the missing batches. So each producer's next batch is allowed to skip sequence numbers.
@@ -144,7 +156,8 @@ class Producers {
   };
   struct Producer {
     int16_t epoch = -1;
-    uint8_t batches = 0;  // number of valid entries in `sent`, the newest last
+    uint8_t batches = 0;      // number of valid entries in `sent`, the newest last
+    bool is_backlog = false;  // of its last batch (see Observe)
     int32_t coordinator_epoch = -1;
     int64_t last_seen_ms = 0;
     int64_t timestamp_ms = 0;        // timestamp of its last batch, at most last_seen_ms
@@ -155,19 +168,29 @@ class Producers {
     // The offset of the producer's last marker, ignoring markers that bump its epoch. Snapshots don't store this field.
     Offset last_marker = kNoOffset;
     std::array<Sent, kBatchesKept> sent;
+
+    [[nodiscard]] std::optional<int64_t> IdleSinceMs() const {
+      if (transaction != kNoOffset) return std::nullopt;
+      return is_backlog ? timestamp_ms : last_seen_ms;
+    }
   };
   struct Ended {  // a transaction whose marker isn't below the high watermark yet
     Offset first;
     Offset marker;
   };
 
+  void Apply(const BatchInfo& batch, int64_t now_ms, Producer& producer);
+  void Reindex(int64_t producer_id, std::optional<int64_t> before_ms, std::optional<int64_t> after_ms);
   void ObserveMarker(const BatchInfo& batch, Producer& producer);
   void EndTransaction(int64_t producer_id, Producer& producer, Offset last, bool aborts);
-  void ForgetOldest();
+  void ForgetOldest(size_t kept);
   void ForgetAborted(size_t among, int64_t length_max);
   [[nodiscard]] std::string EncodeAs(bool varints, size_t batches_max) const;
 
-  absl::flat_hash_map<int64_t, Producer> producers_;
+  // A tree, because a hash table would pause a write to grow, and keep its memory after evictions.
+  std::map<int64_t, Producer> producers_;
+  absl::btree_set<std::pair<int64_t, int64_t>> idle_;  // IdleSinceMs and id of each producer that is idle
+  std::optional<size_t> capacity_;
   std::set<std::pair<Offset, int64_t>> open_;  // open transactions: first offset and producer id
   std::vector<Ended> ended_;                   // sorted by marker offset
   std::vector<Aborted> aborted_;               // sorted by marker offset

@@ -55,7 +55,7 @@ struct Settings {
   absl::Duration max_compaction_lag = absl::InfiniteDuration();  // max.compaction.lag.ms
   double min_cleanable_dirty_ratio = 0.5;                        // min.cleanable.dirty.ratio
 
-  int32_t producers_max = 50'000;         // quorate.partition.producers.max
+  int32_t producers_max = INT32_MAX;      // quorate.partition.producers.max
   int32_t decompression_ratio_max = 200;  // quorate.decompression.ratio.max
 
   ThrottleSettings leader_throttle;    // leader.replication.throttled.rate and .replicas

@@ -2,8 +2,10 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/strings/match.h"
+#include "broker/producer_budget.h"
 #include "broker/replicas_fixture.h"
 #include "journal/catalog/catalog.h"
 #include "partition/producers.h"
@@ -133,6 +135,101 @@ TEST_CASE("a partition with the maximum number of producers refuses new ones and
   CHECK(broker.SendNow("orders", BatchOfProducer(-1, 0)).base_offset == 3);
   broker.machine.RunFor(absl::Hours(25));
   CHECK(broker.SendNow("orders", BatchOfProducer(3, 0)).base_offset == 4);
+}
+
+TEST_CASE("a full memory budget evicts the broker's longest idle producer, but none that may retry",
+          "[producer_state]") {
+  OneBroker broker({.producer_state_bytes = 3 * ProducerBudget::kBytesPerProducer});
+  const TopicId orders = broker.CreateTopic("orders", 3);
+  const auto send = [&](int64_t producer, int partition, int32_t sequence = 0) {
+    return broker.SendNow("orders", BatchOfProducer(producer, sequence), -1, partition);
+  };
+  for (int id = 0; id < 3; ++id) {
+    REQUIRE(send(id, id).error_code == 0);
+    broker.machine.RunFor(absl::Minutes(1));
+  }
+  CHECK(send(3, 0).error_code == wire::kNotEnoughReplicas);
+  CHECK(send(0, 0, 1).base_offset == 1);
+  CHECK(send(-1, 0).base_offset == 2);
+  broker.machine.RunFor(absl::Minutes(7));
+  CHECK(send(3, 0).error_code == wire::kNotEnoughReplicas);
+  SECTION("after the retry window") {
+    broker.machine.RunFor(absl::Minutes(10));
+    CHECK(send(3, 0).base_offset == 3);
+    CHECK(send(0, 0, 1).base_offset == 1);
+    CHECK(send(2, 2).base_offset == 0);
+    CHECK(send(1, 1).base_offset == 1);  // only this producer was forgotten
+  }
+  SECTION("a deleted topic returns its share") {
+    broker.Apply({metadata::RemoveTopicRecord{orders}});
+    broker.machine.RunFor(absl::Seconds(10));
+    broker.CreateTopic("orders");
+    for (int id = 3; id < 6; ++id) CHECK(send(id, 0).error_code == 0);
+    CHECK(send(6, 0).error_code == wire::kNotEnoughReplicas);
+  }
+}
+
+TEST_CASE("below quorate.version 7, producers have no memory budget", "[producer_state]") {
+  OneBroker broker({.producer_state_bytes = 1}, 6);
+  broker.CreateTopic("orders");
+  for (int round = 0; round < 2; ++round) {
+    for (int id = 0; id < 3; ++id) CHECK(broker.SendNow("orders", BatchOfProducer(id, 0)).base_offset == id);
+    broker.machine.RunFor(absl::Minutes(20));
+  }
+}
+
+TEST_CASE("eviction spares open transactions, and believes only the timestamps of a backlog", "[producer_state]") {
+  const auto batch = [](int64_t id) {
+    return partition::BatchInfo{.base = Offset(id),
+                                .producer_id = id,
+                                .producer_epoch = 0,
+                                .first_sequence = 0,
+                                .transactional = id == 0,
+                                .max_timestamp = 5};
+  };
+  partition::Producers table;
+  table.Observe(batch(0), 10);
+  table.Observe(batch(1), 100);
+  table.Observe(batch(2), 100, /*is_backlog=*/true);
+  table.Evict(9, 99);
+  CHECK(table.size() == 2);
+  CHECK_FALSE(table.EpochOf(2).has_value());
+  table = partition::Producers::Decode(table.Encode(1000)).value();
+  table.Evict(9, 1000);
+  CHECK(table.size() == 1);
+  CHECK(table.LongestIdleSinceMs() == INT64_MAX);
+  table.Observe({.base = Offset(3), .producer_id = 0, .producer_epoch = 0, .marker = partition::Marker::kAbort}, 200);
+  CHECK(table.LongestIdleSinceMs() == 200);
+  table.Evict(9, 1000);
+  CHECK(table.size() == 0);
+  CHECK(table.AbortedIn(Offset(0), Offset(4)).size() == 1);
+}
+
+TEST_CASE("a snapshot above 1 MiB keeps all producers, and isn't rewritten for a few batches", "[producer_state]") {
+  constexpr int64_t kCount = 120'000;
+  OneBroker broker;
+  broker.machine.options.queue_bytes = 32u << 20;
+  EnlargeJournal(broker);
+  const journal::PartitionKey key{broker.CreateTopic("orders").value(), 0};
+  REQUIRE(broker.machine.Create(key).ok());
+  std::string batches;
+  for (int64_t id = 0; id < kCount; ++id) {
+    std::string batch = BatchOfProducer(id, 0);
+    wire::SetBaseOffset(id, batch.data());
+    wire::SetLeaderEpoch(0, batch.data());
+    batches += batch;
+    if (id % 5000 == 4999) REQUIRE(broker.machine.Append(key, std::exchange(batches, {})).ok());
+  }
+  for (int i = 0; i < 10; ++i) CHECK(broker.SendNow("orders", BatchOfProducer(kCount, i, 200'000)).error_code == 0);
+  CHECK(broker.machine.Open(key).value().snapshot_offset == Offset(kCount));
+  CHECK(broker.machine.Open(key).value().snapshot.size() > journal::kProducerSnapshotBytesMax);
+  REQUIRE(broker.machine
+              .Call([&](auto done) { broker.machine.journal->AdvanceLogStart(key, Offset(kCount), std::move(done)); })
+              .ok());
+  broker.Crash();
+  broker.Start();
+  for (const int64_t id : {int64_t{0}, kCount - 1})
+    CHECK(broker.SendNow("orders", BatchOfProducer(id, 0)).base_offset == id);
 }
 
 TEST_CASE("a full table of producers fits into a snapshot", "[producer_state]") {

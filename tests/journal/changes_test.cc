@@ -286,7 +286,7 @@ TEST_CASE("Opening a log returns the newest producer snapshot at or below its en
   REQUIRE(save(6, "six") == absl::OkStatus());
   REQUIRE(save(15, "fifteen") == absl::OkStatus());
   CHECK(ReasonFor(save(16, "beyond the end")) == Reason::kInvalidArgument);
-  CHECK(ReasonFor(save(15, std::string((1 << 20) + 1, 'x'))) == Reason::kTooLarge);
+  CHECK(ReasonFor(save(15, std::string((64 << 20) + 1, 'x'))) == Reason::kTooLarge);
   if (settled) machine.Settle();
   machine.Stop();
   REQUIRE(machine.Start() == absl::OkStatus());
