@@ -431,7 +431,7 @@ void Coordinator::OnTime(Now now, Effects* out) {
     const Transaction& transaction = at->second.transaction;
     if (transaction.state != State::kOngoing) continue;
     out->timed_out.push_back(at->first);
-    Abort(now, at, /*may_continue=*/transaction.client_version >= kBumpsEpochs, out);
+    Abort(now, at, /*may_continue=*/true, out);
     bytes += BytesOf(out->append.back());
   }
   if (now.time < next_expiry_) return;

@@ -311,5 +311,24 @@ TEST_CASE("ListTransactions filters by state, producer, duration and pattern", "
         wire::kInvalidRegularExpression);
 }
 
+TEST_CASE("After a timeout, a producer on the old protocol gets a new epoch unless it was replaced", "[transactions]") {
+  Shard shard;
+  const Producer producer = ProducerOf(shard.Init());
+  REQUIRE(shard.Add(producer) == wire::kNone);
+  shard.Pass(absl::Milliseconds(kTimeoutMs));
+  shard.WriteMarkers();
+  if (GENERATE(false, true)) shard.FailOver();
+  CHECK(shard.Add(producer) == wire::kProducerFenced);
+  SECTION("it continues") {
+    const Producer next = ProducerOf(shard.Init(producer));
+    CHECK(ErrorOf(shard.End(next, true, kOldEnd)) == wire::kInvalidTxnState);
+    CHECK(shard.Add(next) == wire::kNone);
+  }
+  SECTION("it was replaced") {
+    shard.Init();
+    CHECK(ErrorOf(shard.Init(producer)) == wire::kProducerFenced);
+  }
+}
+
 }  // namespace
 }  // namespace quorate::transactions
