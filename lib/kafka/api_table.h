@@ -58,6 +58,7 @@ struct Call {
   absl::string_view body;
   Listeners listener = kBrokerListeners;  // the kind of port that received the request
   size_t frame_bytes = 0;                 // the size of the header and the body together
+  uint64_t connection = 0;                // a later connection has a higher number; 0 without a connection
 
   [[nodiscard]] int16_t version() const { return header.api_version; }
 };

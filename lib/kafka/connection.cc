@@ -93,6 +93,7 @@ class Connection::Request final : public Exchange {
 Connection::Connection(std::shared_ptr<ServerState> state, Where where, net::IoThread* thread)
     : state_(std::move(state)),
       where_(std::move(where)),
+      number_(++state_->last_connection),
       thread_(thread),
       login_(NewLogin(state_->options, where_.listener)) {}
 
@@ -216,6 +217,7 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
     call.frame_bytes = frame.bytes.size();
     request->arrived = state_->options.clock->Now();
     call.context.deadline = request->arrived + state_->options.call_timeout;
+    call.connection = number_;
     call.context.listener = where_.listener;
     call.context.client_address = where_.peer;
     if (login_ == nullptr) call.context.principal = where_.principal;

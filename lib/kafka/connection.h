@@ -98,6 +98,7 @@ struct ServerState {
   std::atomic<uint64_t> logins{0};
   std::atomic<uint64_t> failed_logins{0};
   RequestMetrics metrics;
+  std::atomic<uint64_t> last_connection{0};
 };
 
 class Connection final : public net::FrameReceiver, public std::enable_shared_from_this<Connection> {
@@ -164,6 +165,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   const std::shared_ptr<ServerState> state_;
   const Where where_;
+  const uint64_t number_;  // see Call::connection
   net::IoThread* const thread_;
   // Only the I/O thread uses these.
   Events events_;

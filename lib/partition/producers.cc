@@ -171,6 +171,11 @@ bool Producers::MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordi
          (found->second.last_marker >= log_end || found->second.coordinator_epoch > coordinator_epoch);
 }
 
+bool Producers::MayHaveForgottenMarker(int64_t producer_id, Offset from) const {
+  const auto found = producers_.find(producer_id);
+  return found != producers_.end() && found->second.last_marker == kNoOffset && found->second.transaction >= from;
+}
+
 void Producers::Observe(const BatchInfo& batch, int64_t now_ms, bool is_backlog) {
   if (batch.producer_id < 0) return;
   const size_t kept = std::max(capacity_.value_or(0), kProducersMax);

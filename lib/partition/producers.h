@@ -125,6 +125,9 @@ class Producers {
   // `log_end` and `coordinator_epoch` are the log end offset and the coordinator's epoch at the time of that check. The
   // result is true if the producer has a marker at or above `log_end`, or a marker from a later coordinator epoch.
   [[nodiscard]] bool MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordinator_epoch) const;
+  // Returns whether the producer's open transaction began at or above `from`, and no earlier marker is known. The
+  // producer may then have expired after a marker that MayHaveEnded would have reported.
+  [[nodiscard]] bool MayHaveForgottenMarker(int64_t producer_id, Offset from) const;
   // Returns the time at which this replica saw the oldest open transaction begin, or nullopt if no transaction is open.
   [[nodiscard]] std::optional<int64_t> OldestOpenSinceMs() const;
 

@@ -100,11 +100,11 @@ struct TransactionalBroker {
     return firsts;
   }
 
-  wire::ErrorCode CommitOffset(int64_t offset, int32_t generation = -1) {
+  wire::ErrorCode CommitOffset(int64_t offset, int32_t generation = -1, int16_t version = 5) {
     const wire::TxnOffsetCommitRequest request{"t",        "group", producer, epoch,
                                                generation, "",      {},       {{"out", Uuid(), {{0, offset, -1, ""}}}}};
     return Now<wire::TxnOffsetCommitResponse>([&](auto done) {
-             one.replicas->transactions()->CommitOffsets({5, "", ""}, request, std::move(done));
+             one.replicas->transactions()->CommitOffsets({version, "", ""}, request, std::move(done));
            })
         .topics.at(0)
         .partitions.at(0)
@@ -198,6 +198,71 @@ TEST_CASE("A partition refuses a marker that has an old producer epoch or an old
   CHECK(broker.ReadCommitted().last_stable_offset == 2);
   CHECK(broker.CommittedOffset(false) == 1);
   CHECK(broker.Mark({id, 2, true, {}, 0, 2}, "none") == wire::kUnknownTopicOrPartition);
+}
+
+TEST_CASE("Under the old protocol, a late marker doesn't end the producer's next transaction", "[transactions]") {
+  ReplicasOptions options;
+  options.producer_id_expiration = absl::Minutes(1);
+  TransactionalBroker broker(options);
+  const std::string topic = GENERATE("out", "__consumer_offsets");
+  const auto begin = [&](int32_t number) {
+    const transactions::AddRequest add{
+        "t", broker.producer, broker.epoch, false, {{"out", {0}}, {"__consumer_offsets", {0}}}};
+    REQUIRE(transactions::ErrorOf(broker.Coordinate(add, 3)) == wire::kNone);
+    REQUIRE(broker.Write("record", number, kOldProduce) == wire::kNone);
+    REQUIRE(broker.CommitOffset(number, -1, 4) == wire::kNone);
+  };
+  const auto commit_at = [&](const std::vector<wire::MarkerPosition>& positions) {
+    const wire::WriteTxnMarkersRequest request{
+        {{broker.producer, broker.epoch, true, {{topic, {0}, positions}}, 0, 0}}};
+    return broker
+        .Now<wire::WriteTxnMarkersResponse>(
+            [&](auto done) { broker.one.replicas->transactions()->WriteMarkers(request, std::move(done)); })
+        .markers.at(0)
+        .topics.at(0);
+  };
+  begin(0);
+  const auto late = commit_at({wire::MarkerPosition()}).positions;
+  broker.End(true, 4);
+  SECTION("the leader knows the retry's marker") {}
+  SECTION("the leader has restarted") { broker.Restart(GENERATE(false, true)); }
+  SECTION("the producer has expired") { broker.one.machine.RunFor(absl::Minutes(21)); }
+  begin(1);
+
+  const auto refusal = commit_at(late);
+  CHECK(refusal.partitions.at(0).error_code == wire::kConcurrentTransactions);
+  const wire::MarkerPosition now = refusal.positions.at(0);
+  for (const wire::MarkerPosition& other : {wire::MarkerPosition{Uuid(9, 9), now.leader_epoch, now.log_end},
+                                            {now.topic_id, now.leader_epoch - 1, now.log_end},
+                                            {now.topic_id, now.leader_epoch, now.log_end + 1}}) {
+    CHECK(commit_at({other}).partitions.at(0).error_code == wire::kConcurrentTransactions);
+  }
+  CHECK(commit_at({now, now}).partitions.at(0).error_code == wire::kInvalidRequest);
+  broker.End(false, 4);
+  CHECK(broker.Aborted() == std::vector<int64_t>{2});
+  CHECK(broker.CommittedOffset(true) == 0);
+}
+
+TEST_CASE("One Produce request adds all its partitions to the transaction with one record", "[transactions]") {
+  TransactionalBroker broker;
+  wire::ProduceRequest request;
+  request.transactional_id = "t";
+  request.acks = -1;
+  const std::vector<std::string> batches(
+      30,
+      Sent{.producer = broker.producer, .producer_epoch = broker.epoch, .sequence = 0, .transactional = true}.Build());
+  for (const std::string& batch : batches) {
+    const std::string name = absl::StrCat("wide-", request.topic_data.size());
+    broker.one.CreateTopic(name);
+    request.topic_data.push_back({name, Uuid(), {{0, absl::string_view(batch)}}});
+  }
+  const auto records = [&] { return broker.one.ReadNow(std::string(kTransactionsTopic), 0).high_watermark; };
+  const int64_t before = records();
+  const auto response = broker.one.Produce(std::move(request), kNewProduce);
+  broker.one.machine.Run();
+  for (const auto& topic : response->value().responses)
+    CHECK(topic.partition_responses.at(0).error_code == wire::kNone);
+  CHECK(records() == before + 1);
 }
 
 TEST_CASE("A transaction ends although one of its topics was deleted", "[transactions]") {
@@ -333,7 +398,7 @@ class SlowTransactionCoordinator final : public ReplicaChannel {
     const bool was_asked = waiting_ != nullptr;
     REQUIRE(was_asked);
     auto response = std::make_shared<wire::AddPartitionsToTxnResponse>();
-    response->results_by_transaction.emplace_back().topic_results.emplace_back().results_by_partition.emplace_back();
+    response->results_by_transaction.push_back({"t", {{"out", {{0, wire::kNone}}}}});
     std::exchange(waiting_, nullptr)(Received<wire::AddPartitionsToTxnResponse>{response, nullptr});
   }
 

@@ -319,7 +319,7 @@ void CoordinatorShard<OfGroups>::CarryOutEffects(groups::Effects effects, const 
     }
     Append(MakeRecordBatch(effects.append, options, context_->broker->WallMs()), verification);
   }
-  if (effects.marker.has_value()) Append(MakeMarkerBatch(*effects.marker, context_->broker->WallMs()), std::nullopt);
+  if (effects.marker.has_value()) Append(MakeMarkerBatch(*effects.marker, context_->broker->WallMs()), verification);
   for (groups::Reply& reply : effects.responses) {
     // Before fencing a static member, confirm that this broker still leads the partition. Another broker may have
     // become the coordinator and given the member a new member id. This broker would still expect the old id, and

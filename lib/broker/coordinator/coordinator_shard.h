@@ -180,7 +180,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   // Call this after topics were created or deleted, or got more partitions.
   void OnTopicsChanged();
   // `verification` is set for an offset commit that is part of a transaction. It shows that the transaction coordinator
-  // has confirmed the transaction.
+  // has confirmed the transaction. For a marker, it holds the marker's position (marker_writer.h).
   void Handle(Caller caller, Request request, ResponseCallback<Response> respond, Verification verification);
 
  private:

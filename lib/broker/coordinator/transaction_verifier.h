@@ -20,6 +20,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/mutex.h"
 #include "broker/coordinator/coordinator_shards.h"
@@ -49,9 +50,15 @@ class TransactionVerifier : public std::enable_shared_from_this<TransactionVerif
         coordinators_(std::move(coordinators)),
         channel_(channel) {}
 
+  // Collects the checks for one Produce request, so that they reach the coordinator together. The coordinator logs all
+  // of a transaction's partitions at each addition, so single additions would cost the square of their number.
+  struct Round;
+  // Call BeginRound, then Append for each batch, then EndRound.
+  static std::shared_ptr<Round> BeginRound();
+  void EndRound(Round* round);
   // Appends a transactional batch with Partition::Append. A transaction's first batch waits for the coordinator.
-  void Append(std::shared_ptr<Partition> partition, TransactionClaim claim, NewBatch batch, partition::Write write,
-              Partition::Finish finish);
+  void Append(std::shared_ptr<Round> round, std::shared_ptr<Partition> partition, TransactionClaim claim,
+              NewBatch batch, partition::Write write, Partition::Finish finish);
   // Asks the coordinator to confirm `claim`. Call it on the leader, from a function passed to Partition::Do. `done`
   // runs once, on any thread.
   void Verify(const Partition& partition, const partition::Replica& replica, const TransactionClaim& claim, Done done);
@@ -65,7 +72,20 @@ class TransactionVerifier : public std::enable_shared_from_this<TransactionVerif
   };
   using Queue = std::deque<Waiting>;  // accessed only on the partition's serial executor
 
-  void Drain(const std::shared_ptr<Partition>& partition, Queue* queue, partition::Replica& replica,
+  struct Check {
+    TransactionClaim claim;
+    std::string topic;
+    int32_t index = 0;
+    partition::Verification verification;
+    Done done;
+  };
+
+  static Check CheckOf(const Partition& partition, const partition::Replica& replica, const TransactionClaim& claim,
+                       Done done);
+  // Sends one request. All checks must have the same claim.
+  void Ask(std::vector<Check> checks);
+  // Without a `round`, a check is sent at once.
+  void Drain(Round* round, const std::shared_ptr<Partition>& partition, Queue* queue, partition::Replica& replica,
              partition::Effects* out);
 
   const std::shared_ptr<BrokerContext> context_;

@@ -178,10 +178,11 @@ struct ProduceHandler::Pending {
   BrokerContext* context = nullptr;  // `table` keeps the context alive
   std::string listener;
   ResponseCallback<ProduceResponse> respond;
-  std::shared_ptr<PinnedFrames> pinned;  // null if the request has only one batch, which fills its frame
-  uint64_t frame_bytes = 0;              // the size of all batches, as sent
-  bool copies = false;                   // the batches are copied out of the frame
-  bool pins_frame = false;               // at least one batch wasn't copied, and so keeps the frame alive
+  std::shared_ptr<PinnedFrames> pinned;               // null if the request has only one batch, which fills its frame
+  uint64_t frame_bytes = 0;                           // the size of all batches, as sent
+  bool copies = false;                                // the batches are copied out of the frame
+  bool pins_frame = false;                            // at least one batch wasn't copied, and so keeps the frame alive
+  std::shared_ptr<TransactionVerifier::Round> round;  // set while transactional batches are handed to the verifier
 
   void Done() {
     const int left = expected.fetch_sub(1, std::memory_order_acq_rel) - 1;
@@ -332,6 +333,7 @@ void ProduceHandler::Take(Call call) {
     out.topic_id = topic.topic_id;
   }
   QUORATE_INVARIANT(part == pending->parts.data() + count, "parts=", count);
+  if (const auto round = std::exchange(pending->round, nullptr)) verifier_->EndRound(round.get());
   pending->Done();
 }
 
@@ -392,7 +394,8 @@ void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>&
   if (!to_store.info.transactional) return part->found.partition->Append(std::move(to_store), write, std::move(finish));
   const bool adds_partition = call.version >= kProduceVersionThatAddsPartitions;
   to_store.info.bumps_epoch = adds_partition;
-  verifier_->Append(part->found.partition,
+  if (pending->round == nullptr) pending->round = TransactionVerifier::BeginRound();
+  verifier_->Append(pending->round, part->found.partition,
                     {*call.request.transactional_id, sent.header.producer_id, sent.header.producer_epoch,
                      adds_partition, call.version >= kProduceVersionWithAbortableErrors},
                     std::move(to_store), write, std::move(finish));

@@ -129,9 +129,18 @@ void Describe(Fields& f, TxnOffsetCommitResponse& m) {
 
 QUORATE_WIRE_MESSAGE(TxnOffsetCommitResponse)
 
+constexpr uint32_t kMarkerPositionsTag = 10'000;
+
+void Describe(Fields& f, MarkerPosition& m) {
+  f("TopicId", m.topic_id);
+  f("LeaderEpoch", m.leader_epoch);
+  f("LogEnd", m.log_end);
+}
+
 void Describe(Fields& f, WriteTxnMarkersRequest::WritableTxnMarkerTopic& m) {
   f("Name", m.name);
   f("PartitionIndexes", m.partition_indexes);
+  f("Positions", m.positions, Tag(kMarkerPositionsTag).Since(2));
 }
 
 void Describe(Fields& f, WriteTxnMarkersRequest::WritableTxnMarker& m) {
@@ -155,6 +164,7 @@ void Describe(Fields& f, WriteTxnMarkersResponse::WritableTxnMarkerPartitionResu
 void Describe(Fields& f, WriteTxnMarkersResponse::WritableTxnMarkerTopicResult& m) {
   f("Name", m.name);
   f("Partitions", m.partitions);
+  f("Positions", m.positions, Tag(kMarkerPositionsTag).Since(2));
 }
 
 void Describe(Fields& f, WriteTxnMarkersResponse::WritableTxnMarkerResult& m) {

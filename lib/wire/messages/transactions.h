@@ -138,12 +138,21 @@ struct TxnOffsetCommitResponse {
   std::vector<Topic> topics;
 };
 
+// A partition's log end, as its leader has reported it. This is quorate's extension of WriteTxnMarkers, which lets a
+// leader recognize a late marker (broker/coordinator/marker_writer.h).
+struct MarkerPosition {
+  Uuid topic_id = {};
+  int32_t leader_epoch = -1;
+  int64_t log_end = -1;
+};
+
 struct WriteTxnMarkersRequest {
   static constexpr ApiKey kKey = ApiKey::kWriteTxnMarkers;
 
   struct WritableTxnMarkerTopic {
     std::string name;
     std::vector<int32_t> partition_indexes;
+    std::vector<MarkerPosition> positions = {};  // empty, or one for each partition
   };
   struct WritableTxnMarker {
     int64_t producer_id = 0;
@@ -167,6 +176,7 @@ struct WriteTxnMarkersResponse {
   struct WritableTxnMarkerTopicResult {
     std::string name;
     std::vector<WritableTxnMarkerPartitionResult> partitions;
+    std::vector<MarkerPosition> positions = {};  // one for each partition, if the request had positions
   };
   struct WritableTxnMarkerResult {
     int64_t producer_id = 0;
