@@ -47,6 +47,7 @@ constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
 // The version of the first ApiVersions request. Kafka 2.4 and later support this version.
 constexpr int16_t kApiVersionsVersion = 3;
+constexpr int16_t kApiVersionsVersionWithAddressee = 5;
 // The size limit for a connection's first response. A valid ApiVersions response is much smaller. The limit catches a
 // plaintext client that has connected to a TLS port. The server then sends a TLS alert, whose first bytes look like a
 // huge frame length.
@@ -207,6 +208,9 @@ class ConnectionImpl final : public ClientConnection,
   absl::Status SendLocked(Pending pending, Pending* back) QUORATE_REQUIRES(mutex_);
   void WatchLocked(Instant deadline) QUORATE_REQUIRES(mutex_);
   static void Fail(Calls calls, const absl::Status& why);
+  [[nodiscard]] int16_t SetupVersion() const {
+    return options_.cluster.is_zero() ? kApiVersionsVersion : kApiVersionsVersionWithAddressee;
+  }
 
   net::IoThread* const thread_;
   const ClientConnectionOptions options_;
@@ -373,6 +377,7 @@ void ConnectionImpl::OnDialled(net::Dialled dialled) {
   if (!dialled.status.ok()) return OnAttemptFailed(dialled.status, dialled.refused);
   net::FrameStreamOptions options;
   options.frame_bytes_max = kFirstResponseBytesMax;
+  options.resets_if_abandoned = true;
   const std::shared_ptr<net::FrameStream> stream =
       net::FrameStream::Make(thread_, std::move(dialled.connection), options);
   const MutexLock lock(mutex_);
@@ -380,11 +385,14 @@ void ConnectionImpl::OnDialled(net::Dialled dialled) {
   stream_ = stream;
   stream->Start(shared_from_this(), "");
   if (stopped_) return stream->Close(absl::CancelledError("stopped"));
-  const wire::RequestHeader header{&wire::ApiOf(wire::ApiKey::kApiVersions), kApiVersionsVersion, 0,
-                                   options_.client_id};
+  const wire::RequestHeader header{&wire::ApiOf(wire::ApiKey::kApiVersions), SetupVersion(), 0, options_.client_id};
   wire::ApiVersionsRequest request;
   request.client_software_name = std::string(wire::kQuorateSoftwareName);
   request.client_software_version = "1";
+  if (!options_.cluster.is_zero()) {
+    request.cluster_id = options_.cluster.ToString();
+    request.node_id = options_.node.value();
+  }
   stream->Send(wire::EncodeRequestFrame(header, request));
   AwaitSetupResponseLocked();
 }
@@ -419,8 +427,12 @@ absl::Status ConnectionImpl::OnLoginResponseLocked(absl::string_view frame) {
 absl::Status ConnectionImpl::OnApiVersionsLocked(absl::string_view frame) {
   const wire::Api& api = wire::ApiOf(wire::ApiKey::kApiVersions);
   absl::StatusOr<wire::ApiVersionsResponse> reply = wire::ApiVersionsResponse();
-  const absl::StatusOr<wire::ResponseFrame> response = wire::DecodeResponseFrame(frame, api, kApiVersionsVersion);
-  if (response.ok()) reply = wire::Decode<wire::ApiVersionsResponse>(response->body, kApiVersionsVersion);
+  const absl::StatusOr<wire::ResponseFrame> response = wire::DecodeResponseFrame(frame, api, SetupVersion());
+  if (response.ok()) reply = wire::Decode<wire::ApiVersionsResponse>(response->body, SetupVersion());
+  if (reply.ok() && reply->error_code == wire::kRebootstrapRequired) {
+    return absl::FailedPreconditionError(absl::StrCat("the address of broker ", options_.node.value(),
+                                                      " leads to another node; check DNS and advertised.listeners"));
+  }
   if (!response.ok() || !reply.ok() || reply->error_code != wire::kNone) {
     return absl::DataLossError("the server at this address isn't a Kafka broker");
   }

@@ -57,6 +57,10 @@ struct ClientConnectionOptions {
   // By default the response size is unlimited. That is safe, because each request sets a size limit for its own
   // response, and memory is allocated only as bytes arrive.
   size_t response_bytes_max = INT32_MAX;
+  // Unless `cluster` is zero, an attempt fails if the server isn't this node of this cluster. The server must then
+  // support KIP-1242, as all of quorate's brokers do.
+  ClusterId cluster = {};
+  NodeId node = kNoNode;
 };
 
 struct ClientCall {

@@ -175,6 +175,8 @@ std::shared_ptr<ClientConnection> ClientImpl::ConnectionTo(Key key) {
       absl::StrCat(key.second >= Lane::kFirstRead ? "consumer-in-" : "", kBrokerClientId, options_.self.value());
   options.connect_timeout = options_.connect_timeout;
   options.credentials = credentials_;
+  options.cluster = options_.cluster;
+  options.node = key.first;
   options.locate = [this, broker = key.first] { return Locate(broker); };
   if (key.second == Lane::kFetch && options_.on_broker_gone != nullptr)
     options.on_gone = [this, broker = key.first] { options_.on_broker_gone(broker); };

@@ -35,6 +35,7 @@ struct ReplicaClientOptions {
   std::function<void(NodeId)> on_broker_gone;
   absl::Duration connect_timeout = absl::Seconds(2);
   ClientSecurity security = {};
+  ClusterId cluster = {};  // unless it is zero, each connection checks that it has reached the intended broker
 };
 
 class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChannel {

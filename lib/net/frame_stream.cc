@@ -18,6 +18,7 @@
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
 #include "net/output_queue.h"
+#include "net/sockets.h"
 #include "net/tls_session.h"
 
 namespace quorate::net {
@@ -57,6 +58,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
         budget_(options.budget),
         backlog_(std::move(connection.first_bytes)),
         frame_bytes_max_(options.frame_bytes_max) {
+    if (options.resets_if_abandoned) SetResetOnClose(connection.fd, true);
     std::error_code error;
     socket_.emplace(io_->context).assign(connection.fd, error);
     if (!error) return;
@@ -347,6 +349,9 @@ void StreamImpl::Finish(absl::Status why) {
     const MutexLock lock(mutex_);
     if (closed_) return;
     closed_ = true;
+    if (options_.resets_if_abandoned && not_watched_.ok() && platform::HasSentAll(socket_->native_handle())) {
+      SetResetOnClose(socket_->native_handle(), false);
+    }
     // Send TLS's close_notify alert only if all output was written. Otherwise the alert could land in the middle of a
     // partly written TLS record.
     if (tls_ != nullptr && output_.bytes() == 0 && not_watched_.ok()) tls_->SendCloseNotify(socket_->native_handle());

@@ -49,6 +49,9 @@ struct FrameStreamOptions {
   // * The input budget is full, and a partly received frame gets no new bytes.
   // * The output budget is more than half full, and the socket accepts none of the unsent bytes.
   absl::Duration stall_timeout = absl::Seconds(2);
+  // If true, the connection is reset if it closes with undelivered output, or if the process dies. Otherwise the kernel
+  // keeps retransmitting for minutes, and an abandoned request can arrive after its retry.
+  bool resets_if_abandoned = false;
 };
 
 class FrameReceiver {

@@ -133,6 +133,11 @@ void PrepareConnection(int fd) {
   set(IPPROTO_TCP, TCP_KEEPCNT, kKeepAliveProbes);
 }
 
+void SetResetOnClose(int fd, bool resets) {
+  const linger value{.l_onoff = resets ? 1 : 0, .l_linger = 0};
+  ::setsockopt(fd, SOL_SOCKET, SO_LINGER, &value, sizeof(value));
+}
+
 int CapByDescriptors(int connections) {
   return std::max(1, std::min(connections, DescriptorBudget::OfProcess().clients()));
 }

@@ -29,6 +29,9 @@ absl::StatusOr<uint16_t> LocalPort(int fd);
 // that vanishes silently.
 void PrepareConnection(int fd);
 
+// If `resets` is true, closing the socket discards the bytes that the kernel still holds, and sends a TCP reset.
+void SetResetOnClose(int fd, bool resets);
+
 // Caps `connections` at half of the process's descriptor limit. The other half is for the log, snapshots and outgoing
 // calls.
 int CapByDescriptors(int connections);

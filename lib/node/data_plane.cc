@@ -315,11 +315,12 @@ broker::ReplicaChannel* DataPlane::MakeChannel() {
   std::string listener = config::InterBrokerListener(*given_.options);
   const auto image = [requests = given_.requests] { return requests->Image(); };
   if (!given_.has_sockets) {
-    rpc_channel_ = std::make_unique<RpcReplicaChannel>(given_.client, std::move(listener), image);
+    rpc_channel_ = std::make_unique<RpcReplicaChannel>(given_.client, given_.cluster_id, std::move(listener), image);
     return rpc_channel_.get();
   }
   kafka::ReplicaClientOptions client;
   client.self = given_.options->id;
+  client.cluster = given_.cluster_id;
   client.security = given_.options->security.Of(listener).outgoing();
   client.listener = std::move(listener);
   client.image = image;
@@ -400,7 +401,8 @@ absl::Status DataPlane::Serve(NodeListener* listener, const std::string& name, b
     if (replicas_ == nullptr || is_controller) return absl::OkStatus();
     ServeReplicas(listener->server(), replicas_.get(), given_.access->authorizer());
     if (rpc_table_ == nullptr) rpc_table_ = std::make_shared<const kafka::ApiTable>(MakeTable());
-    ServeKafkaCalls(listener->server(), rpc_table_, name, given_.clock, [this] { return stopped_.load(); });
+    ServeKafkaCalls(listener->server(), rpc_table_, given_.cluster_id, given_.options->id, name, given_.clock,
+                    [this] { return stopped_.load(); });
     return absl::OkStatus();
   }
   if (server_ == nullptr) {

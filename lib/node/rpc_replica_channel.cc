@@ -4,9 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "requests/stamp.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
 #include "wire/messages/fetch.h"
@@ -43,6 +45,14 @@ constexpr int16_t kMarkersVersion = 2;
 constexpr int16_t kTransactionsVersion = 5;
 // Records may fill half of an RPC message. The other half is left for the partitions' headers.
 constexpr auto kRpcFetchBytesMax = static_cast<int32_t>(limits::kRpcMessageBytesMax / 2);
+
+// An RPC has no handshake, so each request names its addressee. The name is part of the client id, where earlier
+// releases ignore it.
+constexpr char kRpcClientId[] = "broker";
+constexpr char kAddressedClientId[] = "broker>";
+std::string ClientIdFor(ClusterId cluster, NodeId to) {
+  return absl::StrCat(kAddressedClientId, to.value(), "@", cluster.ToString());
+}
 
 template <typename Message>
 absl::StatusOr<std::string> ToBytes(const Message& message, int16_t version) {
@@ -142,7 +152,8 @@ template <typename Request, typename Response>
 void RpcReplicaChannel::Send(NodeId broker, int16_t version, const Request& request, absl::Duration timeout,
                              Done<Response> done) {
   const wire::Api& api = wire::ApiOf(Request::kKey);
-  absl::StatusOr<std::string> payload = ReadSlices(wire::EncodeRequestFrame({&api, version, 0, "broker"}, request));
+  absl::StatusOr<std::string> payload =
+      ReadSlices(wire::EncodeRequestFrame({&api, version, 0, ClientIdFor(cluster_, broker)}, request));
   if (payload.ok()) payload->erase(0, wire::kFrameLengthBytes);
   Call(broker, std::move(payload), timeout,
        [&api, version, done = std::move(done)](absl::StatusOr<std::string> reply) mutable {
@@ -281,9 +292,10 @@ class RpcExchange final : public kafka::Exchange {
 
 }  // namespace
 
-void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, std::string listener,
-                     Clock* clock, std::function<bool()> is_stopped) {
-  server->Handle(kKafkaCall, [table = std::move(table), listener = std::move(listener), clock,
+void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, ClusterId cluster, NodeId self,
+                     std::string listener, Clock* clock, std::function<bool()> is_stopped) {
+  server->Handle(kKafkaCall, [table = std::move(table), listener = std::move(listener), clock, cluster, self,
+                              own_id = ClientIdFor(cluster, self),
                               is_stopped = std::move(is_stopped)](RpcRequest request, RpcReply reply) {
     if (is_stopped != nullptr && is_stopped()) {
       return std::move(reply)(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this broker has stopped"));
@@ -291,6 +303,10 @@ void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> t
     const auto frame = std::make_shared<std::string>(std::move(request.payload));
     absl::StatusOr<wire::RequestFrame> decoded = wire::DecodeRequestFrame(*frame);
     if (!decoded.ok()) return std::move(reply)(decoded.status());
+    if (auto& id = decoded->header.client_id; id.has_value() && absl::StartsWith(*id, kAddressedClientId)) {
+      if (*id != own_id) return std::move(reply)(requests::WrongAddressee(cluster, self));
+      id = kRpcClientId;
+    }
     const kafka::ApiTable::Row* const row = table->Find(decoded->header.api->key, kafka::kBrokerListeners);
     if (row == nullptr || !row->Serves(decoded->header.api_version)) {
       return std::move(reply)(Refusal("not served by this listener"));

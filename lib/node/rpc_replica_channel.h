@@ -30,8 +30,8 @@ namespace quorate::node {
 // Stop has returned.
 class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::ConsumerChannel {
  public:
-  RpcReplicaChannel(RpcClient* client, std::string listener, std::function<MetadataImagePtr()> image)
-      : client_(client), listener_(std::move(listener)), image_(std::move(image)) {}
+  RpcReplicaChannel(RpcClient* client, ClusterId cluster, std::string listener, std::function<MetadataImagePtr()> image)
+      : client_(client), cluster_(cluster), listener_(std::move(listener)), image_(std::move(image)) {}
 
   void Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
              Done<wire::FetchResponse> done) override;
@@ -76,6 +76,7 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
   void Send(NodeId broker, int16_t version, const Request& request, absl::Duration timeout, Done<Response> done);
 
   RpcClient* const client_;
+  const ClusterId cluster_;
   const std::string listener_;
   const std::function<MetadataImagePtr()> image_;
 
@@ -109,9 +110,9 @@ inline constexpr char kKafkaCall[] = "/quorate.v1.Kafka/Ask";
 // the RPC fails instead. A request that expects no response gets an empty reply. All calls fail once `is_stopped`
 // returns true. That check is needed because a node that halts after a fatal error keeps its listeners open. Without
 // the check, the halted node would still respond to liveness probes. It would then remain the leader of its partitions
-// until its broker session expired.
-void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, std::string listener,
-                     Clock* clock, std::function<bool()> is_stopped = nullptr);
+// until its broker session expired. A call that another broker has addressed to a different node fails too.
+void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, ClusterId cluster, NodeId self,
+                     std::string listener, Clock* clock, std::function<bool()> is_stopped = nullptr);
 
 }  // namespace quorate::node
 

@@ -10,6 +10,7 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "requests/methods.h"
+#include "requests/stamp.h"
 
 namespace quorate::requests {
 namespace {
@@ -32,6 +33,7 @@ Forwarder::Forwarder(NodeId self, Clock* clock, Executor* executor, RpcClient* c
       executor_(executor),
       client_(client),
       waiting_max_(waiting_max),
+      process_(absl::ToUnixNanos(clock->WallNow())),
       local_(std::move(local)),
       no_leader_text_(std::move(no_leader_text)) {}
 
@@ -71,6 +73,7 @@ void Forwarder::Send(ControllerCall call, ControllerReply reply) {
 void Forwarder::Try(const PendingPtr& pending, uint64_t round) {
   enum class Way { kNone, kHere, kThere } way = Way::kNone;
   Endpoint there;
+  std::string stamp;
   uint64_t generation = 0;
   uint64_t attempt = 0;
   absl::Status refusal;
@@ -94,6 +97,9 @@ void Forwarder::Try(const PendingPtr& pending, uint64_t round) {
       way = Way::kThere;
       there = leadership_.endpoint;
       pending->sent_to = leadership_.leader;
+      if (const std::optional<ClusterId>& cluster = pending->call.cluster) {
+        stamp = EncodeStamp({*cluster, leadership_.leader, leadership_.epoch, self_, process_, abandoned_});
+      }
     } else if (!WaitLocked(pending, absl::InfiniteDuration())) {
       refusal =
           MakeError(Reason::kOverloaded, Outcome::kNotApplied,
@@ -117,7 +123,7 @@ void Forwarder::Try(const PendingPtr& pending, uint64_t round) {
     call.timeout = left;
     local_(std::move(call), std::move(answer));
   } else {
-    std::string payload = pending->call.payload();
+    std::string payload = stamp + pending->call.payload();
     if (pending->call.mark) MarkForwarded(&payload);
     client_->Call(there, pending->call.method, std::move(payload), left,
                   [answer = std::move(answer)](absl::StatusOr<std::string> bytes) mutable {
@@ -154,6 +160,7 @@ void Forwarder::OnAnswer(const PendingPtr& pending, uint64_t generation, absl::S
     if (pending_.count(pending->id) == 0) return;
     pending->last_error = answer.status();
     pending->may_have_arrived |= OutcomeOf(answer.status()) == Outcome::kUnknown;
+    if (OutcomeOf(answer.status()) == Outcome::kUnknown) ++abandoned_;
     const absl::Duration backoff = ExponentialBackoff(kPauseMin, kPauseMax, pending->failures++);
     // Whom we asked is no longer whom we would ask: go on at once.
     try_now = generation != generation_;
@@ -251,6 +258,7 @@ void Forwarder::Finish(const PendingPtr& pending, absl::StatusOr<ControllerRespo
       --waiting_;
     }
     reply = std::move(pending->reply);
+    if (!answer.ok() && OutcomeOf(answer.status()) == Outcome::kUnknown) ++abandoned_;
     // What the last try knows of itself isn't the whole story.
     if (!answer.ok() && pending->may_have_arrived && OutcomeOf(answer.status()) == Outcome::kNotApplied) {
       StatusDetail detail = *DetailOf(answer.status());

@@ -24,6 +24,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -47,6 +48,7 @@ struct ControllerCall {
   bool mark = false;                               // tell the receiver not to pass it on (admin requests)
   bool idempotent = false;                         // may be sent again although the first may have arrived
   std::shared_ptr<const CallContext> client = {};  // for the handler on this node
+  std::optional<ClusterId> cluster = {};           // if set, the bytes get a stamp (requests/stamp.h)
 };
 
 // The struct if the answer was made on this node, else its bytes as they came.
@@ -119,6 +121,7 @@ class Forwarder : public std::enable_shared_from_this<Forwarder> {
   Executor* const executor_;
   RpcClient* const client_;
   const size_t waiting_max_;
+  const int64_t process_;        // for stamps
   LocalHandler local_;           // thread-safe, as its maker promises
   NoLeaderText no_leader_text_;  // likewise
 
@@ -127,6 +130,7 @@ class Forwarder : public std::enable_shared_from_this<Forwarder> {
   Leadership leadership_;
   bool active_here_ = false;
   uint64_t generation_ = 0;  // of leadership_
+  uint64_t abandoned_ = 0;   // counts the attempts that may still arrive although nobody waits for them
   uint64_t last_id_ = 0;
   std::map<uint64_t, PendingPtr> pending_;  // all that have no answer yet
   size_t waiting_ = 0;

@@ -167,6 +167,7 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
   call.here_or_nowhere = client.forwarded;
   call.mark = !row.of_brokers;
   call.idempotent = row.repeatable(request.get());
+  if (Image()->quorate_version() >= kQuorateVersionStamps) call.cluster = parts_.cluster_id;
   if (!row.of_brokers) call.client = std::make_shared<const CallContext>(client);
   call.payload = [this, &row, request, client = call.client] {
     // The envelope is a prefix that identifies the original client.
@@ -283,7 +284,11 @@ void Service::Serve(RpcServer* server, const AnyRow& row, bool is_controller_lis
     caller.client_address = std::move(request.peer);
     if (!request.principal.empty()) caller.principal = std::move(request.principal);
     caller.on_controller_listener = is_controller_listener;
-    HandleEncoded(row, request.payload, request.timeout, std::move(caller), std::move(reply));
+    absl::string_view bytes = request.payload;
+    if (absl::Status refusal = stamps_.Take(&bytes, caller.principal, leadership().epoch); !refusal.ok()) {
+      return std::move(reply)(std::move(refusal));
+    }
+    HandleEncoded(row, bytes, request.timeout, std::move(caller), std::move(reply));
   });
 }
 

@@ -27,6 +27,7 @@
 #include "requests/forwarder.h"
 #include "requests/request_table.h"
 #include "requests/requests.h"
+#include "requests/stamp.h"
 #include "security/authorizer.h"
 #include "security/quotas.h"
 
@@ -129,6 +130,7 @@ class Service final : public Requests {
   static absl::StatusOr<AnyResponse> Value(const Row& row, absl::StatusOr<ControllerResponse> response);
 
   const ServiceParts parts_;
+  StampChecker stamps_{parts_.cluster_id, parts_.self};
   quorum::Engine* engine_ = nullptr;
   std::shared_ptr<Forwarder> forwarder_;
 };

@@ -20,6 +20,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
+#include "net/monotonic.h"
 #include "net/tls_context.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -27,6 +28,7 @@
 #include "transport/grpc_bytes.h"
 #include "transport/grpc_channel.h"
 #include "transport/grpc_status.h"
+#include "transport/wrong_node.h"
 
 namespace quorate {
 namespace {
@@ -98,6 +100,7 @@ class GrpcRpcClient final : public RpcClient {
   struct Cached {
     std::string address;
     ChannelPtr channel;
+    Instant opened = net::MonotonicNow();
   };
 
   // The next three: with mutex_ held.
@@ -146,7 +149,9 @@ class GrpcRpcClient final : public RpcClient {
       result = call->channel->Explain(transport::FromGrpcStatus(status, call->context, call->address, call->method));
       if (ReasonOf(result.status()) == Reason::kUnreachable) {
         transport::NoteReached(call->to, "", false);
-        Forget(*call);
+        Forget(*call, absl::ZeroDuration());
+      } else if (transport::MayBeWrongNode(result.status()) && Forget(*call, transport::kRedialInterval)) {
+        transport::NoteReached(call->to, "", false);
       }
     }
     if (call->done) std::move(call->done)(std::move(result));
@@ -160,11 +165,14 @@ class GrpcRpcClient final : public RpcClient {
     if (calls_.empty()) all_ended_.notify_all();
   }
 
-  // The next call to this address shall dial anew.
-  void Forget(const PendingCall& call) {
+  // The next call to this address shall dial anew. Returns false if the channel is too young, or already replaced.
+  bool Forget(const PendingCall& call, absl::Duration age_min) {
     const std::lock_guard<std::mutex> lock(mutex_);
     auto it = by_address_.find(call.address);
-    if (it != by_address_.end() && it->second->channel == call.channel) Retire(it->second);
+    if (it == by_address_.end() || it->second->channel != call.channel) return false;
+    if (net::MonotonicNow() - it->second->opened < age_min) return false;
+    Retire(it->second);
+    return true;
   }
 
   const GrpcRpcClientOptions options_;

@@ -59,7 +59,10 @@ void TcpClient::OnDialled(net::Dialled dialled) {
     ::close(dialled.connection.fd);
     return End();
   }
-  stream_ = net::FrameStream::Make(thread_, std::move(dialled.connection), {.frame_bytes_max = kEarlyFrameBytesMax});
+  // Raft tolerates late messages, and a leader's last message, its resignation, should still arrive.
+  const bool resets = target_.purpose == TcpPurpose::kCalls;
+  stream_ = net::FrameStream::Make(thread_, std::move(dialled.connection),
+                                   {.frame_bytes_max = kEarlyFrameBytesMax, .resets_if_abandoned = resets});
   stream_->Start(shared_from_this(), "");
   SendOpen(Preamble(target_.purpose));
 }

@@ -15,6 +15,7 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "transport/tcp_client.h"
+#include "transport/wrong_node.h"
 
 namespace quorate::transport {
 namespace {
@@ -134,6 +135,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
     auto node = calls_.extract(id);
     if (node.empty()) return std::nullopt;
     owner_.thread_->Cancel(node.mapped().timer);
+    if (retired_ && is_idle()) Close();
     return std::move(node.mapped());
   }
 
@@ -153,6 +155,10 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   bool OnFrame(FrameType type, net::Frame body) override {
     std::optional<ResponseBody> response = DecodeResponse(type, body.bytes);
     if (!response.has_value()) return false;
+    // New calls then resolve the name again. The calls in flight keep this connection until they end.
+    if (MayBeWrongNode(response->result.status()) && net::MonotonicNow() - opened_ >= kRedialInterval) {
+      is_idle() ? Close() : Retire();
+    }
     std::optional<Request> request = Take(response->id);
     if (!request.has_value()) return true;  // the call has already timed out
     if (const absl::Status error = response->result.status(); !error.ok() && !DetailOf(error).has_value()) {
@@ -188,6 +194,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   TcpRpcClient& owner_;
   const std::string address_;
   const std::shared_ptr<TcpClient> client_;
+  const Instant opened_ = net::MonotonicNow();
   bool ready_ = false;
   bool retired_ = false;
   uint64_t last_id_ = 0;

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cerrno>
 #include <csignal>
 #include <functional>
 #include <future>
@@ -15,7 +16,9 @@
 
 #include "cli/temp_dir.h"
 #include "net/bytes.h"
+#include "net/dial.h"
 #include "net/monotonic.h"
+#include "net/sockets.h"
 #include "quorate/system.h"
 #include "support/catch.h"
 #include "support/wait.h"
@@ -494,6 +497,35 @@ TEST_CASE("Timers of an I/O thread run in time, unless they are cancelled", "[ne
   thread->PostAt(Instant::FromNanos(INT64_MAX / 2), [&ran] { ran += 100; });
   threads.reset();
   CHECK(ran == 2);
+}
+
+TEST_CASE("An abandoned connection is reset only if it has undelivered output", "[net]") {
+  const bool has_output = GENERATE(false, true);
+  Endpoint address{"", "127.0.0.1", 0};
+  const int listener = Bind(address).value();
+  REQUIRE(Listen(listener, address).ok());
+  address.port = LocalPort(listener).value();
+  std::promise<Dialled> dialled;
+  const std::unique_ptr<IoThread> thread = IoThread::Start("test").value();
+  const auto dial = Dial::Start(thread.get(), address, absl::Seconds(30),
+                                [&](Dialled result) { dialled.set_value(std::move(result)); });
+  const Connection connection = dialled.get_future().get().connection;
+  int peer = -1;
+  REQUIRE(WaitUntil([&] { return (peer = ::accept(listener, nullptr, nullptr)) >= 0; }, absl::Seconds(30)));
+  std::string buffer(65536, 'x');
+  while (has_output && ::write(connection.fd, buffer.data(), buffer.size()) > 0) {
+  }
+  const auto recorder = std::make_shared<Recorder>();
+  const auto stream = FrameStream::Make(thread.get(), connection, {.resets_if_abandoned = true});
+  stream->Start(recorder);
+  stream->Close(absl::DeadlineExceededError("no response"));
+  REQUIRE(WaitUntil([&] { return recorder->is_closed(); }, absl::Seconds(30)));
+  ssize_t n = 1;
+  while (n > 0) n = ::read(peer, buffer.data(), buffer.size());
+  const int error = n < 0 ? errno : 0;
+  CHECK(error == (has_output ? ECONNRESET : 0));
+  ::close(peer);
+  ::close(listener);
 }
 
 }  // namespace

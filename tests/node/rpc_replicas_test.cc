@@ -15,6 +15,7 @@
 #include "support/wait.h"
 #include "wire/batch_builder.h"
 #include "wire/codec.h"
+#include "wire/frame.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/log_offsets.h"
 #include "wire/messages/produce.h"
@@ -46,7 +47,7 @@ TEST_CASE("A replica channel that has stopped doesn't use its RPC client") {
   REQUIRE(builder.Replay(record).ok());
   const MetadataImagePtr image = std::move(builder).Build({Offset(1), Epoch(1)}).image;
   HoldingRpcClient client;
-  RpcReplicaChannel channel(&client, "PLAINTEXT", [image] { return image; });
+  RpcReplicaChannel channel(&client, ClusterId(), "PLAINTEXT", [image] { return image; });
   std::atomic<bool> is_refused{false};
   const auto probe = [&] {
     channel.Probe(NodeId(2), std::make_shared<wire::ListOffsetsRequest>(), absl::Seconds(1),
@@ -118,6 +119,19 @@ TEST_CASE("A broker serves the replication methods of release 0.2.0") {
       wire::Decode<wire::ProduceResponse>(CallAsRelease02(cluster, "/quorate.v1.Replicas/Produce", produce, 12), 12);
   REQUIRE(produced.ok());
   CHECK(produced->responses.at(0).partition_responses.at(0).base_offset == 1);
+}
+
+TEST_CASE("A broker refuses a call that is addressed to another node") {
+  RecordsCluster cluster(1);
+  cluster.StartAll();
+  cluster.AwaitController();
+  const auto call_as = [&](const std::string& client_id) {
+    const wire::RequestHeader header{&wire::ApiOf(wire::ApiKey::kListOffsets), 9, 0, client_id};
+    const std::string frame = ReadSlices(wire::EncodeRequestFrame(header, wire::ListOffsetsRequest())).value();
+    return cluster.Call(cluster.Clients(1), kKafkaCall, frame.substr(wire::kFrameLengthBytes)).status();
+  };
+  CHECK(call_as("broker").ok());  // as release 0.3 calls
+  CHECK(ReasonOf(call_as("broker>1@" + Uuid(7, 7).ToString())) == Reason::kNotLeader);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <deque>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "absl/strings/match.h"
 #include "quorate/status.h"
 #include "quorate/testing/manual_executor.h"
+#include "requests/stamp.h"
 #include "support/catch.h"
 
 namespace quorate::requests {
@@ -91,6 +93,7 @@ struct Fixture {
     call.here_or_nowhere = here_or_nowhere;
     call.mark = !idempotent;
     call.idempotent = idempotent;
+    call.cluster = cluster;
     forwarder->Send(std::move(call), [this](absl::StatusOr<ControllerResponse> a) {
       answers.push_back(a.ok() ? absl::StatusOr<std::string>(std::move(a->bytes)) : a.status());
     });
@@ -104,6 +107,7 @@ struct Fixture {
     return one;
   }
 
+  std::optional<ClusterId> cluster;
   ManualClock clock;
   ManualExecutor executor{&clock};
   std::deque<Sent> sent;
@@ -386,6 +390,48 @@ TEST_CASE("A broker's request doesn't wait for a controller that has been replac
   std::move(again.reply)(std::string("new"));
   std::move(of_admin.reply)(std::string("old"));
   CHECK(f.answers == std::vector<absl::StatusOr<std::string>>{"new", "old"});
+}
+
+TEST_CASE("Only its addressee takes a stamped request, and the sender tries again") {
+  Fixture f;
+  f.cluster = ClusterId(Uuid(1, 2));
+  f.Lead(2, 5);
+  f.Send();
+  const auto take = [](ClusterId cluster, int32_t node, int32_t epoch, absl::string_view bytes) {
+    return StampChecker(cluster, NodeId(node)).Take(&bytes, "", Epoch(epoch));
+  };
+  Sent first = f.Next();
+  CHECK(ReasonOf(take(ClusterId(Uuid(1, 3)), 2, 5, first.payload)) == Reason::kNotLeader);
+  CHECK(ReasonOf(take(*f.cluster, 2, 6, first.payload)) == Reason::kNotLeader);
+  CHECK(ReasonOf(take(*f.cluster, 2, 5, first.payload.substr(0, 20))) == Reason::kInvalidArgument);
+  const absl::Status refusal = take(*f.cluster, 3, 5, first.payload);
+  REQUIRE_FALSE(refusal.ok());
+  std::move(first.reply)(refusal);
+  CHECK(take(*f.cluster, 2, 5, f.Next(absl::Seconds(1)).payload).ok());
+}
+
+TEST_CASE("An abandoned stamped request is refused once a later request has arrived") {
+  Fixture f;
+  f.cluster = ClusterId(Uuid(1, 2));
+  StampChecker controller(*f.cluster, NodeId(2));
+  const auto takes = [&](absl::string_view bytes) {
+    return controller.Take(&bytes, "", Epoch(5)).ok() && bytes == "p";
+  };
+  f.Lead(2, 5);
+  f.Send(false, /*idempotent=*/true);
+  f.Send(false, /*idempotent=*/true);
+  Sent first = f.Next();
+  CHECK(takes(f.Next().payload));
+  CHECK(takes(first.payload));  // concurrent requests have no order
+  SECTION("the forwarder resends it") {
+    std::move(first.reply)(MakeError(Reason::kUnreachable, Outcome::kUnknown, "the connection broke"));
+  }
+  SECTION("its caller resends it") {
+    REQUIRE(f.executor.RunUntilTrue([&] { return f.answers.size() == 2; }, absl::Seconds(6)));
+    f.Send(false, /*idempotent=*/true);
+  }
+  CHECK(takes(f.Next(absl::Seconds(1)).payload));
+  CHECK_FALSE(takes(first.payload));
 }
 
 }  // namespace

@@ -336,5 +336,19 @@ TEST_CASE("a listener's life", "[transport][grpc]") {
   }
 }
 
+TEST_CASE("An RPC client reconnects after a response from what may be the wrong node", "[transport]") {
+  Server server;
+  std::atomic<bool> parked_succeeded{false};
+  const std::unique_ptr<RpcClient> client = GENERATE(false, true) ? NewGrpcRpcClient() : NewTcpRpcClient().value();
+  const auto call = [&](absl::string_view method) { return CallAndWait(client.get(), server.endpoint(), method, ""); };
+  const std::string first = call("/test/Peer").value();
+  client->Call(server.endpoint(), "/test/Park", "", absl::Seconds(60),
+               [&](const Result& result) { parked_succeeded = result.ok(); });
+  REQUIRE(WaitFor([&] { return server.ParkedCount() == 1; }));
+  CHECK(WaitFor([&] { return !call("/test/Refuse").ok() && call("/test/Peer").value() != first; }));
+  std::move(server.parked.front())(std::string());
+  CHECK(WaitFor([&] { return parked_succeeded.load(); }));
+}
+
 }  // namespace
 }  // namespace quorate

@@ -1,0 +1,92 @@
+"""Routes the connections between nodes through relays, which can hold bytes back or lead to the wrong node.
+
+A relay needs no privileges, and is harsher than a firewall: it delivers held bytes even if their sender has reset the
+connection since.
+"""
+
+import random
+import re
+import socket
+import threading
+import time
+from contextlib import suppress
+from pathlib import Path
+
+from nodes import IDS, Nodes, free_ports
+
+LATENESS_S = (0.5, 3.0)  # how long after an outage the held bytes arrive, as with TCP's retransmission backoff
+
+
+class Relay:
+    """Listens at a node's advertised address."""
+
+    def __init__(self, target: int) -> None:
+        self.target = target  # the port to which new connections lead
+        self.cut_from: set[int] = set()  # the brokers whose connections are silent
+        self.connections: set[socket.socket] = set()
+        (self.port,) = free_ports(1)
+        threading.Thread(target=self.accept, args=(socket.create_server(("127.0.0.1", self.port)),), daemon=True).start()
+
+    def break_connections(self) -> None:
+        for connection in list(self.connections):
+            with suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)
+
+    def accept(self, listener: socket.socket) -> None:
+        while True:
+            threading.Thread(target=self.serve, args=(listener.accept()[0],), daemon=True).start()
+
+    def serve(self, near: socket.socket) -> None:
+        self.connections.add(near)
+        with near, suppress(OSError), socket.create_connection(("127.0.0.1", self.target)) as far:
+            client_id = re.search(rb"broker-(\d)", near.recv(100, socket.MSG_PEEK))
+            caller = int(client_id[1]) if client_id else -1
+            if caller not in self.cut_from:
+                back = threading.Thread(target=self.copy, args=(far, near, caller), daemon=True)
+                back.start()
+                self.copy(near, far, caller)
+                back.join()
+        self.connections.discard(near)
+
+    def copy(self, source: socket.socket, sink: socket.socket, caller: int) -> None:
+        with suppress(OSError):
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(1 << 16):
+                if caller in self.cut_from:
+                    while caller in self.cut_from:
+                        time.sleep(0.1)
+                    time.sleep(random.uniform(*LATENESS_S))
+                sink.sendall(data)
+        with suppress(OSError):
+            sink.shutdown(socket.SHUT_WR)
+
+
+class LinkedNodes(Nodes):
+    """Nodes that reach each other only through relays. Clients connect directly."""
+
+    def __init__(self, program: str, folder: Path, settings: dict[str, object]) -> None:
+        super().__init__(program, folder, settings)
+        self.internal_ports = dict(zip(IDS, free_ports(len(IDS)), strict=True))
+        self.broker_relays = {node: Relay(port) for node, port in self.internal_ports.items()}
+        self.controller_relays = {node: Relay(port) for node, port in self.controller_ports.items()}
+
+    def config(self, node: int) -> dict[str, object]:
+        def listeners(internal: int, controller: int) -> str:
+            ports = {"PLAINTEXT": self.broker_ports[node], "INTERNAL": internal, "CONTROLLER": controller}
+            return ",".join(f"{name}://127.0.0.1:{port}" for name, port in ports.items())
+
+        voters = ",".join(f"{voter}@127.0.0.1:{relay.port}" for voter, relay in self.controller_relays.items())
+        return super().config(node) | {
+            "controller.quorum.voters": voters,
+            "listeners": listeners(self.internal_ports[node], self.controller_ports[node]),
+            "advertised.listeners": listeners(self.broker_relays[node].port, self.controller_relays[node].port),
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "inter.broker.listener.name": "INTERNAL",
+        }
+
+    def cut_brokers(self, one: int, other: int, seconds: float) -> None:
+        self.broker_relays[one].cut_from = {other}
+        self.broker_relays[other].cut_from = {one}
+        time.sleep(seconds)
+        for node in (one, other):
+            self.broker_relays[node].cut_from = set()
