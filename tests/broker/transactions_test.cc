@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/coordinator/coordinators.h"
 #include "broker/replicas_fixture.h"
+#include "broker/replication/replica_channel.h"
 #include "support/catch.h"
 #include "support/hanging_executors.h"
 
