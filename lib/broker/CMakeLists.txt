@@ -2,12 +2,12 @@
 quorate_room(broker
   SOURCES affected_partitions.cc batch_walk.cc node_replicas.cc partition_table.cc
           broker_metrics.cc producer_snapshots.cc coordinator/coordinator_shard.cc coordinator/coordinator_shards.cc
-          coordinator/coordinator_loader.cc coordinator/marker_writer.cc producer_budget.cc
+          coordinator/coordinator_loader.cc producer_budget.cc
           coordinator/node_transactions.cc coordinator/transaction_verifier.cc
           lifecycle/lifecycle.cc lifecycle/metadata_lease.cc lifecycle/strays.cc
           replication/fetch_session_client.cc replication/fetchers.cc replication/isr_keeper.cc
           replication/isr_proposals.cc replication/wakeups.cc serve/fetch_partition.cc serve/fetch_session.cc
           serve/leader_hints.cc serve/offset_handlers.cc serve/produce_handler.cc serve/producer_id_pool.cc
           aborted_transactions.cc lost_markers.cc marker_search.cc replication/peer_polls.cc
-  SEEDED_SOURCES housekeeping.cc partition.cc
+  SEEDED_SOURCES housekeeping.cc partition.cc coordinator/marker_writer.cc
   DEPENDS quorate::groups quorate::metadata quorate::journal quorate::partition quorate::transactions quorate::wire)
