@@ -115,7 +115,8 @@ def main() -> None:
         seen = read_committed(nodes.servers)
         incomplete = [value for value, commits in outcomes.items() if commits and seen[value] != len(PARTITIONS)]
         visible = [value for value in seen if not outcomes[value]]
-        require(not incomplete and not visible, f"committed but incomplete: {incomplete}; aborted but visible: {visible}")
+        require(not incomplete and not visible,
+                f"committed but incomplete: {incomplete}; aborted but visible: {visible}")
         check_markers_of_release_0_3(nodes.internal_ports[1])
         nodes.require_running()
         print(f"{len(outcomes)} transactions, {len(outcomes) - sum(outcomes.values())} aborted, none torn")

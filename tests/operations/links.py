@@ -25,7 +25,8 @@ class Relay:
         self.cut_from: set[int] = set()  # the brokers whose connections are silent
         self.connections: set[socket.socket] = set()
         (self.port,) = free_ports(1)
-        threading.Thread(target=self.accept, args=(socket.create_server(("127.0.0.1", self.port)),), daemon=True).start()
+        listener = socket.create_server(("127.0.0.1", self.port))
+        threading.Thread(target=self.accept, args=(listener,), daemon=True).start()
 
     def break_connections(self) -> None:
         for connection in list(self.connections):
