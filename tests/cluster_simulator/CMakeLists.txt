@@ -1,6 +1,6 @@
 add_library(quorate_cluster_simulator STATIC
-  admin.cc cluster.cc consumer.cc disasters.cc disk.cc events.cc fencing.cc group_member.cc health.cc ledger.cc
-  machine.cc metadata_files.cc metadata_ledger.cc network.cc plan.cc producer.cc repairs.cc
+  admin.cc cluster.cc consumer.cc copies.cc disasters.cc disk.cc events.cc fencing.cc group_member.cc health.cc
+  ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc plan.cc producer.cc repairs.cc
   scheduler.cc settings.cc simulation.cc transaction_ledger.cc transaction_loops.cc volume_faults.cc workload.cc)
 target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate_cluster_simulator PUBLIC quorate::node quorate::testing quorate_build_flags)
@@ -18,8 +18,8 @@ quorate_timeout("cluster_simulator;cluster_simulator_determinism" 600)
 if(NOT QUORATE_SANITIZE)
   # quorate-cluster-mutants links object files that contain deliberate bugs. These files come before the node's
   # libraries on the link line, so the linker never uses the libraries' normal versions of the same code.
-  quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller ROOMS transactions
-    DEPENDS quorate::broker quorate::controller PRIVATE_DEPENDS PkgConfig::LIBRE2)
+  quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller node ROOMS transactions
+    DEPENDS quorate::node PRIVATE_DEPENDS PkgConfig::LIBRE2)
   add_executable(quorate-cluster-mutants mutants.cc mutants_main.cc $<TARGET_OBJECTS:quorate_cluster_simulated>
     $<TARGET_OBJECTS:quorate_journal_simulated> $<TARGET_OBJECTS:quorate_partition_simulated>)
   target_compile_definitions(quorate-cluster-mutants PRIVATE QUORATE_SIMULATION)

@@ -70,8 +70,13 @@ void Admin::Elect(PartitionHistory* partition, bool unclean) {
   request.election_type = unclean ? 1 : 0;
   request.timeout_ms = kAdminMillis;
   request.topic_partitions.emplace().push_back({partition->topic, {partition->id.partition}});
-  partition->unclean |= unclean;
-  Call<wire::ElectLeadersResponse>(cluster_->AnyBroker(), request, 2);
+  if (unclean) ++partition->unclean_requests;
+  const auto response = Call<wire::ElectLeadersResponse>(cluster_->AnyBroker(), request, 2);
+  if (!unclean || !response.has_value() || response->replica_election_results.empty()) return;
+  const int16_t error = response->replica_election_results[0].partition_result.at(0).error_code;
+  if (error == wire::kNone || error == wire::kElectionNotNeeded || error == wire::kEligibleLeadersNotAvailable) {
+    --partition->unclean_requests;
+  }
 }
 
 void Admin::Reassign(const PartitionHistory& partition, std::optional<std::vector<int32_t>> replicas) {

@@ -98,6 +98,18 @@ const MetadataImage& Cluster::image() {
   return *image_;
 }
 
+bool Cluster::IsActive(const Machine& machine) {
+  const BrokerInfo* broker = image().FindBroker(NodeId(machine.id()));
+  return machine.node() != nullptr && broker != nullptr && broker->active() &&
+         broker->epoch == machine.node()->status().broker_epoch;
+}
+
+bool Cluster::IsDamaged(const std::string& partition) const {
+  return std::ranges::any_of(machines_, [&](const auto& machine) { return machine->IsDamaged(partition); });
+}
+
+bool Cluster::has_damage() const { return std::ranges::any_of(machines_, &Machine::has_damage); }
+
 int Cluster::AnyBroker() {
   int id = 1 + static_cast<int>(scheduler_.random().Below(static_cast<uint64_t>(plan_.brokers())));
   for (int tries = 1; tries < plan_.brokers() && At(id).node() == nullptr; ++tries) id = id % plan_.brokers() + 1;

@@ -40,6 +40,11 @@ class Cluster {
   void BeginHistory(Epoch epoch);
   [[nodiscard]] bool awaits_history() const { return awaited_epoch_.has_value(); }
   std::optional<PartitionInfo> Find(const PartitionId& id) { return image().FindPartition(id.topic, id.partition); }
+  // Whether the machine's present process is an unfenced broker.
+  bool IsActive(const Machine& machine);
+  // Whether any machine has unrepaired damage in the partition, or anywhere.
+  [[nodiscard]] bool IsDamaged(const std::string& partition) const;
+  [[nodiscard]] bool has_damage() const;
   // Returns the id of a random running broker. If all brokers are down, returns the id of a stopped broker.
   int AnyBroker();
 

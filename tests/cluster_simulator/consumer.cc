@@ -68,19 +68,25 @@ void ConsumerClient::Fetch(const PartitionInfo& info) {
   const int32_t leader_epoch = from_follower ? -1 : info.leader_epoch;
   cluster_->Send<wire::FetchResponse>(
       broker, request, 13, kFetchTimeout,
-      [this, generation = generation_, from_follower, leader_epoch,
+      [this, generation = generation_, broker, from_follower, leader_epoch, losses = ledger_->data_losses(),
        committed_log_start = partition_->committed_log_start](const wire::FetchResponse* response) {
         if (generation != generation_) return;
         in_flight_ = false;
         last_error_ = wire::kNetworkException;
         if (response == nullptr || response->responses.empty()) return;
-        cluster_->image();  // refreshes the metadata, so that the ledger knows the leader's cleanup policy
+        // Find refreshes the metadata, so that the ledger knows the leader's cleanup policy.
+        const std::optional<PartitionInfo> now = cluster_->Find(partition_->id);
         const wire::FetchResponse::PartitionData& data = response->responses.at(0).partitions.at(0);
         if (data.error_code == wire::kNone) {
           ledger_->OnLogStart(partition_, leader_epoch, committed_log_start, data.log_start_offset);
         }
         if (from_follower && data.error_code == wire::kOffsetOutOfRange) return SkipDeletedOffset();
+        const int64_t from = position_;
         OnFetched(data);
+        if (!now.has_value() || now->leader_epoch != leader_epoch || ledger_->data_losses() != losses) return;
+        for (auto at = records_.lower_bound(from); at != records_.end(); ++at) {
+          ledger_->OnServed(at->second, cluster_->At(broker));
+        }
       });
 }
 

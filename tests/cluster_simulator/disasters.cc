@@ -79,7 +79,9 @@ void Disasters::RestoreBackups(Random& random) {
   for (Machine* machine : events_->Shuffled(random)) {
     if (random.Below(2) == 0) events_->Apply({EventKind::kGracefulStop, machine->id()});
     Machine::Backup backup = machine->BackUp();
-    std::erase_if(backup.disk.records, [&](RecordId id) { return !ledger_->IsCommittedOn(id, machine->id()); });
+    for (const RecordId id : backup.disk.copies.records()) {
+      if (!ledger_->IsCommittedOn(id, machine->id())) backup.disk.copies.Forget(id);
+    }
     backups.emplace(machine->id(), std::move(backup));
     machine->Start().IgnoreError();
     if (random.Below(4) != 0) MakeHistory(random);
@@ -87,7 +89,7 @@ void Disasters::RestoreBackups(Random& random) {
   for (int left = Pick(random, {1, 1, 1, 2}); left > 0 && !cluster_->report().failed(); --left) {
     StopAll(random);
     for (const auto& [id, backup] : backups) cluster_->At(id).Restore(backup);
-    ledger_->OnDataDestroyed();
+    for (const auto& machine : cluster_->machines()) ledger_->OnDataDestroyed(*machine);
     cluster_->report().Count("clusters restored");
     if (Machine* best = BestVoter()) Recover(*best, AllBut(*best), random);
   }
@@ -128,7 +130,7 @@ void Disasters::WipeForeign(Machine& machine, Random& random) {
   machine.metadata_log().is_foreign = true;
   if (!machine.is_broker()) return;
   machine.ReplaceDisk(keep_directory_id);
-  ledger_->OnDataDestroyed();
+  ledger_->OnDataDestroyed(machine);
 }
 
 void Disasters::RunInConflict() {

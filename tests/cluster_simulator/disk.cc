@@ -2,33 +2,20 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <map>
 #include <utility>
 
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "base/file_errors.h"
+#include "journal/file_names.h"
 #include "testing/sim_direct_io.h"
 
 namespace quorate::cluster_simulator {
 
-namespace {
-constexpr absl::string_view kMarkerPrefix = "<record ";
-constexpr size_t kMarkerDigits = 7;
-}  // namespace
-
-std::string MarkerOf(RecordId id) { return absl::StrFormat("%s%07d>", kMarkerPrefix, id); }
-
-std::vector<RecordId> MarkersIn(absl::string_view bytes) {
-  std::vector<RecordId> ids;
-  for (size_t at = bytes.find(kMarkerPrefix); at != absl::string_view::npos; at = bytes.find(kMarkerPrefix, at + 1)) {
-    const absl::string_view digits = bytes.substr(at + kMarkerPrefix.size(), kMarkerDigits);
-    RecordId id = 0;
-    if (digits.size() == kMarkerDigits && absl::SimpleAtoi(digits, &id)) ids.push_back(id);
-  }
-  return ids;
+bool IsSharedFile(const std::string& path) {
+  return absl::StrContains(path, "/quorate-journal.") || absl::StrContains(path, "/quorate-catalog.");
 }
 
 class Disk::WatchedFile final : public File {
@@ -41,10 +28,7 @@ class Disk::WatchedFile final : public File {
     const std::string bytes = absl::StrJoin(pieces, "");
     if (LacksSpaceUpTo(offset + bytes.size())) return ErrnoError("write", path_, ENOSPC);
     absl::Status written = file_->WriteAt(offset, pieces);
-    if (!written.ok()) return written;
-    for (const RecordId id : MarkersIn(bytes)) {
-      if (disk_->records_.insert(id).second) disk_->unsynced_records_.push_back(id);
-    }
+    if (written.ok()) disk_->copies_.OnWrite(path_, bytes);
     return written;
   }
   absl::Status Sync() override {
@@ -55,7 +39,7 @@ class Disk::WatchedFile final : public File {
       file_->ZeroFill(size, 1).IgnoreError();
     }
     absl::Status synced = file_->Sync();
-    if (synced.ok() && is_journal_) disk_->unsynced_records_.clear();
+    if (synced.ok() && is_journal_) disk_->copies_.OnJournalSync(path_);
     return synced;
   }
   absl::Status ZeroFill(uint64_t offset, uint64_t length) override {
@@ -77,7 +61,7 @@ class Disk::WatchedFile final : public File {
 
  private:
   bool LacksSpaceUpTo(uint64_t end) {
-    return disk_->full_ && absl::StartsWith(path_, kDataPath) && end > std::max(allocated_, file_->Size().value_or(0));
+    return IsIn(disk_->full_, path_) && end > std::max(allocated_, file_->Size().value_or(0));
   }
 
   Disk* const disk_;
@@ -92,7 +76,7 @@ Disk::Disk(uint64_t seed) : files_(seed) {
     using testing::FileCall;
     const bool transfers =
         info.call == FileCall::kWrite || info.call == FileCall::kRead || info.call == FileCall::kSync;
-    if (!failing_ || !transfers || !absl::StartsWith(info.path, kDataPath)) return absl::OkStatus();
+    if (!transfers || !IsIn(failing_, info.path)) return absl::OkStatus();
     return ErrnoError(ToString(info.call), info.path, EIO);
   });
 }
@@ -103,9 +87,17 @@ absl::StatusOr<std::unique_ptr<File>> Disk::Open(const std::string& path, OpenMo
   return std::make_unique<WatchedFile>(this, path, *std::move(file));
 }
 
-absl::StatusOr<uint64_t> Disk::FreeBytes(const std::string& path) {
-  return full_ && absl::StartsWith(path, kDataPath) ? 0 : uint64_t{1} << 40;
+bool Disk::IsIn(unsigned mask, const std::string& path) {
+  const std::optional<size_t> directory = mask == 0 ? std::nullopt : DataDirectoryOf(path);
+  return directory.has_value() && (mask & MaskOf(directory)) != 0;
 }
+
+absl::Status Disk::Rename(const std::string& from, const std::string& to) {
+  if (absl::EndsWith(from, journal::kSpareSuffix)) ++recycled_segments_;
+  return files_.Rename(from, to);
+}
+
+absl::StatusOr<uint64_t> Disk::FreeBytes(const std::string& path) { return IsIn(full_, path) ? 0 : uint64_t{1} << 40; }
 
 // WatchedFile finds a marker such as "<record 0000042>" only within a single write. A large buffer keeps markers from
 // being split between two writes.
@@ -115,8 +107,7 @@ absl::StatusOr<std::unique_ptr<DirectIo>> Disk::NewDirectIo() {
 
 void Disk::Thaw(testing::Survival survival) {
   files_.Restart(survival);
-  if (survival == testing::Survival::kAll) return;
-  for (const RecordId id : std::exchange(unsynced_records_, {})) records_.erase(id);
+  if (survival != testing::Survival::kAll) copies_.OnPowerLoss();
 }
 
 std::vector<std::string> Disk::FilesBelow(const std::string& path) {
@@ -132,22 +123,95 @@ std::vector<std::string> Disk::FilesBelow(const std::string& path) {
   return found;
 }
 
-void Disk::FlipBit(const std::string& path, uint64_t choice) {
+std::vector<std::string> Disk::SegmentsIn(const std::string& directory) {
+  std::vector<std::string> paths = FilesBelow(directory);
+  std::erase_if(paths, [](const std::string& path) { return !absl::EndsWith(path, journal::kLogSuffix); });
+  return paths;
+}
+
+std::string Disk::PathOf(const std::string& partition) {
+  for (const char* root : kDataPaths) {
+    std::string path = absl::StrCat(root, "/", partition);
+    if (files_.Exists(path).value_or(false)) return path;
+  }
+  return "";
+}
+
+FileDamage Disk::DamageTo(const std::string& path, const std::string& partition) {
+  FileDamage damage{path, partition};
+  for (const absl::string_view suffix :
+       {journal::kIndexSuffix, journal::kTimeIndexSuffix, journal::kProducerSnapshotSuffix, journal::kSpareSuffix}) {
+    if (absl::EndsWith(path, suffix)) damage.reach = FileDamage::Reach::kListed;
+  }
+  if (!absl::EndsWith(path, journal::kLogSuffix)) return damage;
+  const std::vector<std::string> segments = SegmentsIn(path.substr(0, path.rfind('/')));
+  const bool is_newest = path == segments.back();
+  damage.reach = is_newest ? FileDamage::Reach::kUnlisted : FileDamage::Reach::kListed;
+  for (const std::string& segment : segments) {
+    if ((segment == path) == is_newest) continue;
+    for (const RecordId id : MarkersIn(files_.Contents(segment))) damage.records.insert(id);
+  }
+  return damage;
+}
+
+void Disk::FlipBit(const std::string& path, const std::string& partition, uint64_t choice) {
+  FileDamage damage = DamageTo(path, partition);
   // Every fourth flip hits the first batch's base offset, which no CRC covers.
   const uint64_t bits = files_.Contents(path).size() * 8;
-  files_.FlipBit(path, (choice / 4) % (choice % 4 == 0 ? std::min<uint64_t>(bits, 64) : bits));
+  const uint64_t bit = (choice / 4) % (choice % 4 == 0 ? std::min<uint64_t>(bits, 64) : bits);
+  files_.FlipBit(path, bit);
+  damage.flipped_at = bit / 8;
+  damage.flipped_to = files_.Contents(path)[bit / 8];
+  copies_.Add(std::move(damage));
+}
+
+void Disk::RemoveFile(const std::string& path, const std::string& partition) {
+  copies_.Add(DamageTo(path, partition));
+  RemoveTree(path);
+}
+
+void Disk::RemovePartition(const std::string& partition) {
+  const std::string directory = PathOf(partition);
+  copies_.Add({directory, partition});
+  for (const std::string& segment : SegmentsIn(directory)) copies_.Add(DamageTo(segment, partition));
+  RemoveTree(directory);
+}
+
+bool Disk::Shows(const FileDamage& damage) {
+  const absl::StatusOr<std::unique_ptr<File>> file = files_.Open(damage.path, OpenMode::kRead);
+  if (!damage.flipped_at.has_value()) return absl::IsNotFound(file.status());
+  std::string byte;
+  return file.ok() && (!(*file)->ReadAt(*damage.flipped_at, 1, &byte).ok() || byte == std::string{damage.flipped_to});
 }
 
 Disk::Copy Disk::Save() const {
-  Copy copy{files_.SaveDisk(), records_};
+  Copy copy{files_.SaveDisk(), copies_};
   copy.files.SyncAll();
+  for (const char* root : kDataPaths) copy.copies.OnJournalSync(root);
   return copy;
 }
 
 void Disk::Load(const Copy& copy) {
   files_.LoadDisk(copy.files);
-  records_ = copy.records;
-  unsynced_records_.clear();
+  copies_ = copy.copies;
+}
+
+void Disk::RollBackRecords(const Copy& copy) {
+  const auto other_files = [this] {
+    std::vector<std::string> paths = FilesBelow("");
+    std::erase_if(paths, [](const std::string& path) {
+      return DataDirectoryOf(path).has_value() && (IsSharedFile(path) || std::ranges::count(path, '/') > 2);
+    });
+    return paths;
+  };
+  std::map<std::string, std::string> kept;
+  for (const std::string& path : other_files()) kept[path] = files_.Contents(path);
+  Load(copy);
+  for (const std::string& path : other_files()) files_.Remove(path).IgnoreError();
+  for (auto& [path, bytes] : kept) {
+    if (files_.Open(path, OpenMode::kOpenOrCreate).ok()) files_.SetContents(path, std::move(bytes));
+  }
+  files_.SyncAll("/").IgnoreError();
 }
 
 void Disk::RemoveTree(const std::string& path) {

@@ -1,31 +1,27 @@
-// Simulates one machine's disk and its faults, and tracks which records the disk holds. Every record's value contains a
-// marker such as "<record 0000042>", and the disk scans all written bytes for such markers. The safety checker (Ledger)
-// thus knows which disks hold a record, without trusting the nodes.
+// Simulates one machine's disks and their faults.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_DISK_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_DISK_H_
 
 #include <cstdint>
 #include <memory>
-#include <set>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "cluster_simulator/copies.h"
 #include "quorate/file_system.h"
 #include "testing/sim_file_system.h"
 
 namespace quorate::cluster_simulator {
 
-inline constexpr char kDataPath[] = "/data";
-
-using RecordId = uint32_t;
-std::string MarkerOf(RecordId id);
-std::vector<RecordId> MarkersIn(absl::string_view bytes);
+// Whether `path` names a file of a journal (write-ahead log) or a catalog (manifest of segments).
+bool IsSharedFile(const std::string& path);
 
 class Disk final : public FileSystem {
  public:
   struct Copy {
     testing::SimDisk files;
-    std::set<RecordId> records;
+    Copies copies;
   };
 
   explicit Disk(uint64_t seed);
@@ -35,44 +31,60 @@ class Disk final : public FileSystem {
   absl::StatusOr<bool> Exists(const std::string& path) override { return files_.Exists(path); }
   absl::StatusOr<bool> IsDirectory(const std::string& path) override { return files_.IsDirectory(path); }
   absl::Status CreateDirectories(const std::string& path) override { return files_.CreateDirectories(path); }
-  absl::Status Rename(const std::string& from, const std::string& to) override { return files_.Rename(from, to); }
+  absl::Status Rename(const std::string& from, const std::string& to) override;
   absl::Status Remove(const std::string& path) override { return files_.Remove(path); }
   absl::Status SyncDirectory(const std::string& path) override { return files_.SyncDirectory(path); }
   absl::StatusOr<uint64_t> FreeBytes(const std::string& path) override;
   absl::Status SyncAll(const std::string& path) override { return files_.SyncAll(path); }
   absl::StatusOr<std::unique_ptr<DirectIo>> NewDirectIo() override;
+  bool IsOnlyName(const std::string& path) override { return files_.IsOnlyName(path); }
 
-  // A full disk returns ENOSPC, and a failing disk returns EIO. Both faults affect only the files below kDataPath.
-  void set_full(bool full) { full_ = full; }
-  void set_failing(bool failing) { failing_ = failing; }
+  // A full disk returns ENOSPC, and a failing disk returns EIO. Both faults affect one data directory, or all of them.
+  void Fill(std::optional<size_t> directory) { full_ |= MaskOf(directory); }
+  void Fail(std::optional<size_t> directory) { failing_ |= MaskOf(directory); }
+  void Heal() { full_ = failing_ = 0; }
 
   // Freeze simulates a crash: all file operations fail until Thaw. `survival` decides which unsynced writes are kept.
   void Freeze() { files_.Crash(); }
   void Thaw(testing::Survival survival);
   // The non-empty files below `path`.
   std::vector<std::string> FilesBelow(const std::string& path);
-  void FlipBit(const std::string& path, uint64_t choice);
+  std::vector<std::string> SegmentsIn(const std::string& directory);
+  // The path of the partition's directory, or "" if it has none.
+  std::string PathOf(const std::string& partition);
+  // These three functions record their damage in copies(). `partition` is empty for a shared file.
+  void FlipBit(const std::string& path, const std::string& partition, uint64_t choice);
+  void RemoveFile(const std::string& path, const std::string& partition);
+  void RemovePartition(const std::string& partition);
+  // Whether the flipped byte is still there, or the removed file is still missing.
+  bool Shows(const FileDamage& damage);
   void RemoveTree(const std::string& path);
   void FlipBitAt(const std::string& path, uint64_t bit) { files_.FlipBit(path, bit); }
   [[nodiscard]] std::string Contents(const std::string& path) const { return files_.Contents(path); }
   // A snapshot of the file system, which includes the unsynced writes.
   [[nodiscard]] Copy Save() const;
   void Load(const Copy& copy);
+  // Like Load, but only for the journals and the partitions. The metadata log stays as it is.
+  void RollBackRecords(const Copy& copy);
 
-  [[nodiscard]] bool Holds(RecordId id) const { return records_.contains(id); }
-  void Forget(RecordId id) { records_.erase(id); }
-  void ForgetRecords() { records_.clear(); }
+  Copies& copies() { return copies_; }
+  [[nodiscard]] const Copies& copies() const { return copies_; }
+  [[nodiscard]] uint64_t recycled_segments() const { return recycled_segments_; }
   [[nodiscard]] uint64_t writes() const { return writes_; }
 
  private:
   class WatchedFile;
 
+  static unsigned MaskOf(std::optional<size_t> directory) { return directory.has_value() ? 1u << *directory : ~0u; }
+  static bool IsIn(unsigned mask, const std::string& path);
+  FileDamage DamageTo(const std::string& path, const std::string& partition);
+
   testing::SimFileSystem files_;
-  bool full_ = false;
-  bool failing_ = false;
+  unsigned full_ = 0;  // one bit for each data directory
+  unsigned failing_ = 0;
   uint64_t writes_ = 0;
-  std::set<RecordId> records_;
-  std::vector<RecordId> unsynced_records_;
+  uint64_t recycled_segments_ = 0;
+  Copies copies_;
 };
 
 }  // namespace quorate::cluster_simulator

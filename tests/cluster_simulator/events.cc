@@ -1,6 +1,7 @@
 #include "cluster_simulator/events.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -60,9 +61,21 @@ void Events::Apply(const Event& event) {
                                   : SetLinks(event.node, Link::kUp, Link::kRejecting);
     case EventKind::kPause:
       return machine.Pause();
-    case EventKind::kClockJump:
-      // Larger jumps would expire producer ids and committed offsets. The safety checker (Ledger) doesn't model expiry.
-      return machine.SetClockOffset(absl::Seconds(Pick(random, {-1800, -5, 5, 1800})));
+    case EventKind::kClockJump: {
+      const absl::Duration offset = absl::Seconds(Pick(random, {-1800, -5, 5, 1800}));
+      ledger_->AllowClockLead(offset);
+      return machine.SetClockOffset(offset);
+    }
+    case EventKind::kClockLeap:
+      if (leaper_ == nullptr) leaper_ = &machine;
+      return LeapClock(*leaper_, random);
+    case EventKind::kStallRequests:
+      cluster_->network().StallRequests(absl::Seconds(10), random.Next());
+      return cluster_->RunFor(absl::Seconds(Pick(random, {0, 3, 8})));
+    case EventKind::kSwapAddresses:
+      return SwapAddresses(machine, cluster_->At(other), random);
+    case EventKind::kRecycle:
+      return RecycleSegments(random);
     case EventKind::kRecreateTopic:
       admin_.DeleteTopic(kChangingTopic);
       return CreateTopic(kChangingTopic, random);
@@ -103,7 +116,25 @@ void Events::Apply(const Event& event) {
 }
 
 void Events::ApplyToBroker(EventKind kind, Machine& broker, Random& random) {
+  const auto one_or_all = [&]() -> std::optional<size_t> {
+    if (random.Below(3) == 0) return std::nullopt;
+    return random.Below(broker.directories());
+  };
   switch (kind) {
+    case EventKind::kAddDirectory:
+      StopGracefully(broker);
+      broker.Heal();
+      broker.AddDirectory();
+      return broker.Start().IgnoreError();
+    case EventKind::kReplaceDirectory: {
+      random.Below(2) == 0 ? broker.Kill() : StopGracefully(broker);
+      const size_t index = random.Below(broker.directories());
+      broker.ReplaceDirectory(index, random.Below(2) == 0);
+      ledger_->OnDataDestroyed(broker);
+      return broker.Start().IgnoreError();
+    }
+    case EventKind::kForgetWrites:
+      return ForgetWrites(broker, random);
     case EventKind::kReplaceDisk:
     case EventKind::kReformatDisk:
       ReplaceDisk(broker, kind == EventKind::kReformatDisk);
@@ -113,14 +144,14 @@ void Events::ApplyToBroker(EventKind kind, Machine& broker, Random& random) {
       ReplaceDisk(broker, random.Below(2) == 0);
       return StartAll(random);
     case EventKind::kFullDisk:
-      return broker.FillDisk();
+      return broker.FillDisk(one_or_all());
     case EventKind::kSlowDisk:
       return broker.SlowDisk(absl::Milliseconds(Pick(random, {20, 200, 1000})));
     case EventKind::kHungDisk:
       return broker.HangDisk();
     case EventKind::kFailingDisk:
-      broker.FailDisk();
-      if (!cluster_->plan().syncs()) ledger_->OnDataDestroyed();
+      broker.FailDisk(one_or_all());
+      if (!cluster_->plan().syncs()) ledger_->OnDataDestroyed(broker);
       return;
     case EventKind::kFlipBit:
       if (cluster_->plan().brokers() > 1 && random.Below(4) == 0) return DamageLastReplica(broker, random);
@@ -137,7 +168,8 @@ void Events::ApplyToPartition(EventKind kind, PartitionHistory* partition, Rando
       return admin_.Configure(
           topic, {{"min.insync.replicas", absl::StrCat(1 + random.Below(static_cast<uint64_t>(partition->replicas)))}});
     case EventKind::kRetention:
-      if (partition->retention) return admin_.Configure(topic, {{"retention.ms", "-1"}, {"retention.bytes", "-1"}});
+      if (partition->retention != Retention())
+        return admin_.Configure(topic, {{"retention.ms", "-1"}, {"retention.bytes", "-1"}});
       return admin_.Configure(topic, {{Pick(random, {"retention.bytes", "retention.ms", "retention.ms"}),
                                        absl::StrCat(DrawNumber(random, 0, INT64_MAX))}});
     case EventKind::kCompaction:
@@ -241,12 +273,10 @@ void Events::DamageLastReplica(Machine& last, Random& random) {
   workload_->set_traffic(true);
   StopGracefully(intact);
   const std::string directory = absl::StrCat(kPermanentTopic, "-0");
-  std::vector<std::string> segments = last.disk().FilesBelow(absl::StrCat(kDataPath, "/", directory));
-  std::erase_if(segments, [](const std::string& path) { return !absl::EndsWith(path, ".log"); });
-  if (!segments.empty()) {
-    last.disk().FlipBit(*std::max_element(segments.begin(), segments.end()), random.Next());
-    last.MarkDamaged(directory);
-    ledger_->OnDataDestroyed();
+  const std::string path = last.disk().PathOf(directory);
+  if (const std::vector<std::string> segments = last.disk().SegmentsIn(path); !path.empty() && !segments.empty()) {
+    last.disk().FlipBit(segments.back(), directory, random.Next());
+    ledger_->OnDataDestroyed(last, directory);
   }
   stale.Start().IgnoreError();
   cluster_->RunFor(absl::Seconds(2));
@@ -257,11 +287,9 @@ void Events::Damage(EventKind kind, Machine& broker, Random& random) {
   // (write-ahead log) or the catalog (manifest of segments).
   const bool shared = kind == EventKind::kFlipBit && random.Below(4) == 0;
   std::vector<std::pair<std::string, std::string>> candidates;  // pairs of partition directory and file path
-  for (std::string& path : broker.disk().FilesBelow(kDataPath)) {
-    const std::string relative = path.substr(sizeof(kDataPath));
-    if (shared && (absl::StartsWith(relative, "quorate-journal.") || absl::StartsWith(relative, "quorate-catalog."))) {
-      candidates.emplace_back("", path);
-    }
+  for (std::string& path : broker.disk().FilesBelow("")) {
+    const std::string relative = path.substr(path.find('/', 1) + 1);
+    if (shared && IsSharedFile(path)) candidates.emplace_back("", path);
     for (const PartitionHistory* partition : ledger_->LivePartitions()) {
       if (!shared && absl::StartsWith(relative, partition->name + "/")) candidates.emplace_back(partition->name, path);
     }
@@ -274,12 +302,50 @@ void Events::Damage(EventKind kind, Machine& broker, Random& random) {
   cluster_->report().Trace(absl::StrCat("damage on node ", broker.id(), " at ", path));
   cluster_->report().Count("files damaged");
   if (kind == EventKind::kFlipBit) {
-    broker.disk().FlipBit(path, random.Next());
+    broker.disk().FlipBit(path, directory, random.Next());
+  } else if (kind == EventKind::kRemoveFile) {
+    broker.disk().RemoveFile(path, directory);
   } else {
-    broker.disk().RemoveTree(kind == EventKind::kRemoveFile ? path : absl::StrCat(kDataPath, "/", directory));
+    broker.disk().RemovePartition(directory);
   }
-  broker.MarkDamaged(directory);
-  ledger_->OnDataDestroyed();
+  ledger_->OnDataDestroyed(broker, directory);
+}
+
+void Events::SwapAddresses(Machine& one, Machine& other, Random& random) {
+  for (Machine* machine : {&one, &other}) random.Below(2) == 0 ? machine->Kill() : StopGracefully(*machine);
+  cluster_->network().SwapAddresses(one.id(), other.id(), absl::Seconds(Pick(random, {1, 3, 8})));
+  for (Machine* machine : {&one, &other}) machine->Start().IgnoreError();
+  cluster_->RunFor(absl::Seconds(1));
+}
+
+void Events::LeapClock(Machine& machine, Random& random) {
+  admin_.Configure(kPermanentTopic, {{"retention.ms", "604800000"}});
+  const absl::Duration leap = absl::Hours(24) * Pick(random, {-8, 2, 8, 8});
+  // A single node has no other clock to compare with.
+  if (cluster_->plan().nodes() == 1) ledger_->AllowClockLead(leap + absl::Hours(1));
+  machine.SetClockLeap(leap);
+  cluster_->scheduler().After(absl::Seconds(Pick(random, {1, 3, 12})), [&machine] { machine.SetClockLeap({}); });
+  cluster_->RunFor(absl::Seconds(1));
+}
+
+void Events::RecycleSegments(Random& random) {
+  admin_.Configure(kPermanentTopic, {{"segment.ms", "700"}, {"retention.ms", Pick(random, {"500", "2000"})}});
+  cluster_->RunFor(absl::Seconds(6));
+}
+
+void Events::ForgetWrites(Machine& broker, Random& random) {
+  const Disk::Copy earlier = broker.disk().Save();
+  cluster_->RunFor(absl::Milliseconds(Pick(random, {50, 200, 500})));
+  for (Machine* each : Shuffled(random)) CutPower(*each);
+  broker.disk().RollBackRecords(earlier);
+  if (!cluster_->plan().syncs()) broker.copies().ForgetRecords();
+  ledger_->OnDataDestroyed(broker);
+  cluster_->report().Count("disks rolled back");
+  broker.Start().IgnoreError();
+  for (Machine* each : Shuffled(random)) {
+    each->Start().IgnoreError();
+    cluster_->RunFor(absl::Milliseconds(Pick(random, {0, 2000, 6000})));
+  }
 }
 
 void Events::StopGracefully(Machine& machine) {
@@ -291,13 +357,13 @@ void Events::StopGracefully(Machine& machine) {
 
 void Events::CutPower(Machine& machine) {
   machine.CutPower();
-  if (!cluster_->plan().syncs()) ledger_->OnDataDestroyed();
+  if (!cluster_->plan().syncs()) ledger_->OnDataDestroyed(machine);
 }
 
 void Events::ReplaceDisk(Machine& broker, bool keep_directory_id) {
   broker.Kill();
   broker.ReplaceDisk(keep_directory_id);
-  ledger_->OnDataDestroyed();
+  ledger_->OnDataDestroyed(broker);
 }
 
 std::vector<Machine*> Events::Shuffled(Random& random) {
@@ -333,7 +399,7 @@ void Events::Heal() {
 
 void Events::Supervise() {
   for (const auto& machine : cluster_->machines()) {
-    if (machine->halted()) machine->Kill();
+    if (machine->halted() || machine->needs_restart()) machine->Kill();
     if (machine->Start().ok() || !machine->IsDamaged("")) continue;
     cluster_->report().Count("disks replaced after a refused start");
     ReplaceDisk(*machine, false);

@@ -18,8 +18,8 @@ class Events {
   void Apply(const Event& event);
   // Ends every fault, reverts the settings from RestartWithExtremeSettings, and starts every node.
   void Heal();
-  // Starts every node that is down or has halted. A node that refuses its damaged journal or catalog gets an empty
-  // disk.
+  // Starts every node that is down, has halted, or has lost a directory that works again. A node that refuses its
+  // damaged journal or catalog gets an empty disk.
   void Supervise();
   void CreateTopics();
   // Deletes the throttle rates, because a throttled replica may never catch up.
@@ -48,12 +48,21 @@ class Events {
   // 4. Restarts A.
   void DamageLastReplica(Machine& last, Random& random);
   void Damage(EventKind kind, Machine& broker, Random& random);
+  // Two nodes restart with each other's address, and the names stay stale for some seconds.
+  void SwapAddresses(Machine& one, Machine& other, Random& random);
+  // Gives a topic a week of retention, and puts the machine's clock off by days for some seconds.
+  void LeapClock(Machine& machine, Random& random);
+  // Lets a busy topic's segments expire quickly, so that the brokers overwrite their files.
+  void RecycleSegments(Random& random);
+  // All machines lose power, and the broker's data disks forget their last synced writes. That broker returns first.
+  void ForgetWrites(Machine& broker, Random& random);
   void SetLinks(int node, Link out, Link in);
 
   Cluster* const cluster_;
   Ledger* const ledger_;
   Workload* const workload_;
   Admin admin_;
+  Machine* leaper_ = nullptr;  // only one clock leaps in a run, because two wrong clocks can outvote a right one
 };
 
 }  // namespace quorate::cluster_simulator

@@ -8,13 +8,11 @@
 namespace quorate::cluster_simulator {
 
 void CheckOneWitness(Cluster& cluster) {
-  const auto& machines = cluster.machines();
   // This check cuts one broker (the witness) off from the other brokers. The witness then reports them to the
   // controller as unreachable. One witness must not be enough to get a broker fenced or removed from an ISR.
   //
   // Skip the check if any replica is damaged, because a damaged replica may rightly leave its ISR at any time.
-  const bool damaged = std::ranges::any_of(machines, [](const auto& machine) { return machine->has_damage(); });
-  if (cluster.plan().shape != Shape::kDedicated || damaged) return;
+  if (cluster.plan().shape != Shape::kDedicated || cluster.has_damage()) return;
   cluster.report().Trace("PHASE one witness");
   const int witness = cluster.plan().lasting_fault.node;
   std::map<int, size_t> isr_counts;

@@ -8,18 +8,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "quorate/metrics.h"
 
 namespace quorate::cluster_simulator {
 
 namespace {
-
-bool IsZero(Node& node, absl::string_view metric) {
-  return std::ranges::any_of(node.CollectMetrics(), [&](const MetricFamily& family) {
-    return family.name == metric &&
-           std::ranges::all_of(family.samples, [](const MetricSample& sample) { return sample.value == 0; });
-  });
-}
 
 void Contradict(Cluster& cluster, const std::string& fact) {
   if (IsCalledHealthy(cluster)) cluster.report().Violate("healthy", "the cluster is called healthy, but " + fact);
@@ -53,11 +45,11 @@ void CompareReplicas(Cluster& cluster, Ledger& ledger, Workload::Clients& client
 
 }  // namespace
 
-bool IsReady(Machine& machine) { return machine.node() != nullptr && !IsZero(*machine.node(), "quorate_node_ready"); }
+bool IsReady(Machine& machine) { return machine.node() != nullptr && !machine.ReportsZero("quorate_node_ready"); }
 
 bool IsCalledHealthy(Cluster& cluster) {
   return std::ranges::any_of(cluster.machines(), [](const auto& machine) {
-    return machine->leads() && IsZero(*machine->node(), "quorate_health_problems");
+    return machine->leads() && machine->ReportsZero("quorate_health_problems");
   });
 }
 
@@ -75,10 +67,8 @@ void CheckHealthyCluster(Cluster& cluster, Ledger& ledger, Workload& workload, a
   // The loop uses an index, because clients() grows when a partition is created.
   for (size_t i = 0; i < workload.clients().size(); ++i) {  // NOLINT(modernize-loop-convert)
     const PartitionHistory& partition = *workload.clients()[i].partition;
-    // CheckRepairs reads the damaged replicas. Retention gives each replica its own log start.
-    const bool damaged =
-        std::ranges::any_of(cluster.machines(), [&](const auto& m) { return m->IsDamaged(partition.name); });
-    if (partition.deleted || partition.had_retention || damaged) continue;
+    // CheckRepairs reads the damaged replicas.
+    if (partition.deleted || cluster.IsDamaged(partition.name)) continue;
     CompareReplicas(cluster, ledger, workload.clients()[i], limit);
   }
 }

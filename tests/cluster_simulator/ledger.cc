@@ -1,6 +1,7 @@
 #include "cluster_simulator/ledger.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -11,6 +12,7 @@ namespace quorate::cluster_simulator {
 namespace {
 
 constexpr RecordId kKeys = 7;
+constexpr int64_t kRecordOverheadMax = 80;  // a batch header, the key, and the lengths and deltas
 
 std::string Setting(const MetadataImage& image, const TopicId& topic, absl::string_view key, const char* otherwise) {
   const ConfigMap& configs = image.TopicConfigs(topic);
@@ -22,8 +24,15 @@ std::string Joined(const ReplicaList& nodes) {
   return absl::StrJoin(nodes, ",", [](std::string* out, NodeId node) { absl::StrAppend(out, node.value()); });
 }
 
-bool HasRetention(const MetadataImage& image, const TopicId& topic) {
-  return Setting(image, topic, "retention.ms", "-1") != "-1" || Setting(image, topic, "retention.bytes", "-1") != "-1";
+int64_t LimitOf(const MetadataImage& image, const TopicId& topic, absl::string_view key) {
+  const int64_t limit = std::stoll(Setting(image, topic, key, "-1"));
+  return limit < 0 ? INT64_MAX : limit;
+}
+
+// The ledger doesn't track which disks store the newest log start offset, so lost data may have included that offset.
+void ForgetLogStart(PartitionHistory* partition) {
+  partition->committed_log_start = 0;
+  partition->pending_log_start.reset();
 }
 
 bool HasCompaction(const MetadataImage& image, const TopicId& topic) {
@@ -52,13 +61,13 @@ std::vector<PartitionHistory*> Ledger::Refresh() {
     const std::optional<PartitionInfo> info = image.FindPartition(partition->id.topic, partition->id.partition);
     partition->deleted = !info.has_value();
     if (partition->deleted) {
-      partition->lossy = true;
-      for (const RecordId id : partition->records) records_[id].last_copy_lost = true;
+      for (const RecordId id : partition->records) Excuse(id);
       continue;
     }
     partition->replicas = static_cast<int>(info->replicas.size());
     RefreshPolicies(partition, image);
     RefreshBrokers(partition, info->replicas);
+    RefreshElection(partition, *info, image);
     if (std::exchange(partition->traced_epoch, info->partition_epoch) == info->partition_epoch) continue;
     cluster_->report().Trace(absl::StrCat("partition ", partition->name, " leader=", info->leader.value(),
                                           " epoch=", info->leader_epoch, " isr=", Joined(info->isr),
@@ -73,37 +82,69 @@ void Ledger::RefreshBrokers(PartitionHistory* partition, const ReplicaList& brok
   const ReplicaList before = std::exchange(partition->brokers, brokers);
   if (before.empty() || before == brokers) return;
   cluster_->report().Count("changes of replicas");
+  partition->is_moving = partition->has_moved = true;
+  RefreshTransactionRisk();
   for (const RecordId id : partition->records) {
     for (const NodeId broker : brokers) {
-      if (std::ranges::count(before, broker) == 0) cluster_->At(broker.value()).disk().Forget(id);
+      if (std::ranges::count(before, broker) == 0) cluster_->At(broker.value()).copies().Forget(id);
     }
     if (records_[id].committed) CheckCopies(id);
+  }
+}
+
+// Only an unclean election that was both allowed and held excuses records, and only those that its winner lacks.
+void Ledger::RefreshElection(PartitionHistory* partition, const PartitionInfo& info, const MetadataImage& image) {
+  if (std::exchange(partition->lossy_epoch, info.lossy_leader_epoch) == info.lossy_leader_epoch) return;
+  const bool is_allowed = partition->unclean_requests > 0 ||
+                          Setting(image, partition->id.topic, "unclean.leader.election.enable", "") == "true";
+  if (is_allowed || !partition->impaired.empty()) ForgetLogStart(partition);
+  // A recovery marks the partition as lossy too, but elects nobody.
+  const bool is_current = info.leader_epoch == info.lossy_leader_epoch;
+  if (!is_allowed || (is_current && info.leader == kNoNode)) return;
+  cluster_->report().Count("unclean elections");
+  ++data_losses_;
+  // If the leader has changed again already, any replica may have been the winner.
+  for (const NodeId winner : is_current ? ReplicaList{info.leader} : info.replicas) {
+    for (const RecordId id : partition->records) {
+      if (!cluster_->At(winner.value()).copies().HoldsIntact(id, partition->name)) Excuse(id);
+    }
   }
 }
 
 void Ledger::RefreshPolicies(PartitionHistory* partition, const MetadataImage& image) {
   const TopicId& topic = partition->id.topic;
   partition->min_isr = std::stoi(Setting(image, topic, "min.insync.replicas", "1"));
-  partition->unclean |= Setting(image, topic, "unclean.leader.election.enable", "false") == "true";
   // A retention or compaction policy counts as active until every running node has seen its removal. A node that
   // restarts later may load older metadata that still has the policy. The ledger makes no exception for that
   // node: if it deletes records under the removed policy, the ledger reports a violation.
-  const auto applies = [&](bool applied, bool (*has)(const MetadataImage&, const TopicId&)) {
-    const auto& machines = cluster_->machines();
-    return has(image, topic) || (applied && std::any_of(machines.begin(), machines.end(), [&](const auto& machine) {
-                                   return machine->node() != nullptr && has(*machine->node()->image(), topic);
-                                 }));
-  };
-  const bool retention = !cleanup_is_paused_ && applies(partition->retention, &HasRetention);
-  const bool compaction = !cleanup_is_paused_ && applies(partition->compaction, &HasCompaction);
-  if (retention == partition->retention && compaction == partition->compaction) return;
-  partition->retention = retention;
-  partition->had_retention |= retention;
-  partition->compaction = compaction;
+  Retention retention{LimitOf(image, topic, "retention.ms"), LimitOf(image, topic, "retention.bytes")};
+  bool compaction = HasCompaction(image, topic);
+  const Retention before = partition->retention;
+  for (const auto& machine : cluster_->machines()) {
+    if (machine->node() == nullptr || (retention == before && compaction == partition->compaction)) continue;
+    const MetadataImagePtr own = machine->node()->image();
+    retention.millis = std::min(retention.millis, std::max(before.millis, LimitOf(*own, topic, "retention.ms")));
+    retention.bytes = std::min(retention.bytes, std::max(before.bytes, LimitOf(*own, topic, "retention.bytes")));
+    compaction |= partition->compaction && HasCompaction(*own, topic);
+  }
+  if (cleanup_is_paused_) {
+    retention = {};
+    compaction = false;
+  }
+  if (retention == before && compaction == partition->compaction) return;
   for (const RecordId id : partition->records) {
-    records_[id].under_retention |= retention;
+    records_[id].expired = IsExpired(records_[id]);
     records_[id].under_compaction |= compaction;
   }
+  partition->retention = retention;
+  partition->compaction = compaction;
+}
+
+bool Ledger::IsExpired(const Record& record) const {
+  const PartitionHistory& partition = *record.partition;
+  const absl::Duration age = cluster_->scheduler().WallNow() + clock_lead_ - record.sent_at;
+  return record.expired || absl::ToInt64Milliseconds(age) >= partition.retention.millis ||
+         partition.sent_bytes - record.sent_bytes >= partition.retention.bytes;
 }
 
 std::vector<PartitionHistory*> Ledger::LivePartitions() {
@@ -116,8 +157,11 @@ std::vector<PartitionHistory*> Ledger::LivePartitions() {
 
 RecordId Ledger::NewRecord(PartitionHistory* partition) {
   const auto id = static_cast<RecordId>(records_.size());
-  records_.push_back(
-      {.partition = partition, .under_retention = partition->retention, .under_compaction = partition->compaction});
+  partition->sent_bytes += std::ssize(ValueOf(id)) + kRecordOverheadMax;
+  records_.push_back({.partition = partition,
+                      .sent_at = cluster_->scheduler().WallNow(),
+                      .sent_bytes = partition->sent_bytes,
+                      .under_compaction = partition->compaction});
   partition->records.push_back(id);
   return id;
 }
@@ -139,23 +183,47 @@ void Ledger::OnCommitted(PartitionHistory* partition, RecordId id, int64_t offse
                                                        record.offset, " and ", offset));
   }
   const auto other = partition->by_offset.find(offset);
-  if (other != partition->by_offset.end() && !IsExcused(other->second) &&
-      !(partition->lossy && MayBeAbsent(other->second))) {
+  if (other != partition->by_offset.end() && !MayLoseOffset(other->second)) {
     return report.Violate("durable", absl::StrCat(partition->name, " has record ", id, " at offset ", offset,
                                                   ", where record ", other->second, " was committed"));
   }
-  if (other != partition->by_offset.end()) records_[other->second].offset = -1;
+  if (other != partition->by_offset.end()) {
+    records_[other->second].offset = -1;
+    records_[other->second].excused = true;
+  }
   partition->by_offset.erase(record.offset);
-  const auto placed = partition->by_offset.insert_or_assign(offset, id).first;
+  partition->by_offset[offset] = id;
   record.offset = offset;
   record.committed = true;
   CheckCopies(id);
-  // A partition has one producer, which sends records in the order of their ids. So ids must increase with offsets.
-  const bool in_order = (placed == partition->by_offset.begin() || std::prev(placed)->second < id) &&
-                        (std::next(placed) == partition->by_offset.end() || std::next(placed)->second > id);
-  if (!in_order && !partition->lossy && !partition->unclean) {
-    report.Violate("ordered", absl::StrCat(partition->name, " has record ", id, " out of order at offset ", offset));
-  }
+  CheckOrder(*partition, id);
+}
+
+// A partition has one producer, which sends records in the order of their ids. So ids must increase with offsets.
+void Ledger::CheckOrder(const PartitionHistory& partition, RecordId id) {
+  if (IsExcused(id)) return;
+  const auto& log = partition.by_offset;
+  const auto placed = log.find(records_[id].offset);
+  const auto stays = [this](const auto& entry) { return !MayLoseOffset(entry.second); };
+  const auto before = std::find_if(std::make_reverse_iterator(placed), log.rend(), stays);
+  const auto after = std::find_if(std::next(placed), log.end(), stays);
+  if ((before == log.rend() || before->second < id) && (after == log.end() || after->second > id)) return;
+  cluster_->report().Violate(
+      "ordered", absl::StrCat(partition.name, " has record ", id, " out of order at offset ", placed->first));
+}
+
+void Ledger::OnServed(RecordId id, Machine& leader) {
+  if (cluster_->report().failed() || !IsExcused(id)) return;
+  const PartitionHistory& partition = *records_[id].partition;
+  const std::optional<size_t> directory = DataDirectoryOf(leader.disk().PathOf(partition.name));
+  if (partition.deleted || !directory.has_value() || leader.has_faulty_disk() ||
+      leader.copies().IsHit(id, partition.name))
+    return;
+  // The other replicas may have truncated their copies in the meantime.
+  for (const auto& machine : cluster_->machines()) machine->copies().Forget(id);
+  leader.copies().Remember(id, *directory);
+  records_[id].excused = false;
+  cluster_->report().Count("excuses ended");
 }
 
 void Ledger::OnGroupCommit(RecordId id) {
@@ -164,22 +232,86 @@ void Ledger::OnGroupCommit(RecordId id) {
 }
 
 void Ledger::CheckCopies(RecordId id) {
-  Record& record = records_[id];
-  if (data_losses_ == 0 || record.last_copy_lost) return;
-  for (const NodeId broker : record.partition->brokers) {
+  if (data_losses_ == 0) return;
+  PartitionHistory& partition = *records_[id].partition;
+  bool has_copy = false;
+  for (const NodeId broker : partition.brokers) {
     Machine& machine = cluster_->At(broker.value());
-    if (machine.disk().Holds(id) && !machine.IsDamaged(record.partition->name)) return;
+    if (!machine.copies().HoldsIntact(id, partition.name)) continue;
+    if (!machine.IsDamaged(partition.name)) return;
+    has_copy = true;
   }
-  // No intact copy is left, so losing this record is not a violation. `lossy` means that the partition may reuse the
-  // offsets of lost records.
-  record.last_copy_lost = record.partition->lossy = true;
+  partition.lacks_whole_copy |= cluster_->IsDamaged(partition.name);
+  if (!has_copy) Excuse(id);
 }
 
-void Ledger::OnDataDestroyed() {
+void Ledger::Excuse(RecordId id) {
+  if (std::exchange(records_[id].excused, true)) return;
+  records_[id].partition->loss_horizon = static_cast<RecordId>(records_.size());
+  if (!records_[id].partition->deleted) cluster_->report().Count("records excused");
+}
+
+void Ledger::OnDataDestroyed(const Machine& machine, const std::string& only_partition) {
   ++data_losses_;
-  for (RecordId id = 0; id < records_.size(); ++id) {
-    if (records_[id].committed) CheckCopies(id);
+  for (PartitionHistory* partition : LivePartitions()) {
+    if (!only_partition.empty() && partition->name != only_partition) continue;
+    if (std::ranges::count(partition->brokers, NodeId(machine.id())) == 0) continue;
+    partition->impaired.insert(machine.id());
+    ForgetLogStart(partition);
+    for (const RecordId id : partition->records) {
+      if (records_[id].committed) CheckCopies(id);
+    }
   }
+  RefreshTransactionRisk();
+}
+
+// Also true if the machine has no replica of the partition.
+bool Ledger::IsInSync(const Machine& machine, const PartitionHistory& partition) {
+  const std::optional<PartitionInfo> info = cluster_->Find(partition.id);
+  if (!info.has_value() || std::ranges::count(info->replicas, NodeId(machine.id())) == 0) return true;
+  return info->leader != kNoNode && info->InIsr(NodeId(machine.id())) && cluster_->IsActive(machine) &&
+         !machine.has_faulty_disk();
+}
+
+// Damage counts as repaired once the files no longer show it, the node reports none, and its replica is in sync. From
+// then on, the replica must have every record again.
+void Ledger::NoteRepairs() {
+  if (cluster_->awaits_history()) return;
+  const std::vector<PartitionHistory*> partitions = LivePartitions();
+  for (const auto& machine : cluster_->machines()) {
+    const auto is_repaired = [&](const FileDamage& damage) {
+      const auto lags = [&](const PartitionHistory* each) {
+        return damage.Concerns(each->name) && !IsInSync(*machine, *each);
+      };
+      return !machine->disk().Shows(damage) && std::ranges::none_of(partitions, lags) &&
+             machine->ReportsZero("quorate_replicas_damaged");
+    };
+    std::vector<FileDamage>& damage = machine->copies().damage();
+    const auto repaired = std::ranges::find_if(damage, is_repaired);
+    if (repaired == damage.end()) continue;
+    cluster_->report().Trace(absl::StrCat("node ", machine->id(), " has repaired ", repaired->path));
+    cluster_->report().Count("files repaired");
+    damage.erase(repaired);
+  }
+  for (PartitionHistory* partition : partitions) {
+    const auto is_sound = [&](int id) {
+      return !cluster_->At(id).IsDamaged(partition->name) && IsInSync(cluster_->At(id), *partition);
+    };
+    std::erase_if(partition->impaired, is_sound);
+    if (partition->is_moving)
+      partition->is_moving = !std::ranges::all_of(ReplicaList(partition->brokers), is_sound, &NodeId::value);
+    partition->lacks_whole_copy &= cluster_->IsDamaged(partition->name);
+  }
+  RefreshTransactionRisk();
+}
+
+void Ledger::RefreshTransactionRisk() {
+  const bool at_risk = std::ranges::any_of(LivePartitions(), [&](const PartitionHistory* partition) {
+    // A reassignment may pass through a single replica. A risk lasts until every replica has been repaired.
+    const bool has_one_copy = partition->replicas == 1 || partition->is_moving || are_transactions_at_risk_;
+    return !IsOrdinaryTopic(partition->topic) && partition->impaired.size() >= (has_one_copy ? 1u : 2u);
+  });
+  if (!std::exchange(are_transactions_at_risk_, at_risk) && at_risk) ++transaction_losses_;
 }
 
 void Ledger::OnProducerId(int64_t id) {
@@ -191,12 +323,19 @@ void Ledger::OnRecovery() {
   // Logs may have gone back too. New records then reuse deleted offsets, and the old requests don't excuse their loss.
   for (Record& record : records_) {
     const auto deletable = deletable_below_.find(record.partition->name);
-    record.under_retention |= deletable != deletable_below_.end() && record.offset < deletable->second;
+    record.expired |= deletable != deletable_below_.end() && record.offset < deletable->second;
   }
   deletable_below_.clear();
-  for (auto& [id, partition] : partitions_) partition.log_start = 0;
+  for (auto& [id, partition] : partitions_) {
+    partition.log_start = 0;
+    ForgetLogStart(&partition);
+    // The recovered metadata may assign the partition to brokers that have given it up.
+    if (!partition.has_moved) continue;
+    for (int broker = 1; broker <= cluster_->plan().brokers(); ++broker) partition.impaired.insert(broker);
+  }
   cleanup_is_paused_ = true;
-  OnDataDestroyed();
+  ++data_losses_;
+  RefreshTransactionRisk();
 }
 
 void Ledger::OnConfirming() {
@@ -210,11 +349,16 @@ bool Ledger::IsCommittedOn(RecordId id, int broker) const {
          std::ranges::count(records_[id].partition->brokers, NodeId(broker)) > 0;
 }
 
-bool Ledger::IsExcused(RecordId id) const { return records_[id].last_copy_lost || records_[id].partition->unclean; }
+bool Ledger::IsExcused(RecordId id) const { return records_[id].excused; }
+
+// Whether another record may take this record's offset. After a loss, that includes the offsets of deleted records.
+bool Ledger::MayLoseOffset(RecordId id) const {
+  return IsExcused(id) || (id < records_[id].partition->loss_horizon && MayBeAbsent(id));
+}
 
 bool Ledger::MayBeAbsent(RecordId id) const {
   const Record& record = records_[id];
-  if (IsExcused(id) || record.under_retention) return true;
+  if (IsExcused(id) || IsExpired(record)) return true;
   const auto deletable = deletable_below_.find(record.partition->name);
   if (deletable != deletable_below_.end() && record.offset < deletable->second) return true;
   const std::vector<RecordId>& all = record.partition->records;
@@ -228,16 +372,16 @@ void Ledger::OnAbsent(const PartitionHistory& partition, int64_t from, int64_t t
   for (auto at = partition.by_offset.lower_bound(from); at != partition.by_offset.end() && at->first < to; ++at) {
     if (MayBeAbsent(at->second)) continue;
     return cluster_->report().Violate(
-        "durable", absl::StrCat(partition.name, " has lost record ", at->second, " at offset ", at->first));
+        "durable", absl::StrCat(partition.name, " has lost record ", at->second, " at offset ", at->first,
+                                partition.retention == Retention() ? "" : ", which retention must keep"));
   }
 }
 
 void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64_t committed_before,
                         int64_t log_start) {
   if (partition->deleted) return;
-  // The log start offset must not move backwards. Skip this check once any disk has lost data. The simulator doesn't
-  // track which disks store the newest log start offset, so the lost data may have included that offset.
-  if (log_start < committed_before && !partition->unclean && data_losses_ == 0) {
+  // A loss since the request lowers the partition's own value.
+  if (log_start < std::min(committed_before, partition->committed_log_start)) {
     cluster_->report().Violate("log-start", absl::StrCat(partition->name, ": the log start offset moved back from ",
                                                          committed_before, " to ", log_start));
   }

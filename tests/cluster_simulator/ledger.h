@@ -2,10 +2,12 @@
 //
 // A committed record that goes missing is a violation, except in two cases:
 // * Retention, compaction or DeleteRecords may have deleted the record.
-// * The loss is "excused": faults destroyed every copy of the record, or an unclean election was allowed.
+// * The loss is "excused": faults destroyed every copy of the record, or an unclean election chose a leader without
+//   it. The excuse ends if a leader serves the record nevertheless.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_LEDGER_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_LEDGER_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -38,6 +40,13 @@ struct PendingLogStart {
   int acknowledgements = 0;  // batches acknowledged since the report
 };
 
+// The limits of retention. INT64_MAX means no limit.
+struct Retention {
+  int64_t millis = INT64_MAX;
+  int64_t bytes = INT64_MAX;
+  friend bool operator==(const Retention&, const Retention&) = default;
+};
+
 // The checker's knowledge of one partition. A topic that is deleted and created again gets new histories.
 struct PartitionHistory {
   PartitionId id;
@@ -48,11 +57,16 @@ struct PartitionHistory {
   int min_isr = 1;
   int32_t traced_epoch = -1;
   bool deleted = false;
-  bool retention = false;  // a running node may be applying retention
+  Retention retention;  // the strictest limits that a running node may be applying
   bool compaction = false;
-  bool had_retention = false;
-  bool unclean = false;             // an unclean election was allowed at some time
-  bool lossy = false;               // an excused loss may have happened, so offsets may be reused
+  int64_t sent_bytes = 0;         // an upper bound of the log's size
+  int unclean_requests = 0;       // the requests for an unclean election that may still take effect
+  int32_t lossy_epoch = -1;       // the leader epoch of the last lossy election
+  RecordId loss_horizon = 0;      // the records below it were sent before the last excused loss
+  bool lacks_whole_copy = false;  // only damaged replicas hold some record, so an operator may have to decide
+  std::set<int> impaired;         // the brokers that have lost data, and aren't intact members of the ISR again yet
+  bool is_moving = false;         // the replicas have changed, and haven't all been intact and in sync since
+  bool has_moved = false;
   int64_t log_start = 0;            // the highest log start offset that a client has seen
   int64_t committed_log_start = 0;  // no future leader may have a lower log start offset
   std::optional<PendingLogStart> pending_log_start;
@@ -74,6 +88,8 @@ class Ledger {
 
   // The record was acknowledged with acks=all, or served to a consumer. Both mean that it is committed at `offset`.
   void OnCommitted(PartitionHistory* partition, RecordId id, int64_t offset);
+  // A leader has served the record, with no loss and no election since the request. That ends the record's excuse.
+  void OnServed(RecordId id, Machine& leader);
   // A group's offset commit was acknowledged. The record's own offset in __consumer_offsets is unknown.
   void OnGroupCommit(RecordId id);
   [[nodiscard]] bool IsExcused(RecordId id) const;
@@ -85,7 +101,11 @@ class Ledger {
   void OnBatchAcknowledged(PartitionHistory* partition);
   void OnDeleteRequested(const PartitionHistory& partition, int64_t below);
   // Call this after a disk has lost data. Excuses each record whose last intact copy was on that disk.
-  void OnDataDestroyed();
+  void OnDataDestroyed(const Machine& machine, const std::string& only_partition = "");
+  // Ends the exemptions of the replicas that have been repaired.
+  void NoteRepairs();
+  // Retention may act on a clock that is ahead by `lead` from now on.
+  void AllowClockLead(absl::Duration lead) { clock_lead_ = std::max(clock_lead_, lead); }
   void OnProducerId(int64_t id);
   // The metadata goes back in time. Until OnConfirming, no cleanup policy excuses the loss of a further record.
   void OnRecovery();
@@ -93,6 +113,10 @@ class Ledger {
   // Whether the record is committed, and `broker` has a replica of its partition.
   [[nodiscard]] bool IsCommittedOn(RecordId id, int broker) const;
   [[nodiscard]] int data_losses() const { return data_losses_; }
+  // The ledger doesn't know the single records of transactions and their coordinators, which have at least two copies.
+  // It counts how often one of their partitions may have lost all copies, and knows whether that has been repaired.
+  [[nodiscard]] int transaction_losses() const { return transaction_losses_; }
+  [[nodiscard]] bool are_transactions_at_risk() const { return are_transactions_at_risk_; }
 
   // Returns the lowest acceptable log end offset. That is the offset after the last record that must still exist.
   [[nodiscard]] int64_t RequiredEnd(const PartitionHistory& partition) const;
@@ -102,16 +126,25 @@ class Ledger {
  private:
   struct Record {
     PartitionHistory* partition = nullptr;
+    absl::Time sent_at;
+    int64_t sent_bytes = 0;  // the partition's, with this record
     int64_t offset = -1;
     bool committed = false;
-    bool last_copy_lost = false;
-    bool under_retention = false;
+    bool excused = false;
+    bool expired = false;
     bool under_compaction = false;
   };
 
   void RefreshBrokers(PartitionHistory* partition, const ReplicaList& brokers);
   void RefreshPolicies(PartitionHistory* partition, const MetadataImage& image);
+  void RefreshElection(PartitionHistory* partition, const PartitionInfo& info, const MetadataImage& image);
+  void RefreshTransactionRisk();
   void CheckCopies(RecordId id);
+  void CheckOrder(const PartitionHistory& partition, RecordId id);
+  void Excuse(RecordId id);
+  bool IsInSync(const Machine& machine, const PartitionHistory& partition);
+  [[nodiscard]] bool IsExpired(const Record& record) const;
+  [[nodiscard]] bool MayLoseOffset(RecordId id) const;
   [[nodiscard]] bool MayBeAbsent(RecordId id) const;
 
   Cluster* const cluster_;
@@ -121,6 +154,9 @@ class Ledger {
   // delayed request may reach a new topic of the same name.
   std::map<std::string, int64_t> deletable_below_;
   int data_losses_ = 0;
+  int transaction_losses_ = 0;
+  bool are_transactions_at_risk_ = false;
+  absl::Duration clock_lead_;
   std::set<int64_t> producer_ids_;
   bool cleanup_is_paused_ = false;
 };

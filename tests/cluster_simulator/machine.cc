@@ -1,5 +1,6 @@
 #include "cluster_simulator/machine.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -7,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster_simulator/settings.h"
+#include "quorate/metrics.h"
 
 namespace quorate::cluster_simulator {
 
@@ -60,7 +62,7 @@ Machine::Machine(int id, const Plan& plan, Scheduler* scheduler, Network* networ
       random_(scheduler->random().Next()),
       disk_(scheduler->random().Next()),
       disk_gate_{false, kDiskDelayNanosMax, &process_gate_},
-      data_directory_(100 * static_cast<uint64_t>(id)),
+      next_data_directory_(100 * static_cast<uint64_t>(id)),
       metadata_directory_(static_cast<uint64_t>(id)),
       watch_(id, metadata, report) {
   options_.id = NodeId(id);
@@ -78,7 +80,7 @@ Machine::Machine(int id, const Plan& plan, Scheduler* scheduler, Network* networ
   options_.log_dirs = {options_.is_broker ? kDataPath : kMetadataPath};
   if (options_.is_broker) {
     options_.listeners.push_back(BrokerEndpointOf(id));
-    Format(kDataPath, data_directory_);
+    for (int left = plan.data_directories; left > 0; --left) AddDirectory();
   }
   if (options_.is_controller) {
     options_.listeners.push_back(ControllerEndpointOf(id));
@@ -124,6 +126,7 @@ std::unique_ptr<Executor> Machine::MakeSerial(absl::string_view name) {
 
 absl::Status Machine::Start() {
   if (node_ != nullptr) return absl::OkStatus();
+  if (is_broker()) options_.log_dirs.assign(kDataPaths.begin(), kDataPaths.begin() + directories());
   NodeOptions options = options_;
   ApplySettings(extreme_settings_, &options);
   // Extreme settings are drawn at random from their whole allowed range, so they may contradict each other. If the node
@@ -136,6 +139,7 @@ absl::Status Machine::Start() {
       absl::StrCat("node ", id(), " starts ", absl::StrJoin(extreme_settings_, " ", absl::PairFormatter("="))));
   network_->SetHostState(id(), HostState::kRunning);
   may_halt_ = disk_is_faulty_;
+  has_failed_directory_ = disk_is_faulty_ && directories() > 1;
   NodeDependencies dependencies;
   dependencies.clock = this;
   dependencies.random = &random_;
@@ -180,7 +184,7 @@ void Machine::End(HostState state, testing::Survival survival) {
 
 void Machine::CutPower() {
   End(HostState::kPoweredOff, Pick(random_, {testing::Survival::kNone, testing::Survival::kRandom}));
-  if (!plan_.syncs()) disk_.ForgetRecords();
+  if (!plan_.syncs()) copies().ForgetRecords();
 }
 
 void Machine::Exit() {
@@ -198,14 +202,24 @@ void Machine::TakeSnapshot() {
   if (node_ != nullptr) node_->TakeSnapshot([](const absl::StatusOr<LogPosition>&) {});
 }
 
+void Machine::AddDirectory() {
+  if (directories() == kDataPaths.size()) return;
+  Format(kDataPaths[directories()], next_data_directory_);
+  data_directories_.push_back(next_data_directory_++);
+}
+
 void Machine::ReplaceDisk(bool keep_directory_id) {
-  report_->Trace(absl::StrCat("node ", id(), " gets an empty disk"));
+  for (size_t index = 0; index < directories(); ++index) ReplaceDirectory(index, keep_directory_id);
+}
+
+void Machine::ReplaceDirectory(size_t index, bool keep_directory_id) {
+  report_->Trace(absl::StrCat("node ", id(), " gets an empty disk for ", kDataPaths[index]));
   Heal();
-  disk_.RemoveTree(kDataPath);
-  disk_.ForgetRecords();
-  damaged_.clear();
-  if (!options_.is_controller) watch_.state() = {};
-  Format(kDataPath, keep_directory_id ? data_directory_ : ++data_directory_);
+  disk_.RemoveTree(kDataPaths[index]);
+  copies().OnReplaced(index);
+  if (kDataPaths[index] == metadata_path()) watch_.state() = {};
+  if (!keep_directory_id) data_directories_[index] = next_data_directory_++;
+  Format(kDataPaths[index], data_directories_[index]);
 }
 
 void Machine::ReplaceMetadataDisk(bool keep_directory_id) {
@@ -221,27 +235,35 @@ void Machine::ReplaceMetadataDisk(bool keep_directory_id) {
 void Machine::Restore(const Backup& backup) {
   report_->Trace(absl::StrCat("node ", id(), " is restored"));
   disk_.Load(backup.disk);
-  damaged_ = backup.damaged;
+  data_directories_ = backup.data_directories;
   watch_.state() = backup.metadata_log;
 }
 
-void Machine::FailDisk() {
-  disk_.set_failing(true);
+void Machine::FailDisk(std::optional<size_t> directory) {
+  disk_.Fail(directory);
+  has_failed_directory_ = directories() > 1;
   disk_is_faulty_ = may_halt_ = true;
   // A failed sync drops the dirty pages. With quorate.data.flush=none, any record may have been in those pages.
-  if (!plan_.syncs()) disk_.ForgetRecords();
+  if (!plan_.syncs()) copies().ForgetRecords(directory);
 }
 
-void Machine::FillDisk() {
-  disk_.set_full(true);
+void Machine::FillDisk(std::optional<size_t> directory) {
+  disk_.Fill(directory);
   disk_is_faulty_ = may_halt_ = true;
 }
 
 void Machine::Heal() {
   process_gate_.closed = disk_gate_.closed = disk_is_faulty_ = false;
   disk_gate_.delay_nanos_max = kDiskDelayNanosMax;
-  disk_.set_failing(false);
-  disk_.set_full(false);
+  disk_.Heal();
+  wall_leap_ = {};
+}
+
+bool Machine::ReportsZero(absl::string_view metric) const {
+  return node_ != nullptr && std::ranges::any_of(node_->CollectMetrics(), [&](const MetricFamily& family) {
+           return family.name == metric &&
+                  std::ranges::all_of(family.samples, [](const MetricSample& sample) { return sample.value == 0; });
+         });
 }
 
 }  // namespace quorate::cluster_simulator

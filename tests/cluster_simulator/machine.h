@@ -4,9 +4,10 @@
 
 #include <cstdint>
 #include <memory>
-#include <set>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cluster_simulator/disk.h"
 #include "cluster_simulator/metadata_ledger.h"
@@ -24,7 +25,7 @@ class Machine final : private Clock, private ExecutorFactory {
  public:
   struct Backup {
     Disk::Copy disk;
-    std::set<std::string> damaged;
+    std::vector<uint64_t> data_directories;
     MetadataWatch::State metadata_log;
   };
 
@@ -41,12 +42,15 @@ class Machine final : private Clock, private ExecutorFactory {
   // Begins the broker's controlled shutdown. The node keeps voting in the quorum until Exit.
   void Drain();
   void TakeSnapshot();
-  // Replaces the data disk with an empty one. The process must not be running.
+  // Formats one more data directory, if there is room. The process must not be running.
+  void AddDirectory();
+  // Replaces all data disks, or one, with empty ones. The process must not be running.
   void ReplaceDisk(bool keep_directory_id);
+  void ReplaceDirectory(size_t index, bool keep_directory_id);
   // The same for a controller's metadata disk. It is formatted as a container with the plan's VoterSetup formats
   // itself.
   void ReplaceMetadataDisk(bool keep_directory_id);
-  Backup BackUp() { return {disk_.Save(), damaged_, watch_.state()}; }
+  Backup BackUp() { return {disk_.Save(), data_directories_, watch_.state()}; }
   // The process must not be running.
   void Restore(const Backup& backup);
   FileStorageOptions MetadataStorage();
@@ -58,19 +62,21 @@ class Machine final : private Clock, private ExecutorFactory {
   void Pause() { process_gate_.closed = true; }
   void HangDisk() { disk_gate_.closed = true; }
   void SlowDisk(absl::Duration delay_max) { disk_gate_.delay_nanos_max = absl::ToInt64Nanoseconds(delay_max); }
-  void FailDisk();
-  void FillDisk();
+  // These two faults hit one data directory, or all.
+  void FailDisk(std::optional<size_t> directory);
+  void FillDisk(std::optional<size_t> directory);
   void SetClockOffset(absl::Duration offset) { wall_offset_ = offset; }
+  // A leap adds to the offset.
+  void SetClockLeap(absl::Duration leap) { wall_leap_ = leap; }
   // Ends the faults above, except the clock offset.
   void Heal();
 
-  // Marks a partition's directory as damaged. An empty `directory` means that a file shared by all partitions is
-  // damaged.
-  void MarkDamaged(const std::string& directory) { damaged_.insert(directory); }
-  [[nodiscard]] bool IsDamaged(const std::string& directory) const {
-    return damaged_.contains(directory) || damaged_.contains("");
-  }
-  [[nodiscard]] bool has_damage() const { return !damaged_.empty(); }
+  [[nodiscard]] bool IsDamaged(const std::string& partition) const { return disk_.copies().IsDamaged(partition); }
+  [[nodiscard]] bool has_damage() const { return disk_.copies().has_damage(); }
+  // Whether a disk is full or failing, or may have gone offline.
+  [[nodiscard]] bool has_faulty_disk() const { return disk_is_faulty_ || has_failed_directory_; }
+  // Whether the node is running, and all samples of its metric are zero.
+  [[nodiscard]] bool ReportsZero(absl::string_view metric) const;
 
   // A node may halt while nodes of another history can reach it.
   void set_in_conflict(bool in_conflict) { in_conflict_ = in_conflict; }
@@ -85,13 +91,17 @@ class Machine final : private Clock, private ExecutorFactory {
   [[nodiscard]] bool drained() const { return drained_; }
   [[nodiscard]] bool halted() const { return halted_; }
   [[nodiscard]] uint64_t log_lines() const { return log_lines_; }
+  [[nodiscard]] size_t directories() const { return data_directories_.size(); }
+  // One of several directories may have gone offline, and its disk works again.
+  [[nodiscard]] bool needs_restart() const { return has_failed_directory_ && !disk_is_faulty_; }
   Disk& disk() { return disk_; }
+  Copies& copies() { return disk_.copies(); }
 
  private:
   class Sink;
 
   Instant Now() override { return scheduler_->Now(); }
-  absl::Time WallNow() override { return scheduler_->WallNow() + wall_offset_; }
+  absl::Time WallNow() override { return scheduler_->WallNow() + wall_offset_ + wall_leap_; }
   std::unique_ptr<Executor> MakeSerial(absl::string_view name) override;
   void Format(const std::string& path, uint64_t directory);
   void End(HostState state, testing::Survival survival);
@@ -108,11 +118,13 @@ class Machine final : private Clock, private ExecutorFactory {
   Gate process_gate_;
   Gate disk_gate_;
   absl::Duration wall_offset_;
-  uint64_t data_directory_;
+  absl::Duration wall_leap_;
+  uint64_t next_data_directory_;
+  std::vector<uint64_t> data_directories_;
   uint64_t metadata_directory_;
   MetadataWatch watch_;
   uint64_t log_lines_ = 0;
-  std::set<std::string> damaged_;
+  bool has_failed_directory_ = false;
   bool disk_is_faulty_ = false;
   bool may_halt_ = false;  // the disk was faulty at some time since this process started
   bool in_conflict_ = false;

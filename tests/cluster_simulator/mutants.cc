@@ -84,6 +84,10 @@ std::vector<Mutant> AllMutants() {
       {"B-17", "a follower keeps a log that starts past an unclean leader's log end", {"rejoins"}, unclean_leader},
       {"B-21", "a starting broker applies retention using stale metadata", loses, {CleansOften, {{kStalePolicy}}}},
       {"B-22", "a starting broker compacts using stale metadata", loses, {ReplicasCleanOften, {{kStalePolicy}}}},
+      {"B-23",
+       "each replica applies retention by its own clock",
+       loses,
+       {IsReplicated, {{kIdle}, {kClockLeap}, {kClockLeap}}}},
       {"B-31", "a leader doesn't resign when its disk writes fail", stalls, {IsReplicated, {}, kFullDisk}},
       {"B-32", "a failed replica never opens its log again", {"rejoins", "writable"}, {IsReplicated, {}, kFullDisk}},
       {"B-33", "a leader whose disk hangs keeps leading", stalls, {HasLongTimeouts, {}, kHungDisk}},
@@ -116,6 +120,10 @@ std::vector<Mutant> AllMutants() {
        {IsReplicated, {}, kGracefulStop}},
       {"B-61", "producer state is stale after DeleteRecords and a restart", {"in-sequence"}, deleted_producer},
       {"B-71", "a reassignment puts new replicas in the ISR before they catch up", loses, moves},
+      {"B-81",
+       "a broker serves a request that was meant for another broker",
+       {"rejoins"},
+       {IsDedicated, {{kSwapAddresses, lasts}}}},
       {"H-03",
        "a recovered quorum keeps its ISRs, and reuses epochs and producer ids",
        reuses,
@@ -131,6 +139,8 @@ std::vector<Mutant> AllMutants() {
       {"T-03", "a leader accepts a verified batch after its transaction's end marker", splits, late_requests},
       {"T-04", "compaction removes a transaction marker while the transaction's records remain", splits, compactions},
       {"T-05", "a log truncation discards the list of aborted transactions", splits, truncations},
+      {"T-06", "a stale marker ends the producer's next transaction", splits,
+       transactional({IsReplicated, {{kStallRequests, settles}, {kStallRequests, settles}}})},
   };
   return mutants;
 }
@@ -148,6 +158,7 @@ std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
   }
   plan.lasting_fault.kind = focus.lasting_fault;
   plan.transactions = focus.transactions;
+  FitSettingsToEvents(&plan);
   return plan;
 }
 

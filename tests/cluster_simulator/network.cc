@@ -3,8 +3,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cluster_simulator/plan.h"
 #include "node/rpc_replica_channel.h"
 #include "quorate/status.h"
+#include "transport/wrong_node.h"
 #include "wire/big_endian.h"
 
 namespace quorate::cluster_simulator {
@@ -13,8 +15,17 @@ namespace {
 
 // The simulated network resends a dropped request or response at this interval, like TCP, until the call ends.
 constexpr absl::Duration kRetransmission = absl::Milliseconds(300);
+constexpr absl::Duration kBackedOffRetransmission = absl::Seconds(1);  // after the call has ended
 
 int HostOf(const Endpoint& endpoint) { return endpoint.host.back() - '0'; }
+
+wire::ApiKey ApiKeyOf(absl::string_view payload) {
+  return static_cast<wire::ApiKey>(wire::ReadBigEndian<int16_t>(payload.data()));
+}
+
+bool IsMarker(absl::string_view method, absl::string_view payload) {
+  return method == node::kKafkaCall && ApiKeyOf(payload) == wire::ApiKey::kWriteTxnMarkers;
+}
 
 absl::Status Refused(const Endpoint& to) {
   return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
@@ -113,12 +124,12 @@ class Network::Listener final : public NodeListener, public RpcServer {
 
   RpcServer* server() override { return this; }
   absl::Status Start() override {
-    network_->listeners_[self_.Address()] = this;
+    network_->listeners_[{HostOf(self_), self_.port}] = this;
     return absl::OkStatus();
   }
   [[nodiscard]] uint16_t port() const override { return self_.port; }
   void Stop(absl::Duration /*grace*/) override {
-    network_->listeners_.erase(self_.Address());
+    network_->listeners_.erase({HostOf(self_), self_.port});
     handlers_.clear();
   }
   void Handle(std::string method, RpcHandler handler) override { handlers_[std::move(method)] = std::move(handler); }
@@ -166,16 +177,20 @@ class Network::Client final : public RpcClient {
     network->calls_[id] = {this, host_, -1, timer, std::move(done), network->DelayOf(host_, method, payload)};
     const absl::Duration delay = network->latency_ + network->DelayOf(host_, method, payload);
     if (network->hosts_[host_] != HostState::kRunning) return;
+    const bool stalls = network->Stalls(host_, method, payload);
     RpcRequest request{{}, std::move(payload), timeout, absl::StrCat("node-", host_)};
-    network->scheduler_->After(delay,
-                               [network, id, to, name = std::string(method), request = std::move(request)]() mutable {
-                                 network->Deliver(id, to, name, std::move(request));
-                               });
+    network->After(delay, &Network::Deliver, {id, host_, to, std::string(method), std::move(request), stalls});
   }
 
   Lane& lane() { return lane_; }
+  std::optional<Connection>& ConnectionTo(const Endpoint& to) {
+    std::optional<Connection>& connection = connections_[{HostOf(to), to.port}];
+    if (connection.has_value() && connection->life != network_->lives_[connection->host]) connection.reset();
+    return connection;
+  }
 
  private:
+  std::map<std::pair<int, uint16_t>, std::optional<Connection>> connections_;
   Network* const network_;
   const int host_;
   Lane lane_;
@@ -211,6 +226,7 @@ std::shared_ptr<NodeNetwork> Network::Attach(int host, const Gate* gate) {
 
 void Network::SetHostState(int host, HostState state) {
   hosts_[host] = state;
+  ++lives_[host];
   if (state == HostState::kPoweredOff) return;
   silent_transports_.erase(host);
   ResetCallsTo(host);
@@ -230,11 +246,39 @@ void Network::SetLink(int from, int to, Link link) {
 
 void Network::HealLinks() {
   for (const auto& [ends, link] : links_) SetLink(ends.first, ends.second, Link::kUp);
+  stalls_end_ = swap_end_ = scheduler_->Now();
+}
+
+void Network::StallRequests(absl::Duration span, uint64_t seed) {
+  stalls_end_ = scheduler_->Now() + span;
+  random_ = Xoshiro(seed);
+  stalled_kinds_.clear();
+}
+
+// Only some kinds of requests stall, so that the cluster moves on while they wait.
+bool Network::Stalls(int from, absl::string_view method, absl::string_view payload) {
+  if (from == kClientHost || !stalls()) return false;
+  const bool is_kafka = method == node::kKafkaCall;
+  const bool is_marker = IsMarker(method, payload);
+  const std::string kind(is_kafka ? payload.substr(0, sizeof(int16_t)) : method);
+  return stalled_kinds_.try_emplace(kind, is_marker || random_.Below(3) == 0).first->second && random_.Below(3) == 0;
+}
+
+void Network::SwapAddresses(int one, int other, absl::Duration span) {
+  swapped_ = {one, other};
+  swap_end_ = scheduler_->Now() + span;
+}
+
+int Network::Resolve(int from, const Endpoint& to) {
+  const int host = HostOf(to);
+  if (from == kClientHost || scheduler_->Now() >= swap_end_) return host;
+  if (host == swapped_.first) return swapped_.second;
+  return host == swapped_.second ? swapped_.first : host;
 }
 
 absl::Duration Network::DelayOf(int from, absl::string_view method, absl::string_view payload) const {
   if (delay_ == nullptr || from == kClientHost || method != node::kKafkaCall) return absl::ZeroDuration();
-  return delay_(static_cast<wire::ApiKey>(wire::ReadBigEndian<int16_t>(payload.data())));
+  return delay_(ApiKeyOf(payload));
 }
 
 Link Network::LinkOf(int from, int to) const {
@@ -242,23 +286,53 @@ Link Network::LinkOf(int from, int to) const {
   return link == links_.end() ? Link::kUp : link->second;
 }
 
-void Network::Deliver(uint64_t call, const Endpoint& to, const std::string& method, RpcRequest request) {
+void Network::After(absl::Duration delay, void (Network::*step)(Packet), Packet packet) {
+  scheduler_->After(delay, [this, step, packet = std::move(packet)]() mutable { (this->*step)(std::move(packet)); });
+}
+
+void Network::Deliver(Packet packet) {
+  const uint64_t call = packet.call;
   const auto pending = calls_.find(call);
-  if (pending == calls_.end()) return;
-  const int host = HostOf(to);
-  const Link link = LinkOf(pending->second.from, host);
-  if (link == Link::kDropping || (link == Link::kUp && hosts_[host] == HostState::kPoweredOff)) {
-    return scheduler_->After(kRetransmission, [this, call, to, method, request = std::move(request)]() mutable {
-      Deliver(call, to, method, std::move(request));
-    });
+  if (pending == calls_.end()) {
+    if (!packet.connection.has_value()) return;
+    return After(absl::Milliseconds(Pick(random_, {0, 30, 100, 200, 400, 1500})), &Network::DeliverAbandoned,
+                 std::move(packet));
   }
-  if (link == Link::kRejecting) return Respond(call, pending->second.from, Refused(to));
-  const auto listener = listeners_.find(to.Address());
-  if (listener == listeners_.end()) return Respond(call, host, Refused(to));
+  std::optional<Connection>& connection = pending->second.client->ConnectionTo(packet.to);
+  packet.connection = connection;
+  const int host = connection.has_value() ? connection->host : Resolve(packet.from, packet.to);
+  const Link link = LinkOf(packet.from, host);
+  const bool is_dropped = link == Link::kDropping || (link == Link::kUp && hosts_[host] == HostState::kPoweredOff);
+  if (is_dropped || (packet.stalls && stalls())) {
+    return After(kRetransmission, &Network::Deliver, std::move(packet));
+  }
+  if (link == Link::kRejecting) return Respond(call, packet.from, Refused(packet.to));
+  const auto listener = listeners_.find({host, packet.to.port});
+  if (listener == listeners_.end()) return Respond(call, host, Refused(packet.to));
+  if (!connection.has_value() && host != HostOf(packet.to)) ++wrong_connections_;
+  if (!connection.has_value()) connection = {host, lives_[host], scheduler_->Now()};
+  pending->second.connection = &connection;
   pending->second.served_by = host;
-  listener->second->Serve(method, std::move(request), [this, call, host](absl::StatusOr<std::string> response) {
-    if (hosts_[host] == HostState::kRunning) Respond(call, host, std::move(response));
-  });
+  listener->second->Serve(packet.method, std::move(packet.request),
+                          [this, call, host](absl::StatusOr<std::string> response) {
+                            if (hosts_[host] == HostState::kRunning) Respond(call, host, std::move(response));
+                          });
+}
+
+// The request arrives even if its caller has reset the connection, because a proxy or a queue may hold it already.
+void Network::DeliverAbandoned(Packet packet) {
+  const auto [host, life, opened_at] = *packet.connection;
+  const auto listener = listeners_.find({host, packet.to.port});
+  if (packet.call < abandoned_from_ || life != lives_[host] || listener == listeners_.end()) return;
+  if (LinkOf(packet.from, host) != Link::kUp) {
+    return After(kBackedOffRetransmission, &Network::DeliverAbandoned, std::move(packet));
+  }
+  ++late_requests_;
+  listener->second->Serve(packet.method, packet.request, [](const absl::StatusOr<std::string>&) {});
+  // A stale marker can do harm only while a transaction is open, so it arrives again and again.
+  if (IsMarker(packet.method, packet.request.payload) && random_.Below(40) != 0) {
+    After(absl::Milliseconds(50), &Network::DeliverAbandoned, std::move(packet));
+  }
 }
 
 void Network::Respond(uint64_t call, int host, absl::StatusOr<std::string> response) {
@@ -272,6 +346,11 @@ void Network::Respond(uint64_t call, int host, absl::StatusOr<std::string> respo
       return scheduler_->After(kRetransmission, [this, call, host, response = std::move(response)]() mutable {
         Respond(call, host, std::move(response));
       });
+    }
+    std::optional<Connection>* const connection = pending->second.connection;
+    if (connection != nullptr && connection->has_value() && transport::MayBeWrongNode(response.status()) &&
+        scheduler_->Now() - (*connection)->opened_at >= transport::kRedialInterval) {
+      connection->reset();
     }
     pending->second.client->lane().Post(
         [this, call, response = std::move(response)]() mutable { Complete(call, std::move(response)); });

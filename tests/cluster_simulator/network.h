@@ -1,6 +1,9 @@
 // Simulates the network between nodes and clients. Each direction of a link can fail separately. Raft messages travel
 // over InProcessNetwork. This class delivers RPCs itself, because link faults depend on the sender, and
 // InProcessNetwork doesn't know who sent an RPC.
+//
+// Like a real RpcClient, each client keeps one connection per address, until the process at its other end dies or
+// responds like the wrong node. A request that has entered a connection can arrive after its caller has given up.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_NETWORK_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_NETWORK_H_
 
@@ -8,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -43,17 +47,41 @@ class Network {
   std::shared_ptr<NodeNetwork> Attach(int host, const Gate* gate);
   void SetHostState(int host, HostState state);
   void SetLink(int from, int to, Link link);
+  // Also ends the two faults below.
   void HealLinks();
+  // For `span`, some requests between nodes are held up until their callers give up, and arrive a little later.
+  void StallRequests(absl::Duration span, uint64_t seed);
+  // For `span`, a node's new connection to one of the two hosts leads to the other one.
+  void SwapAddresses(int one, int other, absl::Duration span);
+  // No request that has been abandoned so far arrives any more.
+  void DropAbandonedRequests() { abandoned_from_ = last_call_ + 1; }
   // `delay` is added to each Kafka request between nodes, and again to its response.
   void DelayCalls(std::function<absl::Duration(wire::ApiKey)> delay) { delay_ = std::move(delay); }
 
+  [[nodiscard]] bool stalls() const { return scheduler_->Now() < stalls_end_; }
   [[nodiscard]] uint64_t calls_between_nodes() const { return calls_between_nodes_; }
+  [[nodiscard]] uint64_t late_requests() const { return late_requests_; }
+  [[nodiscard]] uint64_t wrong_connections() const { return wrong_connections_; }
 
  private:
   class Client;
   class Listener;
   class PeerTransport;
   class View;
+  struct Connection {
+    int host = 0;
+    uint64_t life = 0;  // see lives_
+    Instant opened_at;
+  };
+  struct Packet {
+    uint64_t call = 0;
+    int from = 0;
+    Endpoint to;
+    std::string method;
+    RpcRequest request;
+    bool stalls = false;
+    std::optional<Connection> connection = {};  // set once the request has entered one
+  };
   struct PendingCall {
     Client* client = nullptr;
     int from = 0;
@@ -61,10 +89,15 @@ class Network {
     Executor::TimerId timer = Executor::kNoTimer;
     RpcReply done;
     absl::Duration response_delay = {};
+    std::optional<Connection>* connection = nullptr;  // the client's, once the request has arrived
   };
 
   [[nodiscard]] Link LinkOf(int from, int to) const;
-  void Deliver(uint64_t call, const Endpoint& to, const std::string& method, RpcRequest request);
+  bool Stalls(int from, absl::string_view method, absl::string_view payload);
+  int Resolve(int from, const Endpoint& to);
+  void After(absl::Duration delay, void (Network::*step)(Packet), Packet packet);
+  void Deliver(Packet packet);
+  void DeliverAbandoned(Packet packet);
   void Respond(uint64_t call, int host, absl::StatusOr<std::string> response);
   void Complete(uint64_t call, absl::StatusOr<std::string> response);
   void ResetCallsTo(int host);
@@ -75,12 +108,21 @@ class Network {
   const std::unique_ptr<InProcessNetwork> peers_;
   std::map<int, HostState> hosts_;
   std::map<std::pair<int, int>, Link> links_;
-  std::map<std::string, Listener*> listeners_;
+  std::map<std::pair<int, uint16_t>, Listener*> listeners_;  // by host and port
   // A machine that loses power doesn't close its connections. So this map keeps the machine's Raft transport
   // registered, without a handler, until power returns.
   std::map<int, std::unique_ptr<PeerHandler>> silent_transports_;
   std::map<uint64_t, PendingCall> calls_;
   std::function<absl::Duration(wire::ApiKey)> delay_;
+  std::map<int, uint64_t> lives_;  // by host; rises whenever its process starts or ends
+  Xoshiro random_{0};
+  Instant stalls_end_;
+  std::map<std::string, bool> stalled_kinds_;
+  Instant swap_end_;
+  std::pair<int, int> swapped_;
+  uint64_t abandoned_from_ = 0;
+  uint64_t late_requests_ = 0;
+  uint64_t wrong_connections_ = 0;
   uint64_t last_call_ = 0;
   uint64_t calls_between_nodes_ = 0;
 };

@@ -1,5 +1,6 @@
 #include "cluster_simulator/plan.h"
 
+#include <algorithm>
 #include <array>
 
 #include "absl/strings/str_cat.h"
@@ -62,6 +63,22 @@ void AddMetadataEvents(Plan* plan) {
   if ((families & 4) != 0) insert(Pick(random, {1u, 1u, 1u, 2u}), {kLoseMajority, kRecoverFromBehind, kRestoreBackups});
 }
 
+bool HasEvent(const Plan& plan, EventKind kind) { return std::ranges::count(plan.events, kind, &Event::kind) > 0; }
+
+void AddEnvironmentEvents(Plan* plan) {
+  using enum EventKind;
+  Xoshiro random(plan->seed * 0x9e3779b97f4a7c15 + 3);
+  plan->data_directories = Pick(random, {1, 1, 1, 1, 2, 3});
+  for (const EventKind kind :
+       {kStallRequests, kSwapAddresses, kClockLeap, kAddDirectory, kReplaceDirectory, kRecycle, kForgetWrites}) {
+    if (random.Below(kind == kReplaceDirectory && plan->data_directories > 1 ? 3 : 8) != 0) continue;
+    for (int left = Pick(random, {1, 1, 2}); left > 0; --left) {
+      InsertEvent(kind, 1 + static_cast<int>(random.Below(static_cast<uint64_t>(plan->nodes()))), random, plan);
+    }
+  }
+  plan->transactions |= HasEvent(*plan, kStallRequests) && random.Below(2) == 0;
+}
+
 }  // namespace
 
 absl::string_view NameOf(EventKind kind) {
@@ -104,6 +121,13 @@ absl::string_view NameOf(EventKind kind) {
                                                  "reassign",
                                                  "cancel-reassignment",
                                                  "throttle",
+                                                 "stall-requests",
+                                                 "swap-addresses",
+                                                 "clock-leap",
+                                                 "add-directory",
+                                                 "replace-directory",
+                                                 "recycle",
+                                                 "forget-writes",
                                                  "blank-volume",
                                                  "blank-and-restart",
                                                  "flip-metadata",
@@ -126,7 +150,31 @@ Plan DrawPlan(uint64_t seed) {
                 &plan.options);
   AddReassignments(&plan);
   AddMetadataEvents(&plan);
+  AddEnvironmentEvents(&plan);
+  FitSettingsToEvents(&plan);
   return plan;
+}
+
+void FitSettingsToEvents(Plan* plan) {
+  const bool leaps = HasEvent(*plan, EventKind::kClockLeap);
+  if (leaps) ApplySettings({{"log.retention.check.interval.ms", "500"}}, &plan->options);
+  if (leaps && plan->nodes() == 1) {
+    // A single node trusts its clock. The ledger doesn't model expiry, so producers and commits must outlast the leaps.
+    const std::string longest = absl::StrCat(INT32_MAX);
+    ApplySettings({{"producer.id.expiration.ms", longest},
+                   {"transactional.id.expiration.ms", longest},
+                   {"offsets.retention.minutes", longest}},
+                  &plan->options);
+  }
+  if (HasEvent(*plan, EventKind::kRecycle)) {
+    // Only direct I/O recycles segments, and only while the readers are served from memory.
+    ApplySettings({{"log.retention.check.interval.ms", "500"},
+                   {"quorate.data.flush", "journal"},
+                   {"quorate.data.direct.bytes", "1"},
+                   {"quorate.data.direct.io", "true"},
+                   {"quorate.data.tail.bytes", "16777216"}},
+                  &plan->options);
+  }
 }
 
 Plan DrawBasicPlan(uint64_t seed) {
@@ -166,12 +214,12 @@ std::string Describe(const Event& event) { return absl::StrCat(NameOf(event.kind
 std::string Describe(const Plan& plan) {
   static constexpr std::array<absl::string_view, 3> kShapes = {"single", "combined", "dedicated"};
   static constexpr std::array<absl::string_view, 3> kSetups = {"", " auto-join", " static"};
-  std::string text =
-      absl::StrCat(kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
-                   plan.transactions ? " transactions" : "", kSetups[static_cast<size_t>(plan.voter_setup)],
-                   plan.founding_needs_all ? " founding=all" : "", plan.supervised ? " supervised" : "",
-                   " session=", absl::FormatDuration(plan.options.broker_session_timeout),
-                   " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
+  std::string text = absl::StrCat(
+      kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
+      plan.transactions ? " transactions" : "", kSetups[static_cast<size_t>(plan.voter_setup)],
+      plan.founding_needs_all ? " founding=all" : "", plan.supervised ? " supervised" : "",
+      " directories=", plan.data_directories, " session=", absl::FormatDuration(plan.options.broker_session_timeout),
+      " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
   for (const Event& event : plan.events) absl::StrAppend(&text, " ", Describe(event));
   return absl::StrCat(text, "; lasting ", Describe(plan.lasting_fault));
 }

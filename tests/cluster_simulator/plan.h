@@ -69,7 +69,15 @@ enum class EventKind : uint8_t {
   kReassign,
   kCancelReassignment,
   kThrottle,
-  // The kinds below hit the metadata log, and come from a third generator.
+  // The kinds below have a generator of their own, too.
+  kStallRequests,
+  kSwapAddresses,
+  kClockLeap,
+  kAddDirectory,
+  kReplaceDirectory,
+  kRecycle,
+  kForgetWrites,
+  // The kinds below hit the metadata log, and come from a fourth generator.
   kBlankVolume,
   kBlankAndRestart,
   kFlipMetadata,
@@ -94,6 +102,7 @@ struct Plan {
   Shape shape = Shape::kCombined;
   NodeOptions options;  // the options that all nodes share
   absl::Duration latency;
+  int data_directories = 1;  // of each broker, at first
   std::vector<Event> events;
   Event lasting_fault;  // One broker keeps this fault while the simulator checks that the cluster still makes progress.
   // If true, the cluster idles before lasting_fault begins, so that the adaptive failure-detection timeouts reach their
@@ -112,8 +121,10 @@ struct Plan {
 };
 
 Plan DrawPlan(uint64_t seed);
-// The same without reassignments and without events that hit the metadata log.
+// The same without the events after kHeal.
 Plan DrawBasicPlan(uint64_t seed);
+// Changes the settings so that the plan's events can have an effect within one run.
+void FitSettingsToEvents(Plan* plan);
 std::string Describe(const Event& event);
 std::string Describe(const Plan& plan);
 

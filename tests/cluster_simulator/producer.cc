@@ -48,6 +48,7 @@ void ProducerClient::InitProducerId(int broker) {
         ledger_->OnProducerId(producer_id_);
         id_attempts_ = 0;
         sequence_ = 0;
+        last_acknowledged_ = UINT32_MAX;
         Send();
       });
 }
@@ -69,7 +70,7 @@ void ProducerClient::Send() {
     // Each simulated Disk keeps a list of the records that it holds, but doesn't notice a truncation. After a leader
     // change, replicas may truncate the copies that earlier attempts wrote. So remove this batch from every list.
     for (const auto& machine : cluster_->machines()) {
-      for (const RecordId id : records_) machine->disk().Forget(id);
+      for (const RecordId id : records_) machine->copies().Forget(id);
     }
     // Sometimes send different records instead of retrying, to expose a replica that wrongly keeps the former leader's
     // uncommitted batches. A retry would hide that bug, because it writes the same records at the same offsets.
@@ -103,7 +104,7 @@ void ProducerClient::OnResponse(const wire::ProduceResponse::PartitionProduceRes
   report.Trace(absl::StrCat("produce ", partition_->name, " record=", records_.front(), " count=", records_.size(),
                             " error=", response.error_code, " offset=", response.base_offset));
   if (last_error_ == wire::kOutOfOrderSequenceNumber || last_error_ == wire::kUnknownProducerId) {
-    if (!partition_->lossy && !partition_->unclean) {
+    if (last_acknowledged_ >= partition_->loss_horizon) {
       return report.Violate("in-sequence",
                             absl::StrCat(partition_->name, " wrongly refused sequence number ", sequence_));
     }
@@ -119,6 +120,7 @@ void ProducerClient::OnResponse(const wire::ProduceResponse::PartitionProduceRes
   for (const RecordId id : records_) ledger_->OnCommitted(partition_, id, offset++);
   ledger_->OnBatchAcknowledged(partition_);
   report.Count("records acknowledged", records_.size());
+  last_acknowledged_ = records_.back();
   sequence_ += static_cast<int32_t>(records_.size());
   records_.clear();
 }

@@ -35,7 +35,8 @@ class ProducerClient {
   Cluster* const cluster_;
   Ledger* const ledger_;
   PartitionHistory* const partition_;
-  std::vector<RecordId> records_;  // the batch in flight
+  std::vector<RecordId> records_;            // the batch in flight
+  RecordId last_acknowledged_ = UINT32_MAX;  // under this producer id
   int64_t timestamp_ = 0;
   int64_t producer_id_ = -1;
   size_t id_attempts_ = 0;

@@ -12,14 +12,11 @@ namespace {
 
 std::optional<int> ReplicaToRepair(Cluster& cluster, const PartitionHistory& partition) {
   const std::optional<PartitionInfo> info = cluster.Find(partition.id);
-  // Skip topics that ever had a retention limit. Each replica applies retention independently, so the check can't
-  // know where the repaired replica's log should start.
-  if (!info.has_value() || partition.had_retention) return std::nullopt;
-  // After a data loss or an unclean election, no intact copy of the damaged range may be left to repair from.
-  if (info->replicas.size() > 1 && (partition.lossy || partition.unclean)) return std::nullopt;
+  if (!info.has_value() || (info->replicas.size() > 1 && partition.lacks_whole_copy)) return std::nullopt;
   std::vector<int> damaged;
   for (const NodeId replica : info->replicas) {
-    if (cluster.At(replica.value()).IsDamaged(partition.name)) damaged.push_back(replica.value());
+    const Copies& copies = cluster.At(replica.value()).copies();
+    if (copies.IsDamaged(partition.name) || copies.WasDamaged(partition.name)) damaged.push_back(replica.value());
   }
   if (damaged.size() != 1 || cluster.At(damaged.front()).IsDamaged("")) return std::nullopt;
   return damaged.front();

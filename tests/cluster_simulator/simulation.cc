@@ -50,6 +50,10 @@ class Simulation {
       if (!report_.failed()) (this->*phase)();
     }
     current_report = nullptr;
+    report_.Count("requests delivered late", cluster_.network().late_requests());
+    report_.Count("connections to the wrong node", cluster_.network().wrong_connections());
+    for (const auto& machine : cluster_.machines())
+      report_.Count("segments recycled", machine->disk().recycled_segments());
     report_.Count("tasks", cluster_.scheduler().tasks_run());
     report_.Count("virtual seconds", static_cast<uint64_t>(cluster_.scheduler().Now().nanos() / 1'000'000'000));
     return report_.verdict();
@@ -99,6 +103,7 @@ class Simulation {
   }
 
   void Apply(const Event& event) {
+    if (event.kind == EventKind::kForgetWrites) return ForgetWrites(event);
     if (event.kind < EventKind::kBlankVolume) return events_.Apply(event);
     report_.Trace("EVENT " + Describe(event));
     Xoshiro random(event.choice);
@@ -116,6 +121,14 @@ class Simulation {
       default:
         return ApplyDisaster(event.kind, machine.is_controller() ? machine : *cluster_.machines().back(), random);
     }
+  }
+
+  // Only another member of the ISR can expose a disk that has lied, so this fault comes alone.
+  void ForgetWrites(const Event& event) {
+    if (cluster_.has_damage()) return;
+    EndFaults();
+    events_.Apply(event);
+    EndFaults();
   }
 
   void ApplyDisaster(EventKind kind, Machine& voter, Random& random) {
@@ -153,19 +166,21 @@ class Simulation {
     workload_.set_traffic(false);
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Abandon();
     faulty_node_ = 0;
+    EndFaults();
+  }
+
+  void EndFaults() {
     events_.Heal();
     // Wait first, because the metadata may still show the state from before the last fault.
     cluster_.RunFor(absl::Seconds(1));
+    cluster_.network().DropAbandonedRequests();
     events_.EndThrottles();
     Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); });
   }
 
   std::string MissingReplica() {
     for (const auto& machine : cluster_.machines()) {
-      if (!machine->is_broker()) continue;
-      const BrokerInfo* broker = cluster_.image().FindBroker(NodeId(machine->id()));
-      if (machine->node() == nullptr || broker == nullptr || !broker->active() ||
-          broker->epoch != machine->node()->status().broker_epoch) {
+      if (machine->is_broker() && !cluster_.IsActive(*machine)) {
         return absl::StrCat("broker ", machine->id(), " is fenced");
       }
     }
@@ -185,10 +200,7 @@ class Simulation {
   // Whether the partition is allowed to stay unavailable. That is the case when the only copy of a record is damaged,
   // because an operator must then decide how to continue.
   bool MayBeStuck(const PartitionHistory& partition) {
-    const auto& machines = cluster_.machines();
-    const bool damaged = std::any_of(machines.begin(), machines.end(),
-                                     [&](const auto& machine) { return machine->IsDamaged(partition.name); });
-    return !ledger_.HasIntactReplica(partition) || (damaged && partition.lossy);
+    return !ledger_.HasIntactReplica(partition) || partition.lacks_whole_copy;
   }
 
   bool MustBeWritable(const PartitionHistory& partition) {
@@ -249,10 +261,8 @@ class Simulation {
   }
 
   void CheckLastingFault() {
-    const auto& machines = cluster_.machines();
     // This check assumes a single fault. Skip it if a disk is damaged, because the damage may not be detected yet.
-    const bool damaged = std::any_of(machines.begin(), machines.end(), [](const auto& m) { return m->has_damage(); });
-    if (cluster_.plan().brokers() == 1 || damaged) return CheckIdleWork();
+    if (cluster_.plan().brokers() == 1 || cluster_.has_damage()) return CheckIdleWork();
     report_.Trace("PHASE lasting fault");
     if (cluster_.plan().calms_down) cluster_.RunFor(kCalmTime);
     if (!Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); })) return;
@@ -381,6 +391,7 @@ class Simulation {
     };
     if (!holds("transactions-end", &TransactionLoops::OpenTransaction)) return;
     loops.Rewind();
+    if (loops.may_hang() && !cluster_.Await([&] { return loops.UnstableOffset().empty(); }, absl::Seconds(1))) return;
     if (holds("stable-advances", &TransactionLoops::UnstableOffset))
       holds("atomic", &TransactionLoops::PartialTransaction);
   }

@@ -16,8 +16,9 @@ namespace {
 std::string NameOfOutput(size_t output) { return absl::StrCat(kOutputs[output].topic, "-", kOutputs[output].index); }
 }  // namespace
 
-SentTransaction* TransactionLedger::Begin(const std::string& loop, int64_t input, std::vector<size_t> outputs) {
-  transactions_.push_back({transactions_.size(), loop, input, std::move(outputs)});
+SentTransaction* TransactionLedger::Begin(const std::string& loop, int era, int64_t input,
+                                          std::vector<size_t> outputs) {
+  transactions_.push_back({transactions_.size(), loop, era, input, std::move(outputs)});
   return &transactions_.back();
 }
 
@@ -25,12 +26,13 @@ void TransactionLedger::OnEnded(SentTransaction* transaction, bool committed) {
   cluster_->report().Count(committed ? "transactions committed" : "transactions aborted");
   (committed ? transaction->committed : transaction->aborted) = true;
   if (committed && transaction->fenced) {
-    Violate("fenced",
+    Violate(transaction->era, "fenced",
             absl::StrCat("a fenced producer was wrongly allowed to commit transaction ", transaction->number));
   }
   if (transaction->committed && transaction->aborted) {
-    Violate("read-committed", absl::StrCat("transaction ", transaction->number,
-                                           " was aborted, but a read_committed consumer has read it"));
+    Violate(
+        transaction->era, "read-committed",
+        absl::StrCat("transaction ", transaction->number, " was aborted, but a read_committed consumer has read it"));
   }
 }
 
@@ -41,14 +43,8 @@ int TransactionLedger::LeaderOf(NamedPartition partition) {
   return info.has_value() && info->leader != kNoNode ? info->leader.value() : 0;
 }
 
-bool TransactionLedger::MayHaveLostData() const {
-  // A reassignment may leave a partition with a single replica. One damaged disk is then enough to lose a record.
-  const bool moved = cluster_->report().CountOf("changes of replicas") > 0;
-  return ledger_->data_losses() >= (moved ? 1 : std::min(cluster_->plan().brokers(), 2));
-}
-
-void TransactionLedger::Violate(const std::string& property, const std::string& detail) {
-  if (!MayHaveLostData()) cluster_->report().Violate(property, detail);
+void TransactionLedger::Violate(int era, const std::string& property, const std::string& detail) {
+  if (era == this->era()) cluster_->report().Violate(property, detail);
 }
 
 void TransactionLedger::Rewind(size_t output) { readers_[output] = {.generation = readers_[output].generation + 1}; }
@@ -114,10 +110,10 @@ void TransactionLedger::OnRecord(size_t output, int64_t offset, absl::string_vie
   SentTransaction& transaction = transactions_[number];
   const std::string where = absl::StrCat(NameOfOutput(output), " shows transaction ", number, " at offset ", offset);
   if (!transaction.commit_requested || transaction.aborted)
-    Violate("read-committed", where + ", although the transaction isn't committed");
-  if (transaction.fenced) Violate("fenced", where + ", although its producer was fenced");
+    Violate(transaction.era, "read-committed", where + ", although the transaction isn't committed");
+  if (transaction.fenced) Violate(transaction.era, "fenced", where + ", although its producer was fenced");
   if (readers_[output].offsets.try_emplace(number, offset).first->second != offset)
-    Violate("exactly-once", where + ", and also at another offset");
+    Violate(transaction.era, "exactly-once", where + ", and also at another offset");
   transaction.committed = true;
 }
 

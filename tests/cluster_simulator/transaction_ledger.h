@@ -29,6 +29,7 @@ inline constexpr char kPlainRecord[] = "plain";
 struct SentTransaction {
   size_t number = 0;
   std::string loop;  // the loop's transactional id, which is also its group id
+  int era = 0;       // see TransactionLedger::era
   int64_t input = 0;
   std::vector<size_t> outputs = {};  // indexes of kOutputs
   bool commit_requested = false;
@@ -41,16 +42,15 @@ class TransactionLedger {
  public:
   TransactionLedger(Cluster* cluster, Ledger* ledger) : cluster_(cluster), ledger_(ledger) {}
 
-  SentTransaction* Begin(const std::string& loop, int64_t input, std::vector<size_t> outputs);
+  SentTransaction* Begin(const std::string& loop, int era, int64_t input, std::vector<size_t> outputs);
   void OnEnded(SentTransaction* transaction, bool committed);
   // Returns the leader's id, or 0 if the partition has no leader or doesn't exist.
   int LeaderOf(NamedPartition partition);
 
-  // Returns true once so many disks have lost data that a committed record may be gone. That normally takes two disks.
-  // One disk is enough in a single-broker cluster, or after a reassignment. While this function returns true, Violate
-  // reports nothing.
-  [[nodiscard]] bool MayHaveLostData() const;
-  void Violate(const std::string& property, const std::string& detail);
+  // An era ends when a partition may have lost all copies of a record. The transactional ids of earlier eras have no
+  // guarantees, so Violate reports nothing for them.
+  [[nodiscard]] int era() const { return ledger_->transaction_losses(); }
+  void Violate(int era, const std::string& property, const std::string& detail);
 
   void Poll(size_t output);
   void Rewind(size_t output);

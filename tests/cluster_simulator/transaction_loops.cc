@@ -121,7 +121,8 @@ class TransactionLoops::Process {
     dead_ = is_fenced || error == wire::kInvalidProducerIdMapping || error == wire::kInvalidTxnState ||
             error == wire::kTransactionAbortable || error == wire::kOutOfOrderSequenceNumber;
     if (error == wire::kOutOfOrderSequenceNumber)
-      ledger_.Violate("in-sequence", loop_.name + " unexpectedly got OUT_OF_ORDER_SEQUENCE_NUMBER for a batch");
+      ledger_.Violate(loop_.era, "in-sequence",
+                      loop_.name + " unexpectedly got OUT_OF_ORDER_SEQUENCE_NUMBER for a batch");
     return error == wire::kNone;
   }
 
@@ -154,9 +155,9 @@ class TransactionLoops::Process {
 
   void Begin() {
     const size_t first = loops_.random_.Below(kOutputs.size());
-    transaction_ = ledger_.Begin(loop_.name, input_, {first, (first + 1) % kOutputs.size()});
+    transaction_ = ledger_.Begin(loop_.name, loop_.era, input_, {first, (first + 1) % kOutputs.size()});
     produced_ = 0;
-    commits_ = !OneIn(4);
+    commits_ = !OneIn(loops_.awaits_stale_markers() ? 2 : 4);
     GoTo(loop_.bumps_epochs ? Step::kProduce : Step::kAddPartitions);
   }
 
@@ -189,7 +190,7 @@ class TransactionLoops::Process {
     request.topic_data = {{output.topic, Uuid(), {{output.index, *batch}}}};
     const int16_t version = loop_.bumps_epochs ? 12 : 11;
     if (OneIn(8)) SendLate<wire::ProduceResponse>(output, request, version, batch);
-    if (OneIn(10)) {
+    if (OneIn(10) && !loops_.awaits_stale_markers()) {
       // Abort while the batch is in flight. Under the protocol before KIP-890, the batch could arrive late and become
       // part of the next transaction. To prevent that, a producer on the old protocol requests a new producer epoch.
       commits_ = false;
@@ -233,7 +234,8 @@ class TransactionLoops::Process {
         kGroupLog, request, version, [this](const wire::TxnOffsetCommitResponse& response) {
           if (!Succeeded("commit offset", response.topics.at(0).partitions.at(0).error_code)) return;
           step_ = Step::kEnd;
-          if (!OneIn(3)) Poll();  // otherwise the transaction stays open for a while
+          const bool stays_open = OneIn(3) || loops_.awaits_stale_markers();
+          if (!stays_open) Poll();
         });
   }
 
@@ -306,11 +308,21 @@ void TransactionLoops::Start() {
   running_ = true;
 }
 
+void TransactionLoops::BeginEra() {
+  cluster_->report().Count("transactional loops replaced");
+  for (const std::unique_ptr<Process>& process : processes_) process->Kill();
+  former_loops_.splice(former_loops_.end(), loops_);
+  era_ = ledger_.era();
+  loops_ = {{absl::StrCat("old-protocol-", era_), false, era_}, {absl::StrCat("new-protocol-", era_), true, era_}};
+  Rewind();
+}
+
 void TransactionLoops::Tick() {
   if (!running_) return;
+  if (MayHaveLostData() && !records_->are_transactions_at_risk()) BeginEra();
   for (Loop& loop : loops_) {
     const bool is_dead = loop.newest == nullptr || loop.newest->dead();
-    if (random_.Below(is_dead ? 4 : 80) != 0) continue;
+    if (random_.Below(is_dead ? 4 : 80) != 0 || (!is_dead && awaits_stale_markers())) continue;
     if (!is_dead && random_.Below(2) == 0) loop.newest->Kill();
     loop.newest = processes_.emplace_back(std::make_unique<Process>(this, &loop)).get();
   }

@@ -51,7 +51,7 @@ bool VolumeFaults::Blank(Machine& machine, Random& random) {
   if (machine.is_controller()) machine.ReplaceMetadataDisk(keep_directory_id);
   if (!machine.is_controller() || random.Below(4) != 0) {
     machine.ReplaceDisk(keep_directory_id);
-    ledger_->OnDataDestroyed();
+    ledger_->OnDataDestroyed(machine);
   }
   machine.Start().IgnoreError();
   return true;

@@ -4,7 +4,8 @@
 
 namespace quorate::cluster_simulator {
 
-Workload::Workload(Cluster* cluster, Ledger* ledger) : cluster_(cluster), transactions_(cluster, ledger) {
+Workload::Workload(Cluster* cluster, Ledger* ledger)
+    : cluster_(cluster), ledger_(ledger), transactions_(cluster, ledger) {
   cluster->OnImage([this, ledger] {
     for (PartitionHistory* partition : ledger->Refresh()) {
       if (!IsOrdinaryTopic(partition->topic)) continue;
@@ -17,6 +18,7 @@ Workload::Workload(Cluster* cluster, Ledger* ledger) : cluster_(cluster), transa
 
 void Workload::Tick() {
   cluster_->scheduler().After(absl::Milliseconds(50), [this] { Tick(); });
+  if (++ticks_ % 5 == 0) ledger_->NoteRepairs();
   if (!traffic_) return;
   Random& random = cluster_->scheduler().random();
   // Use an index: a client's request may cause `clients_` to grow, which would invalidate an iterator.

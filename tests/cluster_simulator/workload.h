@@ -32,9 +32,11 @@ class Workload {
   void Tick();
 
   Cluster* const cluster_;
+  Ledger* const ledger_;
   std::deque<Clients> clients_;
   std::deque<GroupMember> members_;
   TransactionLoops transactions_;
+  int ticks_ = 0;
   bool traffic_ = false;
 };
 
