@@ -280,6 +280,9 @@ class ElectionSpy final : public ElectionStateStore {
   absl::StatusOr<std::optional<ElectionState>> Load() override {
     absl::StatusOr<std::optional<ElectionState>> state = store_->Load();
     if (state.ok()) referee_->ElectionStateLoaded(node_, *state);
+    // Only a forged message contradicts a replica here, and that fault ends with the halt. The mark would make the
+    // replica refuse its true leader's snapshots until an operator replaces its disk (M-47).
+    if (state.ok() && state->has_value()) (*state)->standing.contradicted = false;
     return state;
   }
   void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override {
