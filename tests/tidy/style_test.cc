@@ -115,9 +115,10 @@ std::vector<Ban> Bans() {
        {"sleep", "Sleep"},
        std::regex(R"(\b(sleep_for|sleep_until|usleep|nanosleep|SleepFor|sleep)\s*\()"),
        {"lib", "tests", "examples"},
-       // The two commands poll a remote cluster.
-       {"lib/base/", "lib/net/", "lib/transport/", "lib/cli/admin/replica_moves.cc", "lib/cli/server/health_command.cc",
-        "tests/support/wait.cc", "tests/transport/", "tests/tidy/"},
+       // These commands poll a remote cluster.
+       {"lib/base/", "lib/net/", "lib/transport/", "lib/cli/admin/replica_moves.cc",
+        "lib/cli/migrate/target_cluster.cc", "lib/cli/server/health_command.cc", "tests/support/wait.cc",
+        "tests/transport/", "tests/tidy/"},
        "wait for a condition with a deadline (tests/support/wait.h), or use virtual time"},
   };
 }
