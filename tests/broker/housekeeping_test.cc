@@ -110,7 +110,8 @@ TEST_CASE("an offset isn't out of range while ListOffsets returns it as the earl
   const Offset start =
       machine.Ask<Offset>([&](auto done) { machine.journal->Retain(key, limits, std::move(done)); }).value();
   REQUIRE(start > Offset(0));
-  REQUIRE(table.Start() == 0);
+  REQUIRE(table.Start() == start.value());
+  CHECK(table.broker.ReadNow(kTopicName, start.value()).error_code == wire::kNone);
   CHECK(table.broker.ReadNow(kTopicName, 0).error_code == wire::kNotLeaderOrFollower);
   table.Wait(absl::Minutes(6));
   CHECK(table.Start() == start.value());
