@@ -122,7 +122,7 @@ std::vector<Mutant> AllMutants() {
       {"B-71", "a reassignment puts new replicas in the ISR before they catch up", loses, moves},
       {"B-81",
        "a broker serves a request that was meant for another broker",
-       {"rejoins"},
+       {"rejoins", "fails-over", "writable"},
        {IsDedicated, {{kSwapAddresses, lasts}}}},
       {"H-03",
        "a recovered quorum keeps its ISRs, and reuses epochs and producer ids",
