@@ -128,10 +128,11 @@ TEST_CASE("A usage error names what is wrong, what is right, and where to read o
   }
   CHECK(cluster.calls == 0);
   CHECK_THAT(Run(&cluster, {"quorate"}).err,
-             Contains("say which command of quorate you mean: server, dev, health, storage, topics, ") &&
+             Contains("say which command of quorate you mean: server, dev, health, storage, migrate, topics, ") &&
                  Contains("See quorate --help."));
-  CHECK_THAT(Run(&cluster, {"quorate", "bogus"}).err,
-             Contains("'bogus' isn't a command of quorate; the commands are server, dev, health, storage, topics, "));
+  CHECK_THAT(
+      Run(&cluster, {"quorate", "bogus"}).err,
+      Contains("'bogus' isn't a command of quorate; the commands are server, dev, health, storage, migrate, topics, "));
   CHECK(Run(&cluster, {"quorate", "topics", "--bootstrap-server", "a:1", "--list", "--output", "JSON"}).exit_code == 0);
 }
 
