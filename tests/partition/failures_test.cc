@@ -1,4 +1,5 @@
 // Tests a single replica whose log fails, is damaged, or disagrees with another replica about committed records.
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -103,27 +104,36 @@ TEST_CASE("a follower truncates committed records after an election that accepte
   SECTION("the controller doesn't track lossy elections") { t.replica.SetKnowsLossyElections(false); }
   t.Assign(2, 5, {2});
   t.Diverge(60);
-  CHECK(t.Changed(ChangeKind::kTruncate, 60));
+  const LogChange cut{
+      .kind = ChangeKind::kTruncate, .offset = Offset(60), .sets_aside = t.info.lossy_leader_epoch >= 0};
+  CHECK(std::ranges::count(t.effects.log, cut) == 1);
 }
 
 TEST_CASE("a follower resets its log if the log starts above an unclean leader's end offset", "[failures]") {
   Troubled t;
   t.info.lossy_leader_epoch = 5;
   t.Assign(2, 5, {2});
-  SECTION("the diverging epoch shows the leader's end offset") {
-    t.Open({}, 90);
-    t.Diverge(10);
-  }
-  SECTION("OnLeaderOffsets reports the leader's end offset") {
-    t.Open({}, 90);
-    t.Answer({.error = wire::kOffsetOutOfRange});
-    const FetchPosition asked = t.Position();
-    t.replica.OnLeaderOffsets(t.now, asked, Offset(0), Offset(10), &t.effects);
-  }
-  SECTION("the follower has no epochs, and the leader's log has grown past the follower's start") {
+  const LogChange set_aside{.kind = ChangeKind::kTruncate, .offset = Offset(90), .sets_aside = true};
+  const auto open_empty = [&] {
     StoredLog blank;
     blank.start = blank.high_watermark = blank.end = Offset(90);
     t.replica.OnOpened(t.now, std::move(blank), &t.effects);
+  };
+  const auto report_offsets = [&] {
+    t.Answer({.error = wire::kOffsetOutOfRange});
+    const FetchPosition asked = t.Position();
+    t.replica.OnLeaderOffsets(t.now, asked, Offset(0), Offset(10), &t.effects);
+  };
+  SECTION("the follower first sets its records aside") {
+    t.Open({}, 90);
+    SECTION("the diverging epoch shows the leader's end offset") { t.Diverge(10); }
+    SECTION("OnLeaderOffsets reports the leader's end offset") { report_offsets(); }
+    CHECK(std::ranges::count(t.effects.log, set_aside) == 1);
+    open_empty();
+    report_offsets();
+  }
+  SECTION("the follower has no epochs, and the leader's log has grown past the follower's start") {
+    open_empty();
     CHECK(t.Position().start == kNoOffset);
     t.Send({{90, 100}});
   }
