@@ -36,6 +36,7 @@ std::vector<Mutant> AllMutants() {
   const std::set<std::string> loses = {"durable", "exactly-once", "commit-stands"};
   const std::set<std::string> reuses = {"durable", "commit-stands", "fresh-ids", "healthy"};
   const std::set<std::string> stalls = {"fails-over", "writable"};
+  const std::set<std::string> stays_out = {"rejoins", "fails-over", "writable"};
   const std::set<std::string> spins = {"bounded-work", "busy-loop"};
   const absl::Duration lasts = absl::Seconds(3);
   // Some mutants cause OUT_OF_ORDER_SEQUENCE_NUMBER. For its first 5 s, a new leader returns a retriable error instead.
@@ -122,7 +123,7 @@ std::vector<Mutant> AllMutants() {
       {"B-71", "a reassignment puts new replicas in the ISR before they catch up", loses, moves},
       {"B-81",
        "a broker serves a request that was meant for another broker",
-       {"rejoins", "fails-over", "writable"},
+       stays_out,
        {IsDedicated, {{kSwapAddresses, lasts}}}},
       {"H-03",
        "a recovered quorum keeps its ISRs, and reuses epochs and producer ids",
