@@ -335,7 +335,7 @@ TEST_CASE("A topic for an import needs quorate.version 7 and a valid epoch", "[i
 TEST_CASE("An import into an ordinary topic refuses or warns where it would do harm", "[import]") {
   MovingCluster cluster(3);
   const auto create = [&](const char* name, std::map<std::string, std::string> configs) {
-    REQUIRE(cluster.TryCreate({name, 1, 3, {}, std::move(configs)}).ok());
+    REQUIRE(cluster.TryCreate({name, 1, 3, {}, configs}).ok());
   };
   for (const char* name : {"kept", "other", "tail", "__consumer_offsets", "__transaction_state"})
     create(name, {{"retention.ms", "-1"}});
