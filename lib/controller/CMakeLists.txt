@@ -3,5 +3,5 @@ quorate_room(controller
   SOURCES configs.cc draft.cc election.cc features.cc isr.cc leader_elections.cc new_partitions.cc
           partition_sweeper.cc placement.cc sessions.cc suspicions.cc topics.cc
           imports.cc reassignments.cc recovery.cc security.cc
-  SEEDED_SOURCES controller.cc unclean_recovery.cc partition_change.cc registry.cc
+  SEEDED_SOURCES broker_gone.cc controller.cc unclean_recovery.cc partition_change.cc registry.cc
   DEPENDS quorate::config quorate::metadata quorate::wire)
