@@ -10,5 +10,5 @@ quorate_room(journal
           segments/segment_scanner.cc segments/settler.cc segments/settler_round.cc segments/spare_segments.cc
           segments/stray_copy.cc
           wal/frame_codec.cc wal/frame_scanner.cc wal/group_writer.cc wal/journal_segments.cc
-          wal/recovery.cc wal/tail.cc wal/write_loop.cc wal/write_queue.cc
+          wal/purger.cc wal/recovery.cc wal/tail.cc wal/write_loop.cc wal/write_queue.cc
   DEPENDS quorate::base quorate::system quorate::wire)

@@ -33,6 +33,7 @@
 #include "journal/segments/settler.h"
 #include "journal/segments/stray_copy.h"
 #include "journal/wal/journal_segments.h"
+#include "journal/wal/purger.h"
 #include "journal/wal/recovery.h"
 #include "journal/wal/write_loop.h"
 #include "journal/wal/write_queue.h"
@@ -103,8 +104,6 @@ class DiskJournal final : public Journal {
   bool Close();
 
  private:
-  class Purger;
-
   static constexpr int64_t kNoEpoch = -1;
 
   DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments> segments, RecoveredJournal state);
