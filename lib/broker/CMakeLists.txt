@@ -6,6 +6,7 @@ quorate_room(broker
           coordinator/node_transactions.cc coordinator/transaction_verifier.cc
           lifecycle/lifecycle.cc lifecycle/metadata_lease.cc lifecycle/strays.cc
           replication/fetch_session_client.cc replication/fetchers.cc replication/isr_keeper.cc
+          replication/fetched_batches.cc
           replication/isr_proposals.cc replication/wakeups.cc serve/fetch_partition.cc serve/fetch_session.cc
           serve/leader_hints.cc serve/offset_handlers.cc serve/produce_handler.cc serve/producer_id_pool.cc
           aborted_transactions.cc lost_markers.cc marker_search.cc replication/peer_polls.cc

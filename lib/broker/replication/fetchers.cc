@@ -23,15 +23,13 @@
 #include "absl/strings/str_cat.h"
 #include "base/buffer_slice.h"
 #include "base/text.h"
-#include "broker/batch_walk.h"
 #include "broker/partition.h"
+#include "broker/replication/fetched_batches.h"
 #include "broker/replication/replica_channel.h"
-#include "partition/batch_info.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/log_offsets.h"
-#include "wire/record_batch.h"
 #include "wire/rule.h"
 
 namespace quorate::broker {
@@ -96,70 +94,6 @@ uint64_t RecordBytesOf(const wire::FetchResponse& response) {
     for (const wire::FetchResponse::PartitionData& data : topic.partitions) bytes += SizeOf(data.records);
   }
   return bytes;
-}
-
-// The batches that a leader has sent for one partition. `infos` holds the header fields that the replica needs. `bytes`
-// points into the response's buffer, so the batches aren't copied.
-struct FetchedBatches {
-  std::vector<partition::BatchInfo> infos;
-  std::vector<BufferSlice> bytes;  // one slice for each entry of `infos`
-  bool damaged = false;            // a batch is corrupt; the lists end before it
-
-  // The bytes of the first `count` batches, with adjacent ones merged into one slice.
-  [[nodiscard]] std::vector<BufferSlice> First(size_t count) const;
-};
-
-partition::BatchInfo InfoOf(const wire::BatchHeader& header, const BufferSlice& batch) {
-  if (!header.is_control()) return ToInfo(header);
-  const std::vector<BufferSlice> alone = {batch};
-  BatchWalk walk(alone);
-  wire::BatchHeader same;
-  walk.Next(&same);
-  return ToInfo(header, walk);
-}
-
-// Checks that the offsets are plausible. The CRC doesn't cover the base offset, and the replica would accept any value.
-bool HasOffsets(const wire::BatchHeader& header) {
-  constexpr int64_t kOffsetMax = INT64_MAX - INT32_MAX - 1;  // so that the next offset doesn't overflow
-  return header.base_offset >= 0 && header.base_offset <= kOffsetMax && header.last_offset_delta >= 0;
-}
-
-// Splits `records` into batches, and checks each batch. `records` must be in memory. An incomplete last batch is
-// dropped. A Kafka leader sends such a batch when the response reaches its byte limit (K-F2).
-FetchedBatches ReadFetched(const wire::Records& records) {
-  FetchedBatches out;
-  for (const BufferSlice& slice : records) {
-    absl::string_view rest = slice.memory;
-    while (const std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
-      if (!wire::HasRightCrc(batch->bytes) || !HasOffsets(batch->header)) {
-        out.damaged = true;
-        return out;
-      }
-      BufferSlice bytes;
-      bytes.owner = slice.owner;
-      bytes.memory = batch->bytes;
-      out.infos.push_back(InfoOf(batch->header, bytes));
-      out.bytes.push_back(std::move(bytes));
-    }
-  }
-  return out;
-}
-
-std::vector<BufferSlice> FetchedBatches::First(size_t count) const {
-  std::vector<BufferSlice> out;
-  for (size_t i = 0; i < count; ++i) {
-    const BufferSlice& next = bytes[i];
-    if (!out.empty()) {
-      BufferSlice& last = out.back();
-      const bool are_neighbours = last.owner == next.owner && last.memory.end() == next.memory.begin();
-      if (are_neighbours) {
-        last.memory = absl::string_view(last.memory.data(), last.memory.size() + next.memory.size());
-        continue;
-      }
-    }
-    out.push_back(next);
-  }
-  return out;
 }
 
 // Looks up a leader's log start and log end offsets for replicas whose fetch offset is out of range (K-R32). One lookup
