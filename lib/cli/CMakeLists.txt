@@ -43,7 +43,7 @@ add_library(quorate_cli STATIC
   server/dev_command.cc server/health_command.cc server/server_command.cc server/spdlog_sink.cc
   server/container_environment.cc server/systemd.cc
   storage/controller_endpoints.cc storage/release_versions.cc
-  storage/storage_command.cc storage/storage_format.cc
+  storage/storage_command.cc storage/storage_format.cc storage/storage_recovery.cc
   ${kafka_client_sources})
 target_include_directories(quorate_cli PUBLIC ${PROJECT_SOURCE_DIR}/lib)
 target_compile_definitions(quorate_cli PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")

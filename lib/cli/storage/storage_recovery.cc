@@ -1,0 +1,268 @@
+#include "cli/storage/storage_recovery.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <ostream>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "absl/types/span.h"
+#include "cli/storage/storage_format.h"
+#include "quorate/metadata_directory.h"
+#include "quorate/quorum_recovery.h"
+#include "quorate/storage_adapters.h"
+
+namespace quorate::cli {
+namespace {
+
+constexpr size_t kLostPartitionsShown = 20;
+constexpr absl::string_view kContradicted =
+    " has committed records that the last leader lacked. The two sides' logs can't be compared, and their partitions "
+    "may differ at the same offsets. Follow \"Older copies\" in docs/manual/operations.md";
+
+struct Survivor {
+  NodeOptions options = {};
+  FileStorageOptions storage = {};
+  StoredQuorum stored = {};
+};
+
+absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args, const Context& context) {
+  std::vector<Survivor> survivors;
+  for (const std::string& config : args.configs) {
+    absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, config, {});
+    if (!options.ok()) return options.status();
+    const absl::StatusOr<std::string> path = FindMetadataDirectory(*options, context.files);
+    if (!path.ok()) return path.status();
+    const FileStorageOptions storage{
+        .path = *path, .segment_bytes = options->metadata_segment_bytes, .files = context.files};
+    absl::StatusOr<StoredQuorum> stored = InspectQuorumDirectory(storage);
+    if (!stored.ok()) return stored.status();
+    if (stored->replica.id != options->id) {
+      return Bad(absl::StrCat(*path, " belongs to node ", stored->replica.id.value(), ", but node.id in ", config,
+                              " is ", options->id.value()));
+    }
+    for (const Survivor& other : survivors) {
+      if (other.stored.cluster_id != stored->cluster_id) {
+        return Bad(absl::StrCat(*path, " and ", other.storage.path, " belong to different clusters"));
+      }
+      if (args.rejoin_epoch == 0 && AreFoundedApart(other.stored, *stored)) {
+        return Bad(absl::StrCat(*path, " and ", other.storage.path,
+                                " were founded separately, so their logs can't be compared. Run this command on each "
+                                "alone, and then pass only the nodes of the history to keep"));
+      }
+      if (other.stored.contradicted != stored->contradicted) {
+        return Bad(absl::StrCat(stored->contradicted ? *path : other.storage.path, kContradicted,
+                                ", and pass only the nodes of one side"));
+      }
+      if (other.options.id == options->id) return Bad(absl::StrCat("node ", options->id.value(), " is given twice"));
+    }
+    survivors.push_back({*std::move(options), storage, *std::move(stored)});
+  }
+  // Put the node with the most complete log first. If two logs are equally complete, prefer a controller, because a
+  // broker would have to be reconfigured before it could become a voter.
+  std::stable_sort(survivors.begin(), survivors.end(), [](const Survivor& a, const Survivor& b) {
+    return std::pair(a.stored.log_end, a.options.is_controller) > std::pair(b.stored.log_end, b.options.is_controller);
+  });
+  return survivors;
+}
+
+std::string AppendTimeText(absl::Time time) {
+  return time == absl::InfinitePast() ? "unknown" : absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone());
+}
+
+std::string VoterIdsText(const std::vector<Voter>& voters) {
+  const auto id = [](std::string* out, const Voter& voter) { absl::StrAppend(out, voter.key.id.value()); };
+  return voters.empty() ? "-" : absl::StrJoin(voters, ",", id);
+}
+
+void PrintSurvivors(const std::vector<Survivor>& survivors, std::ostream& out) {
+  constexpr char kRow[] = "%-6s %-10s %-12s %-21s %-10s %s\n";
+  out << absl::StrFormat(kRow, "NODE", "LOG-EPOCH", "LOG-END", "LAST-APPEND", "VOTERS", "DIRECTORY");
+  for (const Survivor& each : survivors) {
+    const StoredQuorum& stored = each.stored;
+    out << absl::StrFormat(kRow, absl::StrCat(stored.replica.id.value()), absl::StrCat(stored.log_end.epoch.value()),
+                           absl::StrCat(stored.log_end.end.value()), AppendTimeText(stored.last_append),
+                           VoterIdsText(stored.voters), each.storage.path);
+  }
+  out << "\nOf these, node " << survivors.front().options.id.value()
+      << " has the best log: the highest LOG-EPOCH, then the highest LOG-END.\n";
+  if (const HistoryId& history = survivors.front().stored.history; !history.is_zero()) {
+    out << "It has history " << history.ToString() << ". Compare it only with logs of that history.\n";
+  }
+}
+
+bool HasAcceptedLoss(const std::vector<Survivor>& survivors) {
+  return std::ranges::any_of(survivors, [](const Survivor& each) { return each.stored.loss_accepted; });
+}
+
+void PrintMetadataLoss(const std::vector<Survivor>& survivors, const Context& context) {
+  const StoredQuorum& best = survivors.front().stored;
+  std::vector<Voter> missing = best.voters;
+  for (const Survivor& each : survivors) {
+    std::erase_if(missing, [&](const Voter& voter) { return voter.key.Matches(each.stored.replica); });
+  }
+  *context.out << "Lost metadata: all changes from offset " << best.log_end.end.value() << " on";
+  if (!missing.empty())
+    *context.out << ", which the missing voters (" << VoterIdsText(missing) << ") may have committed";
+  *context.out << ".\n";
+  // An observer that is ahead of all these voters shows that they are backups, or lack a voter's records.
+  const bool best_votes =
+      std::ranges::any_of(best.voters, [&](const Voter& voter) { return voter.key.Matches(best.replica); });
+  if (missing.size() * 2 < best.voters.size() && best_votes && !HasAcceptedLoss(survivors)) {
+    Warn(context,
+         "these directories are a majority of the voters. Unless they are backups or report a history conflict, no "
+         "recovery is needed: just start these nodes");
+  }
+}
+
+void PrintPartitions(std::ostream& out, absl::string_view what, const std::vector<std::string>& names,
+                     bool is_complete) {
+  out << what << ": " << (is_complete ? "" : "unknown, at least ") << names.size();
+  const auto shown = absl::MakeConstSpan(names).subspan(0, kLostPartitionsShown);
+  if (!names.empty()) out << " (" << absl::StrJoin(shown, ", ") << (shown.size() < names.size() ? ", ...)" : ")");
+  out << ".\n";
+}
+
+// A surviving broker whose metadata log is shorter than the best log. Its directory may be an older backup.
+struct OlderSurvivor {
+  MetadataImagePtr image;      // the broker's own metadata
+  bool is_last_state = false;  // true if `image` shows the broker fenced or shutting down, and it has stayed down
+};
+
+absl::StatusOr<std::map<NodeId, OlderSurvivor>> FindOlderSurvivors(const std::vector<Survivor>& survivors,
+                                                                   const MetadataImage& best) {
+  std::map<NodeId, OlderSurvivor> older;
+  for (const Survivor& each : survivors) {
+    if (!each.options.is_broker || each.stored.log_end == survivors.front().stored.log_end) continue;
+    const absl::StatusOr<MetadataImagePtr> image = ReadMetadataDirectory(each.storage);
+    if (!image.ok()) return image.status();
+    const BrokerInfo* then = (*image)->FindBroker(each.options.id);
+    const BrokerInfo* now = best.FindBroker(each.options.id);
+    const bool has_stayed_down = then != nullptr && now != nullptr && then->epoch == now->epoch && !now->active();
+    older[each.options.id] = {*image, has_stayed_down && !then->active()};
+  }
+  return older;
+}
+
+// Prints which partitions lose records in the recovery. The report is based on the surviving metadata log, which may be
+// outdated. The report therefore includes the time of that log's last append.
+absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const RecoveryArgs& args, const Context& context) {
+  const absl::StatusOr<MetadataImagePtr> image = ReadMetadataDirectory(survivors.front().storage);
+  if (!image.ok()) return image.status();
+  std::set<int32_t> brokers(args.other_brokers.begin(), args.other_brokers.end());
+  std::set<int32_t> uncompared = brokers;
+  for (const Survivor& each : survivors) {
+    uncompared.erase(each.options.id.value());
+    if (each.options.is_broker && each.stored.log_end.end > Offset(0)) brokers.insert(each.options.id.value());
+  }
+  const absl::StatusOr<std::map<NodeId, OlderSurvivor>> older = FindOlderSurvivors(survivors, **image);
+  if (!older.ok()) return older.status();
+  const auto holds = [&](NodeId broker, const PartitionId& id) {
+    const auto found = older->find(broker);
+    if (found == older->end()) return brokers.contains(broker.value());
+    const std::optional<PartitionInfo> known = found->second.image->FindPartition(id.topic, id.partition);
+    return known.has_value() && known->HasReplica(broker);
+  };
+  const auto is_current = [&](NodeId broker) { return !older->contains(broker) || older->at(broker).is_last_state; };
+  std::vector<std::string> lost;
+  std::vector<std::string> behind;
+  size_t intact = 0;
+  (*image)->ForEachTopic([&](const TopicInfo& topic) {
+    (*image)->ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {
+      const auto has_replica = [&](NodeId broker) { return holds(broker, id); };
+      const auto is_complete = [&](NodeId broker) { return has_replica(broker) && is_current(broker); };
+      if (std::ranges::any_of(partition.isr, is_complete) || std::ranges::any_of(partition.elr, is_complete)) {
+        ++intact;
+      } else {
+        (std::ranges::any_of(partition.replicas, has_replica) ? behind : lost)
+            .push_back(absl::StrCat(topic.name, "-", id.partition));
+      }
+      return true;
+    });
+    return true;
+  });
+  std::ostream& out = *context.out;
+  out << "Surviving brokers: " << (brokers.empty() ? "none" : absl::StrJoin(brokers, ","))
+      << ". Name the survivors on other machines with --other-brokers.\n";
+  PrintPartitions(out, "Partitions that lose all records", lost, true);
+  PrintPartitions(out, "Partitions that may lose their newest records", behind, uncompared.empty());
+  out << "Partitions that only the lost metadata knows aren't counted. Brokers keep them as strays.\n";
+  for (const auto& entry : *older) {
+    if (is_current(entry.first)) continue;
+    out << "Broker " << entry.first.value()
+        << " has an older metadata log, so its directory may be a backup. Its replicas don't count as in sync.\n";
+  }
+  if (!uncompared.empty()) {
+    out << "The logs of these brokers weren't compared: " << absl::StrJoin(uncompared, ",")
+        << ". If any of them has newer metadata, a replica that this report counts as in sync may lack acknowledged "
+           "records.\n";
+  }
+  out << "Partitions with a surviving replica that was in sync at "
+      << AppendTimeText(survivors.front().stored.last_append) << ": " << intact << ".\n";
+  return absl::OkStatus();
+}
+
+absl::Status RejoinSurvivors(absl::Span<const Survivor> survivors, Epoch epoch, std::ostream& out) {
+  for (const Survivor& each : survivors) {
+    const absl::StatusOr<std::string> kept = RejoinQuorum(each.storage, epoch);
+    if (!kept.ok()) return kept.status();
+    out << "Node " << each.options.id.value() << " will join the new quorum. Its old metadata log is in " << *kept
+        << ".\n";
+    if (each.options.is_controller) {
+      out << "Without controller.quorum.voters or auto-join, it votes again only after: quorate metadata-quorum "
+             "add-controller\n";
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
+  const absl::StatusOr<std::vector<Survivor>> survivors = InspectSurvivors(args, context);
+  if (!survivors.ok()) return Fail(context, survivors.status());
+  std::ostream& out = *context.out;
+  if (survivors->front().stored.contradicted)
+    Warn(context, absl::StrCat(survivors->front().storage.path, kContradicted));
+  if (args.rejoin_epoch != 0) {
+    const absl::Status rejoined = RejoinSurvivors(*survivors, Epoch(args.rejoin_epoch), out);
+    return rejoined.ok() ? kExitOk : Fail(context, rejoined);
+  }
+  PrintSurvivors(*survivors, out);
+  PrintMetadataLoss(*survivors, context);
+  if (absl::Status shown = PrintRecordLoss(*survivors, args, context); !shown.ok()) return Fail(context, shown);
+  if (!args.execute) {
+    out << (HasAcceptedLoss(*survivors) ? "\nDamaged records are set aside, as accept-loss asks."
+                                        : "\nNothing was changed.")
+        << " Compare all survivors, then add --execute on the machine with the best log.\n";
+    return kExitOk;
+  }
+  const Survivor& best = survivors->front();
+  if (!best.options.is_controller) {
+    return Fail(context, absl::StrCat("node ", best.options.id.value(), " has the best log, but isn't a controller"),
+                "Give it the controller role and a controller listener, or leave it out and accept the larger loss");
+  }
+  if (best.options.quorate_version_max < kQuorateVersionRecovery) {
+    return Fail(context,
+                absl::StrCat("a recovery raises quorate.version to ", kQuorateVersionRecovery,
+                             ", but quorate.version.max is ", best.options.quorate_version_max),
+                "Remove that setting, install this release on all nodes, and repeat the command. Nothing was changed");
+  }
+  const absl::StatusOr<Epoch> epoch = FormNewQuorum(best.storage);
+  if (!epoch.ok()) return Fail(context, epoch.status());
+  out << "\nNode " << best.options.id.value() << " is the only voter of a new quorum, from epoch " << epoch->value()
+      << " on. Start it first.\nOn each survivor that isn't listed above, run: quorate storage recover-quorum -c FILE "
+      << "--rejoin " << epoch->value() << "\n"
+      << "Each partition waits for all its brokers, and then the best log leads. For a broker that won't return, run: "
+         "quorate cluster unregister --id N\n"
+      << "Retention and compaction pause until you have checked the restored settings. Then run: quorate cluster "
+         "confirm-recovery\n";
+  const absl::Status rejoined = RejoinSurvivors(absl::MakeConstSpan(*survivors).subspan(1), *epoch, out);
+  return rejoined.ok() ? kExitOk : Fail(context, rejoined);
+}
+
+}  // namespace quorate::cli
