@@ -1,7 +1,7 @@
 # node: controller and broker in one embeddable object.
 quorate_room(node
   SOURCES data_plane.cc metadata_applier.cc publisher_hub.cc record_access.cc
-  COLD_SOURCES broker_role.cc failure_detection.cc networks.cc node.cc node_impl.cc node_ports.cc
+  COLD_SOURCES broker_role.cc failure_detection.cc first_format.cc networks.cc node.cc node_impl.cc node_ports.cc
           status_board.cc stored_metadata.cc test_cluster.cc test_security.cc
           cluster_faults.cc leader_mover.cc log_dirs.cc log_reporter.cc access_control.cc
           scram_users.cc monitor.cc node_tls.cc log_doubts.cc
