@@ -53,7 +53,7 @@
 
 namespace quorate {
 namespace node {
-class ClusterFaults;
+class ApiHook;
 class RecordAccess;
 struct NetworkContext;
 }  // namespace node
@@ -114,7 +114,7 @@ struct NodeDependencies {
   absl::AnyInvocable<void(absl::Status)&&> on_fault = {};
   // Sees every step of the core (quorate/raft/observer.h). For the simulator; null otherwise.
   raft::Observer* observer = nullptr;
-  node::ClusterFaults* faults = nullptr;  // for TestCluster; null otherwise
+  node::ApiHook* faults = nullptr;  // for TestCluster; null otherwise
 };
 
 struct NodeStatus {

@@ -4,7 +4,7 @@ quorate_room(broker
           broker_metrics.cc producer_snapshots.cc coordinator/coordinator_shard.cc coordinator/coordinator_shards.cc
           coordinator/coordinator_loader.cc producer_budget.cc
           coordinator/node_transactions.cc coordinator/transaction_verifier.cc
-          lifecycle/lifecycle.cc lifecycle/metadata_lease.cc lifecycle/strays.cc
+          lifecycle/lifecycle.cc lifecycle/log_doubts.cc lifecycle/metadata_lease.cc lifecycle/strays.cc
           replication/fetch_session_client.cc replication/fetchers.cc replication/isr_keeper.cc
           replication/fetched_batches.cc
           replication/isr_proposals.cc replication/wakeups.cc serve/fetch_partition.cc serve/fetch_session.cc

@@ -34,7 +34,7 @@ namespace quorate::broker {
 
 // ---- Peer contact ---------------------------------------------------------------------------------------------------
 //
-// The state that the failure detector (node/failure_detection.h) and the replicas share.
+// The state that the failure detector (reports/broker_probes.h) and the replicas share.
 //
 // Thread-safe.
 

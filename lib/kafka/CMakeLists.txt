@@ -18,4 +18,5 @@ quorate_room(kafka
           handlers/quorate_admin.cc handlers/raft_voters.cc handlers/unregister_broker.cc handlers/update_features.cc
           handlers/alter_reassignments.cc
           handlers/acls.cc handlers/client_quotas.cc handlers/scram_credentials.cc
+  SEEDED_SOURCES rpc_replica_channel.cc
   DEPENDS quorate::broker quorate::client quorate::config quorate::io quorate::requests quorate::system quorate::wire)

@@ -18,7 +18,7 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
   broker.endpoints = parts_.endpoints;
   broker.features = parts_.features;
   broker.log_dirs = parts_.data->directory_ids();
-  const LogDoubts& doubts = parts_.data->doubts();
+  const broker::LogDoubts& doubts = parts_.data->doubts();
   broker.previous_epoch = doubts.proven_epoch();
   if (doubts.worst() != metadata::LogDoubt::kNone) broker.features.push_back(metadata::FeatureOf(doubts.worst()));
   if (!options_.rack.empty()) broker.rack = options_.rack;

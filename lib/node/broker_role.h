@@ -20,10 +20,10 @@
 #include "broker/lifecycle/lifecycle.h"
 #include "broker/replication/isr_keeper.h"
 #include "node/data_plane.h"
-#include "node/failure_detection.h"
 #include "node/metadata_applier.h"
 #include "node/status_board.h"
 #include "quorate/node.h"
+#include "reports/broker_probes.h"
 
 namespace quorate::node {
 

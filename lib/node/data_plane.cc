@@ -27,16 +27,16 @@
 #include "groups/coordinator.h"
 #include "journal/journal.h"
 #include "kafka/handlers/backend.h"
+#include "kafka/rpc_replica_channel.h"
 #include "metadata/version_gate.h"
 #include "net/descriptor_budget.h"
-#include "node/cluster_faults.h"
-#include "node/failure_detection.h"
+#include "node/api_hook.h"
 #include "node/log_dirs.h"
-#include "node/rpc_replica_channel.h"
 #include "quorate/broker_options.h"
 #include "quorate/cluster_name.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/storage_adapters.h"
+#include "reports/broker_probes.h"
 
 namespace quorate::node {
 namespace {
@@ -298,7 +298,7 @@ absl::Status DataPlane::OpenJournal() {
   unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
-  doubts_ = std::make_shared<LogDoubts>(given_.options->id, journal_.get());
+  doubts_ = std::make_shared<broker::LogDoubts>(given_.options->id, journal_.get());
   return absl::OkStatus();
 }
 
@@ -315,7 +315,8 @@ broker::ReplicaChannel* DataPlane::MakeChannel() {
   std::string listener = config::InterBrokerListener(*given_.options);
   const auto image = [requests = given_.requests] { return requests->Image(); };
   if (!given_.has_sockets) {
-    rpc_channel_ = std::make_unique<RpcReplicaChannel>(given_.client, given_.cluster_id, std::move(listener), image);
+    rpc_channel_ =
+        std::make_unique<kafka::RpcReplicaChannel>(given_.client, given_.cluster_id, std::move(listener), image);
     return rpc_channel_.get();
   }
   kafka::ReplicaClientOptions client;
@@ -399,10 +400,10 @@ void DataPlane::MakeReplicas() {
 absl::Status DataPlane::Serve(NodeListener* listener, const std::string& name, bool is_controller) {
   if (!listener->SupportsKafka()) {
     if (replicas_ == nullptr || is_controller) return absl::OkStatus();
-    ServeReplicas(listener->server(), replicas_.get(), given_.access->authorizer());
+    kafka::ServeReplicas(listener->server(), replicas_.get(), given_.access->authorizer());
     if (rpc_table_ == nullptr) rpc_table_ = std::make_shared<const kafka::ApiTable>(MakeTable());
-    ServeKafkaCalls(listener->server(), rpc_table_, given_.cluster_id, given_.options->id, name, given_.clock,
-                    [this] { return stopped_.load(); });
+    kafka::ServeKafkaCalls(listener->server(), rpc_table_, given_.cluster_id, given_.options->id, name, given_.clock,
+                           [this] { return stopped_.load(); });
     return absl::OkStatus();
   }
   if (server_ == nullptr) {

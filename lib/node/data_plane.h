@@ -27,22 +27,22 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "auth/access_control.h"
 #include "broker/broker_context.h"
 #include "broker/broker_metrics.h"
+#include "broker/lifecycle/log_doubts.h"
 #include "broker/replicas.h"
 #include "config/keys.h"
 #include "http/cluster_facts.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/replica_client.h"
+#include "kafka/rpc_replica_channel.h"
 #include "kafka/server.h"
 #include "net/io_threads.h"
-#include "node/access_control.h"
-#include "node/failure_detection.h"
 #include "node/log_dirs.h"
-#include "node/log_doubts.h"
-#include "node/log_reporter.h"
-#include "node/rpc_replica_channel.h"
 #include "quorate/node.h"
+#include "reports/broker_watch.h"
+#include "reports/log_reporter.h"
 #include "requests/requests.h"
 
 namespace quorate::node {
@@ -66,7 +66,7 @@ struct DataPlaneDependencies {
   AccountsByListener accounts;
   kafka::OwnConfigs own_configs;
   std::shared_ptr<broker::BrokerMetrics> metrics;
-  ClusterFaults* faults = nullptr;  // null outside a TestCluster
+  ApiHook* faults = nullptr;  // null outside a TestCluster
   // Called when the last working disk fails or an invariant is broken. The broker then accepts no records until it
   // restarts. The callback runs at most once, on any thread, and must not block.
   std::function<void(absl::Status)> on_disk_failed;
@@ -84,7 +84,7 @@ class DataPlane {
   // The ids of the directories that hold the records (log.dirs).
   [[nodiscard]] std::vector<DirectoryId> directory_ids() const;
   // What this broker can prove about its logs. Only a broker may call this method.
-  [[nodiscard]] const LogDoubts& doubts() const { return *doubts_; }
+  [[nodiscard]] const broker::LogDoubts& doubts() const { return *doubts_; }
   // Only a broker may call this method. The caller must stop the reporter before the DataPlane is destroyed.
   std::shared_ptr<LogReporter> MakeLogReporter(Executor* executor);
 
@@ -152,7 +152,7 @@ class DataPlane {
   // True if a partition in `unlisted_` belongs to an existing topic. The broker would treat that partition as empty and
   // overwrite its records. To prevent that, OnMetadata fails the data plane and ignores further metadata.
   bool refuses_directories_ = false;
-  std::shared_ptr<LogDoubts> doubts_;
+  std::shared_ptr<broker::LogDoubts> doubts_;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // the epoch of this broker's registration
   std::vector<std::unique_ptr<File>> locks_;            // the lock files of log.dirs
   std::shared_ptr<broker::DamageRelay> damage_;
@@ -164,10 +164,10 @@ class DataPlane {
   std::atomic<bool> is_ahead_of_metadata_{false};
   std::atomic<size_t> failed_directories_{0};
   std::unique_ptr<journal::Journal> journal_;
-  std::unique_ptr<net::IoThreads> threads_;               // null if no port speaks Kafka's protocol
-  std::shared_ptr<BrokerWatch> watch_;                    // null without sockets
-  std::unique_ptr<kafka::ReplicaClient> replica_client_;  // null without sockets
-  std::unique_ptr<RpcReplicaChannel> rpc_channel_;        // used instead of replica_client_ if there are no sockets
+  std::unique_ptr<net::IoThreads> threads_;                // null if no port speaks Kafka's protocol
+  std::shared_ptr<BrokerWatch> watch_;                     // null without sockets
+  std::unique_ptr<kafka::ReplicaClient> replica_client_;   // null without sockets
+  std::unique_ptr<kafka::RpcReplicaChannel> rpc_channel_;  // used instead of replica_client_ if there are no sockets
   std::unique_ptr<ProducerIds> producer_ids_;
   std::unique_ptr<broker::Replicas> replicas_;
   std::shared_ptr<kafka::Server> server_;

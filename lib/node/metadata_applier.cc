@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "metadata/image_snapshot.h"
-#include "node/stored_metadata.h"
+#include "metadata/replay_batch.h"
 #include "quorate/status.h"
 #include "raft/epoch_gaps.h"
 
@@ -34,7 +34,7 @@ std::optional<absl::StatusOr<metadata::BuiltImage>> ReplayChunk(const quorum::Co
                                                                 MetadataImagePtr base, size_t work_max) {
   metadata::ImageBuilder builder(std::move(base));
   for (const Batch& batch : chunk.batches) {
-    if (absl::Status applied = ReplayBatch(batch, &builder, work_max); !applied.ok()) return applied;
+    if (absl::Status applied = metadata::ReplayBatch(batch, &builder, work_max); !applied.ok()) return applied;
     if (builder.work() > work_max) return std::nullopt;
   }
   return std::move(builder).Build({chunk.end(), chunk.batches.back().epoch()});

@@ -17,7 +17,7 @@
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "kafka/handlers/backend.h"
-#include "node/monitor.h"
+#include "monitor/monitor.h"
 #include "quorate/status.h"
 #include "requests/admin_types.h"
 

@@ -190,7 +190,7 @@ ChangeLister FindLister(const void* tag) {
 // ---- The controller's decisions ----
 
 // Fencing is logged as info, not as a warning, because a graceful shutdown fences a broker too. If a broker stays
-// fenced, the node's monitor (node/monitor.h) reports that separately.
+// fenced, the node's monitor (monitor/monitor.h) reports that separately.
 DecisionLine DescribeFencing(const metadata::BrokerRegistrationChangeRecord& change) {
   const char* state = "shutting_down";
   if (change.fenced.has_value()) state = *change.fenced ? "fenced" : "unfenced";

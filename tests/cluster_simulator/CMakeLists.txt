@@ -18,7 +18,7 @@ quorate_timeout("cluster_simulator;cluster_simulator_determinism" 600)
 if(NOT QUORATE_SANITIZE)
   # quorate-cluster-mutants links object files that contain deliberate bugs. These files come before the node's
   # libraries on the link line, so the linker never uses the libraries' normal versions of the same code.
-  quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller node ROOMS transactions
+  quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller kafka ROOMS transactions
     DEPENDS quorate::node PRIVATE_DEPENDS PkgConfig::LIBRE2)
   add_executable(quorate-cluster-mutants mutants.cc mutants_main.cc $<TARGET_OBJECTS:quorate_cluster_simulated>
     $<TARGET_OBJECTS:quorate_journal_simulated> $<TARGET_OBJECTS:quorate_partition_simulated>)

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster_simulator/machine.h"
-#include "node/rpc_replica_channel.h"
+#include "kafka/rpc_replica_channel.h"
 #include "wire/frame.h"
 
 namespace quorate::cluster_simulator {
@@ -56,7 +56,7 @@ class Cluster {
     const wire::Api& api = wire::ApiOf(Request::kKey);
     std::string frame = wire::Join(wire::EncodeRequestFrame({&api, version, 1, "simulator"}, request));
     frame.erase(0, wire::kFrameLengthBytes);
-    client_->Call(BrokerEndpointOf(broker), node::kKafkaCall, std::move(frame), timeout,
+    client_->Call(BrokerEndpointOf(broker), kafka::kKafkaCall, std::move(frame), timeout,
                   [this, &api, version, done = std::move(done)](absl::StatusOr<std::string> bytes) mutable {
                     if (client_ == nullptr) return;
                     if (!bytes.ok()) return done(static_cast<const Response*>(nullptr));

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster_simulator/plan.h"
-#include "node/rpc_replica_channel.h"
+#include "kafka/rpc_replica_channel.h"
 #include "quorate/status.h"
 #include "transport/wrong_node.h"
 #include "wire/big_endian.h"
@@ -24,7 +24,7 @@ wire::ApiKey ApiKeyOf(absl::string_view payload) {
 }
 
 bool IsMarker(absl::string_view method, absl::string_view payload) {
-  return method == node::kKafkaCall && ApiKeyOf(payload) == wire::ApiKey::kWriteTxnMarkers;
+  return method == kafka::kKafkaCall && ApiKeyOf(payload) == wire::ApiKey::kWriteTxnMarkers;
 }
 
 absl::Status Refused(const Endpoint& to) {
@@ -258,7 +258,7 @@ void Network::StallRequests(absl::Duration span, uint64_t seed) {
 // Only some kinds of requests stall, so that the cluster moves on while they wait.
 bool Network::Stalls(int from, absl::string_view method, absl::string_view payload) {
   if (from == kClientHost || !stalls()) return false;
-  const bool is_kafka = method == node::kKafkaCall;
+  const bool is_kafka = method == kafka::kKafkaCall;
   const bool is_marker = IsMarker(method, payload);
   const std::string kind(is_kafka ? payload.substr(0, sizeof(int16_t)) : method);
   return stalled_kinds_.try_emplace(kind, is_marker || random_.Below(3) == 0).first->second && random_.Below(3) == 0;
@@ -277,7 +277,7 @@ int Network::Resolve(int from, const Endpoint& to) {
 }
 
 absl::Duration Network::DelayOf(int from, absl::string_view method, absl::string_view payload) const {
-  if (delay_ == nullptr || from == kClientHost || method != node::kKafkaCall) return absl::ZeroDuration();
+  if (delay_ == nullptr || from == kClientHost || method != kafka::kKafkaCall) return absl::ZeroDuration();
   return delay_(ApiKeyOf(payload));
 }
 

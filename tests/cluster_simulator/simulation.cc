@@ -12,7 +12,7 @@
 #include "cluster_simulator/fencing.h"
 #include "cluster_simulator/health.h"
 #include "cluster_simulator/repairs.h"
-#include "node/failure_detection.h"
+#include "reports/broker_probes.h"
 #include "wire/errors.h"
 
 namespace quorate::cluster_simulator {

@@ -1,10 +1,11 @@
 // Tests how BrokerWatch reports a dead broker to the controller, and when it tries again.
+#include "reports/broker_watch.h"
+
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "metadata/image_builder.h"
-#include "node/failure_detection.h"
 #include "quorate/status.h"
 #include "quorate/testing/manual_executor.h"
 #include "support/catch.h"

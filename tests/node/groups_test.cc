@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "kafka/rpc_replica_channel.h"
 #include "node/node_cluster.h"
-#include "node/rpc_replica_channel.h"
 #include "support/catch.h"
 #include "wire/errors.h"
 #include "wire/frame.h"
@@ -64,7 +64,8 @@ class Client {
   std::optional<Response> Ask(int at, const Request& request, int16_t version) {
     const wire::RequestHeader header{&wire::ApiOf(Request::kKey), version, 1, "test"};
     std::string frame = wire::Join(wire::EncodeRequestFrame(header, request)).substr(wire::kFrameLengthBytes);
-    const absl::StatusOr<std::string> answer = cluster_->Call(cluster_->Clients(at), kKafkaCall, std::move(frame));
+    const absl::StatusOr<std::string> answer =
+        cluster_->Call(cluster_->Clients(at), kafka::kKafkaCall, std::move(frame));
     if (!answer.ok()) return std::nullopt;
     const absl::StatusOr<wire::ResponseFrame> decoded = wire::DecodeResponseFrame(*answer, *header.api, version);
     REQUIRE(decoded.ok());

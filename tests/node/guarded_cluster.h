@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "kafka/rpc_replica_channel.h"
 #include "node/records_fixture.h"
-#include "node/rpc_replica_channel.h"
 #include "requests/admin_codec.h"
 #include "requests/methods.h"
 #include "wire/batch_builder.h"
@@ -52,7 +52,8 @@ class GuardedCluster : public RecordsCluster {
     const wire::Api& api = wire::ApiOf(Request::kKey);
     if (version < 0) version = api.max_version;
     const std::string frame = wire::Join(wire::EncodeRequestFrame({&api, version, 1, "test"}, request));
-    absl::StatusOr<std::string> bytes = CallAs(user, Clients(node), kKafkaCall, frame.substr(wire::kFrameLengthBytes));
+    absl::StatusOr<std::string> bytes =
+        CallAs(user, Clients(node), kafka::kKafkaCall, frame.substr(wire::kFrameLengthBytes));
     if (!bytes.ok()) return bytes.status();
     const auto owner = std::make_shared<const std::string>(*std::move(bytes));
     const absl::StatusOr<wire::ResponseFrame> response = wire::DecodeResponseFrame(*owner, api, version);

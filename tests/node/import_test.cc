@@ -13,12 +13,12 @@
 #include "journal/file_names.h"
 #include "journal/routing_journal.h"
 #include "node/records_fixture.h"
-#include "node/transfer/stopped_node.h"
 #include "quorate/migration.h"
 #include "quorate/partition_import.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
 #include "transactions/records.h"
+#include "transfer/stopped_node.h"
 #include "wire/batch_builder.h"
 
 namespace quorate::node {

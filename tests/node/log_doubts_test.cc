@@ -1,5 +1,5 @@
 // Tests who leads after a restart with disks that have forgotten or torn a write, or with other directories.
-#include "node/log_doubts.h"
+#include "broker/lifecycle/log_doubts.h"
 
 #include <cstdint>
 #include <initializer_list>
@@ -189,7 +189,7 @@ TEST_CASE("A graceful stop clears only settled doubts, and level 6 stores a plai
   // Runs broker 1 once, with a partition that has no leader. Returns the doubt with which it started.
   const auto run = [&](int16_t level, bool is_in_isr, bool is_graceful) {
     REQUIRE(machine.Start().ok());
-    LogDoubts doubts(NodeId(1), machine.journal.get());
+    broker::LogDoubts doubts(NodeId(1), machine.journal.get());
     if (epoch > 0) CHECK(doubts.proven_epoch() == BrokerEpoch(epoch));
     BrokerInfo broker;
     broker.id = NodeId(1);

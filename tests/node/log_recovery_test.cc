@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "node/log_reporter.h"
 #include "node/records_fixture.h"
+#include "reports/log_reporter.h"
 
 namespace quorate::node {
 namespace {

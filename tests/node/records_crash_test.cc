@@ -1,7 +1,7 @@
 // In-process producers and consumers run while a partition's leader dies. Each acknowledged record must be read once,
 // and in order.
+#include "kafka/rpc_replica_channel.h"
 #include "node/records_fixture.h"
-#include "node/rpc_replica_channel.h"
 #include "quorate/status.h"
 
 namespace quorate::node {
@@ -149,7 +149,7 @@ TEST_CASE("A producer ignores a result that arrives after the batch has timed ou
   // The leader accepts the call and never responds, like a stopped process.
   std::vector<RpcReply> unanswered;
   const std::unique_ptr<RpcServer> silent = cluster.network().MakeRpcServer(cluster.Clients(leader));
-  silent->Handle(kKafkaCall, [&](const RpcRequest& request, RpcReply reply) {
+  silent->Handle(kafka::kKafkaCall, [&](const RpcRequest& request, RpcReply reply) {
     const bool is_produce = request.payload.starts_with(std::string(2, '\0'));  // Produce has API key 0
     if (!is_produce) return std::move(reply)(absl::UnavailableError("stopped"));
     unanswered.push_back(std::move(reply));

@@ -7,9 +7,9 @@
 #include <thread>
 #include <utility>
 
+#include "kafka/rpc_replica_channel.h"
 #include "metadata/image_builder.h"
 #include "node/records_fixture.h"
-#include "node/rpc_replica_channel.h"
 #include "quorate/status.h"
 #include "support/catch.h"
 #include "support/wait.h"
@@ -47,7 +47,7 @@ TEST_CASE("A replica channel that has stopped doesn't use its RPC client") {
   REQUIRE(builder.Replay(record).ok());
   const MetadataImagePtr image = std::move(builder).Build({Offset(1), Epoch(1)}).image;
   HoldingRpcClient client;
-  RpcReplicaChannel channel(&client, ClusterId(), "PLAINTEXT", [image] { return image; });
+  kafka::RpcReplicaChannel channel(&client, ClusterId(), "PLAINTEXT", [image] { return image; });
   std::atomic<bool> is_refused{false};
   const auto probe = [&] {
     channel.Probe(NodeId(2), std::make_shared<wire::ListOffsetsRequest>(), absl::Seconds(1),
@@ -78,7 +78,7 @@ std::string CallAsRelease02(RecordsCluster& cluster, const char* method, const R
   wire::Writer out;
   wire::Encode(request, version, &out);
   const absl::StatusOr<std::string> response =
-      cluster.Call(cluster.Clients(1), method, ReadSlices(out.Finish()).value());
+      cluster.Call(cluster.Clients(1), method, kafka::ReadSlices(out.Finish()).value());
   REQUIRE(response.ok());
   return *response;
 }
@@ -127,8 +127,8 @@ TEST_CASE("A broker refuses a call that is addressed to another node") {
   cluster.AwaitController();
   const auto call_as = [&](const std::string& client_id) {
     const wire::RequestHeader header{&wire::ApiOf(wire::ApiKey::kListOffsets), 9, 0, client_id};
-    const std::string frame = ReadSlices(wire::EncodeRequestFrame(header, wire::ListOffsetsRequest())).value();
-    return cluster.Call(cluster.Clients(1), kKafkaCall, frame.substr(wire::kFrameLengthBytes)).status();
+    const std::string frame = kafka::ReadSlices(wire::EncodeRequestFrame(header, wire::ListOffsetsRequest())).value();
+    return cluster.Call(cluster.Clients(1), kafka::kKafkaCall, frame.substr(wire::kFrameLengthBytes)).status();
   };
   CHECK(call_as("broker").ok());  // as release 0.3 calls
   CHECK(ReasonOf(call_as("broker>1@" + Uuid(7, 7).ToString())) == Reason::kNotLeader);

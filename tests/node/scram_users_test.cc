@@ -1,6 +1,6 @@
 // Tests SCRAM users on running nodes. Users are created when a directory is formatted, and can be changed through any
 // node. Each node also keeps the users in a file, so that logins work before the node has applied the metadata log.
-#include "node/scram_users.h"
+#include "auth/scram_users.h"
 
 #include <string>
 

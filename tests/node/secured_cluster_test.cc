@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
-#include "node/access_control.h"
+#include "auth/access_control.h"
 #include "quorate/admin_client.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"

@@ -1,0 +1,66 @@
+// File: auth/access_control.h
+//
+// Owns a node's authorizer and quotas, and updates them when the ACLs or client quotas in the metadata change.
+//
+// Thread-safe, except that only one thread at a time may call OnImage.
+#ifndef QUORATE_AUTH_ACCESS_CONTROL_H_
+#define QUORATE_AUTH_ACCESS_CONTROL_H_
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "base/metrics.h"
+#include "quorate/log_sink.h"
+#include "quorate/metadata.h"
+#include "quorate/node_options.h"
+#include "quorate/transport.h"
+#include "security/authorizer.h"
+#include "security/quotas.h"
+#include "security/sasl.h"
+
+namespace quorate::node {
+
+class AccessControl {
+ public:
+  AccessControl(const NodeOptions& options, Clock* clock, std::shared_ptr<LogSink> log_sink);
+
+  void OnImage(const MetadataImage& image, const MetadataDelta& delta);
+  // Call it once the node's metadata includes everything that was committed when the node started.
+  void OnCaughtUp();
+  void CollectMetrics(MetricsBuilder* out) const;
+
+  // Applies the connection rate limits to a new connection. Returns how long the server must wait before handling the
+  // connection's first request, or nullopt if it must refuse the connection.
+  [[nodiscard]] std::optional<absl::Duration> AdmitConnection(const std::string& listener,
+                                                              const std::string& peer) const;
+  // Returns a function that admits only peers with the CLUSTER_ACTION permission, or null if there is no authorizer.
+  [[nodiscard]] PeerAuthorizer peer_authorizer() const;
+  [[nodiscard]] const std::shared_ptr<security::Authorizer>& authorizer() const { return authorizer_; }  // may be null
+  [[nodiscard]] const std::shared_ptr<security::Quotas>& quotas() const { return quotas_; }
+
+ private:
+  const std::shared_ptr<security::Authorizer> authorizer_;
+  const std::shared_ptr<security::Quotas> quotas_;
+  const std::set<std::string> listeners_of_nodes_;  // controller and inter-broker listeners; exempt from rate limits
+};
+
+// ---- Logins ---------------------------------------------------------------------------------------------------------
+//
+// These functions build the accounts of a node's SASL listeners, and warn about listeners without authentication.
+// Calls may come from any thread.
+
+using AccountsByListener = std::map<std::string, std::shared_ptr<const security::SaslAccounts>>;
+
+AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
+                                const security::ScramLookup& lookup);
+
+// Logs one warning that lists the unauthenticated listeners. These are the listeners that other machines can use
+// without a login or a certificate. Also warns about each controller listener that admits every SCRAM user.
+void WarnOfOpenListeners(const NodeOptions& options, LogSink& sink);
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_AUTH_ACCESS_CONTROL_H_

@@ -1,0 +1,71 @@
+// File: auth/scram_users.h
+//
+// The SCRAM credentials against which a node checks logins. They are stored in the metadata log. However, that log is
+// readable only once there is a quorum. And to form a quorum, the controllers must first log in to each other. So a
+// node keeps a copy in the file `scram-users` of its metadata directory, and uses the copy until the node has caught up
+// with the log.
+// The first copy comes from `storage format --add-scram`. The node rewrites the file whenever the users change, so a
+// deleted user doesn't come back with a restart.
+//
+// The file doesn't exist if the cluster never had a SCRAM user. docs/internals/formats/records.md describes its format.
+//
+// Find is thread-safe and doesn't block. OnMetadata runs on the thread that calls all MetadataPublishers, and writes
+// the file there. A burst of changes arrives as one call, so it causes only one write.
+#ifndef QUORATE_AUTH_SCRAM_USERS_H_
+#define QUORATE_AUTH_SCRAM_USERS_H_
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "metadata/security_sections.h"
+#include "quorate/file_system.h"
+#include "quorate/log_sink.h"
+#include "quorate/metadata.h"
+#include "quorate/scram.h"
+
+namespace quorate::node {
+
+class ScramUsers final : public MetadataPublisher {
+ public:
+  // Reads the file `scram-users`, and blocks meanwhile. Fails with kCorruption if the file is damaged. If `directory`
+  // is the empty string, no file is read or written.
+  static absl::StatusOr<std::shared_ptr<ScramUsers>> Open(FileSystem* files, std::string directory,
+                                                          std::shared_ptr<LogSink> log_sink);
+  ScramUsers(FileSystem* files, std::string directory, std::shared_ptr<LogSink> log_sink);
+
+  // `image` must be the node's newest metadata image.
+  [[nodiscard]] std::optional<ScramCredential> Find(const MetadataImage& image, ScramMechanism mechanism,
+                                                    absl::string_view name) const;
+  // The users that `storage format --add-scram` wrote to the file. The list is empty if the node has since rewritten
+  // the file with the users from the metadata log.
+  [[nodiscard]] const std::vector<ScramUser>& formatted() const { return formatted_; }
+
+  // Call it on the quorum's strand (its serial executor) for each new image. If the method returns true, the caller
+  // must register this object as a MetadataPublisher. The method returns true at most once, and never in a cluster
+  // without SCRAM users.
+  [[nodiscard]] bool BeginsPublishing(const MetadataImage& image);
+  // The node calls this method only after its metadata has caught up with the log.
+  void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) override;
+
+ private:
+  FileSystem* const files_;
+  const std::string directory_;
+  const std::shared_ptr<LogSink> log_sink_;
+  MetadataImagePtr stored_;  // the users that Open read from the file; null if there was no file
+  std::vector<ScramUser> formatted_;
+  std::atomic<bool> caught_up_{false};
+  bool is_publisher_ = false;  // used on the strand only
+
+  // Used on the publishers' thread only.
+  metadata::Ref<metadata::ScramTable> written_;
+  bool is_failing_ = false;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_AUTH_SCRAM_USERS_H_

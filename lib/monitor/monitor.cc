@@ -1,0 +1,631 @@
+#include "monitor/monitor.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "auth/node_tls.h"
+#include "base/endpoint_text.h"
+#include "base/utf8.h"
+#include "config/listener_security.h"
+#include "config/option_fields.h"
+#include "http/routes.h"
+#include "net/tls_context.h"
+#include "quorate/cluster_name.h"
+#include "quorate/health.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/status.h"
+#include "quorate/system.h"
+
+namespace quorate::node {
+namespace {
+
+constexpr absl::Duration kWatchInterval = absl::Seconds(2);
+// A problem is logged once this many checks in a row have found it, so that a normal start or failover logs nothing.
+constexpr int kChecksBeforeLogging = 2;
+constexpr absl::Duration kProblemLogInterval = absl::Minutes(1);
+// A survey is a round of admin requests that gathers facts about the cluster. TakeSnapshot waits this long for a new
+// survey. The same duration is also the minimum time between two surveys.
+constexpr absl::Duration kSurveyWait = absl::Seconds(1);
+constexpr absl::Duration kSurveyTimeout = absl::Seconds(2);  // the timeout of each request in a survey
+constexpr absl::Duration kSurveyAgeMax = absl::Seconds(10);
+// If there is still no recent survey after kSurveyWait, an HTTP request waits up to this much longer. A survey can
+// finish in this time even if a broker hangs. The total wait must stay below ten seconds, because Prometheus and the
+// status page give up after ten seconds.
+constexpr absl::Duration kScrapeWaitMax = absl::Seconds(6);
+constexpr size_t kLagSeriesMax = 2000;
+
+std::vector<http::BrokerFacts> BrokersOf(const MetadataImage& image) {
+  std::vector<http::BrokerFacts> brokers;
+  image.ForEachBroker([&](const BrokerInfo& broker) {
+    brokers.push_back({broker.id, broker.fenced, broker.in_controlled_shutdown});
+    return true;
+  });
+  return brokers;
+}
+
+// Returns the bootstrap servers for a survey. If this node is an unfenced broker, the list holds only this node.
+// Otherwise the list holds all unfenced brokers.
+std::vector<Endpoint> SurveyServers(const MetadataImage& image, const NodeOptions& options) {
+  const std::string listener = config::InterBrokerListener(options);
+  std::vector<Endpoint> servers;
+  image.ForEachBroker([&](const BrokerInfo& broker) {
+    if (broker.fenced || broker.endpoints.empty()) return true;
+    const auto named = std::find_if(broker.endpoints.begin(), broker.endpoints.end(),
+                                    [&](const BrokerEndpoint& each) { return each.address.listener == listener; });
+    if (broker.id == options.id) servers.clear();
+    servers.push_back((named == broker.endpoints.end() ? broker.endpoints.front() : *named).address);
+    return broker.id != options.id;
+  });
+  return servers;
+}
+
+int32_t FileMinIsr(const NodeOptions& options) {
+  return static_cast<int32_t>(config::BrokerNumber(options.properties, "min.insync.replicas"));
+}
+
+// Only a group's coordinator exports the group's lag, so that a sum over all nodes counts the lag once.
+void CollectLag(const http::Snapshot& snapshot, MetricsBuilder* out) {
+  size_t series = 0;
+  int64_t omitted = snapshot.groups_omitted;
+  for (const http::GroupLag& group : snapshot.groups) {
+    if (group.coordinator != snapshot.self) continue;
+    if (series + group.by_topic.size() > kLagSeriesMax) {
+      ++omitted;
+      continue;
+    }
+    series += group.by_topic.size();
+    for (const auto& [topic, lag] : group.by_topic) {
+      out->Gauge("quorate_group_lag_records", "Records after the committed offsets; only on the group's coordinator.",
+                 lag, {{"group", group.id}, {"topic", topic}});
+    }
+  }
+  out->Gauge("quorate_groups_omitted", "Groups whose lag is unknown or beyond the limit on series.", omitted);
+}
+
+}  // namespace
+
+absl::Status Monitor::Start(bool has_sockets) {
+  {
+    const MutexLock lock(mutex_);
+    has_sockets_ = has_sockets;
+    const ClusterId cluster = sources_.node->status().cluster_id;
+    cluster_ = IsMadeFromText(cluster) ? ReadClusterName(dependencies_.files, options_.metadata_dir()).value_or("")
+                                       : cluster.ToString();
+    if (has_sockets && dependencies_.log_sink->Enabled(LogLevel::kWarning)) {
+      watcher_ = dependencies_.executors->MakeSerial("quorate-monitor");
+    }
+  }
+  WatchAfter(kWatchInterval);
+  if (options_.http_listener.empty()) return absl::OkStatus();
+  absl::StatusOr<Endpoint> bind = ParseAddress(options_.http_listener, true);
+  if (!bind.ok()) return bind.status();
+  const http::Sources sources{.live = [this] { return sources_.node->status().fault; },
+                              .ready = [this] { return Readiness(sources_.node->status()); },
+                              .snapshot = [this] { return TakeSnapshot(kScrapeWaitMax); }};
+  absl::StatusOr<std::unique_ptr<http::Listener>> listener = http::Listener::Start(
+      {.bind = *bind, .tls = net::TlsContext::Of(options_.security.http_tls), .log_sink = dependencies_.log_sink},
+      [sources](const http::Request& request) { return http::Route(sources, request); }, dependencies_.executors);
+  if (!listener.ok()) {
+    return MakeError(ReasonOf(listener.status()), Outcome::kNotApplied,
+                     absl::StrCat("quorate.http.listener: ", listener.status().message()));
+  }
+  const MutexLock lock(mutex_);
+  http_endpoint_ = Endpoint{"HTTP", bind->host, (*listener)->port()};
+  listener_ = *std::move(listener);
+  return absl::OkStatus();
+}
+
+void Monitor::Stop() {
+  // Destroy the executors and the listener without holding mutex_, because their threads take mutex_.
+  std::unique_ptr<Executor> surveyor;
+  std::unique_ptr<Executor> watcher;
+  std::unique_ptr<http::Listener> listener;
+  {
+    const MutexLock lock(mutex_);
+    stopped_ = true;
+    surveyed_.NotifyAll();
+    health_surveyed_.NotifyAll();
+    http_endpoint_.reset();
+    surveyor = std::move(surveyor_);
+    watcher = std::move(watcher_);
+    listener = std::move(listener_);
+  }
+  listener.reset();
+  watcher.reset();
+  surveyor.reset();
+  admin_.reset();
+}
+
+std::optional<Endpoint> Monitor::http_endpoint() const {
+  const MutexLock lock(mutex_);
+  return http_endpoint_;
+}
+
+// ---- Snapshots ----
+
+absl::Status Monitor::Readiness(const NodeStatus& status) const {
+  if (!status.fault.ok()) return status.fault;
+  if (!status.running) return absl::UnavailableError("the node is starting");
+  if (status.leadership.leader == kNoNode) {
+    return absl::UnavailableError(status.history_conflict.empty() ? "the quorum has no leader"
+                                                                  : status.history_conflict);
+  }
+  if (!status.quorum_problem.empty()) return absl::UnavailableError(status.quorum_problem);
+  if (!options_.is_broker || status.broker == BrokerState::kRunning) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat("the broker's state is ", ToString(status.broker)));
+}
+
+http::ClusterFacts Monitor::OwnFacts(const NodeStatus& status, const QuorumDescription& quorum) const {
+  http::ClusterFacts facts;
+  if (status.running && quorum.leader == kNoNode) {
+    facts.leader = absl::UnavailableError(quorum.not_ready);
+  }
+  if (quorum.leader != kNoNode && !status.quorum_problem.empty()) facts.unready_nodes = {status.quorum_problem};
+  if (!status.history_conflict.empty()) facts.history_conflicts = {status.history_conflict};
+  if (quorum.role == ReplicaRole::kLeader) facts.quorum = quorum;
+  facts.disks = sources_.disks();
+  facts.certificates = sources_.certificates();
+  facts.now = dependencies_.clock->WallNow();
+  return facts;
+}
+
+// Computing the facts takes a scan of every partition, so this function caches them until the metadata changes.
+http::PartitionFacts Monitor::PartitionsOf(const MetadataImage& image) {
+  {
+    const MutexLock lock(mutex_);
+    if (partitions_.has_value() && partitions_->first == image.digest()) return partitions_->second;
+  }
+  http::PartitionFacts facts = http::PartitionFacts::Of(image, FileMinIsr(options_));
+  const MutexLock lock(mutex_);
+  partitions_.emplace(image.digest(), facts);
+  return facts;
+}
+
+http::Snapshot Monitor::TakeSnapshot(absl::Duration wait_max) {
+  const NodeStatus status = sources_.node->status();
+  http::Snapshot snapshot;
+  snapshot.self = options_.id;
+  snapshot.ready = Readiness(status);
+  snapshot.image = sources_.node->image();
+  snapshot.fallback_min_isr = FileMinIsr(options_);
+  snapshot.own_quorum = sources_.node->DescribeQuorum();
+  snapshot.facts = OwnFacts(status, snapshot.own_quorum);
+  snapshot.facts.brokers = BrokersOf(*snapshot.image);
+  snapshot.facts.partitions = PartitionsOf(*snapshot.image);
+  snapshot.facts.unconfirmed_recovery = snapshot.image->has_unconfirmed_recovery();
+  AddSurvey(wait_max, &snapshot);
+  snapshot.problems = http::FindProblems(snapshot.facts);
+  snapshot.time = dependencies_.clock->WallNow();
+  MetricsBuilder metrics;
+  sources_.collect(&metrics);
+  CollectCluster(snapshot, status, &metrics);
+  CollectLag(snapshot, &metrics);
+  snapshot.metrics = metrics.Take();
+  return snapshot;
+}
+
+bool Monitor::HasRecentSurvey() const {
+  return survey_at_.has_value() && dependencies_.clock->Now() - *survey_at_ <= kSurveyAgeMax;
+}
+
+void Monitor::AddSurvey(absl::Duration wait_max, http::Snapshot* snapshot) {
+  const MutexLock lock(mutex_);
+  snapshot->cluster = cluster_;
+  // Skip the survey while the quorum has no leader: every request would wait for its timeout.
+  if (stopped_ || !has_sockets_ || snapshot->own_quorum.leader == kNoNode) return;
+  Clock& clock = *dependencies_.clock;
+  if (!surveying_ && (!survey_at_.has_value() || clock.Now() - *survey_at_ >= kSurveyWait)) {
+    try {
+      if (surveyor_ == nullptr) surveyor_ = dependencies_.executors->MakeSerial("quorate-survey");
+    } catch (const std::system_error&) {
+      return;  // The system refuses the thread, so this snapshot has no survey. The next one tries again.
+    }
+    surveying_ = true;
+    surveyor_->Post([this] { Survey(); });
+    while (surveying_ && !stopped_ && surveyed_.WaitFor(mutex_, kSurveyWait)) {
+    }
+  }
+  while (wait_max > absl::ZeroDuration() && surveying_ && !stopped_ && !HasRecentSurvey() &&
+         health_surveyed_.WaitFor(mutex_, wait_max)) {
+  }
+  snapshot->groups = groups_.groups;
+  snapshot->groups_omitted = groups_.omitted;
+  if (!HasRecentSurvey()) return;
+  http::ClusterFacts& facts = snapshot->facts;
+  facts.long_transactions = survey_.long_transactions;
+  facts.damaged_leaders = survey_.damaged_leaders;
+  facts.refusing_leaders = survey_.refusing_leaders;
+  facts.held_partitions = survey_.held_partitions;
+  if (facts.unready_nodes.empty()) facts.unready_nodes = survey_.unready_nodes;
+  if (facts.history_conflicts.empty()) facts.history_conflicts = survey_.history_conflicts;
+  if (!facts.quorum.has_value() && survey_.quorum.has_value() && survey_.quorum->epoch == snapshot->own_quorum.epoch) {
+    facts.quorum = survey_.quorum;
+  }
+  for (http::BrokerFacts& broker : facts.brokers) {
+    if (broker.id == options_.id || broker.fenced) continue;
+    for (const http::BrokerFacts& surveyed : survey_.brokers) {
+      if (surveyed.id == broker.id) broker.reached = surveyed.reached;
+    }
+    for (const http::DiskFacts& disk : survey_.disks) {
+      if (disk.node == broker.id) facts.disks.push_back(disk);
+    }
+    for (const http::CertificateFacts& certificate : survey_.certificates) {
+      if (certificate.node == broker.id) facts.certificates.push_back(certificate);
+    }
+  }
+}
+
+// Publishes the health facts before querying the consumer groups, because those queries may take much longer.
+void Monitor::Survey() {
+  const MetadataImagePtr image = sources_.node->image();
+  if (std::vector<Endpoint> servers = SurveyServers(*image, options_); servers != admin_servers_) {
+    admin_servers_ = std::move(servers);
+    AdminClientOptions options;
+    options.servers = admin_servers_;
+    options.timeout = kSurveyTimeout;
+    options.security = options_.security.Of(config::InterBrokerListener(options_)).outgoing();
+    absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(std::move(options));
+    admin_ = admin.ok() ? *std::move(admin) : nullptr;
+  }
+  http::ClusterFacts facts;
+  if (admin_ != nullptr && !stopped_) {
+    if (absl::StatusOr<QuorumDescription> quorum = admin_->DescribeQuorum(); quorum.ok())
+      facts.quorum = *std::move(quorum);
+    facts.brokers = BrokersOf(*image);
+    facts.partitions = PartitionsOf(*image);
+    if (!stopped_) SurveyBrokers(*admin_, &facts).IgnoreError();
+  }
+  {
+    const MutexLock lock(mutex_);
+    survey_ = std::move(facts);
+    survey_at_ = dependencies_.clock->Now();
+    health_surveyed_.NotifyAll();
+  }
+  const bool has_groups = admin_ != nullptr && !stopped_ && image->FindTopic("__consumer_offsets").has_value();
+  std::optional<GroupSurvey> groups = has_groups ? SurveyGroups(*admin_, stopped_) : GroupSurvey();
+  const MutexLock lock(mutex_);
+  // If the groups couldn't be queried, drop the previous survey's groups, so that their old lag doesn't look current.
+  // The metric quorate_groups_omitted counts the dropped groups.
+  groups_ =
+      groups.has_value() ? *std::move(groups) : GroupSurvey{.omitted = groups_.omitted + std::ssize(groups_.groups)};
+  surveying_ = false;
+  surveyed_.NotifyAll();
+}
+
+void Monitor::CollectCluster(const http::Snapshot& snapshot, const NodeStatus& status, MetricsBuilder* out) const {
+  const MetadataImage& image = *snapshot.image;
+  const http::ClusterFacts& facts = snapshot.facts;
+  out->Gauge("quorate_node_info", "Always 1; the labels name this node.", 1,
+             {{"cluster_id", snapshot.cluster}, {"node_id", absl::StrCat(options_.id.value())}});
+  out->Gauge("quorate_node_ready", "1 if /health/ready succeeds.", snapshot.ready.ok());
+  for (const absl::string_view kind : http::kProblemKinds) {
+    const auto is_kind = [kind](const HealthProblem& problem) { return problem.kind == kind; };
+    out->Gauge("quorate_health_problems", "The cluster's problems, as this node sees them.",
+               std::count_if(snapshot.problems.begin(), snapshot.problems.end(), is_kind),
+               {{"kind", std::string(kind)}});
+  }
+  out->Gauge("quorate_controller_active", "1 if this node is the active controller.", status.active_controller);
+  for (const bool fenced : {false, true}) {
+    const auto is_so = [fenced](const http::BrokerFacts& broker) { return broker.fenced == fenced; };
+    out->Gauge("quorate_brokers", "Registered brokers.",
+               std::count_if(facts.brokers.begin(), facts.brokers.end(), is_so),
+               {{"state", fenced ? "fenced" : "running"}});
+  }
+  out->Gauge("quorate_topics", "Topics in the cluster.", image.topic_count());
+  out->Gauge("quorate_partitions", "Partitions in the cluster.", image.partition_count());
+  out->Gauge("quorate_partitions_offline", "Partitions without a leader.", facts.partitions.offline.count);
+  out->Gauge("quorate_partitions_under_replicated", "Partitions with a leader and a replica that is out of sync.",
+             facts.partitions.under_replicated.count);
+  out->Gauge("quorate_partitions_under_min_isr", "Under-replicated partitions that are below min.insync.replicas.",
+             facts.partitions.under_min_isr.count);
+  if (options_.is_broker) {
+    out->Gauge("quorate_broker_replicas", "Replicas on this broker.", image.ReplicaCount(options_.id));
+    out->Gauge("quorate_broker_leaders", "Partitions that this broker leads.", image.LeaderCount(options_.id));
+  }
+  for (const http::CertificateFacts& certificate : facts.certificates) {
+    if (certificate.node != options_.id) continue;
+    out->Gauge("quorate_tls_certificate_expiry_seconds", "When a listener's certificate expires, as Unix time.",
+               absl::ToUnixSeconds(certificate.not_after),
+               {{"listener", certificate.listener}, {"store", certificate.is_trust_store ? "trust" : "key"}});
+  }
+  for (const http::DiskFacts& disk : facts.disks) {
+    if (disk.node != options_.id || disk.free_bytes < 0) continue;
+    const MetricLabels labels = {{"path", disk.path}};
+    out->Gauge("quorate_disk_free_bytes", "Free space of a data directory's file system.", disk.free_bytes, labels);
+    out->Gauge("quorate_disk_reserve_bytes", "The free space at which records are refused.", disk.reserve_bytes,
+               labels);
+    if (disk.total_bytes > 0)
+      out->Gauge("quorate_disk_size_bytes", "The file system's size.", disk.total_bytes, labels);
+  }
+}
+
+// ---- The log ----
+
+void Monitor::WatchAfter(absl::Duration delay) {
+  const MutexLock lock(mutex_);
+  if (watcher_ != nullptr) watcher_->PostAt(dependencies_.clock->Now() + delay, [this] { Watch(); });
+}
+
+// Each node reports its own disks. Only the active controller reports brokers and partitions.
+void Monitor::Watch() {
+  constexpr int kIdleFactor = 20;  // pause for this multiple of the scan's duration, to limit CPU use
+  const NodeStatus status = sources_.node->status();
+  http::ClusterFacts facts = OwnFacts(status, sources_.node->DescribeQuorum());
+  const Instant began = dependencies_.clock->Now();
+  if (status.active_controller) {
+    const MetadataImagePtr image = sources_.node->image();
+    facts.brokers = BrokersOf(*image);
+    facts.partitions = PartitionsOf(*image);
+    facts.unconfirmed_recovery = image->has_unconfirmed_recovery();
+  }
+  const absl::Duration scan = dependencies_.clock->Now() - began;
+  LogProblems(http::FindProblems(facts), status.active_controller);
+  WatchAfter(std::clamp(scan * kIdleFactor, kWatchInterval, kProblemLogInterval));
+}
+
+void Monitor::LogProblems(const std::vector<HealthProblem>& problems, bool is_active) {
+  const Instant now = dependencies_.clock->Now();
+  // A node that has just stopped being the active controller no longer checks brokers and partitions. Their problems
+  // then disappear from `problems`, although they may persist. The node must not log those problems as ended.
+  const bool resigned = std::exchange(was_active_, is_active) && !is_active;
+  for (const absl::string_view name : http::kProblemKinds) {
+    const std::string kind(name);
+    LoggedProblem& logged = logged_[kind];
+    const auto is_kind = [&kind](const HealthProblem& problem) { return problem.kind == kind; };
+    if (std::none_of(problems.begin(), problems.end(), is_kind)) {
+      if (std::exchange(logged, {}).checks >= kChecksBeforeLogging && !resigned) {
+        dependencies_.log_sink->Write(LogLevel::kInfo, "health", absl::StrCat("event=problem_ended kind=", kind));
+      }
+      continue;
+    }
+    logged.checks = std::min(logged.checks + 1, kChecksBeforeLogging);
+    if (logged.checks < kChecksBeforeLogging || now < logged.log_again_at) continue;
+    logged.log_again_at = now + kProblemLogInterval;
+    for (const HealthProblem& problem : problems) {
+      if (!is_kind(problem)) continue;
+      dependencies_.log_sink->Write(LogLevel::kWarning, "health",
+                                    absl::StrCat("event=problem kind=", kind, " cause=", QuotedText(problem.message),
+                                                 " remedy=", QuotedText(problem.remedy)));
+    }
+  }
+}
+
+}  // namespace quorate::node
+
+namespace quorate {
+
+// ---- Cluster survey -------------------------------------------------------------------------------------------------
+
+namespace node {
+namespace {
+
+constexpr size_t kSurveyedGroupsMax = 1000;
+
+// Returns an error if the request `call` failed for a reason that passes. A server that lacks the request, or a user
+// who lacks the right, is no error: those checks are skipped.
+absl::Status CheckAnswered(absl::string_view call, const absl::Status& result) {
+  const Reason reason = ReasonOf(result);
+  const bool passes = reason == Reason::kDeadlineExceeded || reason == Reason::kUnreachable ||
+                      reason == Reason::kOverloaded || reason == Reason::kShuttingDown || reason == Reason::kHalted ||
+                      reason == Reason::kNoLeader;
+  return passes ? absl::UnavailableError(absl::StrCat(call, " failed: ", result.message())) : absl::OkStatus();
+}
+
+// Sends DescribeConfigs to the broker, and returns the broker's quorate.data.reserve.bytes. A quorate broker also
+// reports two other things as read-only configs: the validity of its certificates, and a partition with a long-running
+// open transaction. The function adds both to `facts`. An Apache Kafka broker has none of these configs.
+absl::StatusOr<int64_t> SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* facts) {
+  const auto described = admin.DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}});
+  if (!described.ok()) return described.status();
+  if (described->empty()) return 0;
+  if (!described->front().status.ok()) return described->front().status;
+  int64_t reserve = 0;
+  for (const ConfigDescription& config : described->front().configs) {
+    const std::string value = config.value.value_or("");
+    if (config.key == "quorate.data.reserve.bytes" && !absl::SimpleAtoi(value, &reserve)) reserve = 0;
+    if (config.key == kHeldPartitionKey) facts->held_partitions.push_back(value);
+    if (config.key == kQuorumProblemKey) facts->unready_nodes.push_back(value);
+    if (config.key == kHistoryConflictKey) facts->history_conflicts.push_back(value);
+    if (const auto certificate = ParseCertificateConfig(broker, config.key, value)) {
+      facts->certificates.push_back(*certificate);
+    }
+  }
+  return reserve;
+}
+
+// The replicas that reassignments are adding, by topic and partition.
+using AddingReplicas = std::map<std::pair<std::string, int32_t>, std::vector<NodeId>>;
+
+// Returns an empty map if the server can't list reassignments.
+AddingReplicas ListAddingReplicas(AdminClient& admin) {
+  AddingReplicas adding;
+  const absl::StatusOr<std::vector<ReassignmentDescription>> moves = admin.ListReassignments();
+  if (!moves.ok()) return adding;
+  for (const ReassignmentDescription& move : *moves)
+    adding[{move.partition.topic, move.partition.partition}] = move.adding;
+  return adding;
+}
+
+void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, http::PartitionFacts* facts) {
+  int32_t min_isr = 1;
+  const auto set = topic.configs.find("min.insync.replicas");
+  if (set != topic.configs.end() && !absl::SimpleAtoi(set->second, &min_isr)) min_isr = 1;
+  for (const PartitionDescription& partition : topic.partitions) {
+    PartitionInfo info{.replicas = partition.replicas, .isr = partition.isr, .leader = partition.leader};
+    info.leader_epoch = partition.leader_epoch;
+    info.partition_epoch = partition.partition_epoch;
+    if (const auto move = adding.find({topic.name, partition.partition}); move != adding.end()) {
+      info.adding_replicas = move->second;
+    }
+    facts->Add(topic.name, partition.partition, info, min_isr);
+  }
+}
+
+// Checks each partition leader that is alone in its ISR. Finds out whether the leader has a damaged log or refuses to
+// lead. To detect a refusal, this function sends ListOffsets to the leader.
+//
+// A broker keeps a partition closed until its first use, to save resources. ListOffsets would open such an unused
+// partition. So the request lists a partition only if a running follower has records of it, which shows that the
+// partition is in use.
+void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
+  std::map<TopicPartition, const http::PartitionFacts::LoneLeader*> lone;
+  for (const auto& each : facts->partitions.lone_leaders) lone[{each.topic, each.index}] = &each;
+  if (lone.empty()) return;
+  std::set<NodeId> reached;
+  std::set<TopicPartition> followed;
+  for (const BrokerLogDirs& broker : brokers) {
+    if (broker.status.ok()) reached.insert(broker.broker);
+    for (const LogDirDescription& directory : broker.directories) {
+      for (const ReplicaOnDisk& replica : directory.replicas) {
+        const auto found = lone.find({replica.topic, replica.partition});
+        if (found == lone.end() || replica.is_future) continue;
+        const bool leads = found->second->leader == broker.broker;
+        // In DescribeLogDirs, a quorate leader reports an offset lag above 0 only if its log is damaged.
+        if (leads && replica.offset_lag > 0) facts->damaged_leaders.push_back(*found->second);
+        if (!leads && replica.bytes > 0) followed.insert(found->first);
+      }
+    }
+  }
+  std::erase_if(followed, [&](const TopicPartition& partition) { return !reached.contains(lone[partition]->leader); });
+  if (followed.empty()) return;
+  // The admin client retries until its timeout. So NOT_LEADER_OR_FOLLOWER here means a lasting refusal, not a brief
+  // leader change.
+  const auto offsets = admin.ListOffsets({followed.begin(), followed.end()}, PartitionOffset::kEarliest);
+  if (!offsets.ok()) return;
+  for (const PartitionOffset& offset : *offsets) {
+    if (KafkaErrorOf(offset.status) != kafka_errors::kNotLeaderOrFollower) continue;
+    facts->refusing_leaders.push_back(*lone.at(offset.partition));
+  }
+}
+
+// Groups with members come first, since their lag matters most.
+std::vector<std::string> GroupsToSurvey(std::vector<GroupListing> listed) {
+  std::stable_partition(listed.begin(), listed.end(), [](const GroupListing& each) { return each.state != "Empty"; });
+  listed.resize(std::min(listed.size(), kSurveyedGroupsMax));
+  std::vector<std::string> names;
+  names.reserve(listed.size());
+  for (GroupListing& each : listed) names.push_back(std::move(each.group));
+  return names;
+}
+
+// Returns each partition's log end offset. Partitions without a leader are left out.
+std::map<TopicPartition, int64_t> LogEnds(AdminClient& admin, const std::set<TopicPartition>& partitions) {
+  std::map<TopicPartition, int64_t> ends;
+  const auto offsets = admin.ListOffsets({partitions.begin(), partitions.end()}, PartitionOffset::kLatest);
+  if (!offsets.ok()) return ends;
+  for (const PartitionOffset& end : *offsets) {
+    if (end.status.ok()) ends[end.partition] = end.offset;
+  }
+  return ends;
+}
+
+}  // namespace
+
+absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
+  const absl::StatusOr<std::vector<BrokerLogDirs>> described = admin.DescribeLogDirs(std::nullopt);
+  absl::Status answered = CheckAnswered("DescribeLogDirs", described.status());
+  if (!described.ok()) return answered;  // A controller's port doesn't serve DescribeLogDirs.
+  for (const BrokerLogDirs& broker : *described) {
+    for (http::BrokerFacts& known : facts->brokers) {
+      if (known.id == broker.broker) known.reached = broker.status;
+    }
+    if (!broker.status.ok()) continue;
+    const absl::StatusOr<int64_t> reserve = SurveyConfigs(admin, broker.broker, facts);
+    answered.Update(CheckAnswered("DescribeConfigs", reserve.status()));
+    for (const LogDirDescription& directory : broker.directories) {
+      facts->disks.push_back({broker.broker, directory.path, directory.status, directory.usable_bytes,
+                              directory.total_bytes, reserve.value_or(0)});
+    }
+  }
+  SurveyLeaders(admin, *described, facts);
+  // Skip ListTransactions if a broker is unreachable. The request goes to every broker, and would block until it times
+  // out.
+  if (!std::ranges::all_of(*described, [](const BrokerLogDirs& broker) { return broker.status.ok(); })) return answered;
+  const auto open = admin.ListTransactions({{"Ongoing", "PrepareCommit", "PrepareAbort"}, http::kLongTransaction});
+  answered.Update(CheckAnswered("ListTransactions", open.status()));
+  if (!open.ok()) return answered;
+  for (const TransactionListing& transaction : *open) facts->long_transactions.push_back(transaction.transactional_id);
+  return answered;
+}
+
+std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bool>& stop) {
+  absl::StatusOr<std::vector<GroupListing>> listed = admin.ListGroups();
+  if (!listed.ok() || stop) return std::nullopt;
+  const size_t total = listed->size();
+  const auto described = admin.DescribeGroups(GroupsToSurvey(*std::move(listed)));
+  if (!described.ok()) return std::nullopt;
+  GroupSurvey survey;
+  std::vector<std::vector<PartitionOffset>> commits;  // one entry for each of survey.groups
+  std::set<TopicPartition> partitions;
+  std::set<NodeId> failed;  // coordinators that failed once; each further request would time out too
+  for (const GroupDescription& group : *described) {
+    if (stop) return std::nullopt;
+    if (!group.status.ok() || failed.contains(group.coordinator)) continue;
+    absl::StatusOr<std::vector<PartitionOffset>> offsets = admin.ListGroupOffsets(group.group);
+    if (!offsets.ok()) {
+      failed.insert(group.coordinator);
+      continue;
+    }
+    for (const PartitionOffset& offset : *offsets) partitions.insert(offset.partition);
+    survey.groups.push_back({group.group, group.state, group.coordinator});
+    commits.push_back(*std::move(offsets));
+  }
+  const std::map<TopicPartition, int64_t> ends = LogEnds(admin, partitions);
+  for (size_t i = 0; i < commits.size(); ++i) {
+    for (const PartitionOffset& commit : commits[i]) {
+      const auto end = ends.find(commit.partition);
+      if (end == ends.end() || !commit.status.ok()) continue;
+      survey.groups[i].by_topic[commit.partition.topic] += std::max<int64_t>(end->second - commit.offset, 0);
+    }
+  }
+  survey.omitted = static_cast<int64_t>(total - survey.groups.size());
+  return survey;
+}
+
+}  // namespace node
+
+std::vector<HealthProblem> CheckHealth(AdminClient& admin) {
+  http::ClusterFacts facts;
+  const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
+  if (!cluster.ok()) {
+    (ReasonOf(cluster.status()) == Reason::kNoLeader ? facts.leader : facts.reached) = cluster.status();
+    return http::FindProblems(facts);
+  }
+  for (const BrokerDescription& broker : cluster->brokers) {
+    facts.brokers.push_back({broker.id, broker.fenced, broker.in_controlled_shutdown});
+  }
+  absl::StatusOr<QuorumDescription> quorum =
+      cluster->stale ? absl::UnavailableError("the node that responded can't reach a majority")
+                     : admin.DescribeQuorum();
+  facts.leader = quorum.status();
+  if (quorum.ok()) facts.quorum = *std::move(quorum);
+  const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
+  if (topics.ok()) {
+    const auto adding = facts.leader.ok() ? node::ListAddingReplicas(admin) : node::AddingReplicas();
+    for (const TopicDescription& topic : *topics) node::AddTopicFacts(topic, adding, &facts.partitions);
+  } else if (facts.leader.ok()) {
+    facts.reached = topics.status();
+  }
+  const absl::StatusOr<std::vector<FeatureDescription>> features = admin.DescribeFeatures();
+  facts.unconfirmed_recovery = features.ok() && std::ranges::count(*features, std::string(kUnconfirmedRecoveryFeature),
+                                                                   &FeatureDescription::name) > 0;
+  absl::Status answered = node::CheckAnswered("DescribeFeatures", features.status());
+  answered.Update(node::SurveyBrokers(admin, &facts));
+  facts.now = SystemClock()->WallNow();
+  std::vector<HealthProblem> problems = http::FindProblems(facts);
+  // Another problem usually explains the missing answer. Without one, the cluster must still not pass as healthy.
+  if (problems.empty() && !answered.ok()) {
+    problems.push_back(
+        {"unreachable", absl::StrCat("the check is incomplete, because ", answered.message()), "Repeat the check"});
+  }
+  return problems;
+}
+
+}  // namespace quorate

@@ -1,0 +1,145 @@
+// File: monitor/monitor.h
+//
+// The monitor watches a node for its operator. It gathers facts, which are observations about the cluster's health
+// (http/cluster_facts.h). If the facts show a lasting problem, the monitor logs that problem.
+//
+// A snapshot is a report on the current state of the node and its cluster. It has nothing to do with a Raft snapshot.
+// The monitor takes snapshots for the HTTP listener and for Node::CollectMetrics.
+//
+// Some facts aren't available locally: other brokers' disks, the voters' progress and the consumer groups' lag. The
+// monitor gets them from a survey, which is a round of admin requests to the cluster. A survey runs on its own thread,
+// and only when a snapshot is requested. So the node sends no admin requests unless a client is monitoring it.
+//
+// Thread-safe. Call Start first.
+#ifndef QUORATE_MONITOR_MONITOR_H_
+#define QUORATE_MONITOR_MONITOR_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/metrics.h"
+#include "base/mutex.h"
+#include "http/listener.h"
+#include "http/snapshot.h"
+#include "quorate/admin_client.h"
+#include "quorate/node.h"
+
+namespace quorate::node {
+
+// ---- Cluster survey -------------------------------------------------------------------------------------------------
+//
+// The functions in this section fetch facts through an AdminClient. They block, and any thread may call them.
+//
+// The public function CheckHealth (quorate/health.h) is also implemented in monitor.cc.
+
+// A broker uses this read-only config key to report a partition with a long-running open transaction. The value is the
+// partition's name, such as "orders-3".
+//
+// Each broker checks only the partitions that it leads. The broker looks at each partition's producer state, and
+// doesn't query the transaction coordinators. So it also finds a transaction that no coordinator knows about.
+inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
+// Read-only configs with the texts of NodeStatus, present while those aren't empty.
+inline constexpr char kQuorumProblemKey[] = "quorate.quorum.problem";
+inline constexpr char kHistoryConflictKey[] = "quorate.history.conflict";
+
+// Queries the unfenced brokers. Records their disks in `facts`, and whether each broker responded.
+//
+// The function also checks each partition whose leader is the only ISR member. It adds the partition to `facts` if the
+// leader has a damaged log or refuses to lead.
+//
+// Returns an error if `facts` is incomplete because a request got no answer.
+absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
+
+struct GroupSurvey {
+  std::vector<http::GroupLag> groups = {};
+  int64_t omitted = 0;  // number of groups left out, because there were too many or a coordinator didn't respond
+};
+// Returns nullopt if the groups can't be listed, or once `stop` is set.
+std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bool>& stop);
+
+// ---- Monitor --------------------------------------------------------------------------------------------------------
+
+class Monitor {
+ public:
+  // The monitor may use these sources from any thread until Stop has returned. The sources must work even while the
+  // node is still starting.
+  struct Sources {
+    const Node* node = nullptr;
+    std::function<std::vector<http::DiskFacts>()> disks = {};
+    std::function<std::vector<http::CertificateFacts>()> certificates = {};
+    std::function<void(MetricsBuilder*)> collect = {};
+  };
+
+  // `options` and `dependencies` must outlive the monitor.
+  Monitor(const NodeOptions& options, const NodeDependencies& dependencies, Sources sources)
+      : options_(options), dependencies_(dependencies), sources_(std::move(sources)) {}
+  ~Monitor() { Stop(); }
+
+  // Opens the HTTP listener, if one is configured. If `has_sockets` is false, as in a simulation, the monitor runs no
+  // surveys and logs no problems.
+  absl::Status Start(bool has_sockets);
+  // A second call to Stop has no effect.
+  void Stop();
+
+  // Returns the current state of the node and its cluster.
+  //
+  // If the call starts a survey, it waits up to one second for the result. If there is still no recent result, the call
+  // waits up to `wait_max` longer. During this extra time, it doesn't wait for the facts about consumer groups.
+  http::Snapshot TakeSnapshot(absl::Duration wait_max = absl::ZeroDuration());
+  [[nodiscard]] std::optional<Endpoint> http_endpoint() const;
+
+ private:
+  struct LoggedProblem {
+    int checks = 0;  // consecutive checks that found the problem
+    Instant log_again_at = {};
+  };
+
+  [[nodiscard]] absl::Status Readiness(const NodeStatus& status) const;
+  [[nodiscard]] http::ClusterFacts OwnFacts(const NodeStatus& status, const QuorumDescription& quorum) const;
+  http::PartitionFacts PartitionsOf(const MetadataImage& image);
+  [[nodiscard]] bool HasRecentSurvey() const QUORATE_REQUIRES(mutex_);
+  void AddSurvey(absl::Duration wait_max, http::Snapshot* snapshot);
+  void Survey();
+  void CollectCluster(const http::Snapshot& snapshot, const NodeStatus& status, MetricsBuilder* out) const;
+  void WatchAfter(absl::Duration delay);
+  void Watch();
+  void LogProblems(const std::vector<HealthProblem>& problems, bool is_active);
+
+  const NodeOptions& options_;
+  const NodeDependencies& dependencies_;
+  const Sources sources_;
+  std::atomic<bool> stopped_{false};  // set with the lock held
+
+  mutable Mutex mutex_;
+  CondVar surveyed_;
+  CondVar health_surveyed_;
+  bool has_sockets_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::string cluster_ QUORATE_GUARDED_BY(mutex_);
+  std::optional<Endpoint> http_endpoint_ QUORATE_GUARDED_BY(mutex_);
+  std::unique_ptr<http::Listener> listener_ QUORATE_GUARDED_BY(mutex_);
+  std::unique_ptr<Executor> watcher_ QUORATE_GUARDED_BY(mutex_);
+  std::unique_ptr<Executor> surveyor_ QUORATE_GUARDED_BY(mutex_);  // made for the first survey
+  bool surveying_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::optional<Instant> survey_at_ QUORATE_GUARDED_BY(mutex_);
+  http::ClusterFacts survey_ QUORATE_GUARDED_BY(mutex_);
+  GroupSurvey groups_ QUORATE_GUARDED_BY(mutex_);
+  std::optional<std::pair<MetadataDigest, http::PartitionFacts>> partitions_ QUORATE_GUARDED_BY(mutex_);
+
+  // Used only on surveyor_.
+  std::vector<Endpoint> admin_servers_;
+  std::unique_ptr<AdminClient> admin_;
+  // Used only on watcher_.
+  std::map<std::string, LoggedProblem> logged_;  // keyed by the kind of problem
+  bool was_active_ = false;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_MONITOR_MONITOR_H_

@@ -1,0 +1,92 @@
+// File: reports/log_reporter.h
+//
+// Reports the state of this broker's logs to the active controller, which uses the reports to choose leaders
+// (controller/unclean_recovery.h). A log is reported in three cases:
+//   - Its partition has no leader.
+//   - The log is damaged or lost, and the partition lists this broker as an eligible leader replica (ELR).
+//   - The log is in a failed directory.
+// The state comes from the journal (the shared write-ahead log), so no replica has to be opened for a report.
+//
+// The reporter works in rounds. One round reports all these logs, in as many consecutive requests as it takes. The
+// controller keeps reports only in memory. The reporter therefore repeats the rounds, with a backoff, for as long as it
+// has anything to report.
+//
+// Thread-safe. The work runs on the executor.
+#ifndef QUORATE_REPORTS_LOG_REPORTER_H_
+#define QUORATE_REPORTS_LOG_REPORTER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "absl/container/btree_set.h"
+#include "absl/time/time.h"
+#include "base/mutex.h"
+#include "base/retry.h"
+#include "broker/lifecycle/log_doubts.h"
+#include "controller/requests.h"
+#include "journal/journal.h"
+#include "quorate/environment.h"
+#include "quorate/metadata.h"
+#include "requests/requests.h"
+
+namespace quorate::node {
+
+controller::ReplicaLog DescribeLog(const journal::PartitionState& state);
+
+class LogReporter : public std::enable_shared_from_this<LogReporter> {
+ public:
+  // The pointers must stay valid until Stop has returned and the executor has finished its current task.
+  LogReporter(NodeId self, Clock* clock, Executor* executor, journal::Journal* journal, requests::Requests* requests,
+              std::shared_ptr<const broker::LogDoubts> doubts);
+
+  void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
+  void SetBrokerEpoch(BrokerEpoch epoch);
+  void OnDirectoryFailed();
+  void Stop();
+
+ private:
+  // One request of a round. If `next` is set, the round's next request begins with that partition.
+  struct Batch {
+    controller::ReportLogsRequest request;
+    std::optional<PartitionId> next;
+    size_t unread = 0;  // logs that the journal has yet to describe
+  };
+
+  void WatchOfflineReplicas();
+  void ReportSoonLocked() QUORATE_REQUIRES(mutex_);
+  void ScheduleRoundLocked(absl::Duration delay) QUORATE_REQUIRES(mutex_);
+  void ReadBatchLocked(const PartitionId& from) QUORATE_REQUIRES(mutex_);
+  void OnLogRead(const PartitionId& id, const PartitionInfo& partition,
+                 const absl::StatusOr<journal::PartitionState>& state);
+  void AddLocked(const PartitionId& id, const PartitionInfo& partition, const controller::ReplicaLog& log)
+      QUORATE_REQUIRES(mutex_);
+  void FinishReadLocked() QUORATE_REQUIRES(mutex_);
+  void Send();
+  void OnSent(bool ok);
+
+  const NodeId self_;
+  Clock* const clock_;
+  Executor* const executor_;
+  journal::Journal* const journal_;
+  requests::Requests* const requests_;
+  const std::shared_ptr<const broker::LogDoubts> doubts_;
+
+  Mutex mutex_;
+  MetadataImagePtr image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();
+  BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
+  // The partitions that may need a report. Each of them has no leader, is in a failed directory, or lists this broker
+  // in its ELR.
+  absl::btree_set<PartitionId> watched_ QUORATE_GUARDED_BY(mutex_);
+  // The replicas in failed directories. They stay in watched_, because each new controller needs the report again.
+  absl::btree_set<PartitionId> offline_ QUORATE_GUARDED_BY(mutex_);
+  std::optional<Batch> batch_ QUORATE_GUARDED_BY(mutex_);  // set during a round
+  Backoff backoff_ QUORATE_GUARDED_BY(mutex_){absl::Milliseconds(100), absl::Seconds(8)};
+  Executor::TimerId timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_REPORTS_LOG_REPORTER_H_
