@@ -16,6 +16,9 @@ namespace {
 
 // The folders that have no unity build.
 const std::set<std::string> kApart = {"tests/fuzz", "tests/install"};
+// The folders that share a unity build with lib/node.
+const std::set<std::string> kBuiltWithNode = {"lib/auth", "lib/monitor", "lib/reports", "lib/test_cluster",
+                                              "lib/transfer"};
 
 // Extracts the parameter types: "const std::string& name, int count = 1)…" gives "const std::string&,int,".
 std::string ParameterTypes(const std::string& from) {
@@ -78,7 +81,10 @@ std::map<std::string, std::set<std::string>> NamesOf(const SourceFile& file) {
   return names;
 }
 
-std::string FolderOf(const std::string& path) { return path.substr(0, path.find('/', path.find('/') + 1)); }
+std::string FolderOf(const std::string& path) {
+  const std::string folder = path.substr(0, path.find('/', path.find('/') + 1));
+  return kBuiltWithNode.contains(folder) ? "lib/node" : folder;
+}
 
 struct Seen {
   const SourceFile* file = nullptr;

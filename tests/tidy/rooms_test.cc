@@ -13,43 +13,54 @@ namespace quorate::tidy {
 namespace {
 
 // From the ground up. A room may include headers of those before it, and of itself.
-const std::vector<std::string> kRooms = {"base",       "wire",    "raft",      "storage", "security",     "net",
-                                         "transport",  "quorum",  "service",   "testing", "config",       "metadata",
-                                         "controller", "journal", "partition", "groups",  "transactions", "broker",
-                                         "requests",   "client",  "kafka",     "http",    "node",         "cli"};
+const std::vector<std::string> kRooms = {
+    // For all layers.
+    "base", "wire", "security", "net",
+    // The consensus layer.
+    "raft", "storage", "transport", "quorum", "service", "testing",
+    // The cluster layer.
+    "config", "metadata", "controller", "requests",
+    // The broker layer.
+    "journal", "partition", "groups", "transactions", "broker", "client", "kafka",
+    // The whole node.
+    "http", "auth", "reports", "monitor", "node", "transfer", "test_cluster", "cli"};
 
 // What a room may not know although it lies below it.
 const std::map<std::string, std::set<std::string>> kStrangers = {
-    {"raft", {"wire"}},
-    {"storage", {"raft", "wire"}},
-    {"security", {"raft", "storage", "wire"}},
-    {"net", {"raft", "storage", "wire"}},
+    {"raft", {"wire", "security", "net"}},
+    {"storage", {"raft", "wire", "security", "net"}},
+    {"security", {"wire"}},
+    {"net", {"wire"}},
     {"transport", {"raft", "storage", "wire"}},
     {"quorum", {"net", "wire"}},
     {"service", {"raft", "storage", "quorum", "wire"}},
     {"testing", {"net", "service", "wire"}},
     {"metadata", {"raft", "storage", "net", "transport", "quorum", "service", "testing", "config"}},
     {"controller", {"raft", "storage", "net", "transport", "quorum", "service", "testing"}},
-    {"journal", {"raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller"}},
+    {"journal",
+     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller", "requests"}},
     {"partition",
-     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller", "journal"}},
+     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller", "requests",
+      "journal"}},
     {"groups",
-     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller", "journal"}},
+     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "metadata", "controller", "requests",
+      "journal"}},
     {"transactions",
-     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "controller", "journal", "groups"}},
-    {"broker", {"raft", "storage", "net", "transport", "quorum", "service", "testing", "controller"}},
+     {"raft", "storage", "net", "transport", "quorum", "service", "testing", "controller", "requests", "journal",
+      "groups"}},
+    {"broker", {"raft", "storage", "net", "transport", "quorum", "service", "testing", "controller", "requests"}},
     {"config", {"raft", "storage", "net", "transport", "quorum", "service", "testing"}},
-    {"requests", {"raft", "storage", "net", "testing", "journal", "partition", "groups", "transactions", "broker"}},
+    {"requests", {"raft", "storage", "net", "testing"}},
     {"client", {"raft", "storage", "service", "testing", "journal", "partition", "groups", "transactions", "broker"}},
     {"kafka", {"raft", "storage", "transport", "quorum", "service", "testing", "journal", "partition"}},
     // It knows only snapshots of state.
     {"http",
      {"wire", "raft", "storage", "transport", "quorum", "service", "testing", "config", "metadata", "controller",
       "journal", "partition", "groups", "transactions", "broker", "requests", "client", "kafka"}},
-    // The program is built from the public headers alone.
-    {"cli", {"base",    "wire",     "raft",       "storage", "net",       "transport", "quorum",       "service",
-             "testing", "metadata", "controller", "journal", "partition", "groups",    "transactions", "broker",
-             "config",  "requests", "client",     "kafka",   "http",      "node",      "security"}},
+    {"auth", {"raft", "journal", "partition", "groups", "transactions", "broker", "client", "kafka"}},
+    {"reports", {"raft", "storage", "quorum", "http", "auth"}},
+    {"monitor", {"raft", "storage", "quorum", "journal", "partition", "groups", "transactions", "broker", "kafka"}},
+    {"test_cluster", {"transfer"}},
 };
 
 int Height(const std::string& room) {
@@ -70,6 +81,7 @@ std::string Objection(const std::string& room, const std::string& include) {
   const std::string other = RoomOf(include);
   if (other.empty() || other == room) return "";
   if (Height(other) > Height(room)) return "lies above it";
+  if (room == "cli") return "is private, and the program is built from the public headers alone";
   const auto strangers = kStrangers.find(room);
   if (strangers != kStrangers.end() && strangers->second.contains(other)) return "is none of its business";
   return "";
@@ -100,6 +112,7 @@ TEST_CASE("The rule itself tells right from wrong", "[tidy]") {
   CHECK_FALSE(Objection("raft", "quorum/engine.h").empty());
   CHECK_FALSE(Objection("storage", "quorate/raft/core.h").empty());
   CHECK_FALSE(Objection("broker", "controller/topics.h").empty());
+  CHECK_FALSE(Objection("node", "test_cluster/cluster_faults.h").empty());
   CHECK_FALSE(Objection("cli", "node/properties.h").empty());
 }
 
