@@ -7,3 +7,4 @@ quorate_test(broker
           codecs_test.cc producer_state_test.cc replica_failures_test.cc agreed_deletion_test.cc
           removed_replicas_test.cc transactions_test.cc aborted_transactions_test.cc
   DEPENDS quorate::broker quorate::controller quorate::testing)
+quorate_test(broker_in_nodes PROGRAM node SOURCES log_doubts_test.cc)

@@ -4,3 +4,4 @@ quorate_test(kafka
           shared_port_test.cc topics_test.cc unregister_test.cc
           guard_test.cc security_admin_test.cc
   DEPENDS quorate::kafka quorate::grpc)
+quorate_test(kafka_in_nodes PROGRAM node SOURCES rpc_replicas_test.cc)

@@ -2,7 +2,7 @@
 
     ways_in.py PROGRAM
 
-The other access checks are in secured.py, tests/node/access*_test.cc and tests/service/secured_member_test.cc.
+The other access checks are in secured.py, tests/auth/access*_test.cc and tests/service/secured_member_test.cc.
 """
 
 import socket

@@ -26,11 +26,12 @@ function(short_test name program)
   add_dependencies(short_suite ${program})
 endfunction()
 
-# Sets `result` to the stems of a folder's tests. The stems select those tests when several folders share one program.
-function(stems_of folder result)
-  file(GLOB files RELATIVE ${PROJECT_SOURCE_DIR}/tests/${folder} ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.cc)
-  list(TRANSFORM files REPLACE "_test\\.cc$" "")
-  set(${result} ${files} PARENT_SCOPE)
+# Sets `result` to the stems of a test's files. The stems select that test when several share one program.
+function(stems_of test result)
+  get_property(stems GLOBAL PROPERTY QUORATE_STEMS_OF_${test})
+  list(FILTER stems INCLUDE REGEX "_test$")
+  list(TRANSFORM stems REPLACE "_test$" "")
+  set(${result} ${stems} PARENT_SCOPE)
 endfunction()
 stems_of(kafka kafka_stems)
 stems_of(net net_stems)

@@ -11,7 +11,7 @@
 #include "quorate/broker_options.h"
 #include "support/catch.h"
 
-namespace quorate::bounds {
+namespace quorate {
 namespace {
 
 // In `mounts`, "@" stands for the directory that holds `files`.
@@ -30,7 +30,7 @@ uint64_t LimitWith(const std::string& cgroup, const std::string& mounts, std::ma
   return limit;
 }
 
-TEST_CASE("The limit under cgroup v2 is the lowest on the way to the root", "[bounds][cgroup]") {
+TEST_CASE("The limit under cgroup v2 is the lowest on the way to the root", "[cgroup]") {
   const std::string mount = "46 36 0:42 / @/v\\0402 rw shared:4 - cgroup2 cgroup2 rw";
   CHECK(LimitWith("0::/", mount, {{"v 2/memory.max", "700"}}) == 700);
   CHECK(LimitWith("0::/a/b:c", mount, {{"v 2/a/memory.max", "500"}, {"v 2/a/b:c/memory.max", "max"}}) == 500);
@@ -39,7 +39,7 @@ TEST_CASE("The limit under cgroup v2 is the lowest on the way to the root", "[bo
   CHECK(LimitWith("0::/../b", mount, {{"v 2/memory.max", "1"}}) == UINT64_MAX);
 }
 
-TEST_CASE("The limit under cgroup v1 is found in a container's part of the hierarchy", "[bounds][cgroup]") {
+TEST_CASE("The limit under cgroup v1 is found in a container's part of the hierarchy", "[cgroup]") {
   const std::string mounts =
       "39 36 0:35 /docker/a @/cpu rw - cgroup cgroup rw,cpu\n"
       "40 36 0:36 /docker/a @/m rw - cgroup cgroup rw,blkio,memory\n"
@@ -51,8 +51,7 @@ TEST_CASE("The limit under cgroup v1 is found in a container's part of the hiera
   CHECK(LimitWith("nonsense", "more nonsense", {}) == UINT64_MAX);
 }
 
-TEST_CASE("A broker's budgets leave room in a small container, and stop growing on a large machine",
-          "[bounds][cgroup]") {
+TEST_CASE("A broker's budgets leave room in a small container, and stop growing on a large machine", "[cgroup]") {
   for (const uint64_t limit : {128u << 20, 1024u << 20}) {
     const MemoryBudget small(limit);
     CHECK(small.requests() + small.responses() + small.producers() + small.tail() + small.compaction() < limit / 4 * 3);
@@ -62,4 +61,4 @@ TEST_CASE("A broker's budgets leave room in a small container, and stop growing 
 }
 
 }  // namespace
-}  // namespace quorate::bounds
+}  // namespace quorate

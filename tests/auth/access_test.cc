@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "node/guarded_cluster.h"
+#include "auth/guarded_cluster.h"
 #include "requests/broker_codec.h"
 #include "wire/messages/consumer_groups.h"
 #include "wire/messages/find_coordinator.h"

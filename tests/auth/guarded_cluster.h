@@ -1,6 +1,6 @@
 // A three-node cluster that enforces ACLs and runs on a simulated clock. Tests can send requests as any principal.
-#ifndef QUORATE_TESTS_NODE_GUARDED_CLUSTER_H_
-#define QUORATE_TESTS_NODE_GUARDED_CLUSTER_H_
+#ifndef QUORATE_TESTS_AUTH_GUARDED_CLUSTER_H_
+#define QUORATE_TESTS_AUTH_GUARDED_CLUSTER_H_
 
 #include <memory>
 #include <optional>
@@ -117,4 +117,4 @@ class GuardedCluster : public RecordsCluster {
 
 }  // namespace quorate::node
 
-#endif  // QUORATE_TESTS_NODE_GUARDED_CLUSTER_H_
+#endif  // QUORATE_TESTS_AUTH_GUARDED_CLUSTER_H_

@@ -1,0 +1,7 @@
+set(sources test_cluster_test.cc)
+set(depends "")
+if(RDKAFKA_FOUND)
+  list(APPEND sources librdkafka_test.cc)
+  list(APPEND depends PkgConfig::RDKAFKA)
+endif()
+quorate_test(test_cluster PROGRAM node SOURCES ${sources} DEPENDS ${depends})

@@ -1,0 +1,1 @@
+quorate_test(transfer PROGRAM node SOURCES import_test.cc)
