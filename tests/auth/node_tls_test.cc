@@ -7,7 +7,6 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "cli/temp_dir.h"
 #include "net/bytes.h"
 #include "net/certificates.h"
 #include "net/dial.h"
@@ -20,6 +19,7 @@
 #include "quorate/node.h"
 #include "quorate/status.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 #include "support/wait.h"
 
 namespace quorate {
@@ -99,7 +99,7 @@ class NodeWithTls {
   }
 
   const quorate::testing::TestAuthority authority;
-  const cli::TempDir dir;
+  const testing::TempDir dir;
   NodeOptions options = SingleNodeOptions(dir / "data", 0);
   std::unique_ptr<Node> node;
   std::unique_ptr<AdminClient> admin;

@@ -1,6 +1,5 @@
 // Finds a cgroup's memory limit in copies of the kernel's files, and shares it out.
 #include <cstdint>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -10,24 +9,22 @@
 #include "base/memory_budget.h"
 #include "quorate/broker_options.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 
 namespace quorate {
 namespace {
 
 // In `mounts`, "@" stands for the directory that holds `files`.
 uint64_t LimitWith(const std::string& cgroup, const std::string& mounts, std::map<std::string, std::string> files) {
-  std::string root = std::filesystem::temp_directory_path() / "quorate-cgroup-XXXXXX";
-  REQUIRE(::mkdtemp(root.data()) != nullptr);
+  const testing::TempDir root;
   files["cgroup"] = cgroup;
-  files["mountinfo"] = absl::StrReplaceAll(mounts, {{"@", root}});
+  files["mountinfo"] = absl::StrReplaceAll(mounts, {{"@", root.path()}});
   for (const auto& [name, text] : files) {
-    const std::filesystem::path path = root + "/" + name;
+    const std::filesystem::path path = root / name;
     std::filesystem::create_directories(path.parent_path());
     std::ofstream(path) << text << "\n";
   }
-  const uint64_t limit = CgroupMemoryLimit(root);
-  std::filesystem::remove_all(root);
-  return limit;
+  return CgroupMemoryLimit(root.path());
 }
 
 TEST_CASE("The limit under cgroup v2 is the lowest on the way to the root", "[cgroup]") {

@@ -1,12 +1,12 @@
 #include "report/page.h"
 
-#include <filesystem>
 #include <fstream>
 #include <regex>
 #include <vector>
 
 #include "support/catch.h"
 #include "support/results.h"
+#include "support/temp_dir.h"
 
 namespace quorate::bench {
 namespace {
@@ -111,25 +111,20 @@ TEST_CASE("results that lack something are refused, not drawn half") {
 }
 
 TEST_CASE("a folder's results are read, others' files passed over, broken ones named") {
-  std::string folder = (std::filesystem::temp_directory_path() / "quorate-report-XXXXXX").string();
-  REQUIRE(::mkdtemp(folder.data()) != nullptr);
-  const auto write = [&](const std::string& name, const std::string& text) {
-    std::ofstream(folder + "/" + name) << text;
-  };
-  CHECK_FALSE(ReadResults(folder).ok());
-  write("b.json", ToJson(Sample("zebra")).dump());
-  write("c.json", ToJson(Sample("ape")).dump());
-  write("other.json", "[1, 2]");
-  write("notes.txt", "{");
-  const auto results = ReadResults(folder);
+  const testing::TempDir folder;
+  CHECK_FALSE(ReadResults(folder.path()).ok());
+  folder.Write("b.json", ToJson(Sample("zebra")).dump());
+  folder.Write("c.json", ToJson(Sample("ape")).dump());
+  folder.Write("other.json", "[1, 2]");
+  folder.Write("notes.txt", "{");
+  const auto results = ReadResults(folder.path());
   REQUIRE(results.ok());
   REQUIRE(results->size() == 2);
   CHECK(results->front()["benchmark"] == "ape");
-  write("half.json", "{\"benchmark\": \"x\", ");
-  const auto half = ReadResults(folder);
+  folder.Write("half.json", "{\"benchmark\": \"x\", ");
+  const auto half = ReadResults(folder.path());
   REQUIRE_FALSE(half.ok());
   CHECK(std::string(half.status().message()).find("half.json") != std::string::npos);
-  std::filesystem::remove_all(folder);
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 #include "bounds/capped_node.h"
 
 #include <cstdlib>
-#include <filesystem>
 #include <fstream>
 #include <optional>
 
@@ -27,7 +26,7 @@ inter.broker.listener.name=ADMIN
 controller.listener.names=CONTROLLER
 controller.quorum.voters=1@127.0.0.1:$2
 quorate.http.listener=127.0.0.1:$3
-log.dirs=$4/data
+log.dirs=$4
 quorate.data.journal.bytes=67108864
 group.initial.rebalance.delay.ms=0
 sasl.enabled.mechanisms=PLAIN
@@ -37,27 +36,25 @@ authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:ANONYMOUS
 )";
 
+std::string ProgramUnderTest() {
+  const char* const other = std::getenv("QUORATE_BOUNDS_PROGRAM");
+  return other != nullptr ? other : testing::Program();
+}
+
 }  // namespace
 
 CappedNode::CappedNode(const std::string& properties)
-    : directory_(std::filesystem::temp_directory_path() / "quorate-bounds-XXXXXX") {
-  REQUIRE(::mkdtemp(directory_.data()) != nullptr);
-  const char* const other = std::getenv("QUORATE_BOUNDS_PROGRAM");
-  const std::string program = other != nullptr ? other : QUORATE_PROGRAM;
-  const std::string file = directory_ + "/server.properties";
-  std::ofstream(file) << absl::Substitute(kNodeProperties, ports_[0], ports_[1], ports_[2], ports_[3], directory_)
-                      << properties;
-  const auto format = testing::RunCommand({program, "storage", "format", "-t", "bounds", "-c", file});
-  INFO(format.text);
-  REQUIRE(format.exit_code == 0);
+    : cluster_(testing::Cluster::Unformatted{"bounds", ProgramUnderTest()}) {
+  std::ofstream(cluster_.config(1)) << absl::Substitute(kNodeProperties, port(User::kAdmin), port(User::kWithoutRights),
+                                                        controller_port(), http_port(), cluster_.data(1))
+                                    << properties;
+  cluster_.Format(1, {});
   const std::string cap = kIsCapped ? absl::StrCat("ulimit -c 0 && ulimit -d ", kCapBytes >> 10, " && ") : "";
-  process_ =
-      testing::Process::Start({"/bin/sh", "-c", cap + R"(exec "$0" server "$1")", program, file}, directory_ + "/log");
-  REQUIRE(process_ != nullptr);
+  cluster_.Start(1, {}, {"/bin/sh", "-c", cap + R"(exec "$0" "$@")"});
   testing::WaitUntil(
       [&] {
         const auto ready = testing::SendBytes(http_port(), "GET /health/ready HTTP/1.1\r\n\r\n", kPatience);
-        return !process_->running() || absl::StrContains(ready.value_or(""), "200 OK");
+        return !cluster_.running(1) || absl::StrContains(ready.value_or(""), "200 OK");
       },
       kPatience);
   INFO(log());
@@ -68,13 +65,8 @@ CappedNode::CappedNode(const std::string& properties)
   REQUIRE(Serves());
 }
 
-CappedNode::~CappedNode() {
-  process_.reset();
-  if (std::getenv("QUORATE_KEEP_FILES") == nullptr) std::filesystem::remove_all(directory_);
-}
-
 std::unique_ptr<kafka::testing::TestClient> CappedNode::Connect(User user) const {
-  auto client = std::make_unique<kafka::testing::TestClient>(ports_[user == User::kAdmin ? 0 : 1]);
+  auto client = std::make_unique<kafka::testing::TestClient>(port(user));
   client->Ask<wire::ApiVersionsResponse>(wire::ApiVersionsRequest(), 0);  // tells the port which protocol follows
   if (user == User::kAdmin) return client;
   client->Ask<wire::SaslHandshakeResponse>(wire::SaslHandshakeRequest{"PLAIN"}, 1);
@@ -94,13 +86,13 @@ bool CappedNode::Write(const std::string& topic, int64_t producer_id) const {
 
 bool CappedNode::Serves() const {
   const auto has_ended = [&] {
-    return !process_->running() || !kafka::testing::TestClient::IsListening(static_cast<uint16_t>(ports_[0]));
+    return !cluster_.running(1) || !kafka::testing::TestClient::IsListening(port(User::kAdmin));
   };
   return testing::WaitUntil([&] { return has_ended() || Write("probe"); }, kPatience) && !has_ended();
 }
 
 int64_t CappedNode::PeakMebibytes() const {
-  std::ifstream status(absl::StrCat("/proc/", process_->pid(), "/status"));
+  std::ifstream status(absl::StrCat("/proc/", cluster_.process(1)->pid(), "/status"));
   int64_t kibibytes = 0;
   for (std::string word; status >> word;) {
     if (word == "VmHWM:") status >> kibibytes;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "cluster/cluster.h"
 #include "kafka/test_client.h"
 #include "support/process.h"
 #include "support/wait.h"
@@ -27,7 +28,6 @@ class CappedNode {
  public:
   // Returns once the node serves. `properties` are further lines of its file.
   explicit CappedNode(const std::string& properties = "");
-  ~CappedNode();
 
   [[nodiscard]] std::unique_ptr<kafka::testing::TestClient> Connect(User user = User::kAdmin) const;
   template <typename Response, typename Request>
@@ -42,15 +42,18 @@ class CappedNode {
   // Whether the process runs, and acknowledges a record in time.
   [[nodiscard]] bool Serves() const;
 
-  [[nodiscard]] uint16_t controller_port() const { return static_cast<uint16_t>(ports_[2]); }
-  [[nodiscard]] int http_port() const { return ports_[3]; }
-  [[nodiscard]] std::string log() const { return testing::ReadText(directory_ + "/log"); }
+  [[nodiscard]] uint16_t controller_port() const { return static_cast<uint16_t>(cluster_.controller_port(1)); }
+  [[nodiscard]] int http_port() const { return more_ports_[1]; }
+  [[nodiscard]] std::string log() const { return testing::ReadText(cluster_.log(1)); }
   [[nodiscard]] int64_t PeakMebibytes() const;
 
  private:
-  const std::vector<int> ports_ = testing::FreePorts(4);
-  std::string directory_;
-  std::unique_ptr<testing::Process> process_;
+  [[nodiscard]] uint16_t port(User user) const {
+    return static_cast<uint16_t>(user == User::kAdmin ? cluster_.broker_port(1) : more_ports_[0]);
+  }
+
+  testing::Cluster cluster_;
+  const std::vector<int> more_ports_ = testing::FreePorts(2);
 };
 
 }  // namespace quorate::bounds

@@ -2,41 +2,13 @@
 #ifndef QUORATE_TESTS_CLI_TEMP_DIR_H_
 #define QUORATE_TESTS_CLI_TEMP_DIR_H_
 
-#include <unistd.h>
-
-#include <filesystem>
-#include <fstream>
 #include <string>
-#include <system_error>
 
-#include "support/catch.h"
+#include "support/temp_dir.h"
 
 namespace quorate::cli {
 
-// A directory of its own, gone at the end.
-class TempDir {
- public:
-  TempDir() {
-    std::string path = (std::filesystem::temp_directory_path() / "quorate-cli-XXXXXX").string();
-    REQUIRE(::mkdtemp(path.data()) != nullptr);
-    path_ = path;
-  }
-  ~TempDir() {
-    std::error_code ignored;
-    std::filesystem::remove_all(path_, ignored);
-  }
-  TempDir(const TempDir&) = delete;
-  TempDir& operator=(const TempDir&) = delete;
-
-  [[nodiscard]] std::string operator/(const std::string& name) const { return path_ + "/" + name; }
-  std::string Write(const std::string& name, const std::string& text) const {
-    std::ofstream(*this / name) << text;
-    return *this / name;
-  }
-
- private:
-  std::string path_;
-};
+using testing::TempDir;
 
 // The properties of node 1, in `dir`.
 inline std::string Properties(const TempDir& dir, const std::string& roles, const std::string& more = "") {

@@ -1,13 +1,10 @@
 #include "cluster/cluster.h"
 
 #include <signal.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <iostream>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -33,9 +30,6 @@ std::string Program() { return QUORATE_PROGRAM; }
 
 Cluster::Cluster(int nodes, int voters, std::string more, std::string program) : nodes_(nodes), more_(std::move(more)) {
   for (int id = 1; id <= nodes; ++id) programs_[id] = program;
-  std::string directory = (std::filesystem::temp_directory_path() / "quorate-cluster-XXXXXX").string();
-  REQUIRE(::mkdtemp(directory.data()) != nullptr);
-  directory_ = directory;
   ports_ = FreePorts(2 * nodes);
   REQUIRE(ports_.size() == 2 * static_cast<size_t>(nodes));
   cluster_id_ = NewId();
@@ -52,6 +46,11 @@ Cluster::Cluster(int nodes, int voters, std::string more, std::string program) :
       Format(id, {"--initial-controllers", initial_controllers_});
     }
   }
+}
+
+Cluster::Cluster(const Unformatted& node)
+    : nodes_(1), ports_(FreePorts(2)), cluster_id_(node.cluster_id), programs_{{1, node.program}} {
+  REQUIRE(ports_.size() == 2);
 }
 
 void Cluster::Format(int id, const std::vector<std::string>& mode) {
@@ -77,16 +76,7 @@ std::string Cluster::directory_id(int id) const {
   return "";
 }
 
-Cluster::~Cluster() {
-  processes_.clear();
-  // QUORATE_KEEP_FILES: for looking at the logs of a test that failed.
-  if (std::getenv("QUORATE_KEEP_FILES") != nullptr) {
-    std::cerr << "kept " << directory_ << '\n';
-    return;
-  }
-  std::error_code ignored;
-  std::filesystem::remove_all(directory_, ignored);
-}
+Cluster::~Cluster() = default;
 
 std::string Cluster::config(int id) const { return path(absl::StrCat("node-", id, ".properties")); }
 std::string Cluster::data(int id) const { return path(absl::StrCat("data-", id)); }
@@ -113,8 +103,11 @@ std::string Cluster::WriteConfig(const std::string& name, int id, const std::str
   return path(name);
 }
 
-void Cluster::Start(int id) {
-  processes_[id] = Process::Start({programs_.at(id), "server", config(id)}, log(id));
+void Cluster::Start(int id, const std::vector<std::string>& arguments, std::vector<std::string> launcher) {
+  std::vector<std::string> command = std::move(launcher);
+  command.insert(command.end(), {programs_.at(id), "server", config(id)});
+  command.insert(command.end(), arguments.begin(), arguments.end());
+  processes_[id] = Process::Start(command, log(id));
   REQUIRE(processes_[id] != nullptr);
 }
 

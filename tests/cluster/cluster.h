@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "quorate/admin_client.h"
 #include "support/process.h"
+#include "support/temp_dir.h"
 
 namespace quorate::testing {
 
@@ -23,11 +24,19 @@ class Cluster {
   // Formats the directories of nodes 1 to `nodes`: the first `voters` of them are the quorum, the others may join it
   // later. `more`: lines for every configuration. `program`: what formats and runs them. Nothing runs yet.
   explicit Cluster(int nodes = 3, int voters = 3, std::string more = "", std::string program = Program());
+  // One node, for a test that writes config(1) by itself and then calls Format.
+  struct Unformatted {
+    std::string cluster_id;
+    std::string program = Program();
+  };
+  explicit Cluster(const Unformatted& node);
   ~Cluster();  // kills what still runs, removes the files
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  void Start(int id);
+  void Format(int id, const std::vector<std::string>& mode);
+  // `arguments` follow those of `quorate server`. `launcher` is a command that executes its further arguments.
+  void Start(int id, const std::vector<std::string>& arguments = {}, std::vector<std::string> launcher = {});
   // From its next start on, the node runs this program.
   void Install(int id, std::string program) { programs_[id] = std::move(program); }
   // The disk of a node that doesn't run is lost: its directory goes, and a new one is formatted, without voters.
@@ -35,7 +44,7 @@ class Cluster {
   void Kill(int id);                       // SIGKILL
   std::optional<ProcessEnd> Stop(int id);  // SIGTERM, and how it ended
   [[nodiscard]] bool running(int id) const;
-  [[nodiscard]] Process* process(int id) { return processes_.at(id).get(); }
+  [[nodiscard]] Process* process(int id) const { return processes_.at(id).get(); }
 
   // Until each of `ids` is registered and unfenced, by the word of the active controller.
   bool WaitUntilInService(const std::vector<int>& ids, absl::Duration limit = absl::Seconds(60));
@@ -61,7 +70,7 @@ class Cluster {
   [[nodiscard]] std::string config(int id) const;
   [[nodiscard]] std::string data(int id) const;
   [[nodiscard]] std::string log(int id) const;
-  [[nodiscard]] std::string path(const std::string& name) const { return directory_ + "/" + name; }
+  [[nodiscard]] std::string path(const std::string& name) const { return directory_ / name; }
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
   [[nodiscard]] const std::string& initial_controllers() const { return initial_controllers_; }
   // The server.properties of node `id`, with more lines.
@@ -69,11 +78,9 @@ class Cluster {
                           const std::string& more = "");
 
  private:
-  void Format(int id, const std::vector<std::string>& mode);
-
   const int nodes_;
   const std::string more_;
-  std::string directory_;
+  const TempDir directory_;
   std::vector<int> ports_;
   std::string cluster_id_;
   std::string initial_controllers_;

@@ -1,12 +1,9 @@
 // Formats and starts real nodes with configuration files that Kafka accepts, and creates a topic. The test changes only
 // the ports and the data directory in these files.
 #include <signal.h>
-#include <unistd.h>
 
-#include <filesystem>
 #include <fstream>
-#include <iterator>
-#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,52 +21,35 @@ using Catch::Matchers::Contains;
 // A quorate node whose whole configuration comes from a Kafka properties file.
 class Borrowed {
  public:
-  explicit Borrowed(const std::string& file) : ports_(FreePorts(2)) {
-    std::string directory = (std::filesystem::temp_directory_path() / "quorate-file-XXXXXX").string();
-    REQUIRE(::mkdtemp(directory.data()) != nullptr);
-    directory_ = directory;
-    REQUIRE(ports_.size() == 2);
-    std::ifstream in(std::filesystem::path(QUORATE_KAFKA_FILES) / file, std::ios::binary);
-    const std::string text{std::istreambuf_iterator<char>(in), {}};
+  explicit Borrowed(const std::string& file) {
+    const std::string text = ReadText(QUORATE_KAFKA_FILES "/" + file);
     REQUIRE_FALSE(text.empty());
-    std::ofstream(config(), std::ios::binary) << absl::StrReplaceAll(text, {{":9092", absl::StrCat(":", ports_[0])},
-                                                                            {":9093", absl::StrCat(":", ports_[1])},
-                                                                            {"/var/lib/kafka", directory_ + "/data"}});
-  }
-  ~Borrowed() {
-    process_.reset();
-    std::error_code ignored;
-    std::filesystem::remove_all(directory_, ignored);
+    std::ofstream(cluster_.config(1), std::ios::binary)
+        << absl::StrReplaceAll(text, {{":9092", absl::StrCat(":", cluster_.broker_port(1))},
+                                      {":9093", absl::StrCat(":", cluster_.controller_port(1))},
+                                      {"/var/lib/kafka", cluster_.data(1)}});
   }
 
-  [[nodiscard]] std::string config() const { return directory_ + "/server.properties"; }
-  [[nodiscard]] std::string log() const { return ReadText(directory_ + "/log"); }
-  [[nodiscard]] std::string server() const { return absl::StrCat("localhost:", ports_[0]); }
+  [[nodiscard]] std::string log() const { return ReadText(cluster_.log(1)); }
+  [[nodiscard]] std::string server() const { return absl::StrCat("localhost:", cluster_.broker_port(1)); }
 
-  void Format(std::vector<std::string> more) {
-    more.insert(more.begin(), {Program(), "storage", "format", "-c", config(), "-t", "my-cluster"});
-    const CommandOutput formatted = RunCommand(more);
-    INFO(formatted.text);
-    REQUIRE(formatted.exit_code == 0);
-  }
+  void Format(const std::vector<std::string>& more) { cluster_.Format(1, more); }
 
   // Starts the node, and waits until it is ready.
-  void Start(std::vector<std::string> more = {}) {
+  void Start(const std::vector<std::string>& more = {}) {
     const size_t before = log().size();
-    more.insert(more.begin(), {Program(), "server", config()});
-    process_ = Process::Start(more, directory_ + "/log");
-    REQUIRE(process_ != nullptr);
+    cluster_.Start(1, more);
     const bool ready =
-        WaitUntil([&] { return Says("ready after ", before) || !process_->running(); }, absl::Seconds(60));
+        WaitUntil([&] { return Says("ready after ", before) || !cluster_.running(1); }, absl::Seconds(60));
     INFO(log());
     REQUIRE(ready);
-    REQUIRE(process_->running());
+    REQUIRE(cluster_.running(1));
   }
 
   void Stop(int signal) {
     const size_t before = log().size();
-    process_->Signal(signal);
-    const std::optional<ProcessEnd> end = process_->WaitForEnd(absl::Seconds(60));
+    cluster_.process(1)->Signal(signal);
+    const std::optional<ProcessEnd> end = cluster_.process(1)->WaitForEnd(absl::Seconds(60));
     INFO(log());
     REQUIRE(end.has_value());
     CHECK(end->exit_code == 0);
@@ -82,9 +62,7 @@ class Borrowed {
   }
 
  private:
-  const std::vector<int> ports_;
-  std::string directory_;
-  std::unique_ptr<Process> process_;
+  Cluster cluster_{Cluster::Unformatted{"my-cluster"}};
 };
 
 TEST_CASE("A node starts with configuration files that Kafka accepts", "[cluster]") {

@@ -7,10 +7,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/temp_dir.h"
 #include "quorate/node_options.h"
 #include "quorate/security.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 
 namespace quorate {
 namespace {
@@ -109,7 +109,7 @@ TEST_CASE("Validation rejects a SASL_SSL listener without security settings, and
 TEST_CASE("Each listener uses its own section of the JAAS file named in KAFKA_OPTS") {
   CHECK(ParseServerProperties(kSaslNode, "f", {}, nullptr).ok());  // `storage format` needs no JAAS file
   CHECK(absl::StrContains(ParseSaslNode("").status().message(), "KAFKA_OPTS"));
-  const cli::TempDir dir;
+  const testing::TempDir dir;
   const std::string file =
       dir.Write("jaas.conf", absl::StrCat("KafkaServer {", kPlainModuleText, "username=p password=q user_p=q;\n",
                                           kScramModuleText, "username=s password=t; };\ncontroller.KafkaServer {",
@@ -128,7 +128,7 @@ TEST_CASE("Each listener uses its own section of the JAAS file named in KAFKA_OP
 }
 
 TEST_CASE("A JAAS file may refer to the -D options of KAFKA_OPTS") {
-  const cli::TempDir dir;
+  const testing::TempDir dir;
   const std::string file = dir.Write(
       "jaas.conf", absl::StrCat("KafkaServer {", kPlainModuleText, "username=p password=q user_p=\"a${secret}\"; };"));
   const std::string option = "-Djava.security.auth.login.config=" + file;
@@ -141,7 +141,7 @@ TEST_CASE("A JAAS file may refer to the -D options of KAFKA_OPTS") {
 }
 
 TEST_CASE("Config providers supply secrets") {
-  const cli::TempDir dir;
+  const testing::TempDir dir;
   const std::string file = dir.Write("secrets", "other=x\nkey = from-file\n");
   dir.Write("key", "from-directory");
   const ScopedVariable variable("QUORATE_TEST_SECRET", "from-variable");

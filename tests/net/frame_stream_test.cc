@@ -14,13 +14,13 @@
 #include <string>
 #include <vector>
 
-#include "cli/temp_dir.h"
 #include "net/bytes.h"
 #include "net/dial.h"
 #include "net/monotonic.h"
 #include "net/sockets.h"
 #include "quorate/system.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 #include "support/wait.h"
 
 namespace quorate::net {
@@ -461,7 +461,7 @@ TEST_CASE("A stalled peer is disconnected if its output keeps a deleted file ope
   }
   std::string body;
   for (int i = 0; body.size() < 3'000'000; ++i) body += std::to_string(i);
-  const cli::TempDir directory;
+  const testing::TempDir directory;
   std::shared_ptr<File> file = *PosixFileSystem()->Open(directory / "segment", OpenMode::kCreate);
   REQUIRE(file->WriteAt(0, {body}).ok());
   const std::weak_ptr<File> watched = file;

@@ -15,11 +15,11 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
-#include "cli/temp_dir.h"
 #include "net/certificates.h"
 #include "net/jks.h"
 #include "net/principal_mapper.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 
 namespace quorate::net {
 namespace {
@@ -93,7 +93,7 @@ TEST_CASE("PEM blocks load in any order, with any line breaks, and with every ki
   const TlsCertificate node = authority.Issue({"CN=node,O=Example"});
   const std::string chain = "CN=node,O=Example < CN=authority";
   const std::string certificates = node.certificate_pem + authority.own().certificate_pem;
-  const cli::TempDir dir;
+  const testing::TempDir dir;
   for (const std::string& text : {node.key_pem + certificates, "\xef\xbb\xbfsubject=x\n" + certificates + node.key_pem,
                                   authority.own().certificate_pem + node.key_pem + node.certificate_pem}) {
     CHECK(ChainOf({.key_store_file = dir.Write("node.pem", text)}) == chain);
@@ -133,7 +133,7 @@ TEST_CASE("A PKCS12 file from OpenSSL loads with its certificate chain, and also
   node.certificate_pem += authority.own().certificate_pem;
   const absl::StatusOr<KeyAndChain> own = LoadKeyAndChain(TlsOptionsOf(node, {}));
   REQUIRE(own.ok());
-  const cli::TempDir dir;
+  const testing::TempDir dir;
   for (const char* const password : {"store-password", ""}) {
     STACK_OF(X509)* const issuers = sk_X509_new_null();
     sk_X509_push(issuers, own->chain[1].get());
@@ -150,7 +150,7 @@ TEST_CASE("A PKCS12 file from OpenSSL loads with its certificate chain, and also
 TEST_CASE("The error for invalid TLS options gives the cause, and never contains the private key", "[net]") {
   const TestAuthority authority;
   const TlsCertificate node = authority.Issue({"node"});
-  const cli::TempDir dir;
+  const testing::TempDir dir;
   const auto check = [&](const TlsOptions& options, const std::string& cause) {
     CHECK_THAT(ValidateTlsOptions(options).ToString(), Contains(cause) && !Contains(node.key_pem.substr(70, 20)));
   };

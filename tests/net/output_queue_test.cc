@@ -9,10 +9,10 @@
 #include <memory>
 #include <string>
 
-#include "cli/temp_dir.h"
 #include "net/bytes.h"
 #include "quorate/system.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 
 namespace quorate::net {
 namespace {
@@ -89,7 +89,7 @@ TEST_CASE("Output larger than kTurnBytes takes several WriteTo calls, and arrive
 TEST_CASE("Memory buffers and file ranges are sent in order", "[net]") {
   std::string body;
   for (int i = 0; i < 200'000; ++i) body += std::to_string(i);
-  const cli::TempDir directory;
+  const testing::TempDir directory;
   std::unique_ptr<File> file;
   SECTION("with sendfile") {
     file = *PosixFileSystem()->Open(directory / "records", OpenMode::kOpenOrCreate);
@@ -126,7 +126,7 @@ TEST_CASE("Writing to a closed socket returns an error instead of raising SIGPIP
 }
 
 TEST_CASE("Sending a file to a closed socket leaves the thread's signals as they were", "[net]") {
-  const cli::TempDir directory;
+  const testing::TempDir directory;
   const std::unique_ptr<File> file = *PosixFileSystem()->Open(directory / "records", OpenMode::kOpenOrCreate);
   const absl::string_view bytes = "records";
   REQUIRE(file->WriteAt(0, {&bytes, 1}).ok());

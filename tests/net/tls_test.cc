@@ -15,7 +15,6 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "cli/temp_dir.h"
 #include "net/accept_loop.h"
 #include "net/bytes.h"
 #include "net/certificates.h"
@@ -27,6 +26,7 @@
 #include "net/tls_session.h"
 #include "quorate/system.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 #include "support/wait.h"
 
 namespace quorate::net {
@@ -303,7 +303,7 @@ TEST_CASE("Frames of all sizes pass both ways, from memory and from files", "[ne
   CHECK(client->principal == "User:CN=server");
   std::string text;
   for (int i = 0; text.size() < (6u << 20); ++i) absl::StrAppend(&text, i, " and some more text to fill the buffers, ");
-  const cli::TempDir dir;
+  const testing::TempDir dir;
   absl::StatusOr<std::unique_ptr<File>> opened = PosixFileSystem()->Open(dir.Write("text", text), OpenMode::kRead);
   REQUIRE(opened.ok());
   const std::shared_ptr<File> file = *std::move(opened);
@@ -366,7 +366,7 @@ TEST_CASE("Encrypted bytes count as unsent until the socket takes them, and a co
 TEST_CASE("New connections use a replaced key store, and an invalid one leaves the old certificate in use", "[net]") {
   const TestAuthority authority;
   const TestAuthority successor("successor");
-  const cli::TempDir dir;
+  const testing::TempDir dir;
   // Replace the file by a rename, so that no reload sees half a file.
   const auto put = [&](const TlsCertificate& certificate) {
     std::filesystem::rename(dir.Write("next", certificate.key_pem + certificate.certificate_pem), dir / "node.pem");

@@ -25,6 +25,7 @@
 #include "quorate/system.h"
 #include "support/catch.h"
 #include "support/process.h"
+#include "support/temp_dir.h"
 
 namespace quorate {
 namespace {
@@ -56,8 +57,7 @@ TEST_CASE("No thread of a running node, quorum member or client receives the app
   REQUIRE(::pthread_sigmask(SIG_BLOCK, nullptr, &own) == 0);
   REQUIRE(sigismember(&own, SIGTERM) == 0);  // otherwise every thread would inherit a blocked SIGTERM
   const std::map<std::string, uint64_t> before = SignalMasks();
-  const std::filesystem::path root =
-      std::filesystem::temp_directory_path() / ("quorate-signals-" + std::to_string(SystemRandom()->Next()));
+  const testing::TempDir root;
   {
     // Create a client first, so that gRPC's threads are started by the client.
     const auto port = static_cast<uint16_t>(testing::FreePorts(1).at(0));
@@ -103,7 +103,6 @@ TEST_CASE("No thread of a running node, quorum member or client receives the app
   }
   REQUIRE(::pthread_sigmask(SIG_BLOCK, nullptr, &own) == 0);
   CHECK(sigismember(&own, SIGTERM) == 0);
-  std::filesystem::remove_all(root);
 }
 
 TEST_CASE("Null and empty arguments are errors at every entry point") {

@@ -9,13 +9,13 @@
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 
 namespace quorate {
 namespace {
 
 class FirstStart {
  public:
-  ~FirstStart() { std::filesystem::remove_all(root_); }
   std::string Path(const std::string& name) const { return root_ / name; }
   // Runs a node until its broker is unfenced, and returns its cluster id.
   static absl::StatusOr<ClusterId> Run(const NodeOptions& options) {
@@ -28,8 +28,7 @@ class FirstStart {
   }
 
  private:
-  const std::filesystem::path root_ =
-      std::filesystem::temp_directory_path() / ("quorate-format-" + std::to_string(SystemRandom()->Next()));
+  const testing::TempDir root_;
 };
 
 TEST_CASE("A single node formats its directory once, and keeps its cluster id") {

@@ -1,6 +1,5 @@
 // Data directories from release 0.1 must open with every record intact. make_keepsake.sh produced the archived
 // directories by running that release and killing its processes.
-#include <filesystem>
 #include <fstream>
 #include <map>
 #include <optional>
@@ -23,6 +22,7 @@
 #include "quorate/transport_adapters.h"
 #include "support/catch.h"
 #include "support/process.h"
+#include "support/temp_dir.h"
 
 namespace quorate::release {
 namespace {
@@ -30,19 +30,15 @@ namespace {
 // Unpacks an archive of release 0.1's data into a temporary directory, and opens it under virtual time.
 struct Keepsake {
   explicit Keepsake(const std::string& archive) {
-    std::string name = (std::filesystem::temp_directory_path() / "quorate-keepsake-XXXXXX").string();
-    REQUIRE(::mkdtemp(name.data()) != nullptr);
-    path = name;
     const testing::CommandOutput unpacked =
-        testing::RunCommand({"/bin/tar", "-C", path, "-xzf", absl::StrCat(QUORATE_RELEASE_DIR "/", archive)});
+        testing::RunCommand({"/bin/tar", "-C", root.path(), "-xzf", absl::StrCat(QUORATE_RELEASE_DIR "/", archive)});
     INFO(unpacked.text);
     REQUIRE(unpacked.exit_code == 0);
   }
-  ~Keepsake() { std::filesystem::remove_all(path); }
 
   std::unique_ptr<DataDirectory> Open(const std::string& directory) {
     FileStorageOptions storage;
-    storage.path = absl::StrCat(path, "/", directory);
+    storage.path = root / directory;
     storage.segment_bytes = 1u << 20;
     storage.executors = &executors;
     storage.clock = &clock;
@@ -52,7 +48,7 @@ struct Keepsake {
     return *std::move(opened);
   }
 
-  std::string path;
+  const testing::TempDir root;
   testing::ManualClock clock;
   testing::ManualExecutor executor{&clock};
   testing::ManualExecutorFactory executors{&executor};
@@ -184,7 +180,7 @@ std::unique_ptr<Node> StartNode(Keepsake& keepsake, int id) {
   options.listeners = {BrokerAt(id), ControllerAt(id)};
   options.controller_listener_names = {"CONTROLLER"};
   for (int other = 1; other <= kNodes; ++other) options.bootstrap_servers.push_back(ControllerAt(other));
-  options.log_dirs = {absl::StrCat(keepsake.path, "/node-", id)};
+  options.log_dirs = {keepsake.root / absl::StrCat("node-", id)};
   NodeDependencies dependencies;
   dependencies.clock = &keepsake.clock;
   dependencies.executors = &keepsake.executors;

@@ -1,7 +1,6 @@
 // Checks that an application written for release 0.1 still compiles and runs. The application implements every
 // interface of that release, and uses only that release's API.
 #include <cstdlib>
-#include <filesystem>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,6 +14,7 @@
 #include "release/host_network.h"
 #include "release/host_storage.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 
 namespace quorate::release {
 namespace {
@@ -70,16 +70,9 @@ class HostPublisher : public MetadataPublisher {
 
 // The environment of both test cases: a temporary directory, a virtual clock and an in-process network.
 struct HostMachine {
-  HostMachine() {
-    std::string name = (std::filesystem::temp_directory_path() / "quorate-release-XXXXXX").string();
-    REQUIRE(::mkdtemp(name.data()) != nullptr);
-    path = name;
-  }
-  ~HostMachine() { std::filesystem::remove_all(path); }
-
   std::unique_ptr<DataDirectory> OpenDirectory() {
     FileStorageOptions storage;
-    storage.path = path + "/data";
+    storage.path = root / "data";
     storage.segment_bytes = 1u << 20;
     storage.files = &files;
     storage.executors = &executors;
@@ -90,7 +83,7 @@ struct HostMachine {
     return std::make_unique<HostDirectory>(*std::move(directory));
   }
 
-  std::string path;
+  const testing::TempDir root;
   testing::ManualClock manual_clock;
   testing::ManualExecutor manual{&manual_clock};
   testing::ManualExecutorFactory manual_executors{&manual};
@@ -130,7 +123,7 @@ std::unique_ptr<QuorumNode> StartQuorum(HostMachine& machine, DataDirectory& dir
 
 TEST_CASE("An application written for release 0.1 still runs a quorum and recovers its state after a restart") {
   HostMachine machine;
-  REQUIRE(FormatDirectory(&machine.files, machine.path + "/data", {kHostCluster, kSelf.id, kSelf.directory, {}}).ok());
+  REQUIRE(FormatDirectory(&machine.files, machine.root / "data", {kHostCluster, kSelf.id, kSelf.directory, {}}).ok());
   {
     const std::unique_ptr<DataDirectory> directory = machine.OpenDirectory();
     HostWords words;
@@ -156,14 +149,14 @@ TEST_CASE("An application written for release 0.1 still creates a topic and rece
   HostMachine machine;
   const std::vector<Voter> voters = {{kSelf, {kAddress}}};
   REQUIRE(
-      FormatDirectory(&machine.files, machine.path + "/data", {kHostCluster, kSelf.id, kSelf.directory, voters}).ok());
+      FormatDirectory(&machine.files, machine.root / "data", {kHostCluster, kSelf.id, kSelf.directory, voters}).ok());
   NodeOptions options;
   options.id = kSelf.id;
   options.is_broker = options.is_controller = true;
   options.listeners = {{"PLAINTEXT", "host", 9092}, kAddress};
   options.controller_listener_names = {"CONTROLLER"};
   options.bootstrap_servers = {kAddress};
-  options.log_dirs = {machine.path + "/data"};
+  options.log_dirs = {machine.root / "data"};
   NodeDependencies dependencies;
   dependencies.clock = &machine.clock;
   dependencies.random = &machine.random;

@@ -16,6 +16,7 @@
 #include "quorate/quorum_member.h"
 #include "quorate/system.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 #include "support/wait.h"
 
 namespace quorate {
@@ -49,13 +50,12 @@ class Hosts {
                         {{"CONTROLLER", "127.0.0.1", port}}});
     }
   }
-  ~Hosts() { std::filesystem::remove_all(root); }
 
   absl::Status Open(int index, Host* host) { return Open(index, host, voters); }
   absl::Status Open(int index, Host* host, const std::vector<Voter>& initial_voters) {
     const Voter& self = voters[static_cast<size_t>(index)];
     QuorumMemberOptions options;
-    options.storage.path = (root / std::to_string(index)).string();
+    options.storage.path = root / std::to_string(index);
     options.format_if_empty = DirectoryIdentity{ClusterId(Uuid(9, 999)), self.key.id, self.key.directory, {}};
     options.listener.bind = self.endpoints[0];
     options.quorum.initial_voters = initial_voters;
@@ -75,8 +75,7 @@ class Hosts {
   }
 
   std::vector<Voter> voters;
-  const std::filesystem::path root =
-      std::filesystem::temp_directory_path() / ("quorate-members-" + std::to_string(SystemRandom()->Next()));
+  const testing::TempDir root;
 };
 
 // Waits for a leader, and returns it.

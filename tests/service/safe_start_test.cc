@@ -16,6 +16,7 @@
 #include "quorate/system.h"
 #include "support/catch.h"
 #include "support/process.h"
+#include "support/temp_dir.h"
 #include "support/wait.h"
 
 namespace quorate::safe_start_test {
@@ -45,10 +46,7 @@ void CheckError(const absl::Status& status, Reason reason, absl::string_view tex
 
 class Members {
  public:
-  ~Members() {
-    StopAll();
-    std::filesystem::remove_all(root_);
-  }
+  ~Members() { StopAll(); }
 
   [[nodiscard]] std::string path(int id) const { return root_ / std::to_string(id); }
   [[nodiscard]] Endpoint address(int id) const {
@@ -133,8 +131,7 @@ class Members {
     return leader;
   }
 
-  const std::filesystem::path root_ =
-      std::filesystem::temp_directory_path() / absl::StrCat("quorate-members-", SystemRandom()->Next());
+  const testing::TempDir root_;
   std::vector<int> ports_ = testing::FreePorts(4);
   std::map<int, RecordCount> counts_;
   std::map<int, std::unique_ptr<QuorumMember>> running_;

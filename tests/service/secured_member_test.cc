@@ -1,7 +1,6 @@
 // Tests quorum members that use TLS. The application authorizes peers and proposing clients by the principals in their
 // certificates.
 #include <array>
-#include <filesystem>
 #include <functional>
 #include <memory>
 #include <string>
@@ -17,6 +16,7 @@
 #include "service/proposal_link.h"
 #include "support/catch.h"
 #include "support/process.h"
+#include "support/temp_dir.h"
 #include "support/wait.h"
 #include "transport/harness.h"
 
@@ -38,7 +38,6 @@ class SecuredMembers {
   ~SecuredMembers() {
     services_ = {};
     members_ = {};
-    std::filesystem::remove_all(root_);
   }
 
   [[nodiscard]] TlsOptions TlsOf(const std::string& name) const {
@@ -48,7 +47,7 @@ class SecuredMembers {
   }
   QuorumMemberOptions OptionsOf(int i) {
     QuorumMemberOptions options;
-    options.storage.path = (root_ / std::to_string(i)).string();
+    options.storage.path = root_ / std::to_string(i);
     options.format_if_empty = DirectoryIdentity{ClusterId(Uuid(9, 999)), voters_[i].key.id, voters_[i].key.directory};
     options.listener.bind = voters_[i].endpoints[0];
     options.quorum.initial_voters = voters_;
@@ -91,8 +90,7 @@ class SecuredMembers {
   }
 
   const TlsCertificate authority_ = *MakeCertificateAuthority({.subject = "authority"});
-  const std::filesystem::path root_ =
-      std::filesystem::temp_directory_path() / ("quorate-secured-" + std::to_string(SystemRandom()->Next()));
+  const testing::TempDir root_;
   std::vector<Voter> voters_;
   std::array<std::unique_ptr<QuorumMember>, 3> members_;
   std::array<std::unique_ptr<ProposalService>, 3> services_;

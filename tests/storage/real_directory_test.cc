@@ -1,7 +1,6 @@
 // Tests data directories on a real file system. A data directory must keep working when the application changes its
 // working directory. The application may also destroy the log, election and snapshot stores in any order.
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <filesystem>
 #include <future>
@@ -10,6 +9,7 @@
 #include "quorate/system.h"
 #include "storage/fixtures.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 
 namespace quorate::storage {
 namespace {
@@ -17,25 +17,17 @@ namespace {
 // Switches to a temporary working directory. The destructor restores the previous working directory.
 class Place {
  public:
-  Place() : before_(std::filesystem::current_path()) {
-    std::string path = "/tmp/quorate-place-XXXXXX";
-    REQUIRE(::mkdtemp(path.data()) != nullptr);
-    root_ = path;
-    Go("first");
-  }
-  ~Place() {
-    std::filesystem::current_path(before_);
-    std::filesystem::remove_all(root_);
-  }
+  Place() : before_(std::filesystem::current_path()) { Go("first"); }
+  ~Place() { std::filesystem::current_path(before_); }
   void Go(const std::string& name) const {
     std::filesystem::create_directories(root_ / name);
     std::filesystem::current_path(root_ / name);
   }
-  [[nodiscard]] std::string At(const std::string& name) const { return (root_ / name).string(); }
+  [[nodiscard]] std::string At(const std::string& name) const { return root_ / name; }
 
  private:
   const std::filesystem::path before_;
-  std::filesystem::path root_;
+  const testing::TempDir root_;
 };
 
 DirectoryIdentity Member(int id) {

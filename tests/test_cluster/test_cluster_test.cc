@@ -21,6 +21,7 @@
 #include "quorate/producer.h"
 #include "quorate/status.h"
 #include "support/catch.h"
+#include "support/temp_dir.h"
 
 namespace quorate {
 namespace {
@@ -37,10 +38,7 @@ class OwnPlace {
  public:
   OwnPlace() {
     if (const char* former = std::getenv("TMPDIR")) former_ = former;
-    std::string path = (std::filesystem::temp_directory_path() / "quorate-place-XXXXXX").string();
-    REQUIRE(::mkdtemp(path.data()) != nullptr);
-    path_ = path;
-    ::setenv("TMPDIR", path_.c_str(), 1);
+    ::setenv("TMPDIR", directory_.path().c_str(), 1);
   }
   ~OwnPlace() {
     if (former_) {
@@ -48,13 +46,12 @@ class OwnPlace {
     } else {
       ::unsetenv("TMPDIR");
     }
-    std::filesystem::remove_all(path_);
   }
-  [[nodiscard]] bool empty() const { return std::filesystem::is_empty(path_); }
+  [[nodiscard]] bool empty() const { return std::filesystem::is_empty(directory_.path()); }
 
  private:
   std::optional<std::string> former_;
-  std::string path_;
+  const testing::TempDir directory_;
 };
 
 // Blocks until the record's result arrives.
