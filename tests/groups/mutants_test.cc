@@ -1,6 +1,7 @@
 // Checks that the random group simulations detect deliberately inserted bugs. The bugs are modeled on real bugs in
 // other implementations. These tests link a special build of the groups module, in which each bug can be switched on by
 // its id.
+#include "groups/consumer_random_run.h"
 #include "groups/random_run.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
@@ -39,6 +40,25 @@ TEST_CASE("the random group simulations detect deliberately inserted bugs", "[gr
     UNSCOPED_INFO(id << ": seed " << seed);
     INFO(id << ", " << what << ", was not detected by any seed");
     CHECK(seed != 0);
+  }
+}
+
+TEST_CASE("the random runs of consumer groups find seeded bugs") {
+  const std::vector<std::pair<const char*, const char*>> mutants = {
+      {"G-20", "a partition is assigned to a member while another member still owns it"},
+      {"G-21", "the coordinator doesn't wait for a member to confirm a partition revocation"},
+      {"G-22", "a member that times out is never removed and keeps its partitions"},
+      {"G-23", "ConsumerGroupHeartbeat returns an assignment before it is persisted"},
+  };
+  for (const auto& [id, what] : mutants) {
+    const testing::OneMutant mutant(id);
+    uint64_t found = 0;
+    for (uint64_t seed = 1; seed <= 500 && found == 0; ++seed) {
+      const GroupLife life = LiveAsConsumers(seed);
+      if (!life.violations.empty() || !life.settled) found = seed;
+    }
+    INFO("no run found the seeded bug " << id << ": " << what);
+    CHECK(found != 0);
   }
 }
 

@@ -1,83 +1,13 @@
 // The catalog is the file that lists every partition's segments and offsets. This test writes a catalog while batches
 // are being appended to the journal, and then recovers from that catalog.
-#include "journal/catalog/catalog_file.h"
-#include "journal/file_names.h"
-#include "journal/fixtures.h"
-#include "journal/wal/frame_codec.h"
-#include "support/broken_invariant.h"
-#include "support/one_mutant.h"
+#include "journal/catalog_run.h"
+#include "support/catch.h"
 
 namespace quorate::journal {
 namespace {
 
-constexpr int kPartitions = 4000;
-constexpr uint64_t kFrameBytes = 4096;
-
-struct Written {
-  FrameHeader header;
-  std::string body;
-};
-
-// Simulates an append of one batch to the first partition, and of one to the last. Updates `catalog` as the journal's
-// writer would, and adds the two journal entries to `frames`.
-void AppendToEnds(SharedCatalog* catalog, std::vector<Written>* frames) {
-  for (const PartitionKey& key : {Key(0), Key(kPartitions - 1)}) {
-    catalog->With([&](Catalog& now) {
-      Written frame;
-      frame.header.kind = FrameKind::kBatches;
-      frame.header.key = key;
-      frame.header.position = now.applied;
-      frame.body = MakeBatch(now.Find(key)->end.value(), 1, 1, 10);
-      frame.header.body_bytes = static_cast<uint32_t>(frame.body.size());
-      now.ApplyBatches(frame.header, Summarize({frame.body}).value());
-      now.applied += kFrameBytes;
-      frames->push_back(std::move(frame));
-    });
-  }
-}
-
-// Simulates producers that append to the journal while the catalog is being saved. Returns whether recovery, from the
-// saved catalog and the journal, restores the live state.
-bool ComesBack() {
-  SharedCatalog catalog;
-  catalog.With([](Catalog& now) {
-    now.applied = kBlockBytes;
-    for (int p = 0; p < kPartitions; ++p) now.partitions[Key(p)].topic = std::string(240, 't');
-  });
-  std::vector<Written> frames;
-  AppendToEnds(&catalog, &frames);
-  testing::SimFileSystem files;
-  REQUIRE(files.CreateDirectories(kPath).ok());
-  files.SetHook([&](const testing::FileCallInfo& call) {
-    if (call.call == testing::FileCall::kWrite) AppendToEnds(&catalog, &frames);
-    return absl::OkStatus();
-  });
-  const WrittenCatalog written = WriteCatalog(&files, kPath, kDirectory, &catalog, [] { return uint64_t{0}; }).value();
-  files.SetHook(nullptr);
-  REQUIRE(frames.size() > 6);
-
-  Catalog read;
-  const std::string path = absl::StrCat(kPath, "/", CatalogName(written.replay_from));
-  REQUIRE(ReadCatalog(&files, path, kDirectory, &read).ok());
-  for (const Written& frame : frames) {
-    if (frame.header.position >= written.replay_from) REQUIRE(read.Replay(frame.header, frame.body));
-  }
-  return catalog.With([&](const Catalog& now) {
-    return std::all_of(now.partitions.begin(), now.partitions.end(), [&](const auto& entry) {
-      const PartitionLog* found = read.Find(entry.first);
-      return found != nullptr && found->end == entry.second.end && found->runs == entry.second.runs;
-    });
-  });
-}
-
 TEST_CASE("Recovery restores the live state, even if batches were appended during the catalog write", "[journal]") {
-  CHECK(ComesBack());
-  // Switch on a deliberate bug: recovery replays journal entries that the catalog already includes.
-  const testing::OneMutant frames_take_effect_twice("J-as-of");
-  bool comes_back = true;
-  const std::string broken = BrokenInvariant([&] { comes_back = ComesBack(); });
-  CHECK_FALSE(comes_back);
-  CHECK(broken.find("batches.first >= end") != std::string::npos);
+  CHECK(catalog_run::ComesBack());
 }
 
 }  // namespace

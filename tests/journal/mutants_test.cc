@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "journal/catalog_run.h"
 #include "journal/crash_run.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
@@ -58,6 +59,15 @@ TEST_CASE("The randomized crash test finds each deliberate bug", "[journal]") {
     INFO("no seed detected the deliberate bug " << mutant.id << ": " << mutant.what);
     CHECK(seed != 0);
   }
+}
+
+TEST_CASE("The test of appends during a catalog write finds its deliberate bug", "[journal]") {
+  // Switch on a deliberate bug: recovery replays journal entries that the catalog already includes.
+  const testing::OneMutant frames_take_effect_twice("J-as-of");
+  bool comes_back = true;
+  const std::string broken = BrokenInvariant([&] { comes_back = catalog_run::ComesBack(); });
+  CHECK_FALSE(comes_back);
+  CHECK(broken.find("batches.first >= end") != std::string::npos);
 }
 
 }  // namespace

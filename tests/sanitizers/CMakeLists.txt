@@ -45,11 +45,11 @@ if(QUORATE_SANITIZE MATCHES "thread")
 else()
   # UBSan needs a pipe to check an object's type, and reports a false error when the process has no descriptor left.
   short_test(net test_transport ONLY ${net_stems} WITHOUT_CASE "the port survives running out of descriptors")
-  short_test(journal test_journal EXCEPT crash mutants)
+  short_test(journal test_journal EXCEPT crash)
   short_test(journal_crashes test_journal ONLY crash)
   set_tests_properties(short_journal_crashes PROPERTIES ENVIRONMENT QUORATE_JOURNAL_SEEDS=3)
-  short_test(partition test_partition EXCEPT mutants random)
-  short_test(groups test_groups EXCEPT assignor consumer_random damage mutants random)
+  short_test(partition test_partition EXCEPT random)
+  short_test(groups test_groups EXCEPT assignor consumer_random damage random)
   short_test(broker test_broker)
   # The excluded case needs three nodes to respond within 100 ms. On a busy machine, a sanitizer build is too slow.
   short_test(node test_node WITHOUT_CASE "Of three nodes one may go*"
