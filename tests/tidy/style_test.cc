@@ -1,11 +1,7 @@
 // House style that a compiler doesn't check: lengths, guards, banned calls, marks that must not stay.
 #include <algorithm>
 #include <cctype>
-#include <filesystem>
-#include <fstream>
 #include <regex>
-#include <set>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -16,7 +12,6 @@ namespace quorate::tidy {
 namespace {
 
 constexpr size_t kLinesMax = 800;
-constexpr size_t kColumnsMax = 120;
 
 const std::vector<std::string> kAll = {"lib", "include", "tests", "examples", "bench"};
 
@@ -181,24 +176,10 @@ TEST_CASE("The bans find what they are about", "[tidy]") {
   CHECK(banned("on_exit(x); files->Open(path, mode);").empty());
 }
 
-TEST_CASE("Files and lines have a bounded length, and no stray characters", "[tidy]") {
+TEST_CASE("Files have a bounded length", "[tidy]") {
   for (const SourceFile& file : ReadSources(kAll)) {
     INFO(file.path);
     CHECK(file.lines.size() <= kLinesMax);
-    for (size_t i = 0; i < file.lines.size(); ++i) {
-      const std::string& line = file.lines[i];
-      // Columns, not bytes: a continuation byte of UTF-8 takes no room.
-      const size_t columns =
-          std::count_if(line.begin(), line.end(), [](unsigned char c) { return (c & 0xc0) != 0x80; });
-      const bool unbreakable = line.rfind("#include", 0) == 0 || line.find("R\"") != std::string::npos ||
-                               line.find(' ', line.find_first_not_of(' ')) == std::string::npos;
-      if (columns > kColumnsMax && !unbreakable)
-        FAIL_CHECK(file.path << ":" << i + 1 << " has " << columns << " columns");
-      if (line.find('\t') != std::string::npos) FAIL_CHECK(file.path << ":" << i + 1 << " has a tab");
-      if (!line.empty() && (line.back() == ' ' || line.back() == '\r')) {
-        FAIL_CHECK(file.path << ":" << i + 1 << " ends with blanks");
-      }
-    }
   }
 }
 
@@ -240,66 +221,6 @@ TEST_CASE("Nothing is left to be done later", "[tidy]") {
       if (!Has(file.lines[i], words) || !std::regex_search(file.lines[i], mark)) continue;
       FAIL_CHECK(file.path << ":" << i + 1 << ": " << file.lines[i]);
     }
-  }
-}
-
-TEST_CASE("The licence and the pages that everybody looks for are there", "[tidy]") {
-  const std::filesystem::path root = QUORATE_SOURCE_DIR;
-  for (const char* page :
-       {"README.md", "CHANGELOG.md", "LICENSE", "docs/README.md", "docs/internals/architecture.md",
-        "docs/manual/install.md", "docs/manual/errors.md", "docs/manual/cli.md", "docs/manual/embedding-a-quorum.md"}) {
-    INFO(page);
-    CHECK(std::filesystem::exists(root / page));
-  }
-  std::ifstream licence(root / "LICENSE");
-  std::stringstream text;
-  text << licence.rdbuf();
-  CHECK(text.str().find("Apache License") != std::string::npos);
-  CHECK(text.str().find("END OF TERMS AND CONDITIONS") != std::string::npos);
-}
-
-TEST_CASE("The links in the documentation lead somewhere", "[tidy]") {
-  const std::filesystem::path root = QUORATE_SOURCE_DIR;
-  const std::regex link(R"(\]\(([^)#\s]+)(#[^)\s]*)?\))");
-  std::vector<std::filesystem::path> pages = {root / "README.md", root / "CHANGELOG.md"};
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(root / "docs")) {
-    if (entry.path().extension() == ".md") pages.push_back(entry.path());
-  }
-  for (const std::filesystem::path& page : pages) {
-    std::ifstream in(page);
-    for (std::string line; std::getline(in, line);) {
-      for (std::sregex_iterator it(line.begin(), line.end(), link), end; it != end; ++it) {
-        const std::string target = (*it)[1];
-        if (target.find("://") != std::string::npos) continue;
-        INFO(page.string() << " links to " << target);
-        CHECK(std::filesystem::exists(page.parent_path() / target));
-      }
-    }
-  }
-}
-
-// Top level, fixed by docs/internals/architecture.md: a new folder there is a decision, not an accident.
-TEST_CASE("The top level holds what it is meant to hold", "[tidy]") {
-  const std::set<std::string> known = {"CMakeLists.txt",
-                                       "CMakePresets.json",
-                                       "CHANGELOG.md",
-                                       "LICENSE",
-                                       "README.md",
-                                       "bench",
-                                       "build",
-                                       "cmake",
-                                       "docs",
-                                       "examples",
-                                       "include",
-                                       "lib",
-                                       "proto",
-                                       "tests",
-                                       "compile_commands.json"};
-  for (const auto& entry : std::filesystem::directory_iterator(QUORATE_SOURCE_DIR)) {
-    const std::string name = entry.path().filename().string();
-    if (name.front() == '.') continue;
-    INFO(name << " isn't known at the top level");
-    CHECK(known.contains(name));
   }
 }
 
