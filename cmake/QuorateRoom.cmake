@@ -107,6 +107,12 @@ function(quorate_timeout test seconds)
   set_tests_properties(${test} PROPERTIES TIMEOUT ${seconds})
 endfunction()
 
+# Adds labels to tests of this folder. tests/plan.py says which labels tests/run.sh acts on.
+function(quorate_label)
+  cmake_parse_arguments(ARG "" "" "TESTS;LABELS" ${ARGN})
+  set_property(TEST ${ARG_TESTS} APPEND PROPERTY LABELS ${ARG_LABELS})
+endfunction()
+
 if(QUORATE_FUZZ)
   target_compile_options(quorate_build_flags INTERFACE -fsanitize=fuzzer-no-link)
 endif()

@@ -3,7 +3,7 @@
 # idempotent; on a machine that has it all, it takes a moment and prints a line.
 #
 #   source cmake/setup.sh
-#   setup_packages build          # or: setup_packages build checks
+#   setup_packages build          # or: setup_packages build clients
 #   setup_build quorate …         # targets; none: everything
 #
 # QUORATE_SKIP_SETUP=1 skips the packages (another distribution, no root), QUORATE_PRESET picks another
@@ -19,14 +19,17 @@ SETUP_INSTALLED='' # not empty: setup_packages installed something
 
 # docs/manual/install.md says what each is for.
 SETUP_PACKAGES_build=(build-essential cmake ninja-build ccache pkg-config python3 libabsl-dev libgrpc++-dev libprotobuf-dev
-  protobuf-compiler protobuf-compiler-grpc libisal-dev libcli11-dev libspdlog-dev nlohmann-json3-dev catch2 libbenchmark-dev
+  protobuf-compiler protobuf-compiler-grpc libisal-dev libcli11-dev libspdlog-dev nlohmann-json3-dev catch2
   libasio-dev zlib1g-dev libsnappy-dev liblz4-dev libzstd-dev libre2-dev librdkafka-dev libcpp-httplib-dev
   prometheus-cpp-dev libssl-dev)
 SETUP_PACKAGES_packaging=(dpkg-dev file)
-SETUP_PACKAGES_checks=(clang-format clang-tidy strace valgrind)
-SETUP_PACKAGES_clients=(kcat openssl python3-confluent-kafka python3-yaml openjdk-17-jdk-headless maven)
+SETUP_PACKAGES_format=(clang-format)
+SETUP_PACKAGES_strace=(strace)
+SETUP_PACKAGES_benchmarks=(libbenchmark-dev strace valgrind)
+SETUP_PACKAGES_clients=(kcat openssl python3-confluent-kafka python3-yaml)
+SETUP_PACKAGES_java=(openjdk-17-jdk-headless maven)
 SETUP_PACKAGES_sanitizers=(clang libclang-rt-14-dev llvm)
-SETUP_PACKAGES_linters=(git shellcheck mypy python3-pip libclang-14-dev llvm-14-dev)
+SETUP_PACKAGES_linters=(git clang-tidy shellcheck mypy python3-pip libclang-14-dev llvm-14-dev)
 
 if [[ -t 1 && ${TERM:-dumb} != dumb && -z ${NO_COLOR:-} ]]; then
   SETUP_BOLD=$'\e[1m' SETUP_DIM=$'\e[2m' SETUP_RED=$'\e[31m' SETUP_GREEN=$'\e[32m' SETUP_OFF=$'\e[0m'
@@ -118,7 +121,7 @@ setup_missing_packages() {
   done
 }
 
-# setup_packages SET…: installs what is missing of the package sets (build, checks).
+# setup_packages SET…: installs what is missing of the package sets (build, clients, …).
 setup_packages() {
   [[ -z ${QUORATE_SKIP_SETUP:-} ]] || return 0
   local set wanted=() missing=() as_root=()
@@ -166,13 +169,12 @@ setup_java_client() {
   fi
 }
 
-# setup_build [TARGET…]: configures when needed and builds; quick and quiet when all is up to date.
-setup_build() {
-  local jobs=${QUORATE_JOBS:-$(nproc 2>/dev/null || echo 2)} targets=() tool
+# Locks the build until descriptor 9 is closed, and configures it when needed.
+setup_open_build() {
+  local tool
   for tool in cmake ninja c++; do
     command -v "$tool" >/dev/null || setup_fail "'$tool' is needed to build, and isn't in the PATH."
   done
-  (($# == 0)) || targets=(--target "$@")
   mkdir -p "$SETUP_LOGS"
   cd "$SETUP_ROOT" || exit 1
   # One build at a time in this tree: two ninjas in one directory spoil each other's work.
@@ -185,7 +187,22 @@ setup_build() {
   if [[ ! -e $SETUP_BUILD/build.ninja || -n $SETUP_INSTALLED ]]; then
     setup_say "Configuring ($SETUP_PRESET)"
     setup_run "cmake" configure cmake --preset "$SETUP_PRESET"
+    SETUP_INSTALLED=''
   fi
+}
+
+# Brings the configuration up to date, and builds nothing.
+setup_configure() {
+  setup_open_build
+  setup_run "cmake" reconfigure ninja -C "$SETUP_BUILD" build.ninja
+  exec 9>&-
+}
+
+# setup_build [TARGET…]: configures when needed and builds; quick and quiet when all is up to date.
+setup_build() {
+  local jobs=${QUORATE_JOBS:-$(nproc 2>/dev/null || echo 2)} targets=()
+  (($# == 0)) || targets=(--target "$@")
+  setup_open_build
   local pending
   # A build that has to run cmake again says so in its plan, and so counts as pending.
   pending=$(ninja -C "$SETUP_BUILD" -n "${@:-all}" 2>/dev/null | grep -c '^\[' || true)

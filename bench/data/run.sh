@@ -16,7 +16,7 @@ case ${1:-} in
     ;;
 esac
 
-setup_packages build clients
+setup_packages build clients java
 libraries=$SETUP_ROOT/build/kafka
 if [[ ! -e $libraries/complete || $SETUP_ROOT/bench/data/pom.xml -nt $libraries/complete ]]; then
   setup_say "Fetching Apache Kafka with Maven"

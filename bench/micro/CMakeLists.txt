@@ -1,5 +1,9 @@
 # The pieces by themselves, with Google Benchmark; and the fixed work that bench/guard counts.
-find_package(benchmark REQUIRED)
+find_package(benchmark QUIET)
+if(NOT benchmark_FOUND)
+  message(STATUS "libbenchmark-dev is missing: bench/micro and bench/guard are left out")
+  return()
+endif()
 add_executable(micro allocations.cc codec_works.cc commit_works.cc core_trio.cc core_works.cc image_works.cc
                log_works.cc main.cc)
 set_source_files_properties(allocations.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # it replaces operator new

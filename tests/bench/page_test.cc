@@ -1,6 +1,5 @@
 #include "report/page.h"
 
-#include <fstream>
 #include <regex>
 #include <vector>
 

@@ -6,3 +6,5 @@ endif()
 quorate_test(clients PROGRAM cluster PARTS clients consumers files group_kills kills manual
   SOURCES clients.cc gaps.cc steady_group.cc steady_producer.cc LABELS cluster TIMEOUT 900 PROCESSORS 2
   DEFINITIONS CLIENTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}" JAVA_LIBRARIES="${PROJECT_SOURCE_DIR}/build/clients/java")
+quorate_label(TESTS clients consumers files group_kills kills LABELS needs_clients)
+quorate_label(TESTS clients consumers files LABELS needs_java)

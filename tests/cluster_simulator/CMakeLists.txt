@@ -28,6 +28,6 @@ if(NOT QUORATE_SANITIZE)
   quorate_optimize_lightly(quorate-cluster-mutants)
 
   add_test(NAME cluster_simulator_mutants COMMAND quorate-cluster-mutants --focused --limit 200)
-  set_tests_properties(cluster_simulator_mutants PROPERTIES LABELS simulator)
+  set_tests_properties(cluster_simulator_mutants PROPERTIES LABELS "simulator;mutants")
   quorate_timeout(cluster_simulator_mutants 600)
 endif()

@@ -1,7 +1,7 @@
 # Tests compatibility with release 0.1: its data directories, the applications written for it, and its running nodes.
 quorate_test(release
   SOURCES data_test.cc host_test.cc protocol_test.cc ../node/node_cluster.cc
-  DEPENDS quorate::node quorate::testing protobuf::libprotobuf)
+  DEPENDS quorate::node quorate::testing protobuf::libprotobuf LABELS release)
 target_compile_definitions(test_release PRIVATE QUORATE_RELEASE_DIR="${CMAKE_CURRENT_SOURCE_DIR}/0.1"
   QUORATE_RELEASE_SCHEMAS="${CMAKE_CURRENT_BINARY_DIR}/schemas.pb")
 
@@ -17,5 +17,6 @@ target_sources(test_release PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/schemas.pb)
 # rolling_update.sh runs this test with the old release's binary. Without that script, the test uses the current binary
 # in place of the old one.
 if(TARGET quorate)
-  quorate_test(release_rolling PROGRAM cluster SOURCES kafka_clients.cc rolling_update_test.cc LABELS cluster TIMEOUT 900)
+  quorate_test(release_rolling PROGRAM cluster SOURCES kafka_clients.cc rolling_update_test.cc
+    LABELS cluster release needs_clients needs_java TIMEOUT 900)
 endif()

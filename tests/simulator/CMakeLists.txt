@@ -40,6 +40,7 @@ simulator_test(mutants TIMEOUT 600 ARGUMENTS --mutants)
 simulator_test(mutants_survivor TIMEOUT 60 ARGUMENTS --mutants-all --mutant M-13 --seeds-per-mutant 0
   PROPERTIES PASS_REGULAR_EXPRESSION "M-13 survives.*0 of 1 seeded bugs are found"
     FAIL_REGULAR_EXPRESSION "${QUORATE_SANITIZER_OUTPUT}")
+quorate_label(TESTS mutants mutants_survivor LABELS mutants)
 add_test(NAME simulator_determinism COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:quorate-sim>
   -P ${CMAKE_CURRENT_SOURCE_DIR}/run_twice.cmake)
 set_tests_properties(simulator_determinism PROPERTIES LABELS simulator)

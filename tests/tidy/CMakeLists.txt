@@ -30,7 +30,7 @@ foreach(header IN LISTS headers)
     set_source_files_properties(${alone}/${name}.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
   endif()
 endforeach()
-add_library(quorate_headers_alone OBJECT ${includers})
+add_library(quorate_headers_alone OBJECT EXCLUDE_FROM_ALL ${includers})
 set_target_properties(quorate_headers_alone PROPERTIES UNITY_BUILD OFF)
 target_compile_features(quorate_headers_alone PRIVATE cxx_std_20)
 target_link_libraries(quorate_headers_alone PRIVATE quorate::quorum quorate_build_flags)
@@ -38,23 +38,33 @@ target_compile_options(quorate_headers_alone PRIVATE -O0)
 if(QUORATE_PRECOMPILE)
   target_precompile_headers(quorate_headers_alone PRIVATE <quorate/types.h>)
 endif()
-add_dependencies(test_tidy quorate_headers_alone)
+add_test(NAME headers_alone COMMAND ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR} --target quorate_headers_alone --parallel 1)
+set_tests_properties(headers_alone PROPERTIES LABELS headers TIMEOUT 900)
+
+# Only a build with all parts has a ctest entry for every test file.
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR STREQUAL "Ninja" AND CMAKE_EXPORT_COMPILE_COMMANDS AND TARGET quorate
+   AND RDKAFKA_FOUND AND QUORATE_BUILD_BENCH AND QUORATE_BUILD_EXAMPLES AND QUORATE_INSTALL AND NOT QUORATE_SANITIZE)
+  add_test(NAME tidy_suite COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_suite.py ${PROJECT_BINARY_DIR})
+  set_tests_properties(tidy_suite PROPERTIES LABELS tidy TIMEOUT 120
+    ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/tests)
+endif()
 
 # Builds that CI has no time for can at least be configured.
 function(configures name)
   add_test(NAME configure_${name} COMMAND ${CMAKE_COMMAND} -S ${PROJECT_SOURCE_DIR} -B ${CMAKE_CURRENT_BINARY_DIR}/${name}
     -G ${CMAKE_GENERATOR} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} ${ARGN})
-  set_tests_properties(configure_${name} PROPERTIES TIMEOUT 120 LABELS tidy)
+  set_tests_properties(configure_${name} PROPERTIES TIMEOUT 120 LABELS install)
 endfunction()
 configures(asan --preset asan -DQUORATE_GRPC=${QUORATE_GRPC})
 configures(without_grpc -DQUORATE_GRPC=OFF)
 
 # clang-format and clang-tidy are optional: a test that can't run says so instead of passing.
 find_program(QUORATE_CLANG_FORMAT NAMES clang-format-14 clang-format)
-if(QUORATE_CLANG_FORMAT)
-  add_test(NAME tidy_format COMMAND ${CMAKE_COMMAND} -DCLANG_FORMAT=${QUORATE_CLANG_FORMAT}
-    -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -P ${CMAKE_CURRENT_SOURCE_DIR}/format.cmake)
-  set_tests_properties(tidy_format PROPERTIES TIMEOUT 120 LABELS tidy)
+add_test(NAME tidy_format COMMAND ${CMAKE_COMMAND} -DCLANG_FORMAT=${QUORATE_CLANG_FORMAT}
+  -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -P ${CMAKE_CURRENT_SOURCE_DIR}/format.cmake)
+set_tests_properties(tidy_format PROPERTIES TIMEOUT 120 LABELS "tidy;needs_format")
+if(NOT QUORATE_CLANG_FORMAT)
+  set_tests_properties(tidy_format PROPERTIES DISABLED ON)
 endif()
 # cmake --build build/release --target clang_tidy: the short error list of .clang-tidy over everything that this
 # build compiles. Not one of the tests: it takes half as long as a build.
