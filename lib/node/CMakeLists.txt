@@ -3,8 +3,9 @@
 # The library also holds the five modules around node, because applications get all of them from quorate::node. As
 # libraries of their own, they would form a cycle with it, and each would instantiate the same templates again.
 quorate_room(node
-  SOURCES data_plane.cc metadata_applier.cc publisher_hub.cc record_access.cc
-  COLD_SOURCES broker_role.cc first_format.cc log_dirs.cc networks.cc node.cc node_impl.cc node_ports.cc status_board.cc
+  SOURCES metadata_applier.cc publisher_hub.cc record_access.cc
+  COLD_SOURCES broker_role.cc data_plane.cc first_format.cc log_dirs.cc networks.cc node.cc node_impl.cc node_ports.cc
+          status_board.cc
           ../auth/access_control.cc ../auth/node_tls.cc ../auth/scram_users.cc
           ../monitor/monitor.cc
           ../reports/broker_probes.cc ../reports/broker_watch.cc ../reports/log_reporter.cc
