@@ -1,6 +1,6 @@
 #include "config/providers.h"
 
-#include <regex.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -14,6 +14,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/java_regex.h"
+#include "base/utf8.h"
 #include "config/properties.h"
 #include "quorate/file_system.h"
 #include "quorate/status.h"
@@ -27,6 +29,15 @@ constexpr absl::string_view kProviderPackage = "org.apache.kafka.common.config.p
 
 absl::Status ProviderError(absl::string_view why) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, why);
+}
+
+absl::StatusOr<bool> MatchesJavaRegex(const std::string& text, absl::string_view pattern) {
+  // Release 0.3 reads a possessive quantifier as a greedy one, so a file that has one must keep working.
+  const absl::StatusOr<std::string> translated = JavaRegexToRe2(pattern, Possessive::kMadeGreedy);
+  if (!translated.ok()) return translated.status();
+  const RE2 regex(*translated, RE2::Quiet);
+  if (!regex.ok()) return RefusedByRe2(ReadableText(regex.error()));
+  return RE2::FullMatch(text, regex);
 }
 
 class Provider {
@@ -75,11 +86,12 @@ class Provider {
 
   [[nodiscard]] absl::StatusOr<std::string> FromEnvironment(const std::string& name) const {
     if (const std::optional<absl::string_view> pattern = Setting("param.allowlist.pattern"); pattern.has_value()) {
-      regex_t regex;
-      const bool compiled = regcomp(&regex, absl::StrCat("^(", *pattern, ")$").c_str(), REG_EXTENDED | REG_NOSUB) == 0;
-      const bool matches = compiled && regexec(&regex, name.c_str(), 0, nullptr, 0) == 0;
-      if (compiled) regfree(&regex);
-      if (!matches) {
+      const absl::StatusOr<bool> matches = MatchesJavaRegex(name, *pattern);
+      if (!matches.ok()) {
+        return ProviderError(
+            absl::StrCat("needs ", prefix_, "param.allowlist.pattern, which ", matches.status().message()));
+      }
+      if (!*matches) {
         return ProviderError(
             absl::StrCat("refers to ", name, ", which doesn't match ", prefix_, "param.allowlist.pattern"));
       }

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "base/java_regex.h"
 #include "net/openssl.h"
 
 namespace quorate::net {
@@ -140,56 +141,6 @@ absl::StatusOr<std::vector<ReplacementPart>> ParseReplacement(absl::string_view 
   return parts;
 }
 
-// Consumes Java's \p{NAME} or \P{NAME}, and returns it in RE2's spelling. An unknown name fails later, in RE2.
-std::string ConsumeNamedClass(absl::string_view* regex, bool in_class) {
-  constexpr absl::string_view kPosix[] = {"Alnum", "Alpha", "ASCII", "Blank", "Cntrl", "Digit", "Graph",
-                                          "Lower", "Print", "Punct", "Space", "Upper", "XDigit"};
-  const char letter = (*regex)[1];
-  const absl::string_view name = regex->substr(3, regex->find('}') - 3);
-  regex->remove_prefix(name.size() + 4);
-  if (std::ranges::count(kPosix, name) == 0) {
-    return absl::StrCat(letter == 'P' ? "\\P{" : "\\p{", absl::StripPrefix(name, "Is"), "}");
-  }
-  const std::string posix = absl::StrCat(letter == 'P' ? "[:^" : "[:", absl::AsciiStrToLower(name), ":]");
-  return in_class ? posix : absl::StrCat("[", posix, "]");
-}
-
-// Translates a Java regex's named groups and character classes into RE2's syntax. Fails on class intersections such as
-// [a-z&&[^x]], and on nested classes. RE2 would silently read that syntax as plain characters, and would then match
-// different subjects than Kafka does.
-absl::StatusOr<std::string> ToRe2(absl::string_view regex) {
-  std::string result;
-  const auto copy = [&](size_t size) {
-    absl::StrAppend(&result, regex.substr(0, size));
-    regex.remove_prefix(std::min(size, regex.size()));
-  };
-  const auto size_through = [&](absl::string_view end) { return std::min(regex.find(end), regex.size()) + end.size(); };
-  for (bool in_class = false; !regex.empty();) {
-    if (absl::StartsWithIgnoreCase(regex, "\\p{") && absl::StrContains(regex, '}')) {
-      result += ConsumeNamedClass(&regex, in_class);
-    } else if (regex.front() == '\\') {
-      copy(absl::StartsWith(regex, "\\Q") ? size_through("\\E") : 2);
-    } else if (in_class && absl::StartsWith(regex, "[:")) {
-      copy(size_through(":]"));
-    } else if (in_class && (regex.front() == '[' || absl::StartsWith(regex, "&&"))) {
-      return absl::InvalidArgumentError("has && or [ in a character class: RE2 can't intersect or nest classes");
-    } else if (in_class) {
-      in_class = regex.front() != ']';
-      copy(1);
-    } else if (regex.front() == '[') {
-      in_class = true;
-      copy(absl::StartsWith(regex, "[^") ? 2 : 1);
-      if (absl::StartsWith(regex, "]")) copy(1);  // a ']' at the start of a class is a literal
-    } else if (absl::StartsWith(regex, "(?<") && regex.size() > 3 && absl::ascii_isalpha(regex[3])) {
-      copy(2);
-      result += 'P';
-    } else {
-      copy(1);
-    }
-  }
-  return result;
-}
-
 std::string ChangeCase(absl::string_view text, bool to_upper) {
   static const locale_t unicode = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
   std::string result;
@@ -257,15 +208,10 @@ absl::Status PrincipalMapper::Rule::Parse(absl::string_view* text) {
   }
   to_lower = absl::ConsumePrefix(text, "L");
   to_upper = !to_lower && absl::ConsumePrefix(text, "U");
-  const absl::StatusOr<std::string> translated = ToRe2(*pattern);
+  const absl::StatusOr<std::string> translated = JavaRegexToRe2(*pattern);
   if (!translated.ok()) return translated.status();
   regex = std::make_unique<RE2>(*translated, RE2::Quiet);
-  if (!regex->ok()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("has a regular expression that RE2 refuses (RE2 has no lookaround, backreferences, possessive "
-                     "quantifiers or Java-specific character classes): ",
-                     ShownSubject(regex->error())));
-  }
+  if (!regex->ok()) return RefusedByRe2(ShownSubject(regex->error()));
   absl::StatusOr<std::vector<ReplacementPart>> parts = ParseReplacement(*result, *regex);
   if (!parts.ok()) return parts.status();
   replacement = *std::move(parts);

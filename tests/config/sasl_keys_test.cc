@@ -169,6 +169,35 @@ TEST_CASE("Config providers supply secrets") {
   CHECK_FALSE(absl::StrContains(password("x", "num.partitions=${e:QUORATE_TEST_SECRET}"), "from-variable"));
 }
 
+TEST_CASE("The allowlist of environment variables is a Java regex that must match the whole name") {
+  const ScopedVariable variable("QUORATE_RACK_12", "north");
+  const auto rack = [](const std::string& pattern) {
+    const auto options = ParseServerProperties(
+        "process.roles=broker\nnode.id=2\ncontroller.listener.names=CONTROLLER\nlog.dirs=/data\n"
+        "controller.quorum.voters=1@localhost:9093\nbroker.rack=${e:QUORATE_RACK_12}\nconfig.providers=e\n"
+        "config.providers.e.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n",
+        "f", {{"config.providers.e.param.allowlist.pattern", pattern}}, nullptr);
+    return options.ok() ? options->rack : std::string(options.status().message());
+  };
+  for (const char* pattern : {R"(QUORATE_RACK_\d+)", R"([\w]+)", R"(\p{Upper}+_.*)", "(?i)quorate_.*",
+                              "(?<own>QUORATE)_.*?", R"(\QQUORATE\E.*)", "^QUORATE_.*$", "[A-Z]++_?+.*+",
+                              "OTHER|QUORATE_RACK_[0-9]{2}", "[[:upper:]_]+[[:digit:]]+"}) {
+    INFO(pattern);
+    CHECK(rack(pattern) == "north");
+  }
+  for (const char* pattern : {"", "QUORATE", "RACK_12", R"(QUORATE_RACK_\D+)", "QUORATE|OTHER"}) {
+    INFO(pattern);
+    CHECK(absl::StrContains(rack(pattern), "doesn't match config.providers.e.param.allowlist.pattern"));
+  }
+  for (const char* pattern :
+       {"(?!SECRET).*", R"((Q).*\1)", "Q{1}+.*", "(QUORATE.*", "QUORATE.*)|(X", "[A-Z&&[^X]].*", "\xff"}) {
+    INFO(pattern);
+    const std::string error = rack(pattern);
+    CHECK(absl::StrContains(error, "needs config.providers.e.param.allowlist.pattern, which has"));
+    CHECK(absl::StrContains(error, "RE2"));
+  }
+}
+
 TEST_CASE("A client accepts the property names of both the Java client and librdkafka") {
   const SaslOptions alice{SaslMechanism::kScramSha512, "alice", "a\"b"};
   std::map<std::string, std::string> properties = {
