@@ -9,4 +9,5 @@ quorate_room(http
   DEPENDS quorate::metadata quorate::net
   PRIVATE_DEPENDS PkgConfig::LIBHTTPLIB PkgConfig::LIBPROMETHEUS)
 target_include_directories(quorate_http PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+target_include_directories(quorate_http SYSTEM PRIVATE ${QUORATE_JSON_HEADERS})
 quorate_optimize_lightly(quorate_http)

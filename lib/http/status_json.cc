@@ -1,13 +1,10 @@
 #include <algorithm>
 #include <array>
-#include <initializer_list>
+#include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "base/utf8.h"
 #include "http/routes.h"
 
@@ -21,54 +18,34 @@ constexpr size_t kOpenedMax = 200;  // the most partitions listed for a topic th
 constexpr int64_t kCellsMax = 60;
 constexpr size_t kTextBytesMax = 1000;
 
-// ---- JSON values, as text ----
+using Json = nlohmann::ordered_json;
 
-// Quotes `text` as a JSON string. ReadableText leaves no control characters or invalid UTF-8, so only backslashes and
-// quotes need escaping.
-std::string Text(absl::string_view text) {
-  const std::string readable = ReadableText(text.substr(0, kTextBytesMax));
-  return absl::StrCat("\"", absl::StrReplaceAll(readable, {{"\\", "\\\\"}, {"\"", "\\\""}}), "\"");
-}
+// Shortens `text` for the page, and shows its control characters and invalid UTF-8 as escapes.
+std::string Text(absl::string_view text) { return ReadableText(text.substr(0, kTextBytesMax)); }
 
-template <typename Integer>
-std::string Number(Integer value) {
-  return absl::StrCat(static_cast<int64_t>(value));
-}
-
-std::string Flag(bool value) { return value ? "true" : "false"; }
-
-std::string Array(const std::vector<std::string>& items) { return absl::StrCat("[", absl::StrJoin(items, ","), "]"); }
-
-std::string Object(std::initializer_list<std::pair<absl::string_view, std::string>> members) {
-  std::string out = "{";
-  for (const auto& [name, value] : members) absl::StrAppend(&out, out.size() > 1 ? ",\"" : "\"", name, "\":", value);
-  return out + "}";
-}
-
-std::string Ids(const std::vector<NodeId>& ids) {
-  std::vector<std::string> items;
-  items.reserve(ids.size());
-  for (const NodeId id : ids) items.push_back(Number(id.value()));
-  return Array(items);
+Json Ids(const std::vector<NodeId>& ids) {
+  Json items = Json::array();
+  for (const NodeId id : ids) items.push_back(id.value());
+  return items;
 }
 
 // ---- Sections ----
 
-std::string ProblemsJson(const Snapshot& snapshot) {
-  std::vector<std::string> items;
+Json ProblemsJson(const Snapshot& snapshot) {
+  Json items = Json::array();
   for (const HealthProblem& problem : snapshot.problems) {
     items.push_back(
-        Object({{"kind", Text(problem.kind)}, {"message", Text(problem.message)}, {"remedy", Text(problem.remedy)}}));
+        {{"kind", Text(problem.kind)}, {"message", Text(problem.message)}, {"remedy", Text(problem.remedy)}});
   }
-  return Array(items);
+  return items;
 }
 
 // Prefers the leader's description of the quorum to this node's own description, because only the leader knows the
 // voters' progress.
-std::string QuorumJson(const Snapshot& snapshot) {
+Json QuorumJson(const Snapshot& snapshot) {
   const bool from_leader = snapshot.facts.quorum.has_value();
   const QuorumDescription& quorum = from_leader ? *snapshot.facts.quorum : snapshot.own_quorum;
-  std::vector<std::string> voters;
+  Json voters = Json::array();
   for (const ReplicaStatus& voter : quorum.voters) {
     const char* state = "unknown";
     if (voter.key.id == quorum.leader) {
@@ -77,45 +54,45 @@ std::string QuorumJson(const Snapshot& snapshot) {
       state = IsSilent(quorum, voter) ? "lost" : "follower";
     }
     const int64_t lag = voter.log_end == kNoOffset ? -1 : std::max<int64_t>(quorum.high_watermark - voter.log_end, 0);
-    voters.push_back(Object({{"id", Number(voter.key.id.value())}, {"state", Text(state)}, {"lag", Number(lag)}}));
+    voters.push_back({{"id", voter.key.id.value()}, {"state", state}, {"lag", lag}});
   }
-  return Object({{"leader", Number(quorum.leader.value())},
-                 {"epoch", Number(quorum.epoch.value())},
-                 {"highWatermark", Number(quorum.high_watermark.value())},
-                 {"voters", Array(voters)}});
+  return {{"leader", quorum.leader.value()},
+          {"epoch", quorum.epoch.value()},
+          {"highWatermark", quorum.high_watermark.value()},
+          {"voters", std::move(voters)}};
 }
 
-std::string DisksJson(const Snapshot& snapshot, NodeId broker) {
-  std::vector<std::string> items;
+Json DisksJson(const Snapshot& snapshot, NodeId broker) {
+  Json items = Json::array();
   for (const DiskFacts& disk : snapshot.facts.disks) {
     if (disk.node != broker) continue;
-    items.push_back(Object({{"path", Text(disk.path)},
-                            {"free", Number(disk.free_bytes)},
-                            {"total", Number(disk.total_bytes)},
-                            {"ok", Flag(disk.status.ok() && disk.space() == DiskFacts::Space::kEnough)}}));
+    items.push_back({{"path", Text(disk.path)},
+                     {"free", disk.free_bytes},
+                     {"total", disk.total_bytes},
+                     {"ok", disk.status.ok() && disk.space() == DiskFacts::Space::kEnough}});
   }
-  return Array(items);
+  return items;
 }
 
-std::string BrokersJson(const Snapshot& snapshot) {
+Json BrokersJson(const Snapshot& snapshot) {
   const MetadataImage& image = *snapshot.image;
-  std::vector<std::string> items;
+  Json items = Json::array();
   for (const BrokerFacts& facts : snapshot.facts.brokers) {
     const BrokerInfo* broker = image.FindBroker(facts.id);
     if (broker == nullptr) continue;
     const char* state = facts.reached.ok() ? "running" : "silent";
     if (facts.shutting_down) state = "stopping";
     if (facts.fenced) state = "fenced";
-    items.push_back(Object({{"id", Number(facts.id.value())},
-                            {"state", Text(state)},
-                            {"address", Text(broker->endpoints.empty() ? "" : broker->endpoints[0].address.Address())},
-                            {"rack", Text(broker->rack.value_or(""))},
-                            {"leaders", Number(image.LeaderCount(facts.id))},
-                            {"replicas", Number(image.ReplicaCount(facts.id))},
-                            {"inSync", Number(image.IsrCount(facts.id))},
-                            {"disks", DisksJson(snapshot, facts.id)}}));
+    items.push_back({{"id", facts.id.value()},
+                     {"state", state},
+                     {"address", Text(broker->endpoints.empty() ? "" : broker->endpoints[0].address.Address())},
+                     {"rack", Text(broker->rack.value_or(""))},
+                     {"leaders", image.LeaderCount(facts.id)},
+                     {"replicas", image.ReplicaCount(facts.id)},
+                     {"inSync", image.IsrCount(facts.id)},
+                     {"disks", DisksJson(snapshot, facts.id)}});
   }
-  return Array(items);
+  return items;
 }
 
 struct TopicRow {
@@ -143,27 +120,29 @@ TopicRow RowOf(const Snapshot& snapshot, const TopicInfo& topic) {
   return row;
 }
 
-std::string PartitionsJson(const Snapshot& snapshot, const TopicInfo& topic) {
+Json PartitionsJson(const Snapshot& snapshot, const TopicInfo& topic) {
   const int32_t min_isr = MinIsrOf(*snapshot.image, topic.id, snapshot.fallback_min_isr);
-  std::array<std::vector<std::string>, 4> by_health;
+  std::array<std::vector<Json>, 4> by_health;
   snapshot.image->ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {
     const auto health = static_cast<size_t>(HealthOf(partition, min_isr));
     if (by_health[health].size() == kOpenedMax) return true;
-    by_health[health].push_back(Object({{"index", Number(id.partition)},
-                                        {"health", Number(health)},
-                                        {"leader", Number(partition.leader.value())},
-                                        {"replicas", Ids(partition.replicas)},
-                                        {"isr", Ids(partition.isr)}}));
+    by_health[health].push_back({{"index", id.partition},
+                                 {"health", health},
+                                 {"leader", partition.leader.value()},
+                                 {"replicas", Ids(partition.replicas)},
+                                 {"isr", Ids(partition.isr)}});
     return true;
   });
-  std::vector<std::string> items;
-  for (auto list = by_health.rbegin(); list != by_health.rend(); ++list)
-    items.insert(items.end(), list->begin(), list->end());
-  items.resize(std::min(items.size(), kOpenedMax));
-  return Array(items);
+  Json items = Json::array();
+  for (auto list = by_health.rbegin(); list != by_health.rend(); ++list) {
+    for (Json& item : *list) {
+      if (items.size() < kOpenedMax) items.push_back(std::move(item));
+    }
+  }
+  return items;
 }
 
-std::string TopicsJson(const Snapshot& snapshot, absl::string_view filter, absl::string_view opened) {
+Json TopicsJson(const Snapshot& snapshot, absl::string_view filter, absl::string_view opened) {
   std::vector<TopicRow> rows;
   snapshot.image->ForEachTopic([&](const TopicInfo& topic) {
     if (absl::StrContains(topic.name, filter)) rows.push_back(RowOf(snapshot, topic));
@@ -171,20 +150,20 @@ std::string TopicsJson(const Snapshot& snapshot, absl::string_view filter, absl:
   });
   const auto rank = [](const TopicRow& row) { return std::pair(row.worst, !absl::StartsWith(row.topic.name, "__")); };
   std::stable_sort(rows.begin(), rows.end(), [&](const TopicRow& a, const TopicRow& b) { return rank(a) > rank(b); });
-  std::vector<std::string> items;
+  Json items = Json::array();
   for (size_t i = 0; i < std::min(rows.size(), kRowsMax); ++i) {
     const TopicRow& row = rows[i];
-    items.push_back(Object({{"name", Text(row.topic.name)},
-                            {"partitions", Number(row.topic.partition_count)},
-                            {"replicas", Number(row.replicas)},
-                            {"counts", absl::StrCat("[", absl::StrJoin(row.counts, ","), "]")},
-                            {"cells", Text(row.cells)},
-                            {"opened", row.topic.name == opened ? PartitionsJson(snapshot, row.topic) : "null"}}));
+    items.push_back({{"name", Text(row.topic.name)},
+                     {"partitions", row.topic.partition_count},
+                     {"replicas", row.replicas},
+                     {"counts", row.counts},
+                     {"cells", row.cells},
+                     {"opened", row.topic.name == opened ? PartitionsJson(snapshot, row.topic) : Json()}});
   }
-  return Object({{"matching", Number(rows.size())}, {"rows", Array(items)}});
+  return {{"matching", rows.size()}, {"rows", std::move(items)}};
 }
 
-std::string GroupsJson(const Snapshot& snapshot, absl::string_view filter) {
+Json GroupsJson(const Snapshot& snapshot, absl::string_view filter) {
   std::vector<std::pair<int64_t, const GroupLag*>> rows;
   for (const GroupLag& group : snapshot.groups) {
     int64_t total = 0;
@@ -192,44 +171,43 @@ std::string GroupsJson(const Snapshot& snapshot, absl::string_view filter) {
     if (absl::StrContains(group.id, filter)) rows.emplace_back(total, &group);
   }
   std::stable_sort(rows.begin(), rows.end(), [](const auto& a, const auto& b) { return a.first > b.first; });
-  std::vector<std::string> items;
+  Json items = Json::array();
   for (size_t i = 0; i < std::min(rows.size(), kRowsMax); ++i) {
     const auto& [lag, group] = rows[i];
-    items.push_back(Object({{"id", Text(group->id)},
-                            {"state", Text(group->state)},
-                            {"topics", Number(group->by_topic.size())},
-                            {"lag", Number(lag)}}));
+    items.push_back(
+        {{"id", Text(group->id)}, {"state", Text(group->state)}, {"topics", group->by_topic.size()}, {"lag", lag}});
   }
-  return Object(
-      {{"matching", Number(rows.size())}, {"omitted", Number(snapshot.groups_omitted)}, {"rows", Array(items)}});
+  return {{"matching", rows.size()}, {"omitted", snapshot.groups_omitted}, {"rows", std::move(items)}};
 }
 
 // Returns cumulative counters. The status page computes rates from two successive readings.
-std::string TotalsJson(const Metrics& metrics) {
+Json TotalsJson(const Metrics& metrics) {
   const auto total = [&](absl::string_view name, const MetricLabels& labels) {
     const MetricSample* sample = FindSample(metrics, name, labels);
-    return Number(sample == nullptr ? 0 : sample->value);
+    return sample == nullptr ? 0 : static_cast<int64_t>(sample->value);
   };
-  return Object({{"records", total("quorate_produced_records_total", {})},
-                 {"bytesIn", total("quorate_produced_bytes_total", {})},
-                 {"bytesOut", total("quorate_response_bytes_total", {{"api", "Fetch"}})}});
+  return {{"records", total("quorate_produced_records_total", {})},
+          {"bytesIn", total("quorate_produced_bytes_total", {})},
+          {"bytesOut", total("quorate_response_bytes_total", {{"api", "Fetch"}})}};
 }
 
 }  // namespace
 
 std::string StatusJson(const Snapshot& snapshot, absl::string_view filter, absl::string_view opened) {
-  return Object({{"node", Number(snapshot.self.value())},
-                 {"cluster", Text(snapshot.cluster)},
-                 {"timeMs", Number(absl::ToUnixMillis(snapshot.time))},
-                 {"notReady", Text(snapshot.ready.message())},
-                 {"topicCount", Number(snapshot.image->topic_count())},
-                 {"partitionCount", Number(snapshot.image->partition_count())},
-                 {"problems", ProblemsJson(snapshot)},
-                 {"quorum", QuorumJson(snapshot)},
-                 {"brokers", BrokersJson(snapshot)},
-                 {"topics", TopicsJson(snapshot, filter, opened)},
-                 {"groups", GroupsJson(snapshot, filter)},
-                 {"totals", TotalsJson(snapshot.metrics)}});
+  const Json status = {{"node", snapshot.self.value()},
+                       {"cluster", Text(snapshot.cluster)},
+                       {"timeMs", absl::ToUnixMillis(snapshot.time)},
+                       {"notReady", Text(snapshot.ready.message())},
+                       {"topicCount", snapshot.image->topic_count()},
+                       {"partitionCount", snapshot.image->partition_count()},
+                       {"problems", ProblemsJson(snapshot)},
+                       {"quorum", QuorumJson(snapshot)},
+                       {"brokers", BrokersJson(snapshot)},
+                       {"topics", TopicsJson(snapshot, filter, opened)},
+                       {"groups", GroupsJson(snapshot, filter)},
+                       {"totals", TotalsJson(snapshot.metrics)}};
+  // By default, the library throws on invalid UTF-8.
+  return status.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 }  // namespace quorate::http

@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "cli/common/context.h"
 #include "cli/common/json_output.h"
 
@@ -20,21 +20,17 @@ using Json = nlohmann::ordered_json;
 
 // Kafka's own spelling of a list of replicas: JSON, with a space after each comma and colon.
 std::string ListOfReplicas(const std::vector<ReplicaStatus>& replicas, bool with_endpoints) {
-  std::vector<std::string> entries;
+  Json list = Json::array();
   for (const ReplicaStatus& replica : replicas) {
-    std::string entry = absl::StrFormat("{\"id\": %d, \"directoryId\": \"%s\"", replica.key.id.value(),
-                                        replica.key.directory.ToString());
+    Json entry = {{"id", replica.key.id.value()}, {"directoryId", replica.key.directory.ToString()}};
     if (with_endpoints) {
-      absl::StrAppend(&entry, ", \"endpoints\": [",
-                      absl::StrJoin(replica.endpoints, ", ",
-                                    [](std::string* out, const Endpoint& endpoint) {
-                                      absl::StrAppend(out, "\"", endpoint.ToString(), "\"");
-                                    }),
-                      "]");
+      Json& endpoints = entry["endpoints"] = Json::array();
+      for (const Endpoint& endpoint : replica.endpoints) endpoints.push_back(endpoint.ToString());
     }
-    entries.push_back(entry + "}");
+    list.push_back(std::move(entry));
   }
-  return absl::StrCat("[", absl::StrJoin(entries, ", "), "]");
+  // Only the indented form has the spaces. Its line breaks are never within a string, where they would be escaped.
+  return absl::StrReplaceAll(list.dump(0, ' ', false, Json::error_handler_t::replace), {{",\n", ", "}, {"\n", ""}});
 }
 
 std::vector<ReplicaStatus> AsReplicas(const std::vector<Voter>& voters) {
