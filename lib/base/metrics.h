@@ -1,14 +1,9 @@
 // File: base/metrics.h
 //
-// Counters and histograms that are cheap enough for hot paths, and a builder that converts them to the types of
-// quorate/metrics.h. A module keeps its counters and histograms as members. Their metric names are supplied only when
-// the metrics are collected:
+// Counters and histograms that are cheap enough for hot paths. A module keeps them as members. They get their names
+// only when the module's collector passes them to a MetricsBuilder (metrics_builder.h).
 //
-//   EventCounter aborts_;
-//   aborts_.Add();
-//   out->Counter("quorate_aborts_total", "Transactions that were aborted.", aborts_);
-//
-// Recording is thread-safe: it uses relaxed atomic additions and no lock. A builder belongs to one thread.
+// Recording is thread-safe: it uses relaxed atomic additions and no lock.
 #ifndef QUORATE_BASE_METRICS_H_
 #define QUORATE_BASE_METRICS_H_
 
@@ -16,13 +11,13 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <utility>
 
-#include "absl/strings/string_view.h"
 #include "quorate/environment.h"
 #include "quorate/metrics.h"
 
 namespace quorate {
+
+class MetricsBuilder;
 
 class EventCounter {
  public:
@@ -52,33 +47,6 @@ class LatencyHistogram {
 
   std::array<EventCounter, kBoundsMicros.size() + 1> buckets_;
   EventCounter sum_nanos_;
-};
-
-// Collects samples into metric families. Calls with the same metric name add to the same family. A label value may
-// contain any bytes, because the builder escapes it.
-class MetricsBuilder {
- public:
-  template <typename Number>
-  void Gauge(absl::string_view name, absl::string_view help, Number value, MetricLabels labels = {}) {
-    Add(name, help, MetricType::kGauge, {.value = static_cast<double>(value)}, std::move(labels));
-  }
-  void Counter(absl::string_view name, absl::string_view help, uint64_t value, MetricLabels labels = {}) {
-    Add(name, help, MetricType::kCounter, {.value = static_cast<double>(value)}, std::move(labels));
-  }
-  void Counter(absl::string_view name, absl::string_view help, const EventCounter& counter, MetricLabels labels = {}) {
-    Counter(name, help, counter.value(), std::move(labels));
-  }
-  void Histogram(absl::string_view name, absl::string_view help, const LatencyHistogram& histogram,
-                 MetricLabels labels = {}) {
-    Add(name, help, MetricType::kHistogram, histogram.Sample(), std::move(labels));
-  }
-
-  Metrics Take() { return std::move(metrics_); }
-
- private:
-  void Add(absl::string_view name, absl::string_view help, MetricType type, MetricSample sample, MetricLabels labels);
-
-  Metrics metrics_;
 };
 
 }  // namespace quorate

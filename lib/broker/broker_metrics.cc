@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/metrics_builder.h"
 #include "quorate/status.h"
 
 namespace quorate::broker {
@@ -37,24 +38,20 @@ std::vector<PartitionId> BrokerMetrics::OpenSince(int64_t wall_ms) const {
 }
 
 void BrokerMetrics::Collect(int64_t wall_ms, MetricsBuilder* out) const {
-  out->Counter("quorate_produced_records_total", "Records that this broker accepted as a leader.", produced_records);
-  out->Counter("quorate_produced_bytes_total", "Bytes of batches that this broker accepted as a leader.",
-               produced_bytes);
+  out->Counter("quorate_produced_records_total", produced_records);
+  out->Counter("quorate_produced_bytes_total", produced_bytes);
   for (size_t i = 0; i < refusals_.size(); ++i) {
     if (refusals_[i].count.value() == 0) continue;
     const int16_t code = i == UINT8_MAX ? int16_t{-1} : static_cast<int16_t>(i);
-    out->Counter("quorate_produce_errors_total", "Produced batches that failed, by error code.", refusals_[i].count,
-                 {{"error", std::string(KafkaErrorName(code))}});
+    out->Counter("quorate_produce_errors_total", refusals_[i].count, KafkaErrorName(code));
   }
-  out->Counter("quorate_log_truncations_total", "Log truncations that made a replica match its leader.", truncations);
-  out->Counter("quorate_group_rebalances_total", "Rebalances of the groups that this broker coordinates.", rebalances);
-  out->Histogram("quorate_journal_flush_duration_seconds", "Duration of each sync of the write-ahead log.",
-                 journal_flush);
+  out->Counter("quorate_log_truncations_total", truncations);
+  out->Counter("quorate_group_rebalances_total", rebalances);
+  out->Histogram("quorate_journal_flush_duration_seconds", journal_flush);
   const MutexLock lock(mutex_);
   const int64_t age_ms =
       transactions_since_ms_.empty() ? 0 : std::max<int64_t>(wall_ms - transactions_since_ms_.begin()->first, 0);
-  out->Gauge("quorate_oldest_open_transaction_seconds", "Age of the oldest open transaction on this broker.",
-             static_cast<double>(age_ms) / 1000);
+  out->Gauge("quorate_oldest_open_transaction_seconds", static_cast<double>(age_ms) / 1000);
 }
 
 }  // namespace quorate::broker

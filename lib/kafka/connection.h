@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "base/metrics.h"
+#include "base/metrics_builder.h"
 #include "base/mutex.h"
 #include "kafka/api_table.h"
 #include "kafka/login.h"
@@ -61,13 +62,10 @@ class RequestMetrics {
     for (size_t i = 0; i < by_api_.size(); ++i) {
       const ApiMetrics& api = by_api_[i];
       if (api.request_bytes.value() == 0) continue;
-      const MetricLabels labels = {
-          {"api", i < wire::Apis().size() ? std::string(wire::Apis()[i].name) : "FollowerFetch"}};
-      out->Histogram("quorate_request_duration_seconds",
-                     "Time from a request's arrival to its response, including any wait that the client requested.",
-                     api.duration, labels);
-      out->Counter("quorate_request_bytes_total", "Bytes of requests.", api.request_bytes, labels);
-      out->Counter("quorate_response_bytes_total", "Bytes of responses.", api.response_bytes, labels);
+      const absl::string_view name = i < wire::Apis().size() ? wire::Apis()[i].name : "FollowerFetch";
+      out->Histogram("quorate_request_duration_seconds", api.duration, name);
+      out->Counter("quorate_request_bytes_total", api.request_bytes, name);
+      out->Counter("quorate_response_bytes_total", api.response_bytes, name);
     }
   }
 

@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/metrics_builder.h"
 #include "base/mutex.h"
 #include "kafka/connection.h"
 #include "net/descriptor_budget.h"
@@ -380,13 +381,11 @@ void ServerImpl::Stop(absl::Duration grace) {
 
 void ServerImpl::CollectMetrics(MetricsBuilder* out) const {
   const Counters now = counters();
-  out->Gauge("quorate_connections", "Open connections that use the Kafka protocol.", now.live);
-  out->Counter("quorate_connections_refused_total", "Connections that were refused because of a connection limit.",
-               now.refused_connections);
-  out->Counter("quorate_requests_refused_total", "Requests that made the server close their connection.",
-               now.refused_requests);
-  out->Counter("quorate_logins_total", "Successful SASL logins.", state_->logins.load());
-  out->Counter("quorate_logins_failed_total", "SASL logins that were refused.", state_->failed_logins.load());
+  out->Gauge("quorate_connections", now.live);
+  out->Counter("quorate_connections_refused_total", now.refused_connections);
+  out->Counter("quorate_requests_refused_total", now.refused_requests);
+  out->Counter("quorate_logins_total", state_->logins.load());
+  out->Counter("quorate_logins_failed_total", state_->failed_logins.load());
   state_->metrics.Collect(out);
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "auth/node_tls.h"
 #include "base/endpoint_text.h"
+#include "base/metrics_builder.h"
 #include "base/utf8.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
@@ -82,11 +83,10 @@ void CollectLag(const http::Snapshot& snapshot, MetricsBuilder* out) {
     }
     series += group.by_topic.size();
     for (const auto& [topic, lag] : group.by_topic) {
-      out->Gauge("quorate_group_lag_records", "Records after the committed offsets; only on the group's coordinator.",
-                 lag, {{"group", group.id}, {"topic", topic}});
+      out->Gauge("quorate_group_lag_records", lag, group.id, topic);
     }
   }
-  out->Gauge("quorate_groups_omitted", "Groups whose lag is unknown or beyond the limit on series.", omitted);
+  out->Gauge("quorate_groups_omitted", omitted);
 }
 
 }  // namespace
@@ -302,47 +302,38 @@ void Monitor::Survey() {
 void Monitor::CollectCluster(const http::Snapshot& snapshot, const NodeStatus& status, MetricsBuilder* out) const {
   const MetadataImage& image = *snapshot.image;
   const http::ClusterFacts& facts = snapshot.facts;
-  out->Gauge("quorate_node_info", "Always 1; the labels name this node.", 1,
-             {{"cluster_id", snapshot.cluster}, {"node_id", absl::StrCat(options_.id.value())}});
-  out->Gauge("quorate_node_ready", "1 if /health/ready succeeds.", snapshot.ready.ok());
+  out->Gauge("quorate_node_info", 1, snapshot.cluster, absl::StrCat(options_.id.value()));
+  out->Gauge("quorate_node_ready", snapshot.ready.ok());
   for (const absl::string_view kind : http::kProblemKinds) {
     const auto is_kind = [kind](const HealthProblem& problem) { return problem.kind == kind; };
-    out->Gauge("quorate_health_problems", "The cluster's problems, as this node sees them.",
-               std::count_if(snapshot.problems.begin(), snapshot.problems.end(), is_kind),
-               {{"kind", std::string(kind)}});
+    out->Gauge("quorate_health_problems", std::count_if(snapshot.problems.begin(), snapshot.problems.end(), is_kind),
+               kind);
   }
-  out->Gauge("quorate_controller_active", "1 if this node is the active controller.", status.active_controller);
+  out->Gauge("quorate_controller_active", status.active_controller);
   for (const bool fenced : {false, true}) {
     const auto is_so = [fenced](const http::BrokerFacts& broker) { return broker.fenced == fenced; };
-    out->Gauge("quorate_brokers", "Registered brokers.",
-               std::count_if(facts.brokers.begin(), facts.brokers.end(), is_so),
-               {{"state", fenced ? "fenced" : "running"}});
+    out->Gauge("quorate_brokers", std::count_if(facts.brokers.begin(), facts.brokers.end(), is_so),
+               fenced ? "fenced" : "running");
   }
-  out->Gauge("quorate_topics", "Topics in the cluster.", image.topic_count());
-  out->Gauge("quorate_partitions", "Partitions in the cluster.", image.partition_count());
-  out->Gauge("quorate_partitions_offline", "Partitions without a leader.", facts.partitions.offline.count);
-  out->Gauge("quorate_partitions_under_replicated", "Partitions with a leader and a replica that is out of sync.",
-             facts.partitions.under_replicated.count);
-  out->Gauge("quorate_partitions_under_min_isr", "Under-replicated partitions that are below min.insync.replicas.",
-             facts.partitions.under_min_isr.count);
+  out->Gauge("quorate_topics", image.topic_count());
+  out->Gauge("quorate_partitions", image.partition_count());
+  out->Gauge("quorate_partitions_offline", facts.partitions.offline.count);
+  out->Gauge("quorate_partitions_under_replicated", facts.partitions.under_replicated.count);
+  out->Gauge("quorate_partitions_under_min_isr", facts.partitions.under_min_isr.count);
   if (options_.is_broker) {
-    out->Gauge("quorate_broker_replicas", "Replicas on this broker.", image.ReplicaCount(options_.id));
-    out->Gauge("quorate_broker_leaders", "Partitions that this broker leads.", image.LeaderCount(options_.id));
+    out->Gauge("quorate_broker_replicas", image.ReplicaCount(options_.id));
+    out->Gauge("quorate_broker_leaders", image.LeaderCount(options_.id));
   }
   for (const http::CertificateFacts& certificate : facts.certificates) {
     if (certificate.node != options_.id) continue;
-    out->Gauge("quorate_tls_certificate_expiry_seconds", "When a listener's certificate expires, as Unix time.",
-               absl::ToUnixSeconds(certificate.not_after),
-               {{"listener", certificate.listener}, {"store", certificate.is_trust_store ? "trust" : "key"}});
+    out->Gauge("quorate_tls_certificate_expiry_seconds", absl::ToUnixSeconds(certificate.not_after),
+               certificate.listener, certificate.is_trust_store ? "trust" : "key");
   }
   for (const http::DiskFacts& disk : facts.disks) {
     if (disk.node != options_.id || disk.free_bytes < 0) continue;
-    const MetricLabels labels = {{"path", disk.path}};
-    out->Gauge("quorate_disk_free_bytes", "Free space of a data directory's file system.", disk.free_bytes, labels);
-    out->Gauge("quorate_disk_reserve_bytes", "The free space at which records are refused.", disk.reserve_bytes,
-               labels);
-    if (disk.total_bytes > 0)
-      out->Gauge("quorate_disk_size_bytes", "The file system's size.", disk.total_bytes, labels);
+    out->Gauge("quorate_disk_free_bytes", disk.free_bytes, disk.path);
+    out->Gauge("quorate_disk_reserve_bytes", disk.reserve_bytes, disk.path);
+    if (disk.total_bytes > 0) out->Gauge("quorate_disk_size_bytes", disk.total_bytes, disk.path);
   }
 }
 

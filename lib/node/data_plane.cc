@@ -16,6 +16,7 @@
 #include "absl/strings/str_split.h"
 #include "base/file_errors.h"
 #include "base/memory_budget.h"
+#include "base/metrics_builder.h"
 #include "base/response_budget.h"
 #include "broker/replicas.h"
 #include "config/keys.h"
@@ -530,8 +531,7 @@ std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
 }
 
 void DataPlane::CollectMetrics(MetricsBuilder* out) const {
-  out->Gauge("quorate_memory_limit_bytes", "The memory from which the default budgets are derived.",
-             MemoryBudget::OfProcess().limit());
+  out->Gauge("quorate_memory_limit_bytes", MemoryBudget::OfProcess().limit());
   if (server_ != nullptr) server_->CollectMetrics(out);
   if (journal_ == nullptr) return;
   metrics_->Collect(absl::ToUnixMillis(given_.clock->WallNow()), out);
@@ -541,8 +541,8 @@ void DataPlane::CollectMetrics(MetricsBuilder* out) const {
     bytes += known.bytes;
     if (known.damaged) ++damaged;
   }
-  out->Gauge("quorate_log_bytes", "The records of all replicas on this broker.", bytes);
-  out->Gauge("quorate_replicas_damaged", "Replicas on this broker that have corrupt records.", damaged);
+  out->Gauge("quorate_log_bytes", bytes);
+  out->Gauge("quorate_replicas_damaged", damaged);
 }
 
 absl::Duration DataPlane::JournalWriteAge() const {

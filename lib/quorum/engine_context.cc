@@ -4,34 +4,31 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/metrics_builder.h"
 #include "quorate/raft/observer.h"
 
 namespace quorate::quorum {
 
 void QuorumMetrics::Collect(const QuorumDescription& quorum, MetricsBuilder* out) const {
   const bool leads = quorum.role == ReplicaRole::kLeader;
-  out->Gauge("quorate_quorum_has_leader", "1 if this node knows a leader.", quorum.leader != kNoNode);
-  out->Gauge("quorate_quorum_is_leader", "1 if this node leads.", leads);
-  out->Gauge("quorate_quorum_halted", "1 if this node has stopped itself.", !quorum.fault.ok());
-  out->Gauge("quorate_quorum_epoch", "The leader epoch.", quorum.epoch.value());
-  out->Gauge("quorate_quorum_voters", "The size of the voter set.", quorum.voters.size());
-  out->Gauge("quorate_quorum_log_end_offset", "The end of this node's log.", quorum.log_end.value());
-  out->Gauge("quorate_quorum_high_watermark", "The end of the committed records.", quorum.high_watermark.value());
-  out->Gauge("quorate_quorum_applied_offset", "The end of the applied records.", quorum.applied_end.value());
+  out->Gauge("quorate_quorum_has_leader", quorum.leader != kNoNode);
+  out->Gauge("quorate_quorum_is_leader", leads);
+  out->Gauge("quorate_quorum_halted", !quorum.fault.ok());
+  out->Gauge("quorate_quorum_epoch", quorum.epoch.value());
+  out->Gauge("quorate_quorum_voters", quorum.voters.size());
+  out->Gauge("quorate_quorum_log_end_offset", quorum.log_end.value());
+  out->Gauge("quorate_quorum_high_watermark", quorum.high_watermark.value());
+  out->Gauge("quorate_quorum_applied_offset", quorum.applied_end.value());
   for (const ReplicaStatus& voter : quorum.voters) {
     if (!leads) break;
     const int64_t lag = std::max<int64_t>(quorum.high_watermark - std::max(voter.log_end, Offset(0)), 0);
-    out->Gauge("quorate_quorum_voter_lag_records", "Committed records that a voter lacks; only on the leader.", lag,
-               {{"voter", absl::StrCat(voter.key.id.value())}});
+    out->Gauge("quorate_quorum_voter_lag_records", lag, absl::StrCat(voter.key.id.value()));
   }
-  out->Gauge("quorate_quorum_damaged", "1 while damage in the log or a snapshot awaits repair.",
-             !quorum.damage.empty());
-  out->Counter("quorate_quorum_repairs_total", "Repairs of this node's log and snapshots.", repairs);
-  out->Counter("quorate_quorum_leader_changes_total", "New leaders that this node has seen.", leader_changes);
-  out->Histogram("quorate_quorum_commit_duration_seconds", "From a proposal to its commit, on the leader.",
-                 commit_duration);
-  out->Histogram("quorate_quorum_append_duration_seconds", "From an append to the log until it is on this node's disk.",
-                 append_duration);
+  out->Gauge("quorate_quorum_damaged", !quorum.damage.empty());
+  out->Counter("quorate_quorum_repairs_total", repairs);
+  out->Counter("quorate_quorum_leader_changes_total", leader_changes);
+  out->Histogram("quorate_quorum_commit_duration_seconds", commit_duration);
+  out->Histogram("quorate_quorum_append_duration_seconds", append_duration);
 }
 
 namespace {

@@ -24,6 +24,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
+#include "base/metrics_builder.h"
 #include "quorate/environment.h"
 #include "quorate/quorum_node.h"
 #include "quorum/application_code.h"

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/metrics_builder.h"
 #include "base/utf8.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -203,7 +204,7 @@ absl::Status Authorizer::CheckCluster(absl::string_view principal, absl::string_
 }
 
 void Authorizer::CollectMetrics(MetricsBuilder* out) const {
-  out->Counter("quorate_access_denied_total", "Operations that the authorizer refused.", audit_->refusals());
+  out->Counter("quorate_access_denied_total", audit_->refusals());
 }
 
 // ---- ACL index ------------------------------------------------------------------------------------------------------

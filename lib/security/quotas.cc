@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/hash/hash.h"
+#include "base/metrics_builder.h"
 
 namespace quorate::security {
 namespace {
@@ -216,8 +217,7 @@ std::optional<absl::Duration> Quotas::DelayOfConnection() {
 
 void Quotas::CollectMetrics(MetricsBuilder* out) const {
   for (size_t kind = 0; kind < kKinds; ++kind) {
-    out->Counter("quorate_throttled_total", "Requests and connections that were over a quota.",
-                 throttled_[kind].value(), {{"quota", std::string(kQuotaKeys[kind])}});
+    out->Counter("quorate_throttled_total", throttled_[kind].value(), kQuotaKeys[kind]);
   }
 }
 

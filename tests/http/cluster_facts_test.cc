@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/metrics.h"
+#include "base/metrics_builder.h"
 #include "http/routes.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -143,22 +144,22 @@ TEST_CASE("Histograms are cumulative, and label values stay valid and distinct f
   LatencyHistogram histogram;
   for (const int64_t micros : {100, 101, 20'000'000}) histogram.Observe(Instant(), Instant::FromNanos(micros * 1000));
   MetricsBuilder builder;
-  builder.Histogram("wait_seconds", "Waits.", histogram);
+  builder.Histogram("quorate_journal_flush_duration_seconds", histogram);
   const std::string long_name(300, 'g');
   for (const std::string& name : {std::string("a\"\\"), std::string("\xff\n"), long_name + "1", long_name + "2"}) {
-    builder.Gauge("lag", "Lag.", 1, {{"group", name}});
+    builder.Gauge("quorate_group_lag_records", 1, name, "t");
   }
   const Metrics metrics = builder.Take();
-  const MetricSample& waits = *FindSample(metrics, "wait_seconds");
+  const MetricSample& waits = *FindSample(metrics, "quorate_journal_flush_duration_seconds");
   CHECK(waits.buckets[0].count == 1);
   CHECK(waits.buckets.back().count == 2);
   CHECK(waits.count == 3);
   CHECK(metrics[1].samples[2].labels != metrics[1].samples[3].labels);
   const std::string text = PrometheusText(metrics);
   INFO(text);
-  CHECK(absl::StrContains(text, "wait_seconds_bucket{le=\"+Inf\"} 3\n"));
-  CHECK(absl::StrContains(text, R"(lag{group="a\"\\"} 1)"));
-  CHECK(absl::StrContains(text, R"(lag{group="\\xff\\x0a#)"));
+  CHECK(absl::StrContains(text, "flush_duration_seconds_bucket{le=\"+Inf\"} 3\n"));
+  CHECK(absl::StrContains(text, R"(lag_records{group="a\"\\",topic="t"} 1)"));
+  CHECK(absl::StrContains(text, R"(lag_records{group="\\xff\\x0a#)"));
 }
 
 TEST_CASE("The status page lists the groups with the most lag, and its filter can find any other group", "[http]") {
