@@ -37,9 +37,11 @@
 #include "base/invariant.h"
 #include "base/mutex.h"
 #include "broker/lifecycle/controller_channel.h"
+#include "config/property_defaults.h"
 #include "journal/journal.h"
 #include "partition/adaptive_timeout.h"
 #include "partition/settings.h"
+#include "quorate/broker_options.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
@@ -96,28 +98,29 @@ class ProducerIdSource {
 
 struct ReplicasOptions {
   NodeId self = kNoNode;
-  bool rack_aware_reads = false;                               // replica.selector.class
-  std::shared_ptr<ResponseBudget> response_budget = {};        // limits consumers' fetch responses; null means no limit
-  absl::Duration request_timeout = absl::Seconds(30);          // for requests to the controller and other brokers
-  absl::Duration replica_lag_time_max = absl::Seconds(30);     // replica.lag.time.max.ms
-  partition::SilenceBounds silence = {};                       // quorate.broker.silence.{min,max}.ms
-  absl::Duration fetch_wait_max = absl::Milliseconds(500);     // replica.fetch.wait.max.ms
-  absl::Duration fetch_backoff = absl::Seconds(1);             // replica.fetch.backoff.ms
-  int32_t fetch_min_bytes = 1;                                 // replica.fetch.min.bytes
-  int32_t fetch_response_max_bytes = 10 << 20;                 // replica.fetch.response.max.bytes
-  int32_t fetch_partition_max_bytes = 1 << 20;                 // replica.fetch.max.bytes
-  int32_t client_fetch_max_bytes = 55 << 20;                   // fetch.max.bytes: per response to a consumer
-  absl::Duration producer_id_expiration = absl::Hours(24);     // producer.id.expiration.ms
-  absl::Duration retention_check_interval = absl::Minutes(5);  // log.retention.check.interval.ms
-  absl::Duration compaction_check_interval = absl::Seconds(15);      // log.cleaner.backoff.ms
-  size_t fetch_sessions_max = 1000;                                  // max.incremental.fetch.session.cache.slots
-  uint64_t fetch_sessions_bytes_max = UINT64_MAX;                    // of all consumers' sessions
-  absl::Duration groups_commit_timeout = absl::Seconds(5);           // offsets.commit.timeout.ms
-  absl::Duration transaction_timeout_max = absl::Minutes(15);        // transaction.max.timeout.ms
-  absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
-  absl::Duration stray_delete_delay = absl::InfiniteDuration();  // quorate.stray.delete.delay.ms; infinite means never
-  uint64_t producer_state_bytes = 256u << 20;                    // quorate.producer.state.bytes
-  absl::Duration producer_retry_window = absl::Minutes(10);      // quorate.producer.retry.window.ms
+  bool rack_aware_reads = false;                         // replica.selector.class
+  std::shared_ptr<ResponseBudget> response_budget = {};  // limits consumers' fetch responses; null means no limit
+  absl::Duration request_timeout = absl::Seconds(30);    // for requests to the controller and other brokers
+  absl::Duration replica_lag_time_max = BrokerOptions{}.replica_lag_time_max;
+  partition::SilenceBounds silence = {};  // quorate.broker.silence.{min,max}.ms
+  absl::Duration fetch_wait_max = BrokerOptions{}.replica_fetch_wait_max;
+  absl::Duration fetch_backoff = BrokerOptions{}.replica_fetch_backoff;
+  int32_t fetch_min_bytes = BrokerOptions{}.replica_fetch_bytes_min;
+  int32_t fetch_response_max_bytes = BrokerOptions{}.replica_fetch_response_bytes_max;
+  int32_t fetch_partition_max_bytes = BrokerOptions{}.replica_fetch_bytes_max;
+  int32_t client_fetch_max_bytes = BrokerOptions{}.fetch_bytes_max;  // fetch.max.bytes: per response to a consumer
+  absl::Duration producer_id_expiration = BrokerOptions{}.producer_id_expiration;
+  absl::Duration retention_check_interval = BrokerOptions{}.retention_check_interval;
+  absl::Duration compaction_check_interval = BrokerOptions{}.compaction_check_interval;
+  size_t fetch_sessions_max = static_cast<size_t>(BrokerOptions{}.fetch_sessions_max);
+  uint64_t fetch_sessions_bytes_max = UINT64_MAX;  // of all consumers' sessions
+  absl::Duration groups_commit_timeout = BrokerOptions{}.offsets_commit_timeout;
+  absl::Duration transaction_timeout_max = BrokerOptions{}.transaction_timeout_max;
+  absl::Duration transactional_id_expiration = BrokerOptions{}.transactional_id_expiration;
+  // quorate.stray.delete.delay.ms; infinite means never
+  absl::Duration stray_delete_delay = config::defaults::kStrayDeleteDelay;
+  uint64_t producer_state_bytes = 256u << 20;  // quorate.producer.state.bytes
+  absl::Duration producer_retry_window = config::defaults::kProducerRetryWindow;
 };
 
 struct NodeTime {

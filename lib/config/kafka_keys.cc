@@ -174,7 +174,7 @@ std::vector<Key> MakeIdleKeys() {
   std::vector<Key> keys;
   for (const IdleKeys& group : kIdleKeys) {
     for (absl::string_view name : absl::StrSplit(group.names, ' ')) {
-      keys.push_back(Number(group.type, name, kNone, group.right, ""));
+      keys.push_back(Number(group.type, name, kNone, group.right, "").key);
     }
   }
   std::sort(keys.begin(), keys.end(), [](const Key& a, const Key& b) { return a.name < b.name; });

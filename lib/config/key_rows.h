@@ -1,21 +1,63 @@
 // File: config/key_rows.h
 //
-// The rows from which keys.cc builds the table of configuration keys. Some broker keys only supply the default of a
-// topic key. For example, message.max.bytes supplies the default of max.message.bytes. Most such broker keys have no
-// row of their own. Instead, the topic key's row names them in `broker_key`. The rows are constants, so any thread may
-// read them.
+// A configuration key is one row in broker_keys.cc or topic_keys.cc:
+//
+//   Int("transactional.id.expiration.ms", kField<&BrokerOptions::transactional_id_expiration>, AtLeast(1), "How long…")
+//
+// The field holds the default. The row yields the parser, the checks, DescribeConfigs and the key's line in
+// docs/manual/configuration.md. The rows are constants, so any thread may read them.
 #ifndef QUORATE_CONFIG_KEY_ROWS_H_
 #define QUORATE_CONFIG_KEY_ROWS_H_
 
+#include <cstdint>
+#include <optional>
+#include <variant>
+
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "config/key_fields.h"
 #include "config/keys.h"
 
 namespace quorate::config {
 
+// The field supplies only the key's default, because server_properties.cc reads the key in a way of its own.
+struct DefaultOf {
+  const Accessor<NodeOptions>* field;
+};
+// The key is among a topic key's `coarser` keys, and has that key's default in its own unit.
+struct AsTopicKey {};
+
+// A key's field (kField), which also holds its default. A key without a field has just the default: none, a text, or a
+// constant from property_defaults.h.
+using Home = std::variant<std::nullopt_t, const Accessor<NodeOptions>*, const Accessor<TopicSettings>*,
+                          absl::string_view, int64_t, absl::Duration, DefaultOf, AsTopicKey>;
+
+struct KeyRow {
+  // Adds Markdown to the manual's line, after the description that DescribeConfigs also shows.
+  [[nodiscard]] constexpr KeyRow Note(absl::string_view markdown) const { return {key, home, markdown, shown_default}; }
+  // Replaces the default in the manual, for a key that is required or whose default a node computes.
+  [[nodiscard]] constexpr KeyRow DefaultShownAs(absl::string_view markdown) const {
+    return {key, home, note, markdown};
+  }
+
+  Key key;  // without its default, which keys.cc takes from `home`
+  Home home;
+  absl::string_view note = {};
+  absl::string_view shown_default = {};
+};
+
+struct KeySection {
+  absl::string_view title;  // of the manual's table; empty for the keys that the table of topic keys shows
+  absl::Span<const KeyRow> rows;
+};
+
 struct TopicRow {
-  Key key;
-  // The broker key that supplies the topic key's default, or empty if there is none. If this broker key has no row in
-  // BrokerRows, it gets the same type, bounds and built-in default as the topic key.
+  // Its field is in TopicSettings. A key that only the controller reads has the field of `broker_key` in NodeOptions.
+  KeyRow row;
+  // The broker key that supplies the topic key's default, or empty if there is none. For example, message.max.bytes
+  // supplies the default of max.message.bytes. If this broker key has no row of its own, it gets the same type, bounds
+  // and built-in default as the topic key.
   absl::string_view broker_key;
   // Synonyms of broker_key that use larger units, in order of precedence. An example is log.retention.minutes, followed
   // by log.retention.hours.
@@ -23,9 +65,9 @@ struct TopicRow {
 };
 
 absl::Span<const TopicRow> TopicRows();
-absl::Span<const Key> BrokerRows();
+absl::Span<const KeySection> BrokerSections();
 
-// ---- Row builders: name, default, valid values, description -------------------------------------------------
+// ---- Row builders: name, field or default, valid values, description ----------------------------------------
 
 inline constexpr std::nullopt_t kNone = std::nullopt;  // no default
 inline constexpr absl::string_view kAnything;          // any text is valid
@@ -45,53 +87,57 @@ struct Bounds {
 inline constexpr Bounds kAny;
 constexpr Bounds AtLeast(int64_t min) { return {min}; }
 
-using Default = std::optional<absl::string_view>;
-
-constexpr Key Number(KeyType type, absl::string_view name, Default value, Bounds right, absl::string_view text) {
-  return {name, type, value, right.min, right.max, right.or_value, kAnything, false, text, Update::kReadOnly, {}};
+constexpr KeyRow Number(KeyType type, absl::string_view name, Home home, Bounds right, absl::string_view text) {
+  return {{.name = name,
+           .type = type,
+           .min = right.min,
+           .max = right.max,
+           .or_value = right.or_value,
+           .documentation = text},
+          home};
 }
-constexpr Key Int(absl::string_view name, Default value, Bounds right, absl::string_view text) {
-  return Number(KeyType::kInt, name, value, right, text);
+constexpr KeyRow Int(absl::string_view name, Home home, Bounds right, absl::string_view text) {
+  return Number(KeyType::kInt, name, home, right, text);
 }
-constexpr Key Short(absl::string_view name, Default value, Bounds right, absl::string_view text) {
-  return Number(KeyType::kShort, name, value, right, text);
+constexpr KeyRow Short(absl::string_view name, Home home, Bounds right, absl::string_view text) {
+  return Number(KeyType::kShort, name, home, right, text);
 }
-constexpr Key Long(absl::string_view name, Default value, Bounds right, absl::string_view text) {
-  return Number(KeyType::kLong, name, value, right, text);
+constexpr KeyRow Long(absl::string_view name, Home home, Bounds right, absl::string_view text) {
+  return Number(KeyType::kLong, name, home, right, text);
 }
-constexpr Key Double(absl::string_view name, Default value, Bounds right, absl::string_view text) {
-  return Number(KeyType::kDouble, name, value, right, text);
+constexpr KeyRow Double(absl::string_view name, Home home, Bounds right, absl::string_view text) {
+  return Number(KeyType::kDouble, name, home, right, text);
 }
-constexpr Key Boolean(absl::string_view name, Default value, absl::string_view text) {
-  return Number(KeyType::kBoolean, name, value, kAny, text);
+constexpr KeyRow Boolean(absl::string_view name, Home home, absl::string_view text) {
+  return Number(KeyType::kBoolean, name, home, kAny, text);
 }
-constexpr Key Text(absl::string_view name, Default value, absl::string_view allowed, absl::string_view text) {
-  Key key = Number(KeyType::kString, name, value, kAny, text);
-  key.allowed = allowed;
-  return key;
+constexpr KeyRow Text(absl::string_view name, Home home, absl::string_view allowed, absl::string_view text) {
+  KeyRow row = Number(KeyType::kString, name, home, kAny, text);
+  row.key.allowed = allowed;
+  return row;
 }
-constexpr Key List(absl::string_view name, Default value, absl::string_view allowed, absl::string_view text) {
-  Key key = Text(name, value, allowed, text);
-  key.type = KeyType::kList;
-  return key;
+constexpr KeyRow List(absl::string_view name, Home home, absl::string_view allowed, absl::string_view text) {
+  KeyRow row = Text(name, home, allowed, text);
+  row.key.type = KeyType::kList;
+  return row;
 }
-constexpr Key Replicas(absl::string_view name, absl::string_view text) {
-  Key key = List(name, "", kAnything, text);
-  key.replicas = true;
-  return key;
+constexpr KeyRow Replicas(absl::string_view name, Home home, absl::string_view text) {
+  KeyRow row = List(name, home, kAnything, text);
+  row.key.replicas = true;
+  return row;
 }
 // Marks a key that quorate accepts but ignores. `why` explains to the user why the key has no effect.
-constexpr Key Idle(Key key, absl::string_view why) {
-  key.idle = why;
-  return key;
+constexpr KeyRow Idle(KeyRow row, absl::string_view why) {
+  row.key.idle = why;
+  return row;
 }
-constexpr Key PerBroker(Key key) {
-  key.update = Update::kPerBroker;
-  return key;
+constexpr KeyRow PerBroker(KeyRow row) {
+  row.key.update = Update::kPerBroker;
+  return row;
 }
-constexpr Key ClusterWide(Key key) {
-  key.update = Update::kClusterWide;
-  return key;
+constexpr KeyRow ClusterWide(KeyRow row) {
+  row.key.update = Update::kClusterWide;
+  return row;
 }
 
 }  // namespace quorate::config

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cmath>
+#include <deque>
+#include <variant>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -9,8 +11,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/overloaded.h"
 #include "config/kafka_keys.h"
 #include "config/key_rows.h"
+#include "config/node_defaults.h"
 #include "config/security_keys.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
@@ -25,38 +29,80 @@ const Key* Find(absl::Span<const Key> keys, absl::string_view name) {
   return found != keys.end() && found->name == name ? &*found : nullptr;
 }
 
-std::vector<Key> MakeTopicKeys() {
-  std::vector<Key> keys;
-  for (const TopicRow& row : TopicRows()) {
-    keys.push_back(row.key);
-    keys.back().update = Update::kClusterWide;
+// The keys of all rows, with their defaults as text.
+class KeyTable {
+ public:
+  KeyTable() {
+    for (const TopicRow& topic : TopicRows()) {
+      topic_keys_.push_back(KeyOf(topic.row));
+      topic_keys_.back().update = Update::kClusterWide;
+    }
+    std::sort(topic_keys_.begin(), topic_keys_.end(), &IsBefore);
+    for (const KeySection& section : BrokerSections()) {
+      for (const KeyRow& row : section.rows) broker_keys_.push_back(KeyOf(row));
+    }
+    for (const TopicRow& topic : TopicRows()) {
+      if (topic.broker_key.empty() || std::ranges::count(broker_keys_, topic.broker_key, &Key::name) > 0) continue;
+      broker_keys_.push_back(*Find(topic_keys_, topic.row.key.name));
+      broker_keys_.back().name = topic.broker_key;
+    }
+    std::sort(broker_keys_.begin(), broker_keys_.end(), &IsBefore);
   }
-  std::sort(keys.begin(), keys.end(), &IsBefore);
-  return keys;
-}
 
-std::vector<Key> MakeBrokerKeys() {
-  std::vector<Key> keys(BrokerRows().begin(), BrokerRows().end());
-  std::sort(keys.begin(), keys.end(), &IsBefore);
-  std::vector<Key> shared;
-  for (const TopicRow& row : TopicRows()) {
-    if (row.broker_key.empty() || Find(keys, row.broker_key) != nullptr) continue;
-    shared.push_back(row.key);
-    shared.back().name = row.broker_key;
-    shared.back().update = Update::kClusterWide;
+  [[nodiscard]] absl::Span<const Key> Of(Resource resource) const {
+    return resource == Resource::kTopic ? topic_keys_ : broker_keys_;
   }
-  keys.insert(keys.end(), shared.begin(), shared.end());
-  std::sort(keys.begin(), keys.end(), &IsBefore);
-  return keys;
-}
+
+ private:
+  using DefaultText = std::optional<std::string>;
+
+  Key KeyOf(const KeyRow& row) {
+    Key key = row.key;
+    if (DefaultText text = DefaultIn(row.home, key)) key.value = defaults_.emplace_back(*std::move(text));
+    return key;
+  }
+
+  [[nodiscard]] DefaultText DefaultIn(const Home& home, const Key& key) const {
+    // An empty string in NodeOptions means that the key isn't set.
+    const auto of_option = [&](const Accessor<NodeOptions>* field) -> DefaultText {
+      std::string text = field->get(key, NodeDefaults());
+      return text.empty() ? DefaultText() : std::move(text);
+    };
+    return std::visit(Overloaded{[](std::nullopt_t) -> DefaultText { return std::nullopt; }, of_option,
+                                 [&](DefaultOf option) -> DefaultText { return of_option(option.field); },
+                                 [&](const Accessor<TopicSettings>* field) -> DefaultText {
+                                   return field->get(key, TopicDefaults());
+                                 },
+                                 [](absl::string_view text) -> DefaultText { return std::string(text); },
+                                 [&](int64_t number) -> DefaultText { return FormatValue(key, number); },
+                                 [&](absl::Duration time) -> DefaultText { return FormatValue(key, time); },
+                                 [&](AsTopicKey) -> DefaultText { return TopicDefaultIn(key.name); }},
+                      home);
+  }
+
+  // Returns the default of the topic key that `broker_key` sets, in the unit of `broker_key`.
+  [[nodiscard]] DefaultText TopicDefaultIn(absl::string_view broker_key) const {
+    for (const Key& key : topic_keys_) {
+      for (const BrokerKey& supplier : BrokerKeysOf(key.name)) {
+        if (supplier.name != broker_key) continue;
+        return absl::StrCat(ParseNumber(key, key.value.value_or("")).value_or(0) / supplier.unit);
+      }
+    }
+    return std::nullopt;
+  }
+
+  std::deque<std::string> defaults_;  // the keys point into these strings, which a deque never moves
+  std::vector<Key> topic_keys_;
+  std::vector<Key> broker_keys_;
+};
 
 std::map<absl::string_view, std::vector<BrokerKey>> MakeFallbacks() {
   std::map<absl::string_view, std::vector<BrokerKey>> fallbacks;
-  for (const TopicRow& row : TopicRows()) {
-    if (row.broker_key.empty()) continue;
-    std::vector<BrokerKey>& chain = fallbacks[row.key.name];
-    chain.push_back({row.broker_key, 1});
-    for (const BrokerKey& coarser : row.coarser) {
+  for (const TopicRow& topic : TopicRows()) {
+    if (topic.broker_key.empty()) continue;
+    std::vector<BrokerKey>& chain = fallbacks[topic.row.key.name];
+    chain.push_back({topic.broker_key, 1});
+    for (const BrokerKey& coarser : topic.coarser) {
       if (!coarser.name.empty()) chain.push_back(coarser);
     }
   }
@@ -81,9 +127,8 @@ size_t EditDistance(absl::string_view a, absl::string_view b) {
 }  // namespace
 
 absl::Span<const Key> Keys(Resource resource) {
-  static const std::vector<Key>* const topic = new std::vector<Key>(MakeTopicKeys());
-  static const std::vector<Key>* const broker = new std::vector<Key>(MakeBrokerKeys());
-  return resource == Resource::kTopic ? *topic : *broker;
+  static const KeyTable* const table = new KeyTable;
+  return table->Of(resource);
 }
 
 const Key* FindKey(Resource resource, absl::string_view name) { return Find(Keys(resource), name); }

@@ -9,7 +9,7 @@
 //   if (absl::Status bad = config::CheckValue(*key, "abc"); !bad.ok()) …
 //       // INVALID_CONFIG: "Invalid value abc for configuration retention.ms: Not a number of type LONG"
 //
-// To add a key, add a row to topic_keys.cc or broker_keys.cc.
+// To add a key, add a row to topic_keys.cc or broker_keys.cc (key_rows.h).
 //
 // The functions only read constants, so any thread may call them.
 #ifndef QUORATE_CONFIG_KEYS_H_

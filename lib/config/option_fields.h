@@ -1,8 +1,7 @@
 // File: config/option_fields.h
 //
-// Maps configuration keys to fields of NodeOptions. Only keys that hold a single number, flag or string are covered.
-// The mapping is used to read server.properties, to validate an application's options, and to serve DescribeConfigs.
-// The valid values come from the table in keys.h.
+// The broker keys whose rows name a field of NodeOptions (key_rows.h). These fields are used to read server.properties,
+// to validate an application's options, and to serve DescribeConfigs.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CONFIG_OPTION_FIELDS_H_
@@ -10,22 +9,22 @@
 
 #include <cstdint>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
-#include "absl/time/time.h"
 #include "config/keys.h"
 #include "quorate/node_options.h"
 
 namespace quorate::config {
 
+template <typename Options>
+struct Accessor;  // config/key_fields.h
+
 struct Field {
   absl::string_view key;
-  std::variant<bool*, uint8_t*, int16_t*, int32_t*, uint64_t*, absl::Duration*, std::string*, DataFlush*, Founding*>
-      value;
-  absl::Duration unit = absl::Milliseconds(1);  // the unit in which the key gives a duration
+  const Accessor<NodeOptions>* accessor = nullptr;
+  NodeOptions* options = nullptr;
 };
 
 // The returned fields point into `options`.

@@ -1,5 +1,5 @@
-// ParseServerProperties converts Kafka's keys to NodeOptions. The table in option_fields.h covers the keys with plain
-// values. This file handles the keys that are structured or depend on each other.
+// ParseServerProperties converts Kafka's keys to NodeOptions. A key with a plain value is read through the field in
+// its row (key_rows.h). This file handles the keys that are structured or depend on each other.
 #include "config/server_properties.h"
 
 #include <algorithm>
@@ -26,6 +26,8 @@
 namespace quorate {
 namespace config {
 namespace {
+
+absl::string_view DefaultListener() { return *FindKey(Resource::kBroker, "listeners")->value; }
 
 void ReadIdentity(PropertiesReader& reader, NodeOptions& options) {
   reader.List("process.roles", [&](const Property& property, absl::string_view role) {
@@ -60,8 +62,7 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
     };
   };
   reader.List("listeners", listeners_into(&options.listeners));
-  // If `listeners` isn't set, use Kafka's default listener.
-  if (!reader.Has("listeners")) options.listeners.push_back(Endpoint{"PLAINTEXT", "", 9092});
+  if (!reader.Has("listeners")) options.listeners.push_back(*ParseListener(DefaultListener()));
   for (const Endpoint& listener : options.listeners) {
     const Property* limit =
         reader.Use(absl::StrCat("listener.name.", absl::AsciiStrToLower(listener.listener), ".max.connections"));
@@ -178,7 +179,7 @@ absl::Status RefuseZooKeeperFile(PropertiesReader& reader, const std::string& fi
     return value.empty() || value == "-1" ? std::string(fallback) : Shown(value);
   };
   const std::string id = value_of("node.id", value_of("broker.id", "1"));
-  const std::string listeners = value_of("listeners", "PLAINTEXT://:9092");
+  const std::string listeners = value_of("listeners", DefaultListener());
   const char* const port = absl::StrContains(listeners, ":9093") ? "19093" : "9093";
   const std::string protocols = value_of("listener.security.protocol.map", "");
   absl::Status status = MakeError(
@@ -210,7 +211,8 @@ void ReadAuthorizer(PropertiesReader& reader, AuthorizerOptions& options) {
       options.super_users.emplace_back(absl::StripAsciiWhitespace(user));
     }
   }
-  reader.Into({"allow.everyone.if.no.acl.found", &options.allow_everyone_if_no_acl_found});
+  reader.Integer("allow.everyone.if.no.acl.found",
+                 [&](int64_t on) { options.allow_everyone_if_no_acl_found = on != 0; });
 }
 
 // Reads all keys that hold a single plain value.

@@ -210,9 +210,9 @@ std::optional<ListenerKeyParts> SplitListenerKey(absl::string_view name) {
 
 const Key* FindStoreLocationKey(absl::string_view name) {
   static constexpr Key kLocations[] = {
-      PerBroker(Text(kKeyStoreLocationKey, kNone, kAnything, "The file with a listener's key and certificate.")),
-      PerBroker(
-          Text(kTrustStoreLocationKey, kNone, kAnything, "The file with the authorities that a listener trusts."))};
+      PerBroker(Text(kKeyStoreLocationKey, kNone, kAnything, "The file with a listener's key and certificate.")).key,
+      PerBroker(Text(kTrustStoreLocationKey, kNone, kAnything, "The file with the authorities that a listener trusts."))
+          .key};
   const std::optional<ListenerKeyParts> parts = SplitListenerKey(name);
   for (const Key& key : kLocations) {
     if (parts.has_value() && parts->key == key.name) return &key;

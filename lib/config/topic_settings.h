@@ -2,7 +2,7 @@
 //
 // A topic's effective configuration, as typed values. Each value comes from the first of these layers that sets it: the
 // topic's own configuration, this broker's dynamic configuration, the dynamic defaults for all brokers, this node's
-// properties file, and the defaults in keys.h.
+// properties file, and the defaults of the fields below.
 //
 //   const config::TopicSettings now = config::Resolve({&topic_values, &broker_values, &cluster_values, &file_values});
 //   if (now.retention_ms >= 0 && age_ms > now.retention_ms) …
@@ -19,6 +19,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "config/keys.h"
 
 namespace quorate::config {
@@ -69,13 +70,24 @@ struct TopicSettings {
   int32_t segment_index_bytes = 10 << 20;
   int64_t segment_jitter_ms = 0;
   int64_t segment_ms = 604'800'000;
-  bool unclean_leader_election = false;
   // In both lists, the entry "0:1" means partition 0 on broker 1, and "*" means all replicas.
   std::vector<std::string> leader_throttled_replicas;
   std::vector<std::string> follower_throttled_replicas;
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };
+
+// A module's own options start from these values, so that each default is written only once. The module needn't link
+// quorate::config for that.
+inline const TopicSettings& TopicDefaults() {
+  static const TopicSettings* const defaults = new TopicSettings;
+  return *defaults;
+}
+
+// Converts a setting in milliseconds. In Kafka, -1 and INT64_MAX both mean an infinite duration.
+inline absl::Duration Millis(int64_t value) {
+  return value < 0 || value == INT64_MAX ? absl::InfiniteDuration() : absl::Milliseconds(value);
+}
 
 // Computes the effective settings. An invalid value is treated as unset, so that it can't keep a broker from starting.
 // An invalid value can get into the metadata through another quorate release that has different validation rules.

@@ -9,6 +9,10 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "config/node_defaults.h"
+#include "config/property_defaults.h"
+#include "config/topic_settings.h"
+#include "quorate/broker_options.h"
 #include "quorate/limits.h"
 #include "quorate/metadata.h"
 #include "quorate/scram.h"
@@ -18,16 +22,20 @@ namespace quorate::controller {
 
 struct ControllerConfig {
   ClusterId cluster_id;
-  absl::Duration broker_session_timeout = absl::Seconds(9);  // broker.session.timeout.ms
-  int32_t default_partitions = 1;                            // num.partitions
-  int32_t default_replication_factor = 1;                    // default.replication.factor
-  bool delete_topic_enable = true;                           // delete.topic.enable
-  bool unclean_leader_election_enable = false;               // unclean.leader.election.enable
-  int32_t min_insync_replicas = 1;                           // min.insync.replicas (controller/configs.h)
-  int32_t offsets_replication_factor = 3;                    // offsets.topic.replication.factor
-  int32_t transactions_replication_factor = 3;               // transaction.state.log.replication.factor
+  absl::Duration broker_session_timeout = config::NodeDefaults().broker_session_timeout;   // broker.session.timeout.ms
+  int32_t default_partitions = config::NodeDefaults().num_partitions;                      // num.partitions
+  int32_t default_replication_factor = config::NodeDefaults().default_replication_factor;  // default.replication.factor
+  bool delete_topic_enable = config::NodeDefaults().delete_topics;                         // delete.topic.enable
+  // unclean.leader.election.enable
+  bool unclean_leader_election_enable = config::NodeDefaults().unclean_leader_election;
+  // min.insync.replicas (controller/configs.h)
+  int32_t min_insync_replicas = config::TopicDefaults().min_insync_replicas;
+  // offsets.topic.replication.factor
+  int32_t offsets_replication_factor = BrokerOptions{}.offsets_topic_replication_factor;
+  // transaction.state.log.replication.factor
+  int32_t transactions_replication_factor = BrokerOptions{}.transaction_log_replication_factor;
   // leader.imbalance.check.interval.seconds; infinite: auto.leader.rebalance.enable is off.
-  absl::Duration leader_balance_interval = absl::Minutes(1);
+  absl::Duration leader_balance_interval = config::defaults::kLeaderBalanceInterval;
   int16_t bootstrap_metadata_version = kMetadataVersionMax;  // of a new cluster
   int16_t quorate_version_max = kQuorateVersionMax;          // quorate.version.max: it is raised no further
   size_t slice_records = 500;                                // of partitions, in one decision (controller/bounds.h)

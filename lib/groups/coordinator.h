@@ -29,7 +29,9 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "config/property_defaults.h"
 #include "groups/requests.h"
+#include "quorate/broker_options.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 
@@ -72,25 +74,25 @@ struct Effects {
 };
 
 struct Options {
-  absl::Duration initial_rebalance_delay = absl::Seconds(3);  // group.initial.rebalance.delay.ms
-  absl::Duration session_timeout_min = absl::Seconds(6);      // group.min.session.timeout.ms
-  absl::Duration session_timeout_max = absl::Minutes(30);     // group.max.session.timeout.ms
-  int32_t members_max = INT32_MAX;                            // group.max.size
-  int32_t metadata_bytes_max = 4096;                          // offset.metadata.max.bytes
-  absl::Duration offsets_retention = absl::Hours(24 * 7);     // offsets.retention.minutes
-  absl::Duration offsets_check_interval = absl::Minutes(10);  // offsets.retention.check.interval.ms
+  absl::Duration initial_rebalance_delay = BrokerOptions{}.group_initial_rebalance_delay;
+  absl::Duration session_timeout_min = BrokerOptions{}.group_session_timeout_min;
+  absl::Duration session_timeout_max = BrokerOptions{}.group_session_timeout_max;
+  int32_t members_max = BrokerOptions{}.group_size_max;
+  int32_t metadata_bytes_max = BrokerOptions{}.offset_metadata_bytes_max;
+  absl::Duration offsets_retention = BrokerOptions{}.offsets_retention;
+  absl::Duration offsets_check_interval = BrokerOptions{}.offsets_retention_check_interval;
   // The most bytes that one call may append. It is the max.message.bytes of __consumer_offsets, less a margin.
   size_t batch_bytes_max = 1'000'000;
   // For groups on the consumer protocol (KIP-848).
-  absl::Duration consumer_session_timeout = absl::Seconds(45);     // group.consumer.session.timeout.ms
-  absl::Duration consumer_heartbeat_interval = absl::Seconds(5);   // group.consumer.heartbeat.interval.ms
-  absl::Duration consumer_assignment_interval = absl::Seconds(1);  // group.consumer.assignment.interval.ms
-  int32_t consumer_members_max = INT32_MAX;                        // group.consumer.max.size
+  absl::Duration consumer_session_timeout = config::defaults::kConsumerSessionTimeout;
+  absl::Duration consumer_heartbeat_interval = config::defaults::kConsumerHeartbeatInterval;
+  absl::Duration consumer_assignment_interval = config::defaults::kConsumerAssignmentInterval;
+  int32_t consumer_members_max = config::defaults::kConsumerGroupSizeMax;
   // These limits apply to the totals over all groups of one coordinator. They aren't enforced while the log is
   // replayed.
-  size_t total_groups_max = 10'000;      // quorate.coordinator.groups.max
-  size_t total_members_max = 100'000;    // quorate.coordinator.members.max
-  size_t total_offsets_max = 1'000'000;  // quorate.coordinator.offsets.max
+  size_t total_groups_max = config::defaults::kCoordinatorGroupsMax;
+  size_t total_members_max = config::defaults::kCoordinatorMembersMax;
+  size_t total_offsets_max = config::defaults::kCoordinatorOffsetsMax;
 };
 
 struct Now {

@@ -52,7 +52,9 @@
 #include "absl/time/time.h"
 #include "base/buffer_slice.h"
 #include "base/metrics.h"
+#include "config/topic_settings.h"
 #include "journal/proof.h"
+#include "quorate/broker_options.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
 #include "quorate/log_sink.h"
@@ -148,9 +150,9 @@ struct DirectoryState {
 
 // The topic configuration that decides when a partition's segment is rolled.
 struct SegmentLimits {
-  uint64_t segment_bytes = 1u << 30;                 // segment.bytes
-  absl::Duration segment_age = absl::Hours(7 * 24);  // segment.ms
-  uint32_t index_interval_bytes = 4096;              // index.interval.bytes
+  uint64_t segment_bytes = static_cast<uint64_t>(config::TopicDefaults().segment_bytes);
+  absl::Duration segment_age = config::Millis(config::TopicDefaults().segment_ms);
+  uint32_t index_interval_bytes = static_cast<uint32_t>(config::TopicDefaults().index_interval_bytes);
   friend bool operator==(const SegmentLimits&, const SegmentLimits&) = default;
 };
 
@@ -173,12 +175,12 @@ struct RetentionLimits {
 
 // The topic configuration that decides when a partition is compacted, and which records stay.
 struct CompactionLimits {
-  Offset last_stable;                                    // only records below this offset are compacted
-  double min_dirty_ratio = 0.5;                          // min.cleanable.dirty.ratio
-  absl::Duration min_lag = absl::ZeroDuration();         // min.compaction.lag.ms
-  absl::Duration max_lag = absl::InfiniteDuration();     // max.compaction.lag.ms
-  absl::Duration delete_retention = absl::Hours(24);     // delete.retention.ms
-  absl::Duration producer_expiration = absl::Hours(24);  // producer.id.expiration.ms
+  Offset last_stable;  // only records below this offset are compacted
+  double min_dirty_ratio = config::TopicDefaults().min_cleanable_dirty_ratio;
+  absl::Duration min_lag = config::Millis(config::TopicDefaults().min_compaction_lag_ms);
+  absl::Duration max_lag = config::Millis(config::TopicDefaults().max_compaction_lag_ms);
+  absl::Duration delete_retention = config::Millis(config::TopicDefaults().delete_retention_ms);
+  absl::Duration producer_expiration = BrokerOptions{}.producer_id_expiration;
   // If set, compaction keeps all transaction markers. Set it while another replica may have a transaction's records but
   // not yet its marker. That replica must still be able to fetch the marker, or its transaction would stay open.
   bool keeps_markers = false;
@@ -220,18 +222,18 @@ struct JournalOptions {
   int16_t quorate_version = kQuorateVersionJournal;  // applies until SetQuorateVersion is called
 
   // quorate.data.journal.bytes: the journal's size. It is reduced if it exceeds an eighth of the volume.
-  uint64_t journal_bytes = 1u << 30;
-  uint64_t journal_bytes_min = 64u << 20;  // lower bound for journal_bytes, however small the volume is
-  uint64_t segment_bytes = 64u << 20;      // size of a journal segment, not of a partition's segment
-  uint64_t tail_bytes = 64u << 20;         // quorate.data.tail.bytes: the newest batches, kept in memory
-  uint64_t queue_bytes = 32u << 20;        // queued bytes at which HasQueueSpace returns false
+  uint64_t journal_bytes = BrokerOptions{}.journal_bytes;
+  uint64_t journal_bytes_min = 64u << 20;            // lower bound for journal_bytes, however small the volume is
+  uint64_t segment_bytes = 64u << 20;                // size of a journal segment, not of a partition's segment
+  uint64_t tail_bytes = BrokerOptions{}.tail_bytes;  // quorate.data.tail.bytes: the newest batches, kept in memory
+  uint64_t queue_bytes = 32u << 20;                  // queued bytes at which HasQueueSpace returns false
   // quorate.data.reserve.bytes: records are refused when only this much is free on the file system. 0 turns the reserve
   // off.
-  uint64_t reserve_bytes = 256u << 20;
+  uint64_t reserve_bytes = BrokerOptions{}.reserve_bytes;
   uint64_t compaction_bytes = 64u << 20;  // memory for the keys of one compaction pass
   size_t open_files = 512;                // limit on open segment files: half for readers, half for writers
   // quorate.data.scrub.bytes.per.second: how fast the scrubber verifies segments. 0 turns the scrubber off.
-  uint64_t scrub_bytes_per_second = 8u << 20;
+  uint64_t scrub_bytes_per_second = BrokerOptions{}.scrub_bytes_per_second;
   // quorate.data.direct.bytes: a partition uses direct writes if it appends at least this many bytes per group commit.
   // The value 0 turns direct writes off.
   uint64_t direct_bytes = 0;

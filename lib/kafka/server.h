@@ -30,10 +30,12 @@
 #include "absl/time/time.h"
 #include "base/metrics.h"
 #include "base/response_budget.h"
+#include "config/node_defaults.h"
 #include "kafka/api_table.h"
 #include "kafka/api_versions.h"
 #include "net/accept_loop.h"
 #include "net/io_threads.h"
+#include "quorate/broker_options.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
 #include "security/sasl.h"
@@ -42,9 +44,9 @@ namespace quorate::kafka {
 
 struct ServerOptions {
   NodeFacts facts;
-  size_t request_bytes_max = 100u << 20;         // socket.request.max.bytes
+  size_t request_bytes_max = static_cast<size_t>(BrokerOptions{}.request_bytes_max);
   size_t queued_request_bytes_max = 256u << 20;  // queued.max.request.bytes, for all clients; brokers get 1/8 extra
-  absl::Duration idle_max = absl::Minutes(10);   // connections.max.idle.ms
+  absl::Duration idle_max = BrokerOptions{}.connection_idle_max;
   // Sets a minimum speed for sending a request. The client must send at least 64 KiB per `frame_period` until the
   // request is complete. Otherwise the server closes the connection.
   absl::Duration frame_period = absl::Seconds(30);
@@ -66,9 +68,9 @@ struct ServerOptions {
   bool waits_for_open = false;
   // The SASL accounts, by listener name. A listener without an entry has no SASL.
   std::map<std::string, std::shared_ptr<const security::SaslAccounts>> accounts = {};
-  absl::Duration login_timeout = absl::Seconds(10);
-  absl::Duration failed_login_delay = absl::Milliseconds(100);
-  size_t login_frame_bytes_max = 512u << 10;
+  absl::Duration login_timeout = config::NodeDefaults().security.login_timeout;
+  absl::Duration failed_login_delay = config::NodeDefaults().security.failed_login_delay;
+  size_t login_frame_bytes_max = static_cast<size_t>(config::NodeDefaults().security.login_frame_bytes_max);
   // Returns true if a connection's listener and principal show that the peer could be another node. A null function
   // counts as true for every peer. If the result is true, the connection can get these privileges:
   // - If it has a broker's client id or is on a controller listener, it counts against the cluster's reserve instead of

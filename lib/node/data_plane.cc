@@ -65,11 +65,6 @@ groups::Options GroupOptionsOf(const BrokerOptions& broker, const config::Values
   return options;
 }
 
-// In Kafka, -1 and INT64_MAX both mean an infinite duration.
-absl::Duration Millis(int64_t value) {
-  return value < 0 || value == INT64_MAX ? absl::InfiniteDuration() : absl::Milliseconds(value);
-}
-
 // Returns the dynamic value of a config that holds a duration. The value may be set for this broker or for all brokers.
 // Returns nullopt if there is no dynamic value. The broker then uses the static value in ReplicasOptions.
 std::optional<absl::Duration> DynamicDuration(absl::string_view key,
@@ -136,19 +131,19 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   settings.lz4_level = now.compression_lz4_level;
   settings.zstd_level = now.compression_zstd_level;
   settings.log_append_time = now.log_append_time;
-  settings.timestamp_before_max = Millis(now.message_timestamp_before_max_ms);
-  settings.timestamp_after_max = Millis(now.message_timestamp_after_max_ms);
+  settings.timestamp_before_max = config::Millis(now.message_timestamp_before_max_ms);
+  settings.timestamp_after_max = config::Millis(now.message_timestamp_after_max_ms);
   settings.delete_old = now.cleanup_delete;
   settings.compact = now.cleanup_compact;
-  settings.retention = Millis(now.retention_ms);
+  settings.retention = config::Millis(now.retention_ms);
   settings.retention_bytes = now.retention_bytes;
   settings.segment_bytes = now.segment_bytes;
-  settings.segment_age = Millis(now.segment_ms);
-  settings.segment_jitter = Millis(now.segment_jitter_ms);
+  settings.segment_age = config::Millis(now.segment_ms);
+  settings.segment_jitter = config::Millis(now.segment_jitter_ms);
   settings.index_interval_bytes = now.index_interval_bytes;
-  settings.delete_retention = Millis(now.delete_retention_ms);
-  settings.min_compaction_lag = Millis(now.min_compaction_lag_ms);
-  settings.max_compaction_lag = Millis(now.max_compaction_lag_ms);
+  settings.delete_retention = config::Millis(now.delete_retention_ms);
+  settings.min_compaction_lag = config::Millis(now.min_compaction_lag_ms);
+  settings.max_compaction_lag = config::Millis(now.max_compaction_lag_ms);
   settings.min_cleanable_dirty_ratio = now.min_cleanable_dirty_ratio;
   const auto dynamic_duration = [&](absl::string_view key) {
     return DynamicDuration(key, {&image.BrokerConfigs(broker), &image.ClusterConfigs()});

@@ -10,11 +10,13 @@
 
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "config/topic_settings.h"
 #include "partition/adaptive_timeout.h"
 #include "partition/batch_info.h"
 #include "partition/epoch_list.h"
 #include "partition/followers.h"
 #include "partition/producers.h"
+#include "quorate/broker_options.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 #include "wire/errors.h"
@@ -23,8 +25,8 @@ namespace quorate::partition {
 
 struct ReplicaOptions {
   NodeId self = kNoNode;
-  absl::Duration lag_time_max = absl::Seconds(30);
-  int32_t min_insync_replicas = 1;
+  absl::Duration lag_time_max = BrokerOptions{}.replica_lag_time_max;
+  int32_t min_insync_replicas = config::TopicDefaults().min_insync_replicas;
   SilenceBounds silence = {};  // bounds on the timeout after which a silent peer is suspected to have failed
   bool compacted = false;      // the topic is compacted, so gaps between batches are normal
   // An election is "lossy" if it may lose committed records, as an unclean election does. This flag is true if the

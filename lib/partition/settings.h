@@ -1,7 +1,7 @@
 // File: partition/settings.h
 //
 // A topic's settings for its partitions, as typed values. TopicSettingsOf (node/data_plane.cc) builds one Settings
-// for each topic from its Kafka configs, such as retention.ms. The defaults are Kafka's.
+// for each topic from its Kafka configs, such as retention.ms. The defaults are those of the keys.
 // These types only hold data, and do no locking.
 #ifndef QUORATE_PARTITION_SETTINGS_H_
 #define QUORATE_PARTITION_SETTINGS_H_
@@ -12,6 +12,8 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "config/property_defaults.h"
+#include "config/topic_settings.h"
 
 namespace quorate::partition {
 
@@ -30,33 +32,35 @@ struct ThrottleSettings {
 };
 
 struct Settings {
-  int32_t min_insync_replicas = 1;  // min.insync.replicas; capped at the number of replicas
+  // min.insync.replicas; capped at the number of replicas
+  int32_t min_insync_replicas = config::TopicDefaults().min_insync_replicas;
 
-  int32_t max_message_bytes = 1'048'588;                // max.message.bytes; limits a whole batch as sent
-  int64_t max_decompressed_message_bytes = 2147483639;  // max.decompressed.message.bytes
-  std::optional<int8_t> compression;                    // compression.type as a codec number; nullopt means "producer"
-  int32_t gzip_level = -1;                              // compression.gzip.level
-  int32_t lz4_level = 9;                                // compression.lz4.level
-  int32_t zstd_level = 3;                               // compression.zstd.level
-  bool log_append_time = false;                         // message.timestamp.type
-  absl::Duration timestamp_before_max = absl::InfiniteDuration();  // message.timestamp.before.max.ms
-  absl::Duration timestamp_after_max = absl::Hours(1);             // message.timestamp.after.max.ms
+  // max.message.bytes; limits a whole batch as sent
+  int32_t max_message_bytes = config::TopicDefaults().max_message_bytes;
+  int64_t max_decompressed_message_bytes = config::TopicDefaults().max_decompressed_message_bytes;
+  std::optional<int8_t> compression;  // compression.type as a codec number; nullopt means "producer"
+  int32_t gzip_level = config::TopicDefaults().compression_gzip_level;
+  int32_t lz4_level = config::TopicDefaults().compression_lz4_level;
+  int32_t zstd_level = config::TopicDefaults().compression_zstd_level;
+  bool log_append_time = config::TopicDefaults().log_append_time;
+  absl::Duration timestamp_before_max = config::Millis(config::TopicDefaults().message_timestamp_before_max_ms);
+  absl::Duration timestamp_after_max = config::Millis(config::TopicDefaults().message_timestamp_after_max_ms);
 
-  bool delete_old = true;                                        // cleanup.policy has "delete"
-  bool compact = false;                                          // cleanup.policy has "compact"
-  absl::Duration retention = absl::Hours(24 * 7);                // retention.ms
-  int64_t retention_bytes = -1;                                  // retention.bytes; -1 means any size
-  int64_t segment_bytes = int64_t{1} << 30;                      // segment.bytes
-  absl::Duration segment_age = absl::Hours(24 * 7);              // segment.ms
-  absl::Duration segment_jitter;                                 // segment.jitter.ms
-  int32_t index_interval_bytes = 4096;                           // index.interval.bytes
-  absl::Duration delete_retention = absl::Hours(24);             // delete.retention.ms
-  absl::Duration min_compaction_lag;                             // min.compaction.lag.ms
-  absl::Duration max_compaction_lag = absl::InfiniteDuration();  // max.compaction.lag.ms
-  double min_cleanable_dirty_ratio = 0.5;                        // min.cleanable.dirty.ratio
+  bool delete_old = config::TopicDefaults().cleanup_delete;  // cleanup.policy has "delete"
+  bool compact = config::TopicDefaults().cleanup_compact;    // cleanup.policy has "compact"
+  absl::Duration retention = config::Millis(config::TopicDefaults().retention_ms);
+  int64_t retention_bytes = config::TopicDefaults().retention_bytes;  // retention.bytes; -1 means any size
+  int64_t segment_bytes = config::TopicDefaults().segment_bytes;
+  absl::Duration segment_age = config::Millis(config::TopicDefaults().segment_ms);
+  absl::Duration segment_jitter = config::Millis(config::TopicDefaults().segment_jitter_ms);
+  int32_t index_interval_bytes = config::TopicDefaults().index_interval_bytes;
+  absl::Duration delete_retention = config::Millis(config::TopicDefaults().delete_retention_ms);
+  absl::Duration min_compaction_lag = config::Millis(config::TopicDefaults().min_compaction_lag_ms);
+  absl::Duration max_compaction_lag = config::Millis(config::TopicDefaults().max_compaction_lag_ms);
+  double min_cleanable_dirty_ratio = config::TopicDefaults().min_cleanable_dirty_ratio;
 
-  int32_t producers_max = INT32_MAX;      // quorate.partition.producers.max
-  int32_t decompression_ratio_max = 200;  // quorate.decompression.ratio.max
+  int32_t producers_max = config::defaults::kPartitionProducersMax;
+  int32_t decompression_ratio_max = config::defaults::kDecompressionRatioMax;
 
   ThrottleSettings leader_throttle;    // leader.replication.throttled.rate and .replicas
   ThrottleSettings follower_throttle;  // follower.replication.throttled.rate and .replicas

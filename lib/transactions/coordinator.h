@@ -31,6 +31,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "quorate/broker_options.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 #include "transactions/records.h"
@@ -39,9 +40,9 @@
 namespace quorate::transactions {
 
 struct Options {
-  absl::Duration timeout_max = absl::Minutes(15);      // transaction.max.timeout.ms
-  absl::Duration id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
-  size_t ids_max = 100'000;                            // at this limit, the id that has been idle longest expires early
+  absl::Duration timeout_max = BrokerOptions{}.transaction_timeout_max;
+  absl::Duration id_expiration = BrokerOptions{}.transactional_id_expiration;
+  size_t ids_max = 100'000;  // at this limit, the id that has been idle longest expires early
   absl::Duration markers_wait = absl::Milliseconds(250);
 };
 

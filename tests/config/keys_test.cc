@@ -59,6 +59,7 @@ constexpr char kKafkasTopicKeys[] = R"(
 TEST_CASE("A topic has Kafka's keys, with their types and defaults") {
   std::string ours = "\n";
   for (const Key& key : Keys(Resource::kTopic)) {
+    if (absl::StartsWith(key.name, "quorate.")) continue;
     absl::StrAppend(&ours, static_cast<int>(key.type), " ", key.name, *key.value == "" ? "" : " ", *key.value, "\n");
   }
   CHECK(ours == kKafkasTopicKeys);
@@ -77,6 +78,12 @@ TEST_CASE("Every configuration key can be looked up, and has a description and a
   CHECK(FindKey(Resource::kTopic, "num.partitions") == nullptr);
   CHECK(FindKey(Resource::kBroker, "") == nullptr);
   CHECK(NearestKey(Resource::kBroker, "my.own.key").empty());
+}
+
+TEST_CASE("A broker key in a larger unit has its topic key's default in that unit") {
+  CHECK(FindKey(Resource::kBroker, "log.retention.hours")->value == "168");
+  CHECK(FindKey(Resource::kBroker, "log.roll.jitter.hours")->value == "0");
+  CHECK_FALSE(FindKey(Resource::kBroker, "log.retention.minutes")->value.has_value());
 }
 
 TEST_CASE("The broker keys that supply topic defaults are in the table of broker keys") {

@@ -2,6 +2,7 @@
 // that has the mistake.
 #include "config/server_properties.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -605,13 +606,26 @@ TEST_CASE("The parser enforces the quorum's and the controller's limits, and nam
   CHECK(absl::StrContains(message, "at most 255"));
 }
 
-TEST_CASE("Each field of NodeOptions has the same default as its key in the table of keys") {
+TEST_CASE("Each key sets its own field of NodeOptions, and the field's default is the key's") {
   NodeOptions defaults;
   for (const config::Field& field : config::FieldsOf(defaults)) {
     INFO(std::string(field.key));
     const config::Key* key = config::FindKey(config::Resource::kBroker, field.key);
     REQUIRE(key != nullptr);
-    CHECK(config::TextOf(field) == key->value.value_or(""));
+    const std::string standard = config::TextOf(field);
+    CHECK(standard == key->value.value_or(""));
+
+    std::vector<std::string> values = absl::StrSplit(key->allowed, ", ", absl::SkipEmpty());
+    values.insert(values.end(), {"true", "false", "1", "2", absl::StrCat(key->min)});
+    const auto other = std::find_if(values.begin(), values.end(), [&](const std::string& value) {
+      return value != standard && config::CheckValue(*key, value).ok();
+    });
+    REQUIRE(other != values.end());
+    NodeOptions options;
+    REQUIRE(config::SetField({field.key, field.accessor, &options}, *other).ok());
+    config::Values changed = config::FileValues(options);
+    changed.erase("node.id");
+    CHECK(changed == config::Values{{std::string(field.key), *other}});
   }
 }
 

@@ -3,6 +3,7 @@
 #include "config/topic_settings.h"
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -65,6 +66,15 @@ TEST_CASE("Each type of value is parsed into its field of TopicSettings") {
   CHECK(ValueOf("cleanup.policy", {.topic = &topic}) == "compact,delete");
   const Values neither = {{"cleanup.policy", ""}};
   CHECK_FALSE(Resolve({.topic = &neither}).cleanup_delete);
+}
+
+TEST_CASE("Each value of compression.type selects its codec") {
+  const std::pair<const char*, int> codecs[] = {{"producer", -1}, {"uncompressed", 0}, {"gzip", 1},
+                                                {"snappy", 2},    {"lz4", 3},          {"zstd", 4}};
+  for (const auto& [name, id] : codecs) {
+    const Values topic = {{"compression.type", name}};
+    CHECK(static_cast<int>(Resolve({.topic = &topic}).compression) == id);
+  }
 }
 
 TEST_CASE("A value that can't be read counts as not set") {

@@ -11,3 +11,7 @@ docs_test(snippets ${CMAKE_CXX_COMPILER} "$<TARGET_PROPERTY:absl::status,INTERFA
 if(TARGET quorate)
   docs_test(program $<TARGET_FILE:quorate>)
 endif()
+if(TARGET quorate_config)
+  quorate_test(manual_tables SOURCES manual_tables_test.cc DEPENDS quorate::config LABELS tidy
+    DEFINITIONS QUORATE_MANUAL_DIR="${PROJECT_SOURCE_DIR}/docs/manual")
+endif()

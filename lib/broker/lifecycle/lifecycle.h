@@ -35,6 +35,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "broker/lifecycle/controller_channel.h"
+#include "config/node_defaults.h"
 #include "quorate/broker_types.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
@@ -52,10 +53,10 @@ struct LifecycleOptions {
   // The last registration after which log_dirs have all that this broker acknowledged: INT64_MAX for whichever there
   // was. Such a broker keeps its place in an ISR that died as a whole.
   BrokerEpoch previous_epoch = kNoBrokerEpoch;
-  absl::Duration heartbeat_interval = absl::Milliseconds(2000);
-  absl::Duration session_timeout = absl::Milliseconds(9000);
+  absl::Duration heartbeat_interval = config::NodeDefaults().broker_heartbeat_interval;
+  absl::Duration session_timeout = config::NodeDefaults().broker_session_timeout;
   // Without a registration by then, on_failed is called; trying goes on.
-  absl::Duration initial_registration_timeout = absl::Seconds(60);
+  absl::Duration initial_registration_timeout = config::NodeDefaults().initial_registration_timeout;
   // Asked before each heartbeat; may be null.
   std::function<bool()> must_stay_fenced = nullptr;
 };

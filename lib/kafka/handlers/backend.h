@@ -23,6 +23,7 @@
 #include "controller/requests.h"
 #include "kafka/api_table.h"
 #include "net/log_throttle.h"
+#include "quorate/broker_options.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
@@ -73,8 +74,8 @@ struct Backend {
   Clock* clock = nullptr;
   broker::Replicas* replicas = nullptr;         // if null, this node holds no records, and offers no API for them
   broker::GroupCoordinators* groups = nullptr;  // if null, this node offers no consumer group API
-  bool auto_create_topics = true;               // auto.create.topics.enable
-  const config::Values* properties = nullptr;   // NodeOptions::properties; null if nothing is set
+  bool auto_create_topics = BrokerOptions{}.auto_create_topics;  // auto.create.topics.enable
+  const config::Values* properties = nullptr;                    // NodeOptions::properties; null if nothing is set
   // Must be thread-safe and quick. If null, DescribeLogDirs isn't offered.
   std::function<std::vector<LogDir>()> log_dirs = nullptr;
   size_t auto_create_topics_max = SIZE_MAX;                 // quorate.auto.create.topics.max

@@ -1,0 +1,31 @@
+// File: config/property_defaults.h
+//
+// Some broker keys have no public field: an application sets them in NodeOptions::properties. Such a key's default is
+// in its row, unless a module's own options need it too. Then it is here, and the row and the module both refer to it.
+#ifndef QUORATE_CONFIG_PROPERTY_DEFAULTS_H_
+#define QUORATE_CONFIG_PROPERTY_DEFAULTS_H_
+
+#include <cstdint>
+
+#include "absl/time/time.h"
+
+namespace quorate::config::defaults {
+
+inline constexpr absl::Duration kStrayDeleteDelay = absl::InfiniteDuration();
+inline constexpr absl::Duration kLeaderBalanceInterval = absl::Minutes(1);
+
+inline constexpr int32_t kPartitionProducersMax = INT32_MAX;
+inline constexpr absl::Duration kProducerRetryWindow = absl::Minutes(10);
+inline constexpr int32_t kDecompressionRatioMax = 200;
+
+inline constexpr absl::Duration kConsumerSessionTimeout = absl::Seconds(45);
+inline constexpr absl::Duration kConsumerHeartbeatInterval = absl::Seconds(5);
+inline constexpr absl::Duration kConsumerAssignmentInterval = absl::Seconds(1);
+inline constexpr int32_t kConsumerGroupSizeMax = INT32_MAX;
+inline constexpr int32_t kCoordinatorGroupsMax = 10'000;
+inline constexpr int32_t kCoordinatorMembersMax = 100'000;
+inline constexpr int32_t kCoordinatorOffsetsMax = 1'000'000;
+
+}  // namespace quorate::config::defaults
+
+#endif  // QUORATE_CONFIG_PROPERTY_DEFAULTS_H_
