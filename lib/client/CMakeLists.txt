@@ -9,7 +9,7 @@ quorate_room(client_core
 quorate_room(client
   SOURCES cluster_client.cc server_connections.cc admin/admin_client.cc admin/cluster.cc admin/configs.cc
           admin/groups.cc admin/quorum.cc admin/records.cc admin/topics.cc
-          admin/reassignments.cc admin/security.cc admin/transactions.cc
+          admin/reassignments.cc admin/security.cc admin/sorting.cc admin/transactions.cc
   DEPENDS quorate::client_core quorate::requests)
 quorate_optimize_lightly(quorate_client)
 # Applications written for releases 0.1 and 0.2 get AdminClient by linking quorate::requests. The next line keeps

@@ -215,19 +215,27 @@ void ServerConnections::AbandonIfFrozen(const Server& server, Flight& flight) {
   if (connection != nullptr) connection->Stop();
 }
 
-absl::StatusOr<ClientCall::Response> ServerConnections::ExchangeBytes(const Server& server, wire::ApiKey key,
-                                                                      Versions versions, Encode encode) {
-  return Await<absl::StatusOr<ClientCall::Response>>([&](auto done) {
+absl::Status ServerConnections::ExchangeValues(const Server& server, wire::ApiKey key, Versions versions,
+                                               wire::Value request, wire::Value response) {
+  const auto bytes = Await<absl::StatusOr<ClientCall::Response>>([&](auto done) {
     ClientCall call;
     call.api = &wire::ApiOf(key);
     call.oldest = versions.oldest;
     call.newest = versions.newest;
-    // `encode` is only a reference. It stays valid, because this function blocks until the call has completed.
-    call.encode = encode;
+    // `request` only points to the message. It stays valid, because this function blocks until the call has completed.
+    call.encode = [request](const wire::RequestHeader& header) {
+      wire::Writer out;
+      wire::BeginRequestFrame(header, &out);
+      wire::WriteFields(request, header.api_version, header.api->IsFlexible(header.api_version), &out);
+      return wire::FinishFrame(&out);
+    };
     call.done = std::move(done);
     const std::shared_ptr<Flight> flight = Start(server, std::move(call));
     while (!EndsBeforePing(*flight)) AbandonIfFrozen(server, *flight);
   });
+  if (!bytes.ok()) return bytes.status();
+  const absl::Status decoded = wire::DecodeInto(response, key, bytes->body, bytes->version, bytes->frame);
+  return decoded.ok() ? decoded : MalformedResponse(decoded.message());
 }
 
 // ---- Methods of admin.proto ----------------------------------------------------------------------------

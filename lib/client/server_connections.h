@@ -19,9 +19,9 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "base/mutex.h"
 #include "client/client_connection.h"
@@ -78,15 +78,13 @@ class ServerConnections {
   template <typename Response, typename Request>
   absl::StatusOr<Response> Exchange(const Server& server, Request request, Versions versions = {}) {
     if constexpr (requires { request.timeout_ms; }) request.timeout_ms = ServerTimeoutMs(server);
-    const absl::StatusOr<ClientCall::Response> bytes =
-        ExchangeBytes(server, Request::kKey, versions,
-                      [&](const wire::RequestHeader& header) { return wire::EncodeRequestFrame(header, request); });
-    if (!bytes.ok()) return bytes.status();
-    absl::StatusOr<Response> response = wire::Decode<Response>(bytes->body, bytes->version, bytes->frame);
-    if (!response.ok()) return MalformedResponse(response.status().message());
+    absl::StatusOr<Response> response(absl::in_place);
+    absl::Status status =
+        ExchangeValues(server, Request::kKey, versions, wire::MessageValue(request), wire::MessageValue(*response));
     if constexpr (requires { response->error_code; }) {
-      if (absl::Status failed = StatusOf(*response); !failed.ok()) return failed;
+      if (status.ok()) status = StatusOf(*response);
     }
+    if (!status.ok()) response = std::move(status);
     return response;
   }
   absl::StatusOr<wire::ApiVersionsResponse> ApiVersions(const Server& server);
@@ -98,7 +96,6 @@ class ServerConnections {
 
  private:
   using MethodDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
-  using Encode = absl::FunctionRef<std::vector<BufferSlice>(const wire::RequestHeader&)>;
 
   struct Probed {
     Server server;
@@ -115,8 +112,9 @@ class ServerConnections {
   // Returns the value for a request's timeout_ms field. It is slightly less than the client's remaining time, so that
   // the server's timeout error arrives before the client gives up.
   static int32_t ServerTimeoutMs(const Server& server);
-  absl::StatusOr<ClientCall::Response> ExchangeBytes(const Server& server, wire::ApiKey key, Versions versions,
-                                                     Encode encode);
+  // The part of Exchange that is the same for all messages, and so is compiled once.
+  absl::Status ExchangeValues(const Server& server, wire::ApiKey key, Versions versions, wire::Value request,
+                              wire::Value response);
   absl::StatusOr<Server> ProbeRpc(Server server, const absl::Status& handshake);
   std::shared_ptr<Flight> Start(const Server& server, ClientCall call);
   // Returns null unless the call uses Kafka's protocol.

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/admin/calls.h"
+#include "client/admin/sorting.h"
 #include "client/errors.h"
 #include "quorate/cluster_name.h"
 #include "requests/admin_codec.h"
@@ -74,7 +75,7 @@ LogDirDescription DirectoryOf(const wire::DescribeLogDirsResponse::DescribeLogDi
                                     partition.offset_lag, partition.is_future_key});
     }
   }
-  std::sort(directory.replicas.begin(), directory.replicas.end(), [](const ReplicaOnDisk& a, const ReplicaOnDisk& b) {
+  StableSort(&directory.replicas, [](const ReplicaOnDisk& a, const ReplicaOnDisk& b) {
     return std::tie(a.topic, a.partition) < std::tie(b.topic, b.partition);
   });
   return directory;
@@ -86,8 +87,7 @@ Results<wire::MetadataResponse::Broker> ListBrokersOnce(ClusterClient& cluster) 
       Route::AnyBroker().Once(), Effect::kNone, cluster.NewDeadline(),
       [&](const Server& server) { return cluster.FetchMetadata(server, std::vector<std::string>()); });
   if (!metadata.ok()) return metadata.status();
-  std::sort(metadata->brokers.begin(), metadata->brokers.end(),
-            [](const auto& a, const auto& b) { return a.node_id < b.node_id; });
+  StableSort(&metadata->brokers, [](const auto& a, const auto& b) { return a.node_id < b.node_id; });
   return std::move(metadata->brokers);
 }
 
@@ -199,7 +199,7 @@ Results<FeatureDescription> DescribeFeatures(ClusterClient& cluster) {
       if (finalized.name == supported.name) features.back().level = finalized.max_version_level;
     }
   }
-  std::sort(features.begin(), features.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+  StableSort(&features, [](const auto& a, const auto& b) { return a.name < b.name; });
   return features;
 }
 

@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/calls.h"
+#include "client/admin/sorting.h"
 #include "client/errors.h"
 #include "requests/admin_codec.h"
 #include "requests/admin_types.h"
@@ -59,7 +60,7 @@ Results<ResourceDescription> DescribeAtKafka(ClusterClient& cluster, const Serve
         configs.back().synonyms.push_back({synonym.name, synonym.value, static_cast<ConfigSource>(synonym.source)});
       }
     }
-    std::sort(configs.begin(), configs.end(), [](const auto& a, const auto& b) { return a.key < b.key; });
+    StableSort(&configs, [](const auto& a, const auto& b) { return a.key < b.key; });
     descriptions.push_back({resource, StatusOf(*part), std::move(configs), false});
   }
   return descriptions;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
 #include "client/admin/calls.h"
+#include "client/admin/sorting.h"
 #include "client/errors.h"
 #include "client/group_member.h"
 #include "quorate/limits.h"
@@ -31,7 +32,7 @@ std::vector<TopicPartition> PartitionsOf(const wire::ConsumerGroupDescribeRespon
   for (const auto& topic : assignment.topic_partitions) {
     for (const int32_t partition : topic.partitions) partitions.push_back({topic.topic_name, partition});
   }
-  std::sort(partitions.begin(), partitions.end());
+  StableSort(&partitions);
   return partitions;
 }
 
@@ -76,8 +77,7 @@ absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, cons
   const auto add = [&](GroupDescription group) {
     group.coordinator = coordinator.id;
     group.coordinator_endpoint = coordinator.endpoint;
-    std::sort(group.members.begin(), group.members.end(),
-              [](const auto& a, const auto& b) { return a.member_id < b.member_id; });
+    StableSort(&group.members, [](const auto& a, const auto& b) { return a.member_id < b.member_id; });
     const std::string name = group.group;
     statuses[name] = group.status;
     (*found)[name] = std::move(group);
@@ -147,7 +147,7 @@ Results<GroupListing> ListGroups(ClusterClient& cluster) {
     }
     // Remove duplicates. While a group is moving to another coordinator, both the old and the new coordinator may list
     // it.
-    std::sort(groups.begin(), groups.end(), [](const auto& a, const auto& b) { return a.group < b.group; });
+    StableSort(&groups, [](const auto& a, const auto& b) { return a.group < b.group; });
     groups.erase(
         std::unique(groups.begin(), groups.end(), [](const auto& a, const auto& b) { return a.group == b.group; }),
         groups.end());
@@ -213,8 +213,7 @@ Results<OffsetWithMetadata> ListGroupOffsets(ClusterClient& cluster, const std::
                            partition.metadata.value_or("")});
       }
     }
-    std::sort(offsets.begin(), offsets.end(),
-              [](const auto& a, const auto& b) { return a.position.partition < b.position.partition; });
+    StableSort(&offsets, [](const auto& a, const auto& b) { return a.position.partition < b.position.partition; });
     return offsets;
   };
   return cluster.Run<std::vector<OffsetWithMetadata>>(CoordinatorOf(group), Effect::kNone, cluster.NewDeadline(),

@@ -1,8 +1,8 @@
 // AdminClient's calls about partition reassignments.
-#include <algorithm>
 #include <utility>
 
 #include "client/admin/calls.h"
+#include "client/admin/sorting.h"
 #include "client/errors.h"
 #include "wire/messages/partition_admin.h"
 
@@ -39,7 +39,7 @@ Results<ReassignmentResult> AlterReassignments(ClusterClient& cluster,
       for (const auto& one : topic.partitions) results.push_back({{topic.name, one.partition_index}, StatusOf(one)});
     }
     if (results.size() != reassignments.size()) return MismatchedResponse();
-    std::ranges::stable_sort(results, {}, &ReassignmentResult::partition);
+    StableSortBy(&results, &ReassignmentResult::partition);
     return results;
   };
   return RunChange<ReassignmentResult>(cluster, Route::Controller(), effect, attempt);
@@ -58,7 +58,7 @@ Results<ReassignmentDescription> ListReassignments(ClusterClient& cluster) {
                          ToNodeIds(one.removing_replicas)});
     }
   }
-  std::ranges::sort(ongoing, {}, &ReassignmentDescription::partition);
+  StableSortBy(&ongoing, &ReassignmentDescription::partition);
   return ongoing;
 }
 

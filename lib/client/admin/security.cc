@@ -1,12 +1,12 @@
 // AdminClient's calls about ACLs, SCRAM users and client quotas.
 #include "quorate/security.h"
 
-#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
 
 #include "client/admin/calls.h"
+#include "client/admin/sorting.h"
 #include "client/errors.h"
 #include "client/security_wire.h"
 #include "wire/messages/security.h"
@@ -63,7 +63,7 @@ Results<AclBinding> DescribeAcls(ClusterClient& cluster, const AclFilter& filter
   for (const auto& resource : response->resources) {
     for (const auto& entry : resource.acls) acls.push_back(AclOf(resource, resource.pattern_type, entry));
   }
-  std::sort(acls.begin(), acls.end());
+  StableSort(&acls);
   return acls;
 }
 
@@ -113,7 +113,7 @@ Results<ScramUserDescription> DescribeScramUsers(ClusterClient& cluster, const s
       users.back().iterations[static_cast<ScramMechanism>(info.mechanism)] = info.iterations;
     }
   }
-  std::ranges::sort(users, {}, &ScramUserDescription::name);
+  StableSortBy(&users, &ScramUserDescription::name);
   return users;
 }
 
@@ -169,7 +169,7 @@ Results<ClientQuota> DescribeClientQuotas(ClusterClient& cluster, const ClientQu
     quotas.push_back({*entity});
     for (const auto& value : entry.values) quotas.back().values[value.key] = value.value;
   }
-  std::ranges::sort(quotas, {}, &ClientQuota::entity);
+  StableSortBy(&quotas, &ClientQuota::entity);
   return quotas;
 }
 

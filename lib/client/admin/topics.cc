@@ -1,13 +1,13 @@
 // The admin calls about topics and their partitions.
 #include "wire/messages/topics.h"
 
-#include <algorithm>
 #include <iterator>
 #include <map>
 #include <set>
 #include <utility>
 
 #include "client/admin/calls.h"
+#include "client/admin/sorting.h"
 #include "client/errors.h"
 #include "quorate/limits.h"
 #include "requests/admin_codec.h"
@@ -118,8 +118,7 @@ Results<TopicDescription> DescribeKafkaTopics(ClusterClient& cluster, const Dead
   if (!found.ok()) return found.status();
   std::vector<ConfigResource> resources;
   for (auto& [name, topic] : *found) {
-    std::sort(topic.partitions.begin(), topic.partitions.end(),
-              [](const auto& a, const auto& b) { return a.partition < b.partition; });
+    StableSort(&topic.partitions, [](const auto& a, const auto& b) { return a.partition < b.partition; });
     if (topic.partitions.empty()) continue;
     topic.replication_factor = static_cast<int16_t>(topic.partitions.front().replicas.size());
     resources.push_back({ConfigResource::Type::kTopic, name});
@@ -285,8 +284,7 @@ Results<ElectionResult> ElectLeaders(ClusterClient& cluster, Election election,
       }
     }
     if (partitions.has_value()) {
-      std::stable_sort(results.begin(), results.end(),
-                       [&](const auto& a, const auto& b) { return order[a.partition] < order[b.partition]; });
+      StableSort(&results, [&](const auto& a, const auto& b) { return order[a.partition] < order[b.partition]; });
     }
     return results;
   };
@@ -307,7 +305,7 @@ absl::StatusOr<TopicList> ListTopics(ClusterClient& cluster) {
         [&](const Server& server) { return cluster.FetchMetadata(server, std::nullopt); });
     if (!metadata.ok()) return metadata.status();
     for (const wire::MetadataResponse::Topic& topic : metadata->topics) all.names.push_back(topic.name.value_or(""));
-    std::sort(all.names.begin(), all.names.end());
+    StableSort(&all.names);
     return all;
   }
   for (requests::ListTopicsCall call{.in_pages = true};; deadline = cluster.NewDeadline()) {

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/calls.h"
+#include "client/admin/sorting.h"
 #include "client/errors.h"
 
 namespace quorate::client {
@@ -90,7 +91,7 @@ Results<TransactionDescription> DescribeTransactions(ClusterClient& cluster, con
       for (const auto& topic : state.topics) {
         for (const int32_t index : topic.partitions) description.partitions.push_back({topic.topic, index});
       }
-      std::sort(description.partitions.begin(), description.partitions.end());
+      StableSort(&description.partitions);
     }
     return statuses;
   };
