@@ -27,6 +27,7 @@
 #include "controller/topics.h"
 #include "metadata/image_builder.h"
 #include "metadata/log_doubt.h"
+#include "quorate/limits.h"
 #include "quorate/status.h"
 
 namespace quorate::controller {
@@ -286,6 +287,17 @@ absl::StatusOr<Decision<ReportLogsResponse>> Controller::ReportLogs(const Report
                                                                     const RequestContext& ctx) {
   return Make<ReportLogsResponse>(
       ctx, [&](Draft& draft) { return controller::ReportLogs(request, config_, ctx.now, reports_, draft); });
+}
+
+absl::StatusOr<Decision<std::shared_ptr<void>>> Controller::DecideOnDraft(const RequestContext& ctx, bool validate_only,
+                                                                          DraftDecision decide) {
+  auto decision = Make<std::shared_ptr<void>>(ctx, [&](Draft& draft) {
+    absl::StatusOr<std::shared_ptr<void>> response = decide(config_, draft);
+    if (response.ok() && draft.size() > limits::kRecordsPerOperationMax) response = TooManyRecords();
+    return response;
+  });
+  if (decision.ok() && validate_only) decision->records.clear();
+  return decision;
 }
 
 absl::StatusOr<Decision<RaiseVersionResponse>> Controller::RaiseVersion(const RaiseVersionRequest& request,

@@ -45,7 +45,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
@@ -118,6 +120,11 @@ class Controller {
                                                                         const RequestContext& ctx);
   absl::StatusOr<Decision<BrokerGoneResponse>> BrokerGone(const BrokerGoneRequest& request, const RequestContext& ctx);
   absl::StatusOr<Decision<ReportLogsResponse>> ReportLogs(const ReportLogsRequest& request, const RequestContext& ctx);
+  // Decides a request that needs nothing of the controller but its configuration. `decide` adds the records to the
+  // draft, and returns the response, of any type. The request fails if it has too many records for one batch.
+  using DraftDecision = absl::FunctionRef<absl::StatusOr<std::shared_ptr<void>>(const ControllerConfig&, Draft&)>;
+  absl::StatusOr<Decision<std::shared_ptr<void>>> DecideOnDraft(const RequestContext& ctx, bool validate_only,
+                                                                DraftDecision decide);
 
   // A heartbeat of this broker arrived at `when`, and waits for its turn: it lives.
   void Hear(NodeId broker, BrokerEpoch epoch, Instant when);

@@ -16,7 +16,7 @@ quorate_room(kafka
           handlers/describe_quorum.cc handlers/describe_topic_partitions.cc handlers/elect_leaders.cc
           handlers/find_coordinator.cc handlers/list_config_resources.cc handlers/list_reassignments.cc
           handlers/quorate_admin.cc handlers/raft_voters.cc handlers/unregister_broker.cc handlers/update_features.cc
-          handlers/alter_reassignments.cc
+          handlers/alter_reassignments.cc handlers/controller_requests.cc
           handlers/acls.cc handlers/client_quotas.cc handlers/scram_credentials.cc
   SEEDED_SOURCES rpc_replica_channel.cc
   DEPENDS quorate::broker quorate::client quorate::config quorate::io quorate::requests quorate::system quorate::wire)

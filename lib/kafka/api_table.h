@@ -95,6 +95,24 @@ class Exchange {
   std::vector<absl::AnyInvocable<void(void*)>> amendments;
 };
 
+// Encodes the response, and writes it as soon as the responses to earlier requests are written. `throttle_time_ms`
+// points to that field of the response, or is null. Reply explains `outcome`.
+inline void RespondWith(Exchange* exchange, wire::Value response, int32_t* throttle_time_ms,
+                        const absl::Status& outcome) {
+  if (KafkaErrorOf(outcome) == wire::kThrottlingQuotaExceeded) exchange->Throttle(DetailOf(outcome)->retry_after);
+  for (auto& amend : exchange->amendments) amend(response.address);
+  if (throttle_time_ms != nullptr && exchange->throttle > absl::ZeroDuration()) {
+    *throttle_time_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(exchange->throttle));
+  }
+  const wire::RequestHeader& header = exchange->call.header;
+  const bool wants_status = !outcome.ok() && exchange->call.context.client_id == wire::kAdminClientId;
+  wire::Writer out;
+  wire::BeginResponseFrame(header, &out, wants_status ? EncodeStatus(outcome) : "");
+  out.CutLongStrings();
+  wire::WriteFields(response, header.api_version, header.api->IsFlexible(header.api_version), &out);
+  exchange->Respond(wire::FinishFrame(&out));
+}
+
 // Completes one request. Call exactly one of operator(), Nothing and Close, once.
 template <typename Response>
 class Reply {
@@ -203,6 +221,7 @@ class ApiTable {
     return row == rows_.end() || (row->second.options.listeners & listener) == 0 ? nullptr : &row->second;
   }
   [[nodiscard]] bool has_authorizer() const { return guard_->has_authorizer(); }
+  [[nodiscard]] const std::shared_ptr<const Guard>& guard() const { return guard_; }
   // The rows are sorted by API key.
   [[nodiscard]] const std::map<wire::ApiKey, Row>& rows() const { return rows_; }
   // Lets a caller replace a row's handler, for example with a wrapper around the original handler.

@@ -2,11 +2,13 @@
 quorate_proto(admin_proto PROTOS quorate/v1/admin.proto quorate/v1/broker.proto)
 
 quorate_room(requests
-  SOURCES access_rules.cc active_controller.cc admin_codec.cc admin_codec_cluster.cc
-          admin_codec_quorum.cc admin_codec_topics.cc admin_types.cc broker_codec.cc admin_codec_configs.cc
-          admin_codec_security.cc describe_configs.cc forwarder.cc quorum_admin.cc request_table.cc
-          change_log.cc service.cc stamp.cc strict_parse.cc
-  DEPENDS quorate::config quorate::controller quorate::grpc quorate::metadata quorate::quorum
+  SOURCES active_controller.cc admin_types.cc admin_wire.cc broker_codec.cc change_log.cc describe_configs.cc
+          forwarder.cc kafka_codec.cc quorum_admin.cc request_table.cc service.cc stamp.cc strict_parse.cc
+          admin/acls.cc admin/client_quotas.cc admin/configs.cc admin/create_partitions.cc admin/create_topics.cc
+          admin/delete_topics.cc admin/describe_cluster.cc admin/describe_quorum.cc admin/describe_topics.cc
+          admin/elect_leaders.cc admin/features.cc admin/quorum_changes.cc admin/reassignments.cc admin/scram_users.cc
+          admin/unregister_broker.cc
+  DEPENDS quorate::config quorate::controller quorate::grpc quorate::metadata quorate::quorum quorate::wire
   PRIVATE_DEPENDS quorate::admin_proto)
 quorate_optimize_lightly(quorate_requests)
 target_compile_options(quorate_admin_proto PRIVATE $<$<CONFIG:Release>:-O1>)

@@ -1,54 +1,89 @@
 // File: requests/access_rules.h
 //
-// Defines an ACL rule for each type of admin or controller request. The rule is the same on every wire protocol. A rule
-// checks the client's principal and address. The node that receives a request applies the rule. If the request is
-// forwarded, the controller applies the rule again. A request type (request_table.h) is served only if it has a rule.
+// The parts from which a request's file builds its access rule (RequestRules::needs in request_rules.h). The rule is
+// the same on every wire protocol, and checks the client's principal and address. The node that receives a request
+// applies the rule. If the request is forwarded, the controller applies the rule again.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_ACCESS_RULES_H_
 #define QUORATE_REQUESTS_ACCESS_RULES_H_
 
-#include <functional>
+#include <cstddef>
+#include <memory>
+#include <utility>
+#include <vector>
 
-#include "absl/status/status.h"
-#include "absl/strings/string_view.h"
-#include "config/keys.h"
-#include "quorate/metadata.h"
+#include "quorate/status.h"
 #include "requests/request_table.h"
 #include "security/authorizer.h"
+#include "wire/errors.h"
 
 namespace quorate::requests {
 
-struct Verdict {
-  absl::Status refusal = absl::OkStatus();  // not OK if the whole request is refused
-  // A rule may refuse individual items of a request, such as single topics. It then puts the allowed items into `rest`,
-  // and sets the function `merge`. The node handles only `rest`, and calls `merge` to add the refused items' errors to
-  // the response. If all items are refused, the node calls `merge` with null, and `merge` builds the whole response.
-  std::function<AnyResponse(AnyResponse)> merge = {};
-  AnyRequest rest = {};  // if `merge` is set: a request with the allowed items, or null if there are none
+struct ClusterPermission {
+  AclOperation operation;
 
-  [[nodiscard]] bool allows_all() const { return refusal.ok() && merge == nullptr; }
+  [[nodiscard]] Verdict Judge(const RuleInput& input) const {
+    return {input.access.Check(operation, security::Resource::Cluster())};
+  }
 };
+// The rule for a request that needs one permission on the cluster.
+constexpr ClusterPermission OnCluster(AclOperation operation) { return {operation}; }
 
-// The input to a rule: the request, and the client's permissions.
-struct RuleInput {
-  const security::Access& access;
-  const MetadataImage& image;
-  // Null if the request is served straight from the metadata image, as ListTopics is (ImageRow in request_table.h). The
-  // handler of such a request leaves out the items that the client may not see.
-  const void* request;
-  bool on_controller_listener;
-};
+// An item's result has either a `status`, or Kafka's `error_code`.
+template <typename Result>
+bool HasSucceeded(const Result& result) {
+  if constexpr (requires { result.status; }) {
+    return result.status.ok();
+  } else {
+    return result.error_code == wire::kNone;
+  }
+}
 
-using Rule = Verdict (*)(const RuleInput& input);
-// Returns null if the method has no rule.
-Rule FindRule(absl::string_view method);
+template <typename Result>
+void MarkAsMissing(Result* result) {
+  if constexpr (requires { result->status; }) {
+    result->status = MakeError(Reason::kCorruption, Outcome::kUnknown, "the controller's response lacks this item");
+  } else {
+    result->error_code = wire::kUnknownServerError;
+  }
+}
 
-// Counts the partitions that a request creates or deletes, for controller_mutation_rate. If `response` is given, only
-// its successful items count. `image` is the metadata before the request, and `file` is the node's static
-// configuration.
-double CountMutations(const Row& row, const void* request, const void* response, const MetadataImage& image,
-                      const config::Values& file);
+// Authorizes each item of a request separately. The response must have one result per item, in the request's order.
+// `judge` returns an item's result, without an error if the item is allowed.
+template <typename Request, typename Item, typename Response, typename Result, typename Judge>
+Verdict EachItem(const Request& request, std::vector<Item> Request::*items, std::vector<Result> Response::*results,
+                 Judge judge) {
+  std::vector<Result> judged;
+  judged.reserve((request.*items).size());
+  bool allows_all = true;
+  for (const Item& item : request.*items) allows_all &= HasSucceeded(judged.emplace_back(judge(item)));
+  if (allows_all) return {};
+
+  Request rest = request;
+  (rest.*items).clear();
+  for (size_t i = 0; i < judged.size(); ++i) {
+    if (HasSucceeded(judged[i])) (rest.*items).push_back((request.*items)[i]);
+  }
+  Verdict verdict;
+  if (!(rest.*items).empty()) verdict.rest = Boxed(std::move(rest));
+  verdict.merge = [results, judged = std::move(judged)](AnyResponse untyped) mutable -> AnyResponse {
+    if (untyped == nullptr) untyped = Boxed(Response());
+    std::vector<Result>& all = static_cast<Response*>(untyped.get())->*results;
+    std::vector<Result> decided = std::exchange(all, std::move(judged));
+    size_t next = 0;
+    for (Result& result : all) {
+      if (!HasSucceeded(result)) continue;
+      if (next < decided.size()) {
+        result = std::move(decided[next++]);
+      } else {
+        MarkAsMissing(&result);
+      }
+    }
+    return untyped;
+  };
+  return verdict;
+}
 
 }  // namespace quorate::requests
 

@@ -1,6 +1,7 @@
 #include "requests/active_controller.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
@@ -107,6 +108,53 @@ void ActiveController::OnLoaded(const MetadataImagePtr& committed) {
 void ActiveController::OnHalted() {
   leadership_.is_self = false;
   Renounce(MakeError(Reason::kHalted, Outcome::kNotApplied, "this node stopped itself"));
+}
+
+void ActiveController::Submit(DecisionStep step, const void* decider, AnyRequest request, Done<AnyResponse>&& done) {
+  engine_->RunOnStrand(
+      [this, job = Job{step, decider, std::move(request), std::move(done)}]() mutable { Decide(std::move(job)); });
+}
+
+void ActiveController::Decide(Job job) {
+  const bool goes_on = job.from > 0;
+  if (!controller_.active() || (goes_on && job.term != term_)) {
+    std::move(job.done)(goes_on ? Partly(NotActive()) : NotActive());
+    return;
+  }
+  TakeContacts();
+  controller::RequestContext context = Context();
+  context.from = job.from;
+  std::vector<std::string> warnings;
+  absl::StatusOr<AnyDecision> decision =
+      job.step(job.decider, job.request.get(), {controller_, context, job.response.get(), warnings});
+  if (!decision.ok()) {
+    HaltIfCorrupt(decision.status());
+    std::move(job.done)(goes_on ? Partly(decision.status()) : decision.status());
+    ArmTimer();
+    return;
+  }
+  for (const std::string& line : warnings) Log(LogLevel::kWarning, line);
+  if (decision->next.has_value()) {
+    const absl::Status refused = decision->records.empty()
+                                     ? absl::OkStatus()
+                                     : Propose(decision->records, decision->number, [](absl::Status) {});
+    if (!refused.ok()) return std::move(job.done)(goes_on ? Partly(refused) : refused);
+    job.from = *decision->next;
+    job.term = term_;
+    job.response = std::move(decision->response);
+    InAnotherTurn([this, job = std::move(job)]() mutable { Decide(std::move(job)); });
+    return;
+  }
+  // The last part answers for all: they commit in order, and what breaks one breaks the later ones.
+  Carry(std::move(decision->records), decision->number,
+        [goes_on, response = std::move(decision->response), done = std::move(job.done)](absl::Status status) mutable {
+          if (!status.ok()) {
+            std::move(done)(goes_on ? Partly(status) : std::move(status));
+          } else {
+            std::move(done)(std::move(response));
+          }
+        });
+  ArmTimer();
 }
 
 void ActiveController::Carry(std::vector<metadata::Record> records, uint64_t number, Completion done) {

@@ -30,8 +30,6 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <type_traits>
-#include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -43,11 +41,20 @@
 #include "quorate/log_sink.h"
 #include "quorum/engine.h"
 #include "requests/decided_images.h"
+#include "requests/requests.h"
 
 namespace quorate::requests {
 
-template <typename Response>
-using ControllerDone = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
+// One turn in the decision of a request. A request with a long list takes several.
+struct Turn {
+  controller::Controller& controller;
+  const controller::RequestContext& context;
+  void* earlier;                       // the response to the part that earlier turns have decided, or null
+  std::vector<std::string>& warnings;  // lines for the log
+};
+using AnyDecision = controller::Decision<AnyResponse>;
+// Decides one turn. The response of the result includes Turn::earlier.
+using DecisionStep = absl::StatusOr<AnyDecision> (*)(const void* decider, const void* request, const Turn& turn);
 
 class ActiveController {
  public:
@@ -78,16 +85,8 @@ class ActiveController {
   // [any] A broker's heartbeat counts from its arrival, not from its turn.
   void NoteContact(const controller::BrokerHeartbeatRequest& heartbeat);
 
-  // [any] `done` runs exactly once, on the strand.
-  template <typename Request, typename Response>
-  void Submit(absl::StatusOr<controller::Decision<Response>> (controller::Controller::*method)(
-                  const Request&, const controller::RequestContext&),
-              Request request, ControllerDone<Response> done) {
-    if constexpr (std::is_same_v<Request, controller::BrokerHeartbeatRequest>) NoteContact(request);
-    engine_->RunOnStrand([this, method, request = std::move(request), done = std::move(done)]() mutable {
-      Decide(method, std::move(request), std::move(done), Part<Response>());
-    });
-  }
+  // [any] `done` runs exactly once, on the strand. `decider` is passed to `step`, and outlives the call.
+  void Submit(DecisionStep step, const void* decider, AnyRequest request, Done<AnyResponse>&& done);
 
  private:
   using Completion = absl::AnyInvocable<void(absl::Status) &&>;
@@ -100,60 +99,18 @@ class ActiveController {
     Completion done;
   };
 
-  // The part of a request that earlier turns have decided.
-  template <typename Response>
-  struct Part {
+  struct Job {
+    DecisionStep step;
+    const void* decider;
+    AnyRequest request;
+    Done<AnyResponse> done;
+    // The part of the request that earlier turns have decided:
     size_t from = 0;    // where the rest begins
     uint64_t term = 0;  // of the controller that decided it
-    Response response = {};
+    AnyResponse response = {};
   };
 
-  template <typename Request, typename Response>
-  void Decide(absl::StatusOr<controller::Decision<Response>> (controller::Controller::*method)(
-                  const Request&, const controller::RequestContext&),
-              Request request, ControllerDone<Response> done, Part<Response> before) {
-    const bool goes_on = before.from > 0;
-    if (!controller_.active() || (goes_on && before.term != term_)) {
-      std::move(done)(goes_on ? Partly(NotActive()) : NotActive());
-      return;
-    }
-    TakeContacts();
-    controller::RequestContext context = Context();
-    context.from = before.from;
-    absl::StatusOr<controller::Decision<Response>> decision = (controller_.*method)(request, context);
-    if (!decision.ok()) {
-      HaltIfCorrupt(decision.status());
-      std::move(done)(goes_on ? Partly(decision.status()) : decision.status());
-      ArmTimer();
-      return;
-    }
-    if constexpr (std::is_same_v<Response, controller::ReportLogsResponse>) {
-      for (const std::string& line : decision->response.log_lines) Log(LogLevel::kWarning, line);
-    }
-    if (goes_on) controller::Join(std::move(before.response), &decision->response);
-    if (decision->next.has_value()) {
-      const absl::Status refused = decision->records.empty()
-                                       ? absl::OkStatus()
-                                       : Propose(decision->records, decision->number, [](absl::Status) {});
-      if (!refused.ok()) return std::move(done)(goes_on ? Partly(refused) : refused);
-      InAnotherTurn([this, method, request = std::move(request), done = std::move(done),
-                     before = Part<Response>{*decision->next, term_, std::move(decision->response)}]() mutable {
-        Decide(method, std::move(request), std::move(done), std::move(before));
-      });
-      return;
-    }
-    // The last part answers for all: they commit in order, and what breaks one breaks the later ones.
-    Carry(std::move(decision->records), decision->number,
-          [goes_on, response = std::move(decision->response), done = std::move(done)](absl::Status status) mutable {
-            if (!status.ok()) {
-              std::move(done)(goes_on ? Partly(status) : std::move(status));
-            } else {
-              std::move(done)(std::move(response));
-            }
-          });
-    ArmTimer();
-  }
-
+  void Decide(Job job);
   // Why the rest of a change in several parts wasn't taken: what came before it may take effect all the same.
   static absl::Status Partly(const absl::Status& refused);
   // `task` runs on the strand, after whatever waits there by now.

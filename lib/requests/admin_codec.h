@@ -1,7 +1,8 @@
 // File: requests/admin_codec.h
 //
 // Encodes and decodes the admin service's messages (proto/quorate/v1/admin.proto). Servers and the admin client both
-// use these functions. The request decoders enforce the limits of limits.h on item counts and string lengths.
+// use these functions. The request decoders enforce the limits of limits.h on item counts and string lengths. Each
+// request's file in admin/ defines its functions. Like admin.proto, this list is closed.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_ADMIN_CODEC_H_

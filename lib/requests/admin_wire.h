@@ -11,6 +11,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "quorate/metadata.h"
 #include "quorate/status.h"
@@ -35,6 +36,8 @@ inline Endpoint FromWire(const v1::NodeAddress& address) {
 // These two convert the result of one item in a request.
 void ToWire(const absl::Status& status, v1::ErrorInfo* out);
 absl::Status FromWire(const v1::ErrorInfo& error);
+
+absl::StatusOr<TopicId> TopicIdFromWire(const v1::TopicOutcome& topic);
 
 // Bounds of what one request may name.
 absl::Status CheckName(const std::string& name, absl::string_view what = "a topic name");

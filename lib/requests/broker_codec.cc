@@ -10,6 +10,8 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/v1/broker.pb.h"
+#include "requests/methods.h"
+#include "requests/request_rules.h"
 #include "requests/strict_parse.h"
 
 namespace quorate::requests {
@@ -397,6 +399,88 @@ absl::StatusOr<controller::BrokerGoneResponse> DecodeBrokerFenced(absl::string_v
   v1::BrokerGoneResponse in;
   if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   return controller::BrokerGoneResponse{in.fenced()};
+}
+
+// ---- Rules -----------------------------------------------------------------------------------------
+
+namespace {
+
+// Adapts a decoder. A broker's request is never forwarded, so it has no `forwarded` field.
+template <auto kDecode>
+auto Unmarked(absl::string_view bytes, bool* forwarded) {
+  *forwarded = false;
+  return kDecode(bytes);
+}
+
+void NoteHeartbeat(ActiveController& active, const controller::BrokerHeartbeatRequest& heartbeat) {
+  active.NoteContact(heartbeat);
+}
+
+}  // namespace
+
+// Most retries are safe: a repeated registration is harmless, and a heartbeat only reports the current state. An ISR
+// change carries epochs, so it can't apply twice.
+void AddBrokerRequests(RequestTable* table) {
+  using controller::Controller;
+  constexpr ClusterPermission kOfABroker = OnCluster(AclOperation::kClusterAction);
+  AddProtoRequest<controller::BrokerRegistrationRequest>(
+      table,
+      {kRegisterBroker, &EncodeRegistration, &Unmarked<&DecodeRegistration>, &Alone<&EncodeRegistered>,
+       &DecodeRegistered},
+      {.level = 0,
+       .needs = kOfABroker,
+       .decide = &Controller::RegisterBroker,
+       .audit = nullptr,
+       .repeatable = true,
+       .flags = {.of_brokers = true}});
+  AddProtoRequest<controller::BrokerHeartbeatRequest>(table,
+                                                      {kBrokerHeartbeat, &EncodeHeartbeat, &Unmarked<&DecodeHeartbeat>,
+                                                       &Alone<&EncodeHeartbeatReply>, &DecodeHeartbeatReply},
+                                                      {.level = 0,
+                                                       .needs = kOfABroker,
+                                                       .decide = &Controller::Heartbeat,
+                                                       .audit = nullptr,
+                                                       .repeatable = true,
+                                                       .on_arrival = &NoteHeartbeat,
+                                                       .flags = {.of_brokers = true}});
+  AddProtoRequest<controller::AlterPartitionRequest>(table,
+                                                     {kAlterPartition, &EncodeIsrChanges, &Unmarked<&DecodeIsrChanges>,
+                                                      &Alone<&EncodeIsrOutcomes>, &DecodeIsrOutcomes},
+                                                     {.level = 0,
+                                                      .needs = kOfABroker,
+                                                      .decide = &Controller::AlterPartition,
+                                                      .audit = nullptr,
+                                                      .repeatable = true,
+                                                      .flags = {.of_brokers = true}});
+  // A retry may leave the first attempt's block of producer ids unused, which is harmless.
+  AddProtoRequest<controller::AllocateProducerIdsRequest>(
+      table,
+      {kAllocateProducerIds, &EncodeAllocateIds, &Unmarked<&DecodeAllocateIds>, &Alone<&EncodeAllocatedIds>,
+       &DecodeAllocatedIds},
+      {.level = 1,
+       .needs = kOfABroker,
+       .decide = &Controller::AllocateProducerIds,
+       .audit = nullptr,
+       .repeatable = true,
+       .flags = {.of_brokers = true}});
+  AddProtoRequest<controller::ReportLogsRequest>(
+      table,
+      {kReportLogs, &EncodeLogReport, &Unmarked<&DecodeLogReport>, &Alone<&EncodeLogsReported>, &DecodeLogsReported},
+      {.level = kQuorateVersionElr,
+       .needs = kOfABroker,
+       .decide = &Controller::ReportLogs,
+       .audit = nullptr,
+       .repeatable = true,
+       .flags = {.of_brokers = true}});
+  // BrokerGone isn't retried, because the reported broker may be running again by the time of the retry.
+  AddProtoRequest<controller::BrokerGoneRequest>(
+      table,
+      {kBrokerGone, &EncodeBrokerGone, &Unmarked<&DecodeBrokerGone>, &Alone<&EncodeBrokerFenced>, &DecodeBrokerFenced},
+      {.level = 1,
+       .needs = kOfABroker,
+       .decide = &Controller::BrokerGone,
+       .audit = nullptr,
+       .flags = {.of_brokers = true}});
 }
 
 // ---- Envelopes -----------------------------------------------------------------------------------------------

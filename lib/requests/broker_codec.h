@@ -3,7 +3,8 @@
 // Encodes and decodes the messages between brokers and the active controller (proto/quorate/v1/broker.proto).
 //
 // The decoders make every check that needs no cluster state: required fields, ranges, lengths and counts (limits.h). A
-// failed check returns kInvalidArgument, with a message that names the problem.
+// failed check returns kInvalidArgument, with a message that names the problem. The source file also has these
+// requests' rules (request_rules.h).
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_BROKER_CODEC_H_

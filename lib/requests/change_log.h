@@ -8,23 +8,30 @@
 #ifndef QUORATE_REQUESTS_CHANGE_LOG_H_
 #define QUORATE_REQUESTS_CHANGE_LOG_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "base/call_context.h"
+#include "config/keys.h"
 #include "metadata/records.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
 
 namespace quorate::requests {
 
-// Returns true for request types that change topics, configurations, security or the quorum. `tag` identifies the
-// request type, and comes from TagOf (requests.h).
-bool IsLoggedChange(const void* tag);
-// Returns a log line for each change that the request made, up to a limit. Each line ends with the client's identity.
-std::vector<std::string> DescribeAdminChanges(const void* tag, const void* request, const void* response,
-                                              const CallContext& client);
+// One line for each change that an admin request made (RequestRules::audit in request_rules.h).
+using AuditLines = std::vector<std::string>;
+
+// Returns the text in quotes, and cut to a limit. Use it for any text that a client chooses freely.
+std::string LoggedText(absl::string_view text);
+// Hides the value of a sensitive key.
+std::string LoggedValue(config::Resource resource, const std::string& key, const std::optional<std::string>& value);
+std::string LoggedIds(const ReplicaList& ids);
+// Limits the number of lines, and ends each line with the client's identity.
+AuditLines FinishAuditLines(AuditLines lines, const CallContext& client);
 
 struct DecisionLine {
   LogLevel level = LogLevel::kInfo;

@@ -48,11 +48,9 @@ class Core {
   void Serve(const Row& row, RpcRequest call, RpcReply reply) {
     if (absl::Status refusal = Authorize(call); !refusal.ok()) return std::move(reply)(refusal);
     bool forwarded = false;
-    absl::StatusOr<AnyRequest> request = row.decode(call.payload, &forwarded);
+    absl::StatusOr<AnyRequest> request = row.codec->Decode(call.payload, &forwarded);
     if (!request.ok()) return std::move(reply)(request.status());
-    if (row.check != nullptr) {
-      if (absl::Status bad = row.check(request->get()); !bad.ok()) return std::move(reply)(bad);
-    }
+    if (absl::Status bad = row.Check(request->get()); !bad.ok()) return std::move(reply)(bad);
     std::optional<QuorumDescription> now;
     {
       const std::lock_guard<std::mutex> lock(mutex_);
@@ -61,7 +59,7 @@ class Core {
     if (!now.has_value()) return std::move(reply)(Stopped());
     if (now->role != ReplicaRole::kLeader) return PassOn(row, *now, forwarded, std::move(call), std::move(reply));
     if (row.tag == requests::TagOf<DescribeQuorumRequest>()) {
-      return std::move(reply)(row.encode_response(&*now, request->get()));
+      return std::move(reply)(row.codec->EncodeResponse(&*now, request->get()));
     }
     Change(row, *request, BeforeTheDeadline(call.timeout), std::move(reply));
   }
@@ -95,7 +93,7 @@ class Core {
   void Change(const Row& row, const AnyRequest& request, absl::Duration timeout, RpcReply reply) {
     auto done = [&row, request, reply = std::move(reply)](absl::Status status) mutable {
       const Nothing nothing;
-      status.ok() ? std::move(reply)(row.encode_response(&nothing, request.get()))
+      status.ok() ? std::move(reply)(row.codec->EncodeResponse(&nothing, request.get()))
                   : std::move(reply)(std::move(status));
     };
     std::unique_lock<std::mutex> lock(mutex_);  // safe to hold, because no call below runs its callback inline
@@ -151,9 +149,9 @@ class QuorumAdminImpl final : public QuorumAdmin {
     core_ = std::make_shared<Core>(std::move(options));
     for (const void* tag : {requests::TagOf<DescribeQuorumRequest>(), requests::TagOf<AddControllerRequest>(),
                             requests::TagOf<RemoveControllerRequest>(), requests::TagOf<TransferLeadershipRequest>()}) {
-      const Row* const row = requests::FindRow(tag);
+      const Row* const row = requests::RequestTable::OfNode().Find(tag);
       // The listener keeps these handlers for its whole lifetime; after Stop they refuse requests.
-      listener->Handle(std::string(row->method), [core = core_, row](RpcRequest call, RpcReply reply) {
+      listener->Handle(row->method, [core = core_, row](RpcRequest call, RpcReply reply) {
         core->Serve(*row, std::move(call), std::move(reply));
       });
     }

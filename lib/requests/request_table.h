@@ -1,33 +1,41 @@
 // File: requests/request_table.h
 //
-// A table with one Row for each request type that nodes serve. A row gives the RPC name and the encoding of its type.
-// It also says which node handles the request, and whether the request may be retried. The class Service (service.h)
-// uses the same row whether a request arrives as an RPC, over Kafka's protocol or in-process.
-// docs/internals/contributing.md says how to add a row.
+// A table with one Row for each request type that nodes serve. A row gives the RPC name and the encoding of its type,
+// its permission, its level of quorate.version and its audit lines. It also says which node handles the request, and
+// whether the request may be retried. The class Service (service.h) uses the same row whether a request arrives as an
+// RPC, over Kafka's protocol or in-process.
 //
-// The rows are constant, so any thread may read them.
+// This header is for the users of rows, and erases the types. Each request's file defines its row with request_rules.h.
+//
+// A table is constant once it is filled, so any thread may read it.
 #ifndef QUORATE_REQUESTS_REQUEST_TABLE_H_
 #define QUORATE_REQUESTS_REQUEST_TABLE_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "absl/types/span.h"
 #include "config/keys.h"
 #include "quorate/metadata.h"
-#include "quorum/engine.h"
-#include "requests/active_controller.h"
 #include "requests/requests.h"
-#include "security/authorizer.h"
+
+namespace quorate::quorum {
+class Engine;
+}
+namespace quorate::security {
+class Access;
+}
 
 namespace quorate::requests {
 
-using AnyRequest = std::shared_ptr<const void>;
-using AnyResponse = std::shared_ptr<void>;
+class ActiveController;
+class KafkaCodec;
 
 // The components that "decide" a request: they validate and execute it on the quorum's leader.
 struct Deciders {
@@ -48,49 +56,109 @@ struct ImageView {
   const std::function<config::Values()>& own_configs;
 };
 
-struct Row {
-  absl::string_view method;   // "/quorate.v1.Admin/CreateTopics"
-  const void* tag = nullptr;  // identifies the request type; see TagOf in requests.h
-  // True for requests that a broker sends to the controller, such as heartbeats. Only controller listeners serve them.
-  // Unlike other requests, they aren't forwarded to the active controller, because the broker finds that node itself.
-  bool of_brokers = false;
-  // Runs the checks that need no cluster state, so that the receiving node can refuse an invalid request itself.
-  std::function<absl::Status(const void* request)> check;
-  // Returns the lowest level of the feature quorate.version at which the cluster accepts this request.
-  std::function<int16_t(const void* request)> level;
-  // Whether the request is idempotent, and so may be retried after a lost response.
-  std::function<bool(const void* request)> repeatable;
-  // If true, the node that serves the client responds only after it has applied the change to its own metadata.
-  bool awaits_image = false;
-
-  std::function<std::string(const void* request)> encode;
-  // Sets `forwarded` if another node has forwarded the request.
-  std::function<absl::StatusOr<AnyRequest>(absl::string_view bytes, bool* forwarded)> decode;
-  std::function<std::string(const void* response, const void* request)> encode_response;
-  std::function<absl::StatusOr<AnyResponse>(absl::string_view bytes)> decode_response;
-
-  // Either `decide` or `serve` is set. `decide` runs on a node that believes itself to be the leader. The controller or
-  // the engine then verifies that the node really leads. `timeout` is the time left until the request's deadline.
-  std::function<void(const Deciders& deciders, const AnyRequest& request, absl::Duration timeout,
-                     Done<AnyResponse> done)>
-      decide;
-  // Runs on the node that received the request, and builds the response from that node's state.
-  std::function<AnyResponse(const ImageView& view, const void* request)> serve;
+// The input to an access rule, besides the request.
+struct RuleInput {
+  const security::Access& access;
+  const MetadataImage& image;
+  bool on_controller_listener;
 };
 
-absl::Span<const Row> Rows();
-// Both return null if there is no such row.
-const Row* FindRow(const void* tag);
-const Row* FindMethod(absl::string_view method);
+struct Verdict {
+  absl::Status refusal = absl::OkStatus();  // not OK if the whole request is refused
+  // A rule may refuse individual items of a request, such as single topics. It then puts the allowed items into `rest`,
+  // and sets the function `merge`. The node handles only `rest`, and calls `merge` to add the refused items' errors to
+  // the response. If all items are refused, the node calls `merge` with null, and `merge` builds the whole response.
+  absl::AnyInvocable<AnyResponse(AnyResponse)&&> merge = {};
+  AnyRequest rest = {};  // if `merge` is set: a request with the allowed items, or null if there are none
+
+  [[nodiscard]] bool allows_all() const { return refusal.ok() && merge == nullptr; }
+};
+
+// The bytes in which a request and its response travel between nodes.
+class Codec {
+ public:
+  virtual ~Codec() = default;
+
+  virtual std::string Encode(const void* request) const = 0;
+  // Sets `forwarded` if another node has forwarded the request.
+  virtual absl::StatusOr<AnyRequest> Decode(absl::string_view bytes, bool* forwarded) const = 0;
+  virtual std::string EncodeResponse(const void* response, const void* request) const = 0;
+  virtual absl::StatusOr<AnyResponse> DecodeResponse(absl::string_view bytes) const = 0;
+};
+
+struct RowFlags {
+  // The node that serves the client responds only after it has applied the change to its own metadata. New permissions
+  // then apply to the client's next request to that node.
+  bool awaits_image = false;
+  // A node without an authorizer refuses the request if it comes from a client. Otherwise any client could plant ACLs
+  // that take effect once the cluster is secured.
+  bool needs_authorizer = false;
+  // A broker sends the request to the controller, such as a heartbeat. Only controller listeners serve it. Unlike other
+  // requests, it isn't forwarded to the active controller, because the broker finds that node itself.
+  bool of_brokers = false;
+};
+
+// RequestRules (request_rules.h) documents the rules that the virtual functions apply.
+class Row {
+ public:
+  virtual ~Row() = default;
+
+  // Runs the checks that need no cluster state, so that the receiving node can refuse an invalid request itself.
+  absl::Status Check(const void* request) const;
+
+  virtual int16_t Level(const void* request) const = 0;
+  virtual Verdict Judge(const RuleInput& input, const void* request) const = 0;
+  virtual bool IsRepeatable(const void* request) const = 0;
+  // Only if `is_audited`.
+  virtual void Audit(const void* request, const void* response, std::vector<std::string>* lines) const = 0;
+  virtual double CountMutations(const void* request, const void* response, const MetadataImage& image,
+                                const config::Values& file) const = 0;
+  // Only if `is_local`. Builds the response from the state of the node that received the request.
+  virtual AnyResponse Serve(const ImageView& view, const void* request) const = 0;
+  // Unless `is_local`. Runs on a node that believes itself to be the leader. The controller or the engine then verifies
+  // that the node really leads. `timeout` is the time left until the request's deadline.
+  virtual void Decide(const Deciders& deciders, const AnyRequest& request, absl::Duration timeout,
+                      Done<AnyResponse>&& done) const = 0;
+
+  std::string method;         // "/quorate.v1.Admin/CreateTopics"
+  const void* tag = nullptr;  // identifies the request type; see TagOf in requests.h
+  std::unique_ptr<const Codec> codec;
+  const KafkaCodec* kafka = nullptr;  // the same object as `codec`, if the request travels as Kafka's bytes
+  RowFlags flags;
+  bool is_local = false;
+  bool is_audited = false;
+};
 
 // A request type that every node serves from its own metadata image. The response is large, so it is encoded without an
 // intermediate struct. Only RPC clients can use these requests.
 struct ImageRow {
+  using Responder = absl::StatusOr<std::function<std::string(const ImageView&)>>;
+
   absl::string_view method;
+  Verdict (&needs)(const RuleInput& input);
   // Decodes the request, and returns the function that builds its response.
-  absl::StatusOr<std::function<std::string(const ImageView&)>> (*read)(absl::string_view bytes);
+  Responder (&read)(absl::string_view bytes);
 };
-absl::Span<const ImageRow> ImageRows();
+
+class RequestTable {
+ public:
+  // The requests that a node serves.
+  static const RequestTable& OfNode();
+
+  // Takes the ownership of `row` and `codec`. A unique_ptr to their own types would be instantiated for every request.
+  void Add(Row* row, absl::string_view method, const Codec* codec);
+  void Add(const ImageRow& row) { image_rows_.push_back(row); }
+
+  [[nodiscard]] const std::vector<std::unique_ptr<const Row>>& rows() const { return rows_; }
+  [[nodiscard]] const std::vector<ImageRow>& image_rows() const { return image_rows_; }
+  // Both return null if there is no such row.
+  [[nodiscard]] const Row* Find(const void* tag) const;
+  [[nodiscard]] const Row* FindMethod(absl::string_view method) const;
+
+ private:
+  std::vector<std::unique_ptr<const Row>> rows_;
+  std::vector<ImageRow> image_rows_;
+};
 
 }  // namespace quorate::requests
 

@@ -1,7 +1,7 @@
 // File: requests/requests.h
 //
 // The interface through which a protocol handler executes a request. The handler fills the request's struct and passes
-// the struct to Call. Each request type has a row in a table (requests/request_table.cc). The row names the node that
+// the struct to Call. Each request type has a row in a table (requests/request_table.h). The row names the node that
 // handles the request: this node, the active controller or the quorum's leader. The row also says what happens while
 // there is no leader, and whether the request may be retried. The same row applies whether the request arrives over
 // Kafka's protocol, over gRPC or as an in-process call.
@@ -42,6 +42,37 @@ namespace quorate::requests {
 
 template <typename Response>
 using Done = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
+
+// ---- Requests and responses without their types ---------------------------------------------------------------
+
+using AnyRequest = std::shared_ptr<const void>;
+using AnyResponse = std::shared_ptr<void>;
+
+// Moves `value` to the heap. Unlike std::make_shared, this instantiates no control block for each type.
+template <typename T>
+std::shared_ptr<void> Boxed(T value) {
+  void* const moved = new T(std::move(value));
+  void (*const destroy)(void*) = [](void* boxed) { delete static_cast<T*>(boxed); };
+  return {moved, destroy};
+}
+
+template <typename T>
+absl::StatusOr<std::shared_ptr<void>> BoxedOr(absl::StatusOr<T>&& value) {
+  if (!value.ok()) return value.status();
+  return Boxed(*std::move(value));
+}
+
+// Returns a callback that passes its response, which must have no other owner, to `done`.
+template <typename Response>
+Done<AnyResponse> Unboxing(Done<Response> done) {
+  return [done = std::move(done)](absl::StatusOr<AnyResponse> response) mutable {
+    if (response.ok()) {
+      std::move(done)(std::move(*static_cast<Response*>(response->get())));
+    } else {
+      std::move(done)(response.status());
+    }
+  };
+}
 
 // ---- Requests to the quorum's leader (KIP-853) ---------------------------------------------------------------
 
@@ -146,15 +177,7 @@ class Requests {
 
   template <typename Request>
   void Call(Request request, const CallContext& context, Done<ResponseTo<Request>> done) {
-    using Response = ResponseTo<Request>;
-    Send(TagOf<Request>(), std::make_shared<const Request>(std::move(request)), context,
-         [done = std::move(done)](absl::StatusOr<std::shared_ptr<void>> response) mutable {
-           if (response.ok()) {
-             std::move(done)(std::move(*static_cast<Response*>(response->get())));
-           } else {
-             std::move(done)(response.status());
-           }
-         });
+    Send(TagOf<Request>(), Boxed(std::move(request)), context, Unboxing(std::move(done)));
   }
 
   // Like Call, for an admin method whose request and response are encoded as in proto/quorate/v1/admin.proto.
@@ -172,10 +195,8 @@ class Requests {
   // The quorum's leader, as far as this node knows.
   [[nodiscard]] virtual Leadership leadership() const = 0;
 
- protected:
   // The type-erased form of Call. The response has no other owner, so `done` may move from it.
-  virtual void Send(const void* tag, std::shared_ptr<const void> request, const CallContext& context,
-                    Done<std::shared_ptr<void>> done) = 0;
+  virtual void Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyResponse> done) = 0;
 };
 
 }  // namespace quorate::requests

@@ -2,14 +2,14 @@
 
 #include <algorithm>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "metadata/version_gate.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
-#include "requests/access_rules.h"
+#include "quorum/engine.h"
 #include "requests/broker_codec.h"
 #include "requests/change_log.h"
-#include "requests/methods.h"
 
 namespace quorate::requests {
 namespace {
@@ -41,11 +41,18 @@ absl::Status CheckImageServable(const absl::Status& read, const MetadataImage& i
 
 absl::string_view NameOfMethod(absl::string_view method) { return method.substr(method.rfind('/') + 1); }
 
-Verdict ApplyRule(absl::string_view method, const RuleInput& input) {
+Verdict ApplyRule(const RuleInput& input, absl::FunctionRef<Verdict()> rule) {
   if (input.access.is_unrestricted()) return {};
   if (absl::Status early = input.access.readiness(); !early.ok()) return {std::move(early)};
-  const Rule rule = FindRule(method);
-  return rule == nullptr ? Verdict{security::AuthorizationError(AclResourceType::kCluster)} : rule(input);
+  return rule();
+}
+
+Verdict ApplyRule(const Row& row, const AnyRequest& request, const RuleInput& input) {
+  return ApplyRule(input, [&] { return row.Judge(input, request.get()); });
+}
+
+absl::Status NoAuthorizer() {
+  return MakeKafkaError(kafka_errors::kSecurityDisabled, "No Authorizer is configured on the broker");
 }
 
 absl::Status RefuseForwarded(absl::string_view why) {
@@ -71,10 +78,18 @@ void Service::OnLeadership(const Leadership& leadership, bool active_here) {
 // ---- Requests that a leader decides ------------------------------------------------------------------------
 
 void Service::Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyResponse> done) {
-  const Row& row = *FindRow(tag);
   const absl::Duration timeout =
       context.deadline == Instant::Infinite() ? kTimeoutDefault : context.deadline - parts_.clock->Now();
-  Dispatch(row, std::move(request), timeout, context,
+  SendWithin(timeout, tag, std::move(request), context, std::move(done));
+}
+
+void Service::SendWithin(absl::Duration timeout, const void* tag, AnyRequest request, const CallContext& client,
+                         Done<AnyResponse> done) {
+  const Row& row = *parts_.table->Find(tag);
+  // A request that has its own Kafka handler is refused there.
+  if (row.kafka != nullptr && row.flags.needs_authorizer && parts_.authorizer == nullptr)
+    return std::move(done)(NoAuthorizer());
+  Dispatch(row, std::move(request), timeout, client,
            [&row, done = std::move(done)](absl::StatusOr<ControllerResponse> response) mutable {
              std::move(done)(Value(row, std::move(response)));
            });
@@ -96,7 +111,9 @@ ControllerReply Service::Logged(const Row& row, AnyRequest request, const CallCo
   return [&row, sink = parts_.log_sink, request = std::move(request), client,
           reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
     if (const absl::StatusOr<AnyResponse> value = Value(row, response); value.ok()) {
-      for (const std::string& line : DescribeAdminChanges(row.tag, request.get(), value->get(), client)) {
+      AuditLines lines;
+      row.Audit(request.get(), value->get(), &lines);
+      for (const std::string& line : FinishAuditLines(std::move(lines), client)) {
         sink->Write(LogLevel::kInfo, "admin", line);
       }
     }
@@ -108,7 +125,7 @@ void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeou
                        ControllerReply reply) {
   if (parts_.authorizer == nullptr) return Execute(row, std::move(request), timeout, client, std::move(reply));
   const security::Access access = AccessOf(client, row.method).Quiet();
-  const Verdict verdict = ApplyRule(row.method, {access, *Image(), request.get(), client.on_controller_listener});
+  const Verdict verdict = ApplyRule(row, request, {access, *Image(), client.on_controller_listener});
   if (verdict.allows_all()) return Execute(row, std::move(request), timeout, client, std::move(reply));
   if (client.forwarded) return Authorize(row, std::move(request), timeout, client, std::move(reply));
   // Catch up with the committed metadata and check again before refusing. An ACL that allows this request may just have
@@ -122,53 +139,52 @@ void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeou
 
 void Service::Authorize(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                         ControllerReply reply) {
-  Verdict verdict =
-      ApplyRule(row.method, {AccessOf(client, row.method), *Image(), request.get(), client.on_controller_listener});
+  Verdict verdict = ApplyRule(row, request, {AccessOf(client, row.method), *Image(), client.on_controller_listener});
   if (!verdict.refusal.ok()) return std::move(reply)(std::move(verdict.refusal));
   if (verdict.merge == nullptr) return Execute(row, std::move(request), timeout, client, std::move(reply));
-  if (verdict.rest == nullptr) return std::move(reply)(ControllerResponse{verdict.merge(nullptr), ""});
+  if (verdict.rest == nullptr) return std::move(reply)(ControllerResponse{std::move(verdict.merge)(nullptr), ""});
   Execute(row, std::move(verdict.rest), timeout, client,
           [&row, merge = std::move(verdict.merge),
            reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
             absl::StatusOr<AnyResponse> value = Value(row, std::move(response));
             if (!value.ok()) return std::move(reply)(value.status());
-            std::move(reply)(ControllerResponse{merge(*std::move(value)), ""});
+            std::move(reply)(ControllerResponse{std::move(merge)(*std::move(value)), ""});
           });
 }
 
 void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                       ControllerReply reply) {
-  if (absl::Status bad = row.check(request.get()); !bad.ok()) {
+  if (absl::Status bad = row.Check(request.get()); !bad.ok()) {
     std::move(reply)(std::move(bad));
     return;
   }
-  if (const int16_t level = row.level(request.get()); level > 0) {
+  if (const int16_t level = row.Level(request.get()); level > 0) {
     const absl::string_view name = NameOfMethod(row.method);
     if (absl::Status early = metadata::RequireQuorateVersion(*Image(), level, name); !early.ok()) {
       std::move(reply)(std::move(early));
       return;
     }
   }
-  if (row.serve != nullptr) {
+  if (row.is_local) {
     ServeFromImage(row, std::move(request), timeout, std::move(reply));
     return;
   }
-  if (!client.forwarded && row.awaits_image) {
+  if (!client.forwarded && row.flags.awaits_image) {
     reply = [this, deadline = parts_.clock->Now() + timeout,
              reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {
       if (!response.ok()) return std::move(reply)(std::move(response));
       AwaitImage(deadline, *std::move(response), std::move(reply));
     };
   }
-  if (!client.forwarded && IsLoggedChange(row.tag)) reply = Logged(row, request, client, std::move(reply));
+  if (!client.forwarded && row.is_audited) reply = Logged(row, request, client, std::move(reply));
   ControllerCall call;
-  call.method = std::string(row.method);
+  call.method = row.method;
   call.timeout = timeout;
   call.here_or_nowhere = client.forwarded;
-  call.mark = !row.of_brokers;
-  call.idempotent = row.repeatable(request.get());
+  call.mark = !row.flags.of_brokers;
+  call.idempotent = row.IsRepeatable(request.get());
   if (Image()->quorate_version() >= kQuorateVersionStamps) call.cluster = parts_.cluster_id;
-  if (!row.of_brokers) call.client = std::make_shared<const CallContext>(client);
+  if (!row.flags.of_brokers) call.client = std::make_shared<const CallContext>(client);
   call.payload = [this, &row, request, client = call.client] {
     // The envelope is a prefix that identifies the original client.
     //   - A node with an authorizer always sends the envelope. Otherwise the controller would run the client's request
@@ -177,7 +193,7 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
     //     earlier release refuses any request with an envelope.
     const bool wraps =
         client != nullptr && (parts_.authorizer != nullptr || Image()->quorate_version() >= kQuorateVersionSecurity);
-    return wraps ? EncodeEnvelope(*client) + row.encode(request.get()) : row.encode(request.get());
+    return wraps ? EncodeEnvelope(*client) + row.codec->Encode(request.get()) : row.codec->Encode(request.get());
   };
   call.request = std::move(request);
   if (client.waits_for_quota) return SendWithinQuota(std::move(call), std::move(reply));
@@ -217,7 +233,7 @@ void Service::ServeFromImage(const Row& row, AnyRequest request, absl::Duration 
   ReadFresh(timeout, [this, &row, request = std::move(request),
                       reply = std::move(reply)](absl::StatusOr<requests::FreshImage> now) mutable {
     if (now.ok()) {
-      std::move(reply)(ControllerResponse{row.serve(View(*now, security::Access::Unrestricted()), request.get()), ""});
+      std::move(reply)(ControllerResponse{row.Serve(View(*now, security::Access::Unrestricted()), request.get()), ""});
     } else {
       std::move(reply)(now.status());
     }
@@ -230,7 +246,7 @@ ImageView Service::View(const requests::FreshImage& now, const security::Access&
 }
 
 void Service::Decide(ControllerCall call, ControllerReply reply) {
-  const Row& row = *FindMethod(call.method);
+  const Row& row = *parts_.table->FindMethod(call.method);
   Done<AnyResponse> done = [reply = std::move(reply)](absl::StatusOr<AnyResponse> response) mutable {
     if (response.ok()) {
       std::move(reply)(ControllerResponse{*std::move(response), ""});
@@ -239,7 +255,7 @@ void Service::Decide(ControllerCall call, ControllerReply reply) {
     }
   };
   if (absl::Status over = ChargeMutations(row, call, &done); !over.ok()) return std::move(done)(std::move(over));
-  row.decide({parts_.controller, engine_}, call.request, call.timeout, std::move(done));
+  row.Decide({parts_.controller, engine_}, call.request, call.timeout, std::move(done));
 }
 
 // As in Kafka, the request that exceeds the quota is still accepted, and the client's next request has to wait.
@@ -247,7 +263,7 @@ absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call
   if (parts_.quotas == nullptr || !parts_.quotas->Has(security::QuotaKind::kMutations)) return absl::OkStatus();
   if (call.client == nullptr || call.client->as_node) return absl::OkStatus();
   MetadataImagePtr image = Image();
-  const double taken = CountMutations(row, call.request.get(), nullptr, *image, parts_.file);
+  const double taken = row.CountMutations(call.request.get(), nullptr, *image, parts_.file);
   if (taken == 0) return absl::OkStatus();
   if (const absl::Duration wait = parts_.quotas->TakeMutations(*call.client, taken); wait > absl::ZeroDuration()) {
     // Cap the wait at one minute, because the computed wait may be far longer than necessary. For example, a huge,
@@ -261,7 +277,7 @@ absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call
   *done = [this, &row, call, image = std::move(image), taken,
            done = std::move(*done)](absl::StatusOr<AnyResponse> response) mutable {
     const double used =
-        response.ok() ? CountMutations(row, call.request.get(), response->get(), *image, parts_.file) : 0;
+        response.ok() ? row.CountMutations(call.request.get(), response->get(), *image, parts_.file) : 0;
     parts_.quotas->ReturnMutations(*call.client, taken - used);
     std::move(done)(std::move(response));
   };
@@ -271,14 +287,13 @@ absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call
 absl::StatusOr<AnyResponse> Service::Value(const Row& row, absl::StatusOr<ControllerResponse> response) {
   if (!response.ok()) return response.status();
   if (response->value != nullptr) return std::move(response->value);
-  return row.decode_response(response->bytes);
+  return row.codec->DecodeResponse(response->bytes);
 }
 
 // ---- Ports -------------------------------------------------------------------------------------------------
 
 template <typename AnyRow>
 void Service::Serve(RpcServer* server, const AnyRow& row, bool is_controller_listener) {
-  if (FindRule(row.method) == nullptr) return;
   server->Handle(std::string(row.method), [this, &row, is_controller_listener](RpcRequest request, RpcReply reply) {
     CallContext caller;
     caller.client_address = std::move(request.peer);
@@ -293,15 +308,17 @@ void Service::Serve(RpcServer* server, const AnyRow& row, bool is_controller_lis
 }
 
 void Service::ServeAdmin(RpcServer* server, bool is_controller_listener) {
-  for (const Row& row : Rows()) {
-    if (!row.of_brokers) Serve(server, row, is_controller_listener);
+  for (const std::unique_ptr<const Row>& row : parts_.table->rows()) {
+    // Clients send a request of Kafka's in Kafka's protocol, so only other nodes need its RPC method.
+    if (row->kafka != nullptr && !is_controller_listener) continue;
+    if (!row->flags.of_brokers) Serve(server, *row, is_controller_listener);
   }
-  for (const ImageRow& row : ImageRows()) Serve(server, row, is_controller_listener);
+  for (const ImageRow& row : parts_.table->image_rows()) Serve(server, row, is_controller_listener);
 }
 
 void Service::ServeBrokers(RpcServer* server) {
-  for (const Row& row : Rows()) {
-    if (row.of_brokers) Serve(server, row, /*is_controller_listener=*/true);
+  for (const std::unique_ptr<const Row>& row : parts_.table->rows()) {
+    if (row->flags.of_brokers) Serve(server, *row, /*is_controller_listener=*/true);
   }
 }
 
@@ -309,11 +326,12 @@ void Service::CallEncoded(absl::string_view method, absl::string_view request, c
                           Done<std::string> done) {
   const absl::Duration timeout =
       context.deadline == Instant::Infinite() ? kTimeoutDefault : context.deadline - parts_.clock->Now();
-  for (const ImageRow& row : ImageRows()) {
+  for (const ImageRow& row : parts_.table->image_rows()) {
     if (row.method == method) return HandleEncoded(row, request, timeout, context, std::move(done));
   }
-  const Row* const row = FindMethod(method);
-  if (row == nullptr || row->of_brokers) return std::move(done)(absl::UnimplementedError("there is no such method"));
+  const Row* const row = parts_.table->FindMethod(method);
+  if (row == nullptr || row->flags.of_brokers)
+    return std::move(done)(absl::UnimplementedError("there is no such method"));
   HandleEncoded(*row, request, timeout, context, std::move(done));
 }
 
@@ -328,7 +346,8 @@ void Service::HandleEncoded(const ImageRow& row, absl::string_view bytes, absl::
                       reply = std::move(reply)](absl::StatusOr<requests::FreshImage> now) mutable {
     if (!now.ok()) return std::move(reply)(now.status());
     const security::Access access = AccessOf(client, row.method);
-    const Verdict verdict = ApplyRule(row.method, {access, *now->image, nullptr, client.on_controller_listener});
+    const RuleInput input{access, *now->image, client.on_controller_listener};
+    const Verdict verdict = ApplyRule(input, [&] { return row.needs(input); });
     if (!verdict.allows_all()) return std::move(reply)(verdict.refusal);
     std::move(reply)(write(View(*now, access)));
   });
@@ -350,14 +369,11 @@ absl::Status Service::Unwrap(const Row& row, absl::string_view* bytes, CallConte
 void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client,
                             RpcReply reply) {
   if (absl::Status refusal = Unwrap(row, &bytes, &client); !refusal.ok()) return std::move(reply)(std::move(refusal));
-  // Without an authorizer, refuse ACL changes. Otherwise any client could plant ACLs that take effect once the cluster
-  // is secured.
-  if (parts_.authorizer == nullptr && !client.forwarded && (row.method == kCreateAcls || row.method == kDeleteAcls)) {
-    return std::move(reply)(
-        MakeKafkaError(kafka_errors::kSecurityDisabled, "No Authorizer is configured on the broker"));
+  if (parts_.authorizer == nullptr && !client.forwarded && row.flags.needs_authorizer) {
+    return std::move(reply)(NoAuthorizer());
   }
   bool forwarded = false;
-  absl::StatusOr<AnyRequest> request = row.decode(bytes, &forwarded);
+  absl::StatusOr<AnyRequest> request = row.codec->Decode(bytes, &forwarded);
   if (!request.ok()) {
     std::move(reply)(request.status());
     return;
@@ -373,14 +389,14 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
     if (!response.ok()) {
       std::move(reply)(response.status());
     } else if (response->value != nullptr) {
-      std::move(reply)(row.encode_response(response->value.get(), request.get()));
+      std::move(reply)(row.codec->EncodeResponse(response->value.get(), request.get()));
     } else {
       std::move(reply)(std::move(response->bytes));
     }
   };
   // Setting `client.forwarded` keeps this node from forwarding the request. No request is forwarded twice. A broker's
   // own request, such as a heartbeat, isn't forwarded at all, because brokers find the active controller themselves.
-  client.forwarded |= forwarded || row.of_brokers;
+  client.forwarded |= forwarded || row.flags.of_brokers;
   Dispatch(row, *std::move(request), MinusResponseMargin(timeout), client, std::move(responded));
 }
 

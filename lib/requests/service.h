@@ -3,7 +3,7 @@
 // Every request passes through this class, whether it comes from an RPC port, a Kafka listener, this node's broker or
 // the application.
 //
-// The class looks up the request's type in a table (request_table.h), and authorizes the request (access_rules.h). The
+// The class looks up the request's type in a table (request_table.h), and applies its access rule. The
 // Forwarder then routes the request to the leader. If this node leads, the request runs locally, and the response is a
 // struct. Otherwise the request goes over RPC, and the response arrives as encoded bytes.
 //
@@ -23,7 +23,6 @@
 
 #include "quorate/environment.h"
 #include "quorate/transport.h"
-#include "quorum/engine.h"
 #include "requests/forwarder.h"
 #include "requests/request_table.h"
 #include "requests/requests.h"
@@ -44,6 +43,7 @@ struct ServiceParts {
   Executor* executor = nullptr;
   RpcClient* client = nullptr;
   ActiveController* controller = nullptr;
+  const RequestTable* table = &RequestTable::OfNode();
   size_t waiting_max = 0;  // the limit on requests that wait for a leader
   std::function<MetadataImagePtr()> image;
   std::function<Leadership()> leadership;
@@ -73,26 +73,19 @@ class Service final : public Requests {
   [[nodiscard]] MetadataImagePtr Image() const override { return parts_.image(); }
   [[nodiscard]] Leadership leadership() const override { return parts_.leadership(); }
   void FreshImage(const CallContext& context, Done<requests::FreshImage> done) override;
+  void Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyResponse> done) override;
   void CallEncoded(absl::string_view method, absl::string_view request, const CallContext& context,
                    Done<std::string> done) override;
 
   // Like Requests::Call, but runs with the node's own permissions, and takes a timeout instead of a context.
   template <typename Request>
   void CallWithin(absl::Duration timeout, Request request, Done<ResponseTo<Request>> done) {
-    const Row& row = *FindRow(TagOf<Request>());
-    Dispatch(row, std::make_shared<const Request>(std::move(request)), timeout, InProcessClient(),
-             [&row, done = std::move(done)](absl::StatusOr<ControllerResponse> response) mutable {
-               absl::StatusOr<AnyResponse> value = Value(row, std::move(response));
-               if (value.ok()) {
-                 std::move(done)(std::move(*static_cast<ResponseTo<Request>*>(value->get())));
-               } else {
-                 std::move(done)(value.status());
-               }
-             });
+    SendWithin(timeout, TagOf<Request>(), Boxed(std::move(request)), InProcessClient(), Unboxing(std::move(done)));
   }
 
  private:
-  void Send(const void* tag, AnyRequest request, const CallContext& context, Done<AnyResponse> done) override;
+  void SendWithin(absl::Duration timeout, const void* tag, AnyRequest request, const CallContext& client,
+                  Done<AnyResponse> done);
   template <typename AnyRow>
   void Serve(RpcServer* server, const AnyRow& row, bool is_controller_listener);
   void HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client,
@@ -101,7 +94,7 @@ class Service final : public Requests {
                      RpcReply reply);
   void Dispatch(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                 ControllerReply reply);
-  // Applies the request's access rule (access_rules.h), and executes the parts of the request that are allowed.
+  // Applies the request's access rule, and executes the parts of the request that are allowed.
   void Authorize(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                  ControllerReply reply);
   void Execute(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
@@ -120,7 +113,7 @@ class Service final : public Requests {
   void AwaitImage(Instant deadline, ControllerResponse response, ControllerReply reply);
   // Serves the request from this node's metadata image.
   void ServeFromImage(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);
-  // Runs Row::decide for the call. The forwarder calls this method if this node appears to lead.
+  // Runs Row::Decide for the call. The forwarder calls this method if this node appears to lead.
   void Decide(ControllerCall call, ControllerReply reply);
   // Charges the call to the client's controller_mutation_rate quota. Replaces `done` with a callback that also refunds
   // the charge for each failed item.

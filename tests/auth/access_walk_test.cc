@@ -10,8 +10,8 @@
 #include "absl/strings/str_split.h"
 #include "auth/guarded_cluster.h"
 #include "kafka/guard.h"
-#include "requests/access_rules.h"
 #include "requests/broker_codec.h"
+#include "requests/request_table.h"
 #include "wire/messages/cluster.h"
 #include "wire/messages/configs.h"
 #include "wire/messages/consumer_groups.h"
@@ -208,7 +208,10 @@ TEST_CASE("Every RPC method refuses a user without rights", "[node]") {
   GuardedCluster cluster;
   std::map<absl::string_view, std::string> payloads = SamplePayloads(cluster);
   std::vector<absl::string_view> methods = {requests::kDescribeTopics};
-  for (const requests::Row& row : requests::Rows()) methods.push_back(row.method);
+  for (const auto& row : requests::RequestTable::OfNode().rows()) {
+    // The walk above covers the requests that travel as Kafka's bytes.
+    if (row->kafka == nullptr) methods.push_back(row->method);
+  }
   for (int node = 1; node <= 3; ++node) {
     for (const absl::string_view method : methods) {
       const absl::StatusOr<std::string> response =
@@ -227,7 +230,6 @@ TEST_CASE("Every RPC method refuses a user without rights", "[node]") {
       CHECK(KafkaErrorOf(cluster.CallAs("eve", cluster.Clients(node), method, "").status()) == 31);
     }
   }
-  for (const requests::ImageRow& row : requests::ImageRows()) CHECK(requests::FindRule(row.method) != nullptr);
   CHECK(cluster.AllBrokersRunning());
   CHECK(cluster.Image(1)->FindTopic("secret").has_value());
 }

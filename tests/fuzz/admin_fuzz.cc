@@ -65,14 +65,14 @@ void CheckRequests(absl::string_view bytes) {
 }
 
 void CheckRows(absl::string_view bytes) {
-  for (const requests::Row& row : requests::Rows()) {
+  for (const auto& row : requests::RequestTable::OfNode().rows()) {
     const auto decode = [&row](absl::string_view in) {
       bool forwarded = false;
-      return row.decode(in, &forwarded);
+      return row->codec->Decode(in, &forwarded);
     };
-    const auto encode = [&row](const requests::AnyRequest& request) { return row.encode(request.get()); };
+    const auto encode = [&row](const requests::AnyRequest& request) { return row->codec->Encode(request.get()); };
     CheckStable(bytes, decode, encode, "a request is read as it was written");
-    (void)row.decode_response(bytes);
+    (void)row->codec->DecodeResponse(bytes);
   }
 }
 

@@ -17,6 +17,7 @@
 #include "quorate/storage_adapters.h"
 #include "quorate/testing/manual_executor.h"
 #include "quorate/transport_adapters.h"
+#include "requests/request_table.h"
 #include "support/catch.h"
 
 namespace quorate::node {
@@ -71,6 +72,12 @@ struct Harness {
     engine->RunOnStrand([this, image] { active.OnLeadership(leadership, image); });
   }
 
+  template <typename Request>
+  void Submit(Request request, requests::Done<requests::ResponseTo<Request>> done) {
+    const requests::Row& row = *requests::RequestTable::OfNode().Find(requests::TagOf<Request>());
+    row.Decide({&active}, requests::Boxed(std::move(request)), absl::Seconds(30), requests::Unboxing(std::move(done)));
+  }
+
   testing::ManualClock clock;
   testing::ManualExecutor executor{&clock};
   testing::ManualExecutorFactory executors{&executor};
@@ -114,8 +121,8 @@ TEST_CASE("I-19, F-B08: what was decided and not committed is gone with the lead
   Harness harness(64u << 20);
   harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}});
   const auto create = [&](const std::string& name) {
-    harness.active.Submit<controller::CreateTopicsRequest, controller::CreateTopicsResponse>(
-        &controller::Controller::CreateTopics, {.topics = {{.name = name, .partitions = 3, .replication_factor = 1}}},
+    harness.Submit<controller::CreateTopicsRequest>(
+        {.topics = {{.name = name, .partitions = 3, .replication_factor = 1}}},
         [&answers](const absl::StatusOr<controller::CreateTopicsResponse>& r) {
           answers.push_back(r.ok() ? r->topics[0].status : r.status());
         });
@@ -163,9 +170,8 @@ TEST_CASE("Only so many answers wait for the commit of what they rest on (I-25)"
   Harness harness(64u << 20);
   harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}});
   const auto created = [](const absl::StatusOr<controller::CreateTopicsResponse>&) {};
-  harness.active.Submit<controller::CreateTopicsRequest, controller::CreateTopicsResponse>(
-      &controller::Controller::CreateTopics, {.topics = {{.name = "orders", .partitions = 1, .replication_factor = 1}}},
-      created);
+  harness.Submit<controller::CreateTopicsRequest>(
+      {.topics = {{.name = "orders", .partitions = 1, .replication_factor = 1}}}, created);
   // Nothing becomes durable before the executor runs.
   controller::BrokerHeartbeatRequest lives;
   lives.broker = NodeId(1);
@@ -173,9 +179,8 @@ TEST_CASE("Only so many answers wait for the commit of what they rest on (I-25)"
   lives.current_metadata_offset = Offset(0);
   std::vector<absl::Status> answers;
   for (size_t i = 0; i <= limits::kPendingReadsMax; ++i) {
-    harness.active.Submit<controller::BrokerHeartbeatRequest, controller::BrokerHeartbeatResponse>(
-        &controller::Controller::Heartbeat, lives,
-        [&](const absl::StatusOr<controller::BrokerHeartbeatResponse>& r) { answers.push_back(r.status()); });
+    harness.Submit<controller::BrokerHeartbeatRequest>(
+        lives, [&](const absl::StatusOr<controller::BrokerHeartbeatResponse>& r) { answers.push_back(r.status()); });
   }
   REQUIRE(answers.size() == 1);
   CHECK(ReasonOf(answers[0]) == Reason::kOverloaded);
@@ -193,9 +198,8 @@ TEST_CASE("A request in several parts of which only the first was taken is repor
   Harness harness(200'000);  // the last part alone has more bytes
   harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}});
   const Offset before = harness.engine->NextOffset();
-  harness.active.Submit<controller::CreateTopicsRequest, controller::CreateTopicsResponse>(
-      &controller::Controller::CreateTopics, create,
-      [&](const absl::StatusOr<controller::CreateTopicsResponse>& r) { answer = r.status(); });
+  harness.Submit<controller::CreateTopicsRequest>(
+      create, [&](const absl::StatusOr<controller::CreateTopicsResponse>& r) { answer = r.status(); });
   harness.executor.RunUntilIdle();
   REQUIRE(answer.has_value());
   INFO(answer->ToString());
@@ -211,9 +215,8 @@ TEST_CASE("A request in several parts is answered once, as a whole; and when lea
   harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}});
   controller::CreateTopicsRequest create;
   for (int i = 0; i < 3333; ++i) create.topics.push_back({.name = "t" + std::to_string(i), .partitions = 2});
-  harness.active.Submit<controller::CreateTopicsRequest, controller::CreateTopicsResponse>(
-      &controller::Controller::CreateTopics, create,
-      [&](absl::StatusOr<controller::CreateTopicsResponse> r) { answers.push_back(std::move(r)); });
+  harness.Submit<controller::CreateTopicsRequest>(
+      create, [&](absl::StatusOr<controller::CreateTopicsResponse> r) { answers.push_back(std::move(r)); });
   CHECK(harness.active.uncommitted()->topic_count() < 1000);  // the first turn is over
   if (loses) {
     Leadership other = harness.leadership;
@@ -233,13 +236,11 @@ TEST_CASE("A heartbeat that waits for its turn counts from its arrival") {
   harness.Claim({kVersion, metadata::RegisterBrokerRecord{Broker(1)}, metadata::RegisterBrokerRecord{Broker(2)}});
   std::optional<bool> fenced;
   harness.engine->RunOnStrand([&] {  // a long turn, in which both arrive; the rumour first
-    harness.active.Submit<controller::BrokerGoneRequest, controller::BrokerGoneResponse>(
-        &controller::Controller::BrokerGone,
+    harness.Submit<controller::BrokerGoneRequest>(
         {NodeId(2), BrokerEpoch(0), NodeId(1), BrokerEpoch(0), absl::Milliseconds(5)},
         [&](const absl::StatusOr<controller::BrokerGoneResponse>& r) { fenced = r.ok() && r->fenced; });
-    harness.active.Submit<controller::BrokerHeartbeatRequest, controller::BrokerHeartbeatResponse>(
-        &controller::Controller::Heartbeat, {NodeId(1), BrokerEpoch(0), Offset(0)},
-        [](const absl::StatusOr<controller::BrokerHeartbeatResponse>&) {});
+    harness.Submit<controller::BrokerHeartbeatRequest>(
+        {NodeId(1), BrokerEpoch(0), Offset(0)}, [](const absl::StatusOr<controller::BrokerHeartbeatResponse>&) {});
   });
   harness.executor.RunUntilIdle();
   CHECK(fenced == false);

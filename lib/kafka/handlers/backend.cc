@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "kafka/handlers/controller_requests.h"
 #include "kafka/handlers/listener_view.h"
 #include "kafka/login.h"
 
@@ -93,6 +94,7 @@ void ServeBrokerApis(const Backend& backend, ApiTable* table) {
   ServeDescribeQuorum(backend, table);
   ServeRaftVoters(backend, table);
   ServeQuorateAdmin(backend, table);
+  ServeControllerRequests(backend, requests::RequestTable::OfNode(), table);
   if (backend.log_dirs != nullptr) ServeDescribeLogDirs(backend, table);
   if (backend.replicas != nullptr) ServeRecords(backend, table);
   if (backend.groups != nullptr) ServeGroups(backend, table);

@@ -1,5 +1,5 @@
 // DescribeQuorum: returns the leader of the metadata log, and the progress of each replica. This file gets that
-// information from requests/request_table.cc, and converts it to Kafka's format.
+// information from requests/admin/describe_quorum.cc, and converts it to Kafka's format.
 #include <string>
 #include <utility>
 #include <vector>

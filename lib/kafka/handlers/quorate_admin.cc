@@ -1,5 +1,5 @@
 // QuorateAdmin: quorate's own API, for the admin methods that no Kafka API fully covers. This file only forwards the
-// call. requests/request_table.cc maps each method to the code that executes it.
+// call. requests/request_table.h maps each method to the code that executes it.
 #include <algorithm>
 #include <utility>
 

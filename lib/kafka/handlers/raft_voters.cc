@@ -1,5 +1,5 @@
 // AddRaftVoter and RemoveRaftVoter: these APIs add a controller to the quorum, or remove a controller (KIP-853). The
-// code in requests/request_table.cc passes the change to the quorum's leader.
+// code in requests/admin/quorum_changes.cc passes the change to the quorum's leader.
 #include <optional>
 #include <string>
 #include <utility>

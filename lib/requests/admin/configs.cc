@@ -1,28 +1,30 @@
+// AlterConfigs, which the controller decides in controller/configs.cc, and DescribeConfigs, which each node serves
+// from its own state (requests/describe_configs.h).
+#include <algorithm>
 #include <cstdint>
 #include <optional>
-#include <utility>
+#include <string>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "quorate/limits.h"
-#include "quorate/status.h"
 #include "quorate/v1/admin.pb.h"
 #include "requests/admin_codec.h"
 #include "requests/admin_wire.h"
+#include "requests/methods.h"
+#include "requests/request_rules.h"
 #include "requests/strict_parse.h"
 
 namespace quorate::requests {
 namespace {
 
-using metadata::ConfigResource;
-using metadata::ConfigResourceType;
-
-void ToWire(const ConfigResource& resource, v1::ConfigResource* out) {
+void ResourceToWire(const metadata::ConfigResource& resource, v1::ConfigResource* out) {
   out->set_type(static_cast<int32_t>(resource.type));
   out->set_name(resource.name);
 }
 
-ConfigResource FromWire(const v1::ConfigResource& resource) {
-  return {static_cast<ConfigResourceType>(resource.type()), resource.name()};
+metadata::ConfigResource ResourceFromWire(const v1::ConfigResource& resource) {
+  return {static_cast<metadata::ConfigResourceType>(resource.type()), resource.name()};
 }
 
 // Rejects only malformed resources. The node that handles the request checks whether the resource exists.
@@ -47,6 +49,11 @@ config::Source SourceFromWire(int32_t source) {
   return known ? static_cast<config::Source>(source) : config::Source::kDefault;
 }
 
+security::Resource AclResourceOf(const metadata::ConfigResource& resource) {
+  const bool is_topic = resource.type == metadata::ConfigResourceType::kTopic;
+  return is_topic ? security::Resource::Topic(resource.name) : security::Resource::Cluster();
+}
+
 }  // namespace
 
 // ---- Changes -------------------------------------------------------------------------------------------
@@ -57,7 +64,7 @@ std::string EncodeAlterConfigs(const controller::AlterConfigsRequest& request) {
   out.set_validate_only(request.validate_only);
   for (const controller::AlterConfigsRequest::Resource& resource : request.resources) {
     v1::ConfigsToChange* to = out.add_resources();
-    ToWire(resource.resource, to->mutable_resource());
+    ResourceToWire(resource.resource, to->mutable_resource());
     for (const controller::AlterConfigsRequest::Change& change : resource.changes) {
       v1::ConfigChange* entry = to->add_changes();
       entry->set_key(change.key);
@@ -79,7 +86,7 @@ absl::StatusOr<controller::AlterConfigsRequest> DecodeAlterConfigs(absl::string_
   for (const v1::ConfigsToChange& resource : in.resources()) {
     if (absl::Status bad = CheckResource(resource.resource()); !bad.ok()) return bad;
     controller::AlterConfigsRequest::Resource& to = request.resources.emplace_back();
-    to.resource = FromWire(resource.resource());
+    to.resource = ResourceFromWire(resource.resource());
     count += 1 + static_cast<size_t>(resource.changes_size());
     if (absl::Status bad = CheckCount(count); !bad.ok()) return bad;
     for (const v1::ConfigChange& change : resource.changes()) {
@@ -98,8 +105,8 @@ std::string EncodeConfigOutcomes(const controller::AlterConfigsResponse& respons
   v1::AlterConfigsResponse out;
   for (const controller::AlterConfigsResponse::Resource& resource : response.resources) {
     v1::ConfigOutcome* to = out.add_resources();
-    ToWire(resource.resource, to->mutable_resource());
-    if (!resource.status.ok()) requests::ToWire(resource.status, to->mutable_error());
+    ResourceToWire(resource.resource, to->mutable_resource());
+    if (!resource.status.ok()) ToWire(resource.status, to->mutable_error());
   }
   return out.SerializeAsString();
 }
@@ -110,11 +117,55 @@ absl::StatusOr<controller::AlterConfigsResponse> DecodeConfigOutcomes(absl::stri
   controller::AlterConfigsResponse response;
   for (const v1::ConfigOutcome& resource : in.resources()) {
     controller::AlterConfigsResponse::Resource& to = response.resources.emplace_back();
-    to.resource = FromWire(resource.resource());
-    if (resource.has_error()) to.status = requests::FromWire(resource.error());
+    to.resource = ResourceFromWire(resource.resource());
+    if (resource.has_error()) to.status = FromWire(resource.error());
   }
   return response;
 }
+
+namespace {
+
+Verdict JudgeAlterConfigs(const RuleInput& p, const controller::AlterConfigsRequest& request) {
+  using Response = controller::AlterConfigsResponse;
+  return EachItem(request, &controller::AlterConfigsRequest::resources, &Response::resources, [&](const auto& item) {
+    return Response::Resource{item.resource, p.access.Check(AclOperation::kAlterConfigs, AclResourceOf(item.resource))};
+  });
+}
+
+void AuditAlterConfigs(const controller::AlterConfigsRequest& request, const controller::AlterConfigsResponse& response,
+                       AuditLines* lines) {
+  if (request.validate_only) return;
+  for (size_t i = 0; i < std::min(request.resources.size(), response.resources.size()); ++i) {
+    if (!response.resources[i].status.ok()) continue;
+    const metadata::ConfigResource& resource = request.resources[i].resource;
+    const bool is_topic = resource.type == metadata::ConfigResourceType::kTopic;
+    const std::string changes =
+        absl::StrJoin(request.resources[i].changes, " ", [&](std::string* out, const auto& change) {
+          using Operation = controller::ConfigOperation;
+          if (change.operation == Operation::kDelete) return absl::StrAppend(out, "-", change.key);
+          absl::StrAppend(
+              out, change.key, change.operation == Operation::kAppend ? "+" : "",
+              change.operation == Operation::kSubtract ? "-=" : "=",
+              LoggedValue(is_topic ? config::Resource::kTopic : config::Resource::kBroker, change.key, change.value));
+        });
+    lines->push_back(absl::StrCat("event=config_changed ",
+                                  is_topic ? "topic=" : "broker=", resource.name.empty() ? "all" : resource.name,
+                                  request.replace ? " replaced_by=" : " changes=", LoggedText(changes)));
+  }
+}
+
+// An APPEND or SUBTRACT on a list-valued config isn't retried. Another client may have reverted the change after the
+// first attempt, and the retry would make the change again.
+bool OnlySetsAndDeletes(const controller::AlterConfigsRequest& request) {
+  for (const controller::AlterConfigsRequest::Resource& resource : request.resources) {
+    for (const controller::AlterConfigsRequest::Change& change : resource.changes) {
+      if (change.operation > controller::ConfigOperation::kDelete) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
 
 // ---- Effective configuration ---------------------------------------------------------------------------
 
@@ -122,7 +173,7 @@ std::string EncodeDescribeConfigs(const DescribeConfigsRequest& request) {
   v1::DescribeConfigsRequest out;
   for (const DescribeConfigsRequest::Resource& resource : request.resources) {
     v1::ConfigsToDescribe* to = out.add_resources();
-    ToWire(resource.resource, to->mutable_resource());
+    ResourceToWire(resource.resource, to->mutable_resource());
     for (const std::string& key : resource.keys) to->add_keys(key);
   }
   return out.SerializeAsString();
@@ -142,7 +193,8 @@ absl::StatusOr<DescribeConfigsRequest> DecodeDescribeConfigs(absl::string_view b
     if (absl::Status bad = CheckResource(resource.resource()); !bad.ok()) return bad;
     count += 1 + static_cast<size_t>(resource.keys_size());
     if (absl::Status bad = CheckCount(count); !bad.ok()) return bad;
-    request.resources.push_back({FromWire(resource.resource()), {resource.keys().begin(), resource.keys().end()}});
+    request.resources.push_back(
+        {ResourceFromWire(resource.resource()), {resource.keys().begin(), resource.keys().end()}});
   }
   return request;
 }
@@ -152,8 +204,8 @@ std::string EncodeConfigs(const DescribeConfigsResponse& response) {
   out.set_stale(response.stale);
   for (const DescribeConfigsResponse::Resource& resource : response.resources) {
     v1::ConfigsOutcome* to = out.add_resources();
-    ToWire(resource.resource, to->mutable_resource());
-    if (!resource.status.ok()) requests::ToWire(resource.status, to->mutable_error());
+    ResourceToWire(resource.resource, to->mutable_resource());
+    if (!resource.status.ok()) ToWire(resource.status, to->mutable_error());
     for (const ConfigState& config : resource.configs) {
       v1::ConfigState* state = to->add_configs();
       state->set_key(config.key);
@@ -181,8 +233,8 @@ absl::StatusOr<DescribeConfigsResponse> DecodeConfigs(absl::string_view bytes) {
   response.stale = in.stale();
   for (const v1::ConfigsOutcome& resource : in.resources()) {
     DescribeConfigsResponse::Resource& to = response.resources.emplace_back();
-    to.resource = FromWire(resource.resource());
-    if (resource.has_error()) to.status = requests::FromWire(resource.error());
+    to.resource = ResourceFromWire(resource.resource());
+    if (resource.has_error()) to.status = FromWire(resource.error());
     for (const v1::ConfigState& config : resource.configs()) {
       ConfigState& state = to.configs.emplace_back();
       state.key = config.key();
@@ -198,6 +250,41 @@ absl::StatusOr<DescribeConfigsResponse> DecodeConfigs(absl::string_view bytes) {
     }
   }
   return response;
+}
+
+namespace {
+
+Verdict JudgeDescribeConfigs(const RuleInput& p, const DescribeConfigsRequest& request) {
+  using Response = DescribeConfigsResponse;
+  return EachItem(request, &DescribeConfigsRequest::resources, &Response::resources, [&](const auto& item) {
+    return Response::Resource{
+        item.resource, p.access.Check(AclOperation::kDescribeConfigs, AclResourceOf(item.resource)), {}};
+  });
+}
+
+DescribeConfigsResponse ConfigsOfThisNode(const ImageView& view, const DescribeConfigsRequest& request) {
+  DescribeConfigsResponse response = DescribeConfigs(request, view.image, view.self, view.file);
+  for (size_t i = 0; i < request.resources.size() && view.own_configs != nullptr; ++i) {
+    AddOwnConfigs(view.own_configs, request.resources[i].keys, &response.resources[i]);
+  }
+  response.stale = view.stale;
+  return response;
+}
+
+}  // namespace
+
+void AddConfigs(RequestTable* table) {
+  AddProtoRequest<controller::AlterConfigsRequest>(
+      table,
+      {kAlterConfigs, &EncodeAlterConfigs, &DecodeAlterConfigs, &Alone<&EncodeConfigOutcomes>, &DecodeConfigOutcomes},
+      {.level = 1,
+       .needs = &JudgeAlterConfigs,
+       .decide = &controller::Controller::AlterConfigs,
+       .audit = &AuditAlterConfigs,
+       .repeatable = &OnlySetsAndDeletes});
+  AddProtoRequest<DescribeConfigsRequest>(
+      table, {kDescribeConfigs, &EncodeDescribeConfigs, &DecodeDescribeConfigs, &Alone<&EncodeConfigs>, &DecodeConfigs},
+      {.level = 0, .needs = &JudgeDescribeConfigs, .decide = &ConfigsOfThisNode, .audit = nullptr, .repeatable = true});
 }
 
 }  // namespace quorate::requests

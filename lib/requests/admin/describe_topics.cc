@@ -1,20 +1,20 @@
-// Encodes and decodes the admin service's messages for listing and describing topics, adding partitions, electing
-// leaders and reassigning partitions.
+// ListTopics and DescribeTopics. Each node serves them from its own metadata image, in pages.
 #include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "quorate/kafka_errors.h"
-#include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/v1/admin.pb.h"
 #include "requests/admin_codec.h"
 #include "requests/admin_wire.h"
+#include "requests/methods.h"
+#include "requests/request_rules.h"
 #include "requests/strict_parse.h"
-#include "security/authorizer.h"
 
 namespace quorate::requests {
 namespace {
@@ -116,7 +116,7 @@ size_t ConfigsToWire(const ConfigMap& own, const config::Values& shared, v1::Top
   return bytes;
 }
 
-void ToWire(const MetadataImage& image, const TopicInfo& topic, bool with_elr, v1::TopicState* out) {
+void TopicToWire(const MetadataImage& image, const TopicInfo& topic, bool with_elr, v1::TopicState* out) {
   out->set_name(topic.name.data(), topic.name.size());
   out->set_topic_id(topic.id.ToString());
   image.ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {
@@ -150,7 +150,7 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
   };
   const auto add = [&](const TopicInfo& topic) {
     v1::TopicState* to = out.add_topics();
-    ToWire(image, topic, out.has_elr(), to);
+    TopicToWire(image, topic, out.has_elr(), to);
     const size_t config_bytes =
         Allows(with_configs, topic.name) ? ConfigsToWire(image.TopicConfigs(topic.id), shared, to) : 0;
     partitions += static_cast<size_t>(topic.partition_count) + config_bytes / kPartitionBytes + 1;
@@ -234,172 +234,36 @@ absl::StatusOr<TopicsPage> DecodeTopics(absl::string_view bytes) {
   return page;
 }
 
-// ---- CreatePartitions ----------------------------------------------------------------------------------
+namespace {
 
-std::string EncodeCreatePartitions(const controller::CreatePartitionsRequest& request) {
-  v1::CreatePartitionsRequest out;
-  out.set_validate_only(request.validate_only);
-  for (const controller::CreatePartitionsRequest::Topic& topic : request.topics) {
-    v1::PartitionsToCreate* to = out.add_topics();
-    to->set_topic(topic.name);
-    to->set_count(topic.count);
-    if (!topic.assignments.has_value()) continue;
-    v1::ReplicaAssignments* assignments = to->mutable_assignments();
-    for (const ReplicaList& replicas : *topic.assignments) {
-      v1::ReplicaAssignment* assignment = assignments->add_partitions();
-      for (const NodeId broker : replicas) assignment->add_broker_ids(broker.value());
-    }
-  }
-  return out.SerializeAsString();
+// This rule allows every request, because the request's handler removes the forbidden topics from the response. The
+// client needs DESCRIBE to see a topic, and DESCRIBE_CONFIGS to see the topic's configs.
+Verdict Filtered(const RuleInput& /*p*/) { return {}; }
+
+ImageRow::Responder ReadListTopics(absl::string_view bytes) {
+  absl::StatusOr<ListTopicsCall> call = DecodeListTopics(bytes);
+  if (!call.ok()) return call.status();
+  return [call = *std::move(call)](const ImageView& view) {
+    return EncodeTopicNames(view.image, call, view.stale, view.access.Quiet().FilterFor(AclOperation::kDescribe));
+  };
 }
 
-absl::StatusOr<controller::CreatePartitionsRequest> DecodeCreatePartitions(absl::string_view bytes, bool* forwarded) {
-  v1::CreatePartitionsRequest in;
-  if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
-  if (absl::Status bad = CheckTopicCount(in.topics_size()); !bad.ok()) return bad;
-  *forwarded = in.forwarded();
-  controller::CreatePartitionsRequest request;
-  request.validate_only = in.validate_only();
-  for (const v1::PartitionsToCreate& topic : in.topics()) {
-    if (absl::Status bad = CheckName(topic.topic()); !bad.ok()) return bad;
-    controller::CreatePartitionsRequest::Topic& to = request.topics.emplace_back();
-    to.name = topic.topic();
-    to.count = topic.count();
-    if (!topic.has_assignments()) continue;
-    to.assignments.emplace();
-    for (const v1::ReplicaAssignment& assignment : topic.assignments().partitions()) {
-      if (assignment.has_partition()) return Invalid("list new partitions in order, without partition numbers");
-      ReplicaList& replicas = to.assignments->emplace_back();
-      for (const int32_t broker : assignment.broker_ids()) replicas.push_back(NodeId(broker));
-    }
-  }
-  return request;
+ImageRow::Responder ReadDescribeTopics(absl::string_view bytes) {
+  absl::StatusOr<DescribeTopicsCall> call = DecodeDescribeTopics(bytes);
+  if (!call.ok()) return call.status();
+  return [call = *std::move(call)](const ImageView& view) {
+    const security::Access quiet = view.access.Quiet();
+    return EncodeTopics(view.image, call, view.stale, SharedTopicConfigs(view.image, view.self, view.file),
+                        (call.names.has_value() ? view.access : quiet).FilterFor(AclOperation::kDescribe),
+                        quiet.FilterFor(AclOperation::kDescribeConfigs));
+  };
 }
 
-std::string EncodePartitionsCreated(const controller::CreatePartitionsResponse& response) {
-  v1::CreatePartitionsResponse out;
-  for (const controller::CreatePartitionsResponse::Topic& topic : response.topics) {
-    v1::TopicOutcome* to = out.add_topics();
-    to->set_name(topic.name);
-    if (!topic.status.ok()) ToWire(topic.status, to->mutable_error());
-  }
-  return out.SerializeAsString();
-}
+}  // namespace
 
-absl::StatusOr<controller::CreatePartitionsResponse> DecodePartitionsCreated(absl::string_view bytes) {
-  v1::CreatePartitionsResponse in;
-  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
-  controller::CreatePartitionsResponse response;
-  for (const v1::TopicOutcome& topic : in.topics()) {
-    response.topics.push_back({topic.name(), topic.has_error() ? FromWire(topic.error()) : absl::OkStatus()});
-  }
-  return response;
-}
-
-// ---- ElectLeaders --------------------------------------------------------------------------------------
-
-std::string EncodeElectLeaders(const controller::ElectLeadersRequest& request) {
-  v1::ElectLeadersRequest out;
-  out.set_unclean(request.unclean);
-  out.set_all(!request.partitions.has_value());
-  if (request.partitions.has_value()) {
-    for (const controller::ElectLeadersRequest::Partition& partition : *request.partitions) {
-      v1::PartitionName* to = out.add_partitions();
-      to->set_topic(partition.topic);
-      to->set_partition(partition.partition);
-    }
-  }
-  return out.SerializeAsString();
-}
-
-absl::StatusOr<controller::ElectLeadersRequest> DecodeElectLeaders(absl::string_view bytes, bool* forwarded) {
-  v1::ElectLeadersRequest in;
-  if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
-  *forwarded = in.forwarded();
-  if (in.all() && in.partitions_size() > 0) return Invalid("the fields `partitions` and `all` must not both be set");
-  if (in.partitions_size() > static_cast<int>(limits::kRecordsPerOperationMax)) {
-    return Invalid(absl::StrCat("one request may elect leaders of at most ", limits::kRecordsPerOperationMax,
-                                " partitions, not ", in.partitions_size()));
-  }
-  controller::ElectLeadersRequest request;
-  request.unclean = in.unclean();
-  if (in.all()) return request;
-  request.partitions.emplace();
-  for (const v1::PartitionName& partition : in.partitions()) {
-    if (absl::Status bad = CheckName(partition.topic()); !bad.ok()) return bad;
-    request.partitions->push_back({partition.topic(), partition.partition()});
-  }
-  return request;
-}
-
-std::string EncodeElected(const controller::ElectLeadersResponse& response) {
-  v1::ElectLeadersResponse out;
-  for (const controller::ElectLeadersResponse::Partition& partition : response.partitions) {
-    v1::ElectionOutcome* to = out.add_partitions();
-    to->mutable_partition()->set_topic(partition.topic);
-    to->mutable_partition()->set_partition(partition.partition);
-    if (!partition.status.ok()) ToWire(partition.status, to->mutable_error());
-  }
-  return out.SerializeAsString();
-}
-
-absl::StatusOr<controller::ElectLeadersResponse> DecodeElected(absl::string_view bytes) {
-  v1::ElectLeadersResponse in;
-  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
-  controller::ElectLeadersResponse response;
-  for (const v1::ElectionOutcome& outcome : in.partitions()) {
-    response.partitions.push_back({outcome.partition().topic(), outcome.partition().partition(),
-                                   outcome.has_error() ? FromWire(outcome.error()) : absl::OkStatus()});
-  }
-  return response;
-}
-
-// ---- AlterReassignments --------------------------------------------------------------------------------
-
-std::string EncodeAlterReassignments(const controller::AlterReassignmentsRequest& request) {
-  v1::AlterReassignmentsRequest out;
-  out.set_keep_replication_factor(!request.allow_replication_factor_change);
-  for (const controller::AlterReassignmentsRequest::Partition& partition : request.partitions) {
-    v1::Reassignment* to = out.add_partitions();
-    to->mutable_partition()->set_topic(partition.topic);
-    to->mutable_partition()->set_partition(partition.partition);
-    to->set_cancel(!partition.replicas.has_value());
-    for (const NodeId broker : partition.replicas.value_or(ReplicaList())) to->add_broker_ids(broker.value());
-  }
-  return out.SerializeAsString();
-}
-
-absl::StatusOr<controller::AlterReassignmentsRequest> DecodeAlterReassignments(absl::string_view bytes,
-                                                                               bool* forwarded) {
-  v1::AlterReassignmentsRequest in;
-  if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
-  *forwarded = in.forwarded();
-  if (in.partitions_size() > static_cast<int>(limits::kRecordsPerOperationMax)) {
-    return Invalid(absl::StrCat("one request may reassign at most ", limits::kRecordsPerOperationMax,
-                                " partitions, not ", in.partitions_size()));
-  }
-  controller::AlterReassignmentsRequest request;
-  request.allow_replication_factor_change = !in.keep_replication_factor();
-  for (const v1::Reassignment& from : in.partitions()) {
-    if (absl::Status bad = CheckName(from.partition().topic()); !bad.ok()) return bad;
-    if (from.cancel() && from.broker_ids_size() > 0)
-      return Invalid("the fields `broker_ids` and `cancel` must not both be set");
-    request.partitions.push_back({from.partition().topic(), from.partition().partition()});
-    if (from.cancel()) continue;
-    ReplicaList& replicas = request.partitions.back().replicas.emplace();
-    for (const int32_t broker : from.broker_ids()) replicas.push_back(NodeId(broker));
-  }
-  return request;
-}
-
-std::string EncodeReassigned(const controller::AlterReassignmentsResponse& response) {
-  return EncodeElected({response.partitions});
-}
-
-absl::StatusOr<controller::AlterReassignmentsResponse> DecodeReassigned(absl::string_view bytes) {
-  absl::StatusOr<controller::ElectLeadersResponse> outcomes = DecodeElected(bytes);
-  if (!outcomes.ok()) return outcomes.status();
-  return controller::AlterReassignmentsResponse{std::move(outcomes->partitions)};
+void AddDescribeTopics(RequestTable* table) {
+  table->Add(ImageRow{kListTopics, Filtered, ReadListTopics});
+  table->Add(ImageRow{kDescribeTopics, Filtered, ReadDescribeTopics});
 }
 
 }  // namespace quorate::requests

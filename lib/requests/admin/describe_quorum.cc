@@ -1,21 +1,22 @@
-// The quorum's description, and the requests that change it.
+// DescribeQuorum. The quorum's leader responds, because only it knows the progress of the other replicas.
 #include <algorithm>
 #include <cstdint>
 #include <initializer_list>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/voter_check.h"
-#include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/v1/admin.pb.h"
+#include "quorum/engine.h"
 #include "requests/admin_codec.h"
 #include "requests/admin_wire.h"
+#include "requests/methods.h"
+#include "requests/request_rules.h"
 #include "requests/strict_parse.h"
 
 namespace quorate::requests {
-
-// ---- DescribeQuorum ------------------------------------------------------------------------------------
 
 absl::StatusOr<DescribeQuorumRequest> DecodeDescribeQuorum(absl::string_view bytes, bool* forwarded) {
   v1::DescribeQuorumRequest in;
@@ -25,9 +26,6 @@ absl::StatusOr<DescribeQuorumRequest> DecodeDescribeQuorum(absl::string_view byt
 }
 
 namespace {
-
-using requests::FromWire;
-using requests::ToWire;
 
 constexpr ReplicaRole kRoles[] = {ReplicaRole::kUnattached, ReplicaRole::kProspective, ReplicaRole::kCandidate,
                                   ReplicaRole::kLeader,     ReplicaRole::kFollower,    ReplicaRole::kResigned,
@@ -43,7 +41,7 @@ absl::Duration AgeFromWire(int64_t ms) {
   return absl::Milliseconds(std::clamp<int64_t>(ms, 0, kMax));
 }
 
-void ToWire(const ReplicaStatus& replica, v1::QuorumReplica* out) {
+void ReplicaToWire(const ReplicaStatus& replica, v1::QuorumReplica* out) {
   out->set_id(replica.key.id.value());
   out->set_directory_id(replica.key.directory.ToString());
   out->set_log_end(replica.log_end.value());
@@ -53,7 +51,7 @@ void ToWire(const ReplicaStatus& replica, v1::QuorumReplica* out) {
     ToWire(endpoint, SecurityProtocol::kPlaintext, out->add_addresses());
 }
 
-void ToWire(const Voter& voter, v1::QuorumVoter* out) {
+void VoterToWire(const Voter& voter, v1::QuorumVoter* out) {
   out->set_id(voter.key.id.value());
   out->set_directory_id(voter.key.directory.ToString());
   for (const Endpoint& endpoint : voter.endpoints) ToWire(endpoint, SecurityProtocol::kPlaintext, out->add_addresses());
@@ -61,7 +59,7 @@ void ToWire(const Voter& voter, v1::QuorumVoter* out) {
   out->set_kraft_version_max(voter.kraft_version_max);
 }
 
-absl::Status FromWire(const v1::QuorumVoter& voter, Voter* out) {
+absl::Status VoterFromWire(const v1::QuorumVoter& voter, Voter* out) {
   absl::StatusOr<DirectoryId> directory = DirectoryId::Parse(voter.directory_id());
   if (!directory.ok()) return directory.status();
   out->key = {NodeId(voter.id()), *directory};
@@ -71,10 +69,10 @@ absl::Status FromWire(const v1::QuorumVoter& voter, Voter* out) {
   return absl::OkStatus();
 }
 
-void ToWire(const PendingVoterChange& pending, v1::PendingVoterChange* out) {
+void ChangeToWire(const PendingVoterChange& pending, v1::PendingVoterChange* out) {
   const absl::string_view kind = ToString(pending.change.kind);
   out->set_kind(kind.data(), kind.size());
-  ToWire(pending.change.voter, out->mutable_voter());
+  VoterToWire(pending.change.voter, out->mutable_voter());
   out->set_automatic(pending.change.automatic);
   const absl::string_view phase = ToString(pending.phase);
   out->set_phase(phase.data(), phase.size());
@@ -95,13 +93,13 @@ absl::Status FromName(const std::string& name, std::initializer_list<T> values, 
                    absl::StrCat("the node tells of a voter change with the word '", name, "', which isn't known here"));
 }
 
-absl::Status FromWire(const v1::PendingVoterChange& pending, PendingVoterChange* out) {
+absl::Status ChangeFromWire(const v1::PendingVoterChange& pending, PendingVoterChange* out) {
   using Kind = VoterChange::Kind;
   if (absl::Status bad = FromName(pending.kind(), {Kind::kAdd, Kind::kRemove, Kind::kUpdate}, &out->change.kind);
       !bad.ok()) {
     return bad;
   }
-  if (absl::Status bad = FromWire(pending.voter(), &out->change.voter); !bad.ok()) return bad;
+  if (absl::Status bad = VoterFromWire(pending.voter(), &out->change.voter); !bad.ok()) return bad;
   out->change.automatic = pending.automatic();
   using Phase = PendingVoterChange::Phase;
   if (absl::Status bad =
@@ -115,7 +113,7 @@ absl::Status FromWire(const v1::PendingVoterChange& pending, PendingVoterChange*
   return absl::OkStatus();
 }
 
-absl::Status FromWire(const v1::QuorumReplica& replica, std::vector<ReplicaStatus>* out) {
+absl::Status ReplicaFromWire(const v1::QuorumReplica& replica, std::vector<ReplicaStatus>* out) {
   absl::StatusOr<DirectoryId> directory = DirectoryId::Parse(replica.directory_id());
   if (!directory.ok()) return directory.status();
   ReplicaStatus to;
@@ -146,13 +144,13 @@ std::string EncodeQuorum(const QuorumDescription& quorum) {
   out.set_durable_end(quorum.durable_end.value());
   out.set_high_watermark(quorum.high_watermark.value());
   out.set_applied_end(quorum.applied_end.value());
-  for (const ReplicaStatus& voter : quorum.voters) ToWire(voter, out.add_voters());
-  for (const ReplicaStatus& observer : quorum.observers) ToWire(observer, out.add_observers());
+  for (const ReplicaStatus& voter : quorum.voters) ReplicaToWire(voter, out.add_voters());
+  for (const ReplicaStatus& observer : quorum.observers) ReplicaToWire(observer, out.add_observers());
   if (quorum.committed_voters.has_value()) {
     v1::VoterSet* committed = out.mutable_committed_voters();
-    for (const Voter& voter : *quorum.committed_voters) ToWire(voter, committed->add_voters());
+    for (const Voter& voter : *quorum.committed_voters) VoterToWire(voter, committed->add_voters());
   }
-  if (quorum.voter_change.has_value()) ToWire(*quorum.voter_change, out.mutable_voter_change());
+  if (quorum.voter_change.has_value()) ChangeToWire(*quorum.voter_change, out.mutable_voter_change());
   out.set_snapshot_end(quorum.snapshot.end.value());
   out.set_snapshot_epoch(quorum.snapshot.epoch.value());
   out.set_disk_age_ms(AgeToWire(quorum.disk_age));
@@ -184,19 +182,19 @@ absl::StatusOr<QuorumDescription> DecodeQuorum(absl::string_view bytes) {
   out.high_watermark = Offset(in.high_watermark());
   out.applied_end = Offset(in.applied_end());
   for (const v1::QuorumReplica& voter : in.voters()) {
-    if (absl::Status bad = FromWire(voter, &out.voters); !bad.ok()) return bad;
+    if (absl::Status bad = ReplicaFromWire(voter, &out.voters); !bad.ok()) return bad;
   }
   for (const v1::QuorumReplica& observer : in.observers()) {
-    if (absl::Status bad = FromWire(observer, &out.observers); !bad.ok()) return bad;
+    if (absl::Status bad = ReplicaFromWire(observer, &out.observers); !bad.ok()) return bad;
   }
   if (in.has_committed_voters()) {
     out.committed_voters.emplace();
     for (const v1::QuorumVoter& voter : in.committed_voters().voters()) {
-      if (absl::Status bad = FromWire(voter, &out.committed_voters->emplace_back()); !bad.ok()) return bad;
+      if (absl::Status bad = VoterFromWire(voter, &out.committed_voters->emplace_back()); !bad.ok()) return bad;
     }
   }
   if (in.has_voter_change()) {
-    if (absl::Status bad = FromWire(in.voter_change(), &out.voter_change.emplace()); !bad.ok()) return bad;
+    if (absl::Status bad = ChangeFromWire(in.voter_change(), &out.voter_change.emplace()); !bad.ok()) return bad;
   }
   out.snapshot = {Epoch(in.snapshot_epoch()), Offset(in.snapshot_end())};
   out.disk_age = AgeFromWire(in.disk_age_ms());
@@ -205,115 +203,25 @@ absl::StatusOr<QuorumDescription> DecodeQuorum(absl::string_view bytes) {
   return out;
 }
 
-// ---- Changes -------------------------------------------------------------------------------------------
-
 namespace {
 
-absl::StatusOr<ReplicaKey> TakeKey(int32_t id, const std::string& directory_id) {
-  if (id < 0) return Invalid(absl::StrCat("a controller's id is 0 or more, not ", id));
-  absl::StatusOr<DirectoryId> directory = DirectoryId::Parse(directory_id);
-  if (!directory.ok() || directory->value().is_reserved()) {
-    return Invalid(absl::StrCat("the directory id of controller ", id,
-                                " must be that of its meta.properties (22 characters of base64), not '",
-                                directory_id.substr(0, limits::kListenerNameBytesMax), "'"));
-  }
-  return ReplicaKey{NodeId(id), *directory};
-}
+std::string EncodeDescribeQuorum(const DescribeQuorumRequest& /*request*/) { return std::string(); }
 
-absl::StatusOr<Endpoint> TakeEndpoint(const v1::NodeAddress& address) {
-  if (address.listener().empty() || address.listener().size() > limits::kListenerNameBytesMax) {
-    return Invalid(absl::StrCat("a controller's endpoint needs a listener's name of 1 to ",
-                                limits::kListenerNameBytesMax, " bytes, not ", address.listener().size()));
-  }
-  if (address.port() < 1 || address.port() > 65535) {
-    return Invalid(absl::StrCat("a controller's endpoint needs a port from 1 to 65535, not ", address.port()));
-  }
-  if (address.security_protocol() != static_cast<int32_t>(SecurityProtocol::kPlaintext)) {
-    return Invalid("a controller's endpoint must be PLAINTEXT (0): this version of quorate speaks nothing else");
-  }
-  const Endpoint endpoint = FromWire(address);
-  const std::string fault = FindAddressFault(endpoint);
-  if (!fault.empty()) return Invalid(absl::StrCat("the controller ", fault));
-  return endpoint;
+void DescribeAsLeader(quorum::Engine& engine, const DescribeQuorumRequest& /*request*/, absl::Duration /*timeout*/,
+                      Done<QuorumDescription> done) {
+  std::move(done)(engine.Describe());
 }
 
 }  // namespace
 
-std::string EncodeAddController(const AddControllerRequest& call) {
-  v1::AddControllerRequest out;
-  out.set_id(call.voter.key.id.value());
-  out.set_directory_id(call.voter.key.directory.ToString());
-  for (const Endpoint& endpoint : call.voter.endpoints)
-    ToWire(endpoint, SecurityProtocol::kPlaintext, out.add_addresses());
-  out.set_dry_run(call.dry_run);
-  return out.SerializeAsString();
-}
-
-absl::StatusOr<AddControllerRequest> DecodeAddController(absl::string_view bytes, bool* forwarded) {
-  v1::AddControllerRequest in;
-  if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
-  *forwarded = in.forwarded();
-  absl::StatusOr<ReplicaKey> key = TakeKey(in.id(), in.directory_id());
-  if (!key.ok()) return key.status();
-  if (in.addresses_size() < 1 || in.addresses_size() > static_cast<int>(limits::kEndpointsMax)) {
-    return Invalid(absl::StrCat("controller ", in.id(), " needs from 1 to ", limits::kEndpointsMax, " endpoints, not ",
-                                in.addresses_size()));
-  }
-  AddControllerRequest call;
-  call.voter.key = *key;
-  for (const v1::NodeAddress& address : in.addresses()) {
-    absl::StatusOr<Endpoint> endpoint = TakeEndpoint(address);
-    if (!endpoint.ok()) return endpoint.status();
-    for (const Endpoint& other : call.voter.endpoints) {
-      if (other.listener == endpoint->listener) {
-        return Invalid(absl::StrCat("controller ", in.id(), " has two endpoints for the listener ", other.listener));
-      }
-    }
-    call.voter.endpoints.push_back(*std::move(endpoint));
-  }
-  call.dry_run = in.dry_run();
-  return call;
-}
-
-std::string EncodeRemoveController(const RemoveControllerRequest& call) {
-  v1::RemoveControllerRequest out;
-  out.set_id(call.key.id.value());
-  out.set_directory_id(call.key.directory.ToString());
-  out.set_dry_run(call.dry_run);
-  return out.SerializeAsString();
-}
-
-absl::StatusOr<RemoveControllerRequest> DecodeRemoveController(absl::string_view bytes, bool* forwarded) {
-  v1::RemoveControllerRequest in;
-  if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
-  *forwarded = in.forwarded();
-  absl::StatusOr<ReplicaKey> key = TakeKey(in.id(), in.directory_id());
-  if (!key.ok()) return key.status();
-  return RemoveControllerRequest{*key, in.dry_run()};
-}
-
-std::string EncodeTransferLeadership(const TransferLeadershipRequest& call) {
-  v1::TransferLeadershipRequest out;
-  if (call.to.has_value()) out.set_to(call.to->value());
-  return out.SerializeAsString();
-}
-
-absl::StatusOr<TransferLeadershipRequest> DecodeTransferLeadership(absl::string_view bytes, bool* forwarded) {
-  v1::TransferLeadershipRequest in;
-  if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
-  *forwarded = in.forwarded();
-  TransferLeadershipRequest call;
-  if (in.has_to()) {
-    if (in.to() < 0) return Invalid(absl::StrCat("a controller's id is 0 or more, not ", in.to()));
-    call.to = NodeId(in.to());
-  }
-  return call;
-}
-
-absl::StatusOr<Nothing> DecodeNothing(absl::string_view bytes) {
-  v1::AddControllerResponse in;  // as empty as the others
-  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
-  return Nothing{};
+void AddDescribeQuorum(RequestTable* table) {
+  AddProtoRequest<DescribeQuorumRequest>(
+      table, {kDescribeQuorum, &EncodeDescribeQuorum, &DecodeDescribeQuorum, &Alone<&EncodeQuorum>, &DecodeQuorum},
+      {.level = 0,
+       .needs = OnCluster(AclOperation::kDescribe),
+       .decide = &DescribeAsLeader,
+       .audit = nullptr,
+       .repeatable = true});
 }
 
 }  // namespace quorate::requests

@@ -1,15 +1,21 @@
-#include "requests/admin_codec.h"
-
+// CreateTopics. The controller decides it in controller/topics.cc.
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "config/option_fields.h"
 #include "quorate/limits.h"
-#include "quorate/status.h"
 #include "quorate/v1/admin.pb.h"
+#include "requests/admin/mutations.h"
+#include "requests/admin_codec.h"
 #include "requests/admin_wire.h"
+#include "requests/methods.h"
+#include "requests/request_rules.h"
 #include "requests/strict_parse.h"
 
 namespace quorate::requests {
@@ -17,11 +23,6 @@ namespace quorate::requests {
 bool HasConfigs(const controller::CreateTopicsRequest& request) {
   return std::any_of(request.topics.begin(), request.topics.end(),
                      [](const auto& topic) { return !topic.configs.empty(); });
-}
-
-bool HasIds(const controller::DeleteTopicsRequest& request) {
-  return std::any_of(request.topics.begin(), request.topics.end(),
-                     [](const auto& topic) { return topic.id.has_value(); });
 }
 
 std::string EncodeCreateTopics(const controller::CreateTopicsRequest& request) {
@@ -89,47 +90,6 @@ absl::StatusOr<controller::CreateTopicsRequest> DecodeCreateTopics(absl::string_
   return request;
 }
 
-std::string EncodeDeleteTopics(const controller::DeleteTopicsRequest& request) {
-  v1::DeleteTopicsRequest out;
-  const bool by_name = !HasIds(request);
-  for (const controller::DeleteTopicsRequest::Topic& topic : request.topics) {
-    if (by_name) {  // release 0.1 can delete only by name
-      out.add_names(topic.name.value_or(""));
-      continue;
-    }
-    v1::TopicToDelete* to = out.add_topics();
-    if (topic.name.has_value()) to->set_name(*topic.name);
-    if (topic.id.has_value()) to->set_topic_id(topic.id->ToString());
-  }
-  return out.SerializeAsString();
-}
-
-absl::StatusOr<controller::DeleteTopicsRequest> DecodeDeleteTopics(absl::string_view bytes, bool* forwarded) {
-  v1::DeleteTopicsRequest in;
-  if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
-  if (absl::Status bad = CheckTopicCount(in.names_size() + in.topics_size()); !bad.ok()) return bad;
-  *forwarded = in.forwarded();
-  controller::DeleteTopicsRequest request;
-  for (const std::string& name : in.names()) {
-    if (absl::Status bad = CheckName(name); !bad.ok()) return bad;
-    request.topics.emplace_back().name = name;
-  }
-  for (const v1::TopicToDelete& topic : in.topics()) {
-    if (absl::Status bad = CheckName(topic.name()); !bad.ok()) return bad;
-    controller::DeleteTopicsRequest::Topic& to = request.topics.emplace_back();
-    if (topic.topic_id().empty()) {
-      to.name = topic.name();
-      continue;
-    }
-    absl::StatusOr<Uuid> id = Uuid::Parse(topic.topic_id());
-    if (!id.ok()) return id.status();
-    to.id = TopicId(*id);
-    // The controller refuses a topic that has both a name and an id, so the name must reach it.
-    if (!topic.name().empty()) to.name = topic.name();
-  }
-  return request;
-}
-
 std::string EncodeCreated(const controller::CreateTopicsResponse& response, const controller::CreateTopicsRequest&) {
   v1::CreateTopicsResponse out;
   for (const controller::CreateTopicsResponse::Topic& topic : response.topics) {
@@ -146,37 +106,12 @@ std::string EncodeCreated(const controller::CreateTopicsResponse& response, cons
   return out.SerializeAsString();
 }
 
-std::string EncodeDeleted(const controller::DeleteTopicsResponse& response,
-                          const controller::DeleteTopicsRequest& requested) {
-  v1::DeleteTopicsResponse out;
-  for (size_t i = 0; i < response.topics.size(); ++i) {
-    const controller::DeleteTopicsResponse::Topic& topic = response.topics[i];
-    v1::TopicOutcome* to = out.add_topics();
-    const bool unnamed = topic.name.empty() && i < requested.topics.size();
-    to->set_name(unnamed ? requested.topics[i].name.value_or("") : topic.name);
-    if (!topic.status.ok()) ToWire(topic.status, to->mutable_error());
-    if (!topic.id.is_zero()) to->set_topic_id(topic.id.ToString());
-  }
-  return out.SerializeAsString();
-}
-
-namespace {
-
-absl::StatusOr<TopicId> IdFromWire(const v1::TopicOutcome& topic) {
-  if (topic.topic_id().empty()) return TopicId();
-  absl::StatusOr<Uuid> id = Uuid::Parse(topic.topic_id());
-  if (!id.ok()) return id.status();
-  return TopicId(*id);
-}
-
-}  // namespace
-
 absl::StatusOr<controller::CreateTopicsResponse> DecodeCreated(absl::string_view bytes) {
   v1::CreateTopicsResponse in;
   if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   controller::CreateTopicsResponse response;
   for (const v1::TopicOutcome& topic : in.topics()) {
-    absl::StatusOr<TopicId> id = IdFromWire(topic);
+    absl::StatusOr<TopicId> id = TopicIdFromWire(topic);
     if (!id.ok()) return id.status();
     controller::CreateTopicsResponse::Topic& to = response.topics.emplace_back();
     to.name = topic.name();
@@ -188,51 +123,54 @@ absl::StatusOr<controller::CreateTopicsResponse> DecodeCreated(absl::string_view
   return response;
 }
 
-absl::StatusOr<controller::DeleteTopicsResponse> DecodeDeleted(absl::string_view bytes) {
-  v1::DeleteTopicsResponse in;
-  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
-  controller::DeleteTopicsResponse response;
-  for (const v1::TopicOutcome& topic : in.topics()) {
-    absl::StatusOr<TopicId> id = IdFromWire(topic);
-    if (!id.ok()) return id.status();
-    controller::DeleteTopicsResponse::Topic& to = response.topics.emplace_back();
-    to.name = topic.name();
-    if (topic.has_error()) to.status = FromWire(topic.error());
-    to.id = *id;
+namespace {
+
+int16_t LevelOfCreateTopics(const controller::CreateTopicsRequest& request) { return HasConfigs(request) ? 1 : 0; }
+
+Verdict JudgeCreateTopics(const RuleInput& p, const controller::CreateTopicsRequest& request) {
+  using Response = controller::CreateTopicsResponse;
+  if (p.access.Allows(AclOperation::kCreate, security::Resource::Cluster())) return {};
+  return EachItem(request, &controller::CreateTopicsRequest::topics, &Response::topics, [&](const auto& topic) {
+    Response::Topic result;
+    result.name = topic.name;
+    result.status = p.access.Check(AclOperation::kCreate, security::Resource::Topic(topic.name));
+    return result;
+  });
+}
+
+void AuditCreateTopics(const controller::CreateTopicsRequest& request, const controller::CreateTopicsResponse& response,
+                       AuditLines* lines) {
+  if (request.validate_only) return;
+  for (size_t i = 0; i < std::min(request.topics.size(), response.topics.size()); ++i) {
+    const controller::CreateTopicsResponse::Topic& topic = response.topics[i];
+    if (!topic.status.ok()) continue;
+    const std::string configs = absl::StrJoin(request.topics[i].configs, " ", [](std::string* out, const auto& config) {
+      absl::StrAppend(out, config.key, "=", LoggedValue(config::Resource::kTopic, config.key, config.value));
+    });
+    lines->push_back(absl::StrCat("event=topic_created topic=", topic.name, " partitions=", topic.partitions,
+                                  " replication_factor=", topic.replication_factor, " configs=", LoggedText(configs)));
   }
-  return response;
 }
 
-// ---- Shared by the codecs (admin_wire.h) ---------------------------------------------------------------
-
-void ToWire(const absl::Status& status, v1::ErrorInfo* out) {
-  const int16_t kafka = KafkaErrorOf(status);
-  out->set_kafka_code(kafka);
-  const absl::string_view name = kafka != 0 ? KafkaErrorName(kafka) : ToString(ReasonOf(status));
-  out->set_name(name.data(), name.size());
-  out->set_message(std::string(status.message()));
-  out->set_status(EncodeStatus(status));
+double PartitionsOfNewTopics(const controller::CreateTopicsRequest& request,
+                             const controller::CreateTopicsResponse* response, const MetadataImage& /*image*/,
+                             const config::Values& file) {
+  return SumTopics(request, response, [&](const auto& topic) -> int64_t {
+    if (!topic.assignments.empty()) return static_cast<int64_t>(topic.assignments.size());
+    return topic.partitions < 0 ? config::BrokerNumber(file, "num.partitions") : topic.partitions;
+  });
 }
 
-absl::Status FromWire(const v1::ErrorInfo& error) {
-  absl::Status status = DecodeStatus(error.status());
-  // If the encoded status is missing or decodes as OK, still report an error.
-  return status.ok() ? MakeError(Reason::kCorruption, Outcome::kUnknown, error.message()) : status;
-}
+}  // namespace
 
-// Fails the whole request, but only for an extremely long name: more than four times limits::kTopicNameBytesMax. A
-// later check enforces the exact limit, and fails only the item whose name is too long.
-absl::Status CheckName(const std::string& name, absl::string_view what) {
-  constexpr size_t kMax = limits::kTopicNameBytesMax * 4;
-  if (name.size() <= kMax) return absl::OkStatus();
-  return Invalid(
-      absl::StrCat(what, " has ", name.size(), " bytes: at most ", limits::kTopicNameBytesMax, " are allowed"));
-}
-
-absl::Status CheckTopicCount(int count) {
-  constexpr int kMax = static_cast<int>(limits::kRecordsPerOperationMax);
-  if (count <= kMax) return absl::OkStatus();
-  return Invalid(absl::StrCat("one request names at most ", kMax, " topics, not ", count));
+void AddCreateTopics(RequestTable* table) {
+  AddProtoRequest<controller::CreateTopicsRequest>(
+      table, {kCreateTopics, &EncodeCreateTopics, &DecodeCreateTopics, &EncodeCreated, &DecodeCreated},
+      {.level = &LevelOfCreateTopics,
+       .needs = &JudgeCreateTopics,
+       .decide = &controller::Controller::CreateTopics,
+       .audit = &AuditCreateTopics,
+       .mutations = &PartitionsOfNewTopics});
 }
 
 }  // namespace quorate::requests
