@@ -28,43 +28,11 @@
 #include "base/mutex.h"
 #include "http/listener.h"
 #include "http/snapshot.h"
+#include "monitor/cluster_survey.h"
 #include "quorate/admin_client.h"
 #include "quorate/node.h"
 
 namespace quorate::node {
-
-// ---- Cluster survey -------------------------------------------------------------------------------------------------
-//
-// The functions in this section fetch facts through an AdminClient. They block, and any thread may call them.
-//
-// The public function CheckHealth (quorate/health.h) is also implemented in monitor.cc.
-
-// A broker uses this read-only config key to report a partition with a long-running open transaction. The value is the
-// partition's name, such as "orders-3".
-//
-// Each broker checks only the partitions that it leads. The broker looks at each partition's producer state, and
-// doesn't query the transaction coordinators. So it also finds a transaction that no coordinator knows about.
-inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
-// Read-only configs with the texts of NodeStatus, present while those aren't empty.
-inline constexpr char kQuorumProblemKey[] = "quorate.quorum.problem";
-inline constexpr char kHistoryConflictKey[] = "quorate.history.conflict";
-
-// Queries the unfenced brokers. Records their disks in `facts`, and whether each broker responded.
-//
-// The function also checks each partition whose leader is the only ISR member. It adds the partition to `facts` if the
-// leader has a damaged log or refuses to lead.
-//
-// Returns an error if `facts` is incomplete because a request got no answer.
-absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
-
-struct GroupSurvey {
-  std::vector<http::GroupLag> groups = {};
-  int64_t omitted = 0;  // number of groups left out, because there were too many or a coordinator didn't respond
-};
-// Returns nullopt if the groups can't be listed, or once `stop` is set.
-std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bool>& stop);
-
-// ---- Monitor --------------------------------------------------------------------------------------------------------
 
 class Monitor {
  public:

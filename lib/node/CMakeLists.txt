@@ -7,7 +7,7 @@ quorate_room(node
   COLD_SOURCES broker_role.cc data_plane.cc first_format.cc log_dirs.cc networks.cc node.cc node_impl.cc node_ports.cc
           status_board.cc
           ../auth/access_control.cc ../auth/node_tls.cc ../auth/scram_users.cc
-          ../monitor/monitor.cc
+          ../monitor/check_health.cc ../monitor/cluster_survey.cc ../monitor/monitor.cc
           ../reports/broker_probes.cc ../reports/broker_watch.cc ../reports/log_reporter.cc
           ../test_cluster/cluster_faults.cc ../test_cluster/leader_mover.cc ../test_cluster/test_cluster.cc
           ../test_cluster/test_security.cc

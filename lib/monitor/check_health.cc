@@ -1,0 +1,88 @@
+// The public function CheckHealth. It gathers facts through an AdminClient, and applies the rules of
+// http/cluster_facts.h to them.
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "http/cluster_facts.h"
+#include "monitor/cluster_survey.h"
+#include "quorate/health.h"
+#include "quorate/status.h"
+#include "quorate/system.h"
+
+namespace quorate {
+namespace {
+
+// The replicas that reassignments are adding, by topic and partition.
+using AddingReplicas = std::map<std::pair<std::string, int32_t>, std::vector<NodeId>>;
+
+// Returns an empty map if the server can't list reassignments.
+AddingReplicas ListAddingReplicas(AdminClient& admin) {
+  AddingReplicas adding;
+  const absl::StatusOr<std::vector<ReassignmentDescription>> moves = admin.ListReassignments();
+  if (!moves.ok()) return adding;
+  for (const ReassignmentDescription& move : *moves)
+    adding[{move.partition.topic, move.partition.partition}] = move.adding;
+  return adding;
+}
+
+void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, http::PartitionFacts* facts) {
+  int32_t min_isr = 1;
+  const auto set = topic.configs.find("min.insync.replicas");
+  if (set != topic.configs.end() && !absl::SimpleAtoi(set->second, &min_isr)) min_isr = 1;
+  for (const PartitionDescription& partition : topic.partitions) {
+    PartitionInfo info{.replicas = partition.replicas, .isr = partition.isr, .leader = partition.leader};
+    info.leader_epoch = partition.leader_epoch;
+    info.partition_epoch = partition.partition_epoch;
+    if (const auto move = adding.find({topic.name, partition.partition}); move != adding.end()) {
+      info.adding_replicas = move->second;
+    }
+    facts->Add(topic.name, partition.partition, info, min_isr);
+  }
+}
+
+}  // namespace
+
+std::vector<HealthProblem> CheckHealth(AdminClient& admin) {
+  http::ClusterFacts facts;
+  const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
+  if (!cluster.ok()) {
+    (ReasonOf(cluster.status()) == Reason::kNoLeader ? facts.leader : facts.reached) = cluster.status();
+    return http::FindProblems(facts);
+  }
+  for (const BrokerDescription& broker : cluster->brokers) {
+    facts.brokers.push_back({broker.id, broker.fenced, broker.in_controlled_shutdown});
+  }
+  absl::StatusOr<QuorumDescription> quorum =
+      cluster->stale ? absl::UnavailableError("the node that responded can't reach a majority")
+                     : admin.DescribeQuorum();
+  facts.leader = quorum.status();
+  if (quorum.ok()) facts.quorum = *std::move(quorum);
+  const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
+  if (topics.ok()) {
+    const auto adding = facts.leader.ok() ? ListAddingReplicas(admin) : AddingReplicas();
+    for (const TopicDescription& topic : *topics) AddTopicFacts(topic, adding, &facts.partitions);
+  } else if (facts.leader.ok()) {
+    facts.reached = topics.status();
+  }
+  const absl::StatusOr<std::vector<FeatureDescription>> features = admin.DescribeFeatures();
+  facts.unconfirmed_recovery = features.ok() && std::ranges::count(*features, std::string(kUnconfirmedRecoveryFeature),
+                                                                   &FeatureDescription::name) > 0;
+  absl::Status answered = node::CheckAnswered("DescribeFeatures", features.status());
+  answered.Update(node::SurveyBrokers(admin, &facts));
+  facts.now = SystemClock()->WallNow();
+  std::vector<HealthProblem> problems = http::FindProblems(facts);
+  // Another problem usually explains the missing answer. Without one, the cluster must still not pass as healthy.
+  if (problems.empty() && !answered.ok()) {
+    problems.push_back(
+        {"unreachable", absl::StrCat("the check is incomplete, because ", answered.message()), "Repeat the check"});
+  }
+  return problems;
+}
+
+}  // namespace quorate

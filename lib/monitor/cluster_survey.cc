@@ -1,0 +1,171 @@
+#include "monitor/cluster_survey.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "auth/node_tls.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/status.h"
+
+namespace quorate::node {
+namespace {
+
+constexpr size_t kSurveyedGroupsMax = 1000;
+
+// Sends DescribeConfigs to the broker, and returns the broker's quorate.data.reserve.bytes. A quorate broker also
+// reports two other things as read-only configs: the validity of its certificates, and a partition with a long-running
+// open transaction. The function adds both to `facts`. An Apache Kafka broker has none of these configs.
+absl::StatusOr<int64_t> SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* facts) {
+  const auto described = admin.DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}});
+  if (!described.ok()) return described.status();
+  if (described->empty()) return 0;
+  if (!described->front().status.ok()) return described->front().status;
+  int64_t reserve = 0;
+  for (const ConfigDescription& config : described->front().configs) {
+    const std::string value = config.value.value_or("");
+    if (config.key == "quorate.data.reserve.bytes" && !absl::SimpleAtoi(value, &reserve)) reserve = 0;
+    if (config.key == kHeldPartitionKey) facts->held_partitions.push_back(value);
+    if (config.key == kQuorumProblemKey) facts->unready_nodes.push_back(value);
+    if (config.key == kHistoryConflictKey) facts->history_conflicts.push_back(value);
+    if (const auto certificate = ParseCertificateConfig(broker, config.key, value)) {
+      facts->certificates.push_back(*certificate);
+    }
+  }
+  return reserve;
+}
+
+// Checks each partition leader that is alone in its ISR. Finds out whether the leader has a damaged log or refuses to
+// lead. To detect a refusal, this function sends ListOffsets to the leader.
+//
+// A broker keeps a partition closed until its first use, to save resources. ListOffsets would open such an unused
+// partition. So the request lists a partition only if a running follower has records of it, which shows that the
+// partition is in use.
+void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
+  std::map<TopicPartition, const http::PartitionFacts::LoneLeader*> lone;
+  for (const auto& each : facts->partitions.lone_leaders) lone[{each.topic, each.index}] = &each;
+  if (lone.empty()) return;
+  std::set<NodeId> reached;
+  std::set<TopicPartition> followed;
+  for (const BrokerLogDirs& broker : brokers) {
+    if (broker.status.ok()) reached.insert(broker.broker);
+    for (const LogDirDescription& directory : broker.directories) {
+      for (const ReplicaOnDisk& replica : directory.replicas) {
+        const auto found = lone.find({replica.topic, replica.partition});
+        if (found == lone.end() || replica.is_future) continue;
+        const bool leads = found->second->leader == broker.broker;
+        // In DescribeLogDirs, a quorate leader reports an offset lag above 0 only if its log is damaged.
+        if (leads && replica.offset_lag > 0) facts->damaged_leaders.push_back(*found->second);
+        if (!leads && replica.bytes > 0) followed.insert(found->first);
+      }
+    }
+  }
+  std::erase_if(followed, [&](const TopicPartition& partition) { return !reached.contains(lone[partition]->leader); });
+  if (followed.empty()) return;
+  // The admin client retries until its timeout. So NOT_LEADER_OR_FOLLOWER here means a lasting refusal, not a brief
+  // leader change.
+  const auto offsets = admin.ListOffsets({followed.begin(), followed.end()}, PartitionOffset::kEarliest);
+  if (!offsets.ok()) return;
+  for (const PartitionOffset& offset : *offsets) {
+    if (KafkaErrorOf(offset.status) != kafka_errors::kNotLeaderOrFollower) continue;
+    facts->refusing_leaders.push_back(*lone.at(offset.partition));
+  }
+}
+
+// Groups with members come first, since their lag matters most.
+std::vector<std::string> GroupsToSurvey(std::vector<GroupListing> listed) {
+  std::stable_partition(listed.begin(), listed.end(), [](const GroupListing& each) { return each.state != "Empty"; });
+  listed.resize(std::min(listed.size(), kSurveyedGroupsMax));
+  std::vector<std::string> names;
+  names.reserve(listed.size());
+  for (GroupListing& each : listed) names.push_back(std::move(each.group));
+  return names;
+}
+
+// Returns each partition's log end offset. Partitions without a leader are left out.
+std::map<TopicPartition, int64_t> LogEnds(AdminClient& admin, const std::set<TopicPartition>& partitions) {
+  std::map<TopicPartition, int64_t> ends;
+  const auto offsets = admin.ListOffsets({partitions.begin(), partitions.end()}, PartitionOffset::kLatest);
+  if (!offsets.ok()) return ends;
+  for (const PartitionOffset& end : *offsets) {
+    if (end.status.ok()) ends[end.partition] = end.offset;
+  }
+  return ends;
+}
+
+}  // namespace
+
+absl::Status CheckAnswered(absl::string_view call, const absl::Status& result) {
+  const Reason reason = ReasonOf(result);
+  const bool passes = reason == Reason::kDeadlineExceeded || reason == Reason::kUnreachable ||
+                      reason == Reason::kOverloaded || reason == Reason::kShuttingDown || reason == Reason::kHalted ||
+                      reason == Reason::kNoLeader;
+  return passes ? absl::UnavailableError(absl::StrCat(call, " failed: ", result.message())) : absl::OkStatus();
+}
+
+absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
+  const absl::StatusOr<std::vector<BrokerLogDirs>> described = admin.DescribeLogDirs(std::nullopt);
+  absl::Status answered = CheckAnswered("DescribeLogDirs", described.status());
+  if (!described.ok()) return answered;  // A controller's port doesn't serve DescribeLogDirs.
+  for (const BrokerLogDirs& broker : *described) {
+    for (http::BrokerFacts& known : facts->brokers) {
+      if (known.id == broker.broker) known.reached = broker.status;
+    }
+    if (!broker.status.ok()) continue;
+    const absl::StatusOr<int64_t> reserve = SurveyConfigs(admin, broker.broker, facts);
+    answered.Update(CheckAnswered("DescribeConfigs", reserve.status()));
+    for (const LogDirDescription& directory : broker.directories) {
+      facts->disks.push_back({broker.broker, directory.path, directory.status, directory.usable_bytes,
+                              directory.total_bytes, reserve.value_or(0)});
+    }
+  }
+  SurveyLeaders(admin, *described, facts);
+  // Skip ListTransactions if a broker is unreachable. The request goes to every broker, and would block until it times
+  // out.
+  if (!std::ranges::all_of(*described, [](const BrokerLogDirs& broker) { return broker.status.ok(); })) return answered;
+  const auto open = admin.ListTransactions({{"Ongoing", "PrepareCommit", "PrepareAbort"}, http::kLongTransaction});
+  answered.Update(CheckAnswered("ListTransactions", open.status()));
+  if (!open.ok()) return answered;
+  for (const TransactionListing& transaction : *open) facts->long_transactions.push_back(transaction.transactional_id);
+  return answered;
+}
+
+std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bool>& stop) {
+  absl::StatusOr<std::vector<GroupListing>> listed = admin.ListGroups();
+  if (!listed.ok() || stop) return std::nullopt;
+  const size_t total = listed->size();
+  const auto described = admin.DescribeGroups(GroupsToSurvey(*std::move(listed)));
+  if (!described.ok()) return std::nullopt;
+  GroupSurvey survey;
+  std::vector<std::vector<PartitionOffset>> commits;  // one entry for each of survey.groups
+  std::set<TopicPartition> partitions;
+  std::set<NodeId> failed;  // coordinators that failed once; each further request would time out too
+  for (const GroupDescription& group : *described) {
+    if (stop) return std::nullopt;
+    if (!group.status.ok() || failed.contains(group.coordinator)) continue;
+    absl::StatusOr<std::vector<PartitionOffset>> offsets = admin.ListGroupOffsets(group.group);
+    if (!offsets.ok()) {
+      failed.insert(group.coordinator);
+      continue;
+    }
+    for (const PartitionOffset& offset : *offsets) partitions.insert(offset.partition);
+    survey.groups.push_back({group.group, group.state, group.coordinator});
+    commits.push_back(*std::move(offsets));
+  }
+  const std::map<TopicPartition, int64_t> ends = LogEnds(admin, partitions);
+  for (size_t i = 0; i < commits.size(); ++i) {
+    for (const PartitionOffset& commit : commits[i]) {
+      const auto end = ends.find(commit.partition);
+      if (end == ends.end() || !commit.status.ok()) continue;
+      survey.groups[i].by_topic[commit.partition.topic] += std::max<int64_t>(end->second - commit.offset, 0);
+    }
+  }
+  survey.omitted = static_cast<int64_t>(total - survey.groups.size());
+  return survey;
+}
+
+}  // namespace quorate::node

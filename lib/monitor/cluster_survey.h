@@ -1,0 +1,54 @@
+// File: monitor/cluster_survey.h
+//
+// Fetches facts about a cluster (http/cluster_facts.h) through an AdminClient, for the node's monitor and for the
+// public function CheckHealth.
+//
+// The functions block, and any thread may call them.
+#ifndef QUORATE_MONITOR_CLUSTER_SURVEY_H_
+#define QUORATE_MONITOR_CLUSTER_SURVEY_H_
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "http/cluster_facts.h"
+#include "http/snapshot.h"
+#include "quorate/admin_client.h"
+
+namespace quorate::node {
+
+// A broker uses this read-only config key to report a partition with a long-running open transaction. The value is the
+// partition's name, such as "orders-3".
+//
+// Each broker checks only the partitions that it leads. The broker looks at each partition's producer state, and
+// doesn't query the transaction coordinators. So it also finds a transaction that no coordinator knows about.
+inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
+// Read-only configs with the texts of NodeStatus, present while those aren't empty.
+inline constexpr char kQuorumProblemKey[] = "quorate.quorum.problem";
+inline constexpr char kHistoryConflictKey[] = "quorate.history.conflict";
+
+// Queries the unfenced brokers. Records their disks in `facts`, and whether each broker responded.
+//
+// The function also checks each partition whose leader is the only ISR member. It adds the partition to `facts` if the
+// leader has a damaged log or refuses to lead.
+//
+// Returns an error if `facts` is incomplete because a request got no answer.
+absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
+
+struct GroupSurvey {
+  std::vector<http::GroupLag> groups = {};
+  int64_t omitted = 0;  // number of groups left out, because there were too many or a coordinator didn't respond
+};
+// Returns nullopt if the groups can't be listed, or once `stop` is set.
+std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bool>& stop);
+
+// Returns an error if the request `call` failed for a reason that passes. A server that lacks the request, or a user
+// who lacks the right, is no error: those checks are skipped.
+absl::Status CheckAnswered(absl::string_view call, const absl::Status& result);
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_MONITOR_CLUSTER_SURVEY_H_
