@@ -4,8 +4,11 @@
 # pages, which saves a tenth of the compile time.
 set(QUORATE_COMPILER_ENVIRONMENT CCACHE_SLOPPINESS=pch_defines,time_macros GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
 find_program(QUORATE_CCACHE ccache)
-if(QUORATE_CCACHE AND PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  set(CMAKE_CXX_COMPILER_LAUNCHER env ${QUORATE_COMPILER_ENVIRONMENT} ${QUORATE_CCACHE})
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+  set(CMAKE_CXX_COMPILER_LAUNCHER env ${QUORATE_COMPILER_ENVIRONMENT})
+  if(QUORATE_CCACHE)
+    list(APPEND CMAKE_CXX_COMPILER_LAUNCHER ${QUORATE_CCACHE})
+  endif()
 endif()
 
 # gcc spends a tenth of its time on garbage collection. If the machine has more than 2 GiB per core, let gcc's heap grow

@@ -1,8 +1,5 @@
 # The quorate program. Its parts are a library of their own, so that tests run command lines in process; it isn't
 # installed, and only public headers of the rooms below are used in it.
-if(NOT TARGET quorate_node)
-  return()
-endif()
 find_package(CLI11 REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(nlohmann_json REQUIRED)
