@@ -15,9 +15,10 @@ SETUP_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 SETUP_PRESET=${QUORATE_PRESET:-release}
 SETUP_BUILD=$SETUP_ROOT/build/$SETUP_PRESET
 SETUP_LOGS=$SETUP_ROOT/build/logs
-SETUP_INSTALLED='' # not empty: setup_packages installed something
 
 # docs/manual/install.md says what each is for.
+SETUP_PACKAGES_election=(g++ cmake ninja-build pkg-config libabsl-dev libprotobuf-dev protobuf-compiler libisal-dev
+  libcli11-dev nlohmann-json3-dev libasio-dev libre2-dev libssl-dev)
 SETUP_PACKAGES_build=(build-essential cmake ninja-build ccache pkg-config python3 libabsl-dev libgrpc++-dev libprotobuf-dev
   protobuf-compiler protobuf-compiler-grpc libisal-dev libcli11-dev libspdlog-dev nlohmann-json3-dev catch2
   libasio-dev zlib1g-dev libsnappy-dev liblz4-dev libzstd-dev libre2-dev librdkafka-dev libcpp-httplib-dev
@@ -150,7 +151,6 @@ setup_packages() {
   setup_run "apt-get install" apt-install "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
     apt-get -o DPkg::Lock::Timeout=300 -o Dpkg::Use-Pty=0 install -y -q --no-install-recommends "${missing[@]}"
   setup_note "Installed in $REPLY."
-  SETUP_INSTALLED=yes
 }
 
 # Kafka's own Java client and tools, from Maven Central, for tests/clients. Without them these tests say that they skip
@@ -184,10 +184,10 @@ setup_open_build() {
     flock 9
   fi
   # What came since the last configuration, such as clang-format for a test of its own, is only found by another one.
-  if [[ ! -e $SETUP_BUILD/build.ninja || -n $SETUP_INSTALLED ]]; then
+  # dpkg's database tells of every new package, whichever script or person installed it.
+  if [[ ! -e $SETUP_BUILD/build.ninja || /var/lib/dpkg/status -nt $SETUP_BUILD/build.ninja ]]; then
     setup_say "Configuring ($SETUP_PRESET)"
     setup_run "cmake" configure cmake --preset "$SETUP_PRESET"
-    SETUP_INSTALLED=''
   fi
 }
 
@@ -207,7 +207,7 @@ setup_build() {
   # A build that has to run cmake again says so in its plan, and so counts as pending.
   pending=$(ninja -C "$SETUP_BUILD" -n "${@:-all}" 2>/dev/null | grep -c '^\[' || true)
   if ((pending > 0)) || ! ninja -C "$SETUP_BUILD" -n "${@:-all}" >/dev/null 2>&1; then
-    setup_say "Building ($SETUP_PRESET, $jobs at a time, up to $pending steps) in $SETUP_BUILD"
+    setup_say "Building ($SETUP_PRESET, $jobs at a time) in $SETUP_BUILD"
     setup_run "the build" build cmake --build "$SETUP_BUILD" --parallel "$jobs" "${targets[@]}"
     setup_note "Built in $REPLY."
   else

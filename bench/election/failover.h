@@ -1,4 +1,4 @@
-// The real thing: voters as processes, with files, fsync and gRPC; their leader is taken away in one of six ways, again
+// The real thing: voters as processes, with files, fsync and TCP; their leader is taken away in one of six ways, again
 // and again, and what the others say tells where the time went.
 #ifndef QUORATE_BENCH_ELECTION_FAILOVER_H_
 #define QUORATE_BENCH_ELECTION_FAILOVER_H_

@@ -1,7 +1,7 @@
 // election: how long until somebody leads again, and answers?
 //
 //   election                                   all of it: about half an hour
-//   election --kill --trials 200               one fault, real processes, files, fsync, gRPC
+//   election --kill --trials 200               one fault, real processes, files, fsync, TCP
 //   election --hang --cut --timeouts both      several
 //   election --kill --voters 1,3,5,7 --load 16
 //   election --virtual 100000 --unequal-logs   virtual time
@@ -30,6 +30,7 @@
 #include "support/flags.h"
 #include "support/machine.h"
 #include "support/results.h"
+#include "support/text_histogram.h"
 #include "sweep.h"
 #include "unequal_logs.h"
 
@@ -99,6 +100,7 @@ struct Flags {
   int load = 0;
   std::string advertise;
   int settle_ms = 1000;
+  bool summary = false;
   int virtual_elections = 0;
   bool unequal_logs = false;
   bool stability = false;
@@ -124,6 +126,7 @@ void AddFlags(testing::FlagParser* parser, Flags* flags) {
   parser->Add("--load", &flags->load, "callers that write beside it, 100 bytes each").Range(0, 10'000);
   parser->Add("--advertise", &flags->advertise, "members advertise this listener name; the voter set has CONTROLLER");
   parser->Add("--settle", &flags->settle_ms, "milliseconds between two trials, about").Range(1, 60'000);
+  parser->Add("--summary", &flags->summary, "leave out each fault's table and chart of the election's phases");
   parser->Add("--virtual", &flags->virtual_elections, "so many elections under virtual time").Range(0, 10'000'000);
   parser->Add("--unequal-logs", &flags->unequal_logs, "Ongaro's experiment under virtual time, beside plain Raft");
   parser->Add("--stability", &flags->stability, "an hour of virtual time in each of six noisy worlds");
@@ -171,6 +174,7 @@ class Program {
   Program(Flags flags, Results* results) : flags_(std::move(flags)), results_(results) {}
   absl::Status Run();
   [[nodiscard]] uint64_t needless() const { return needless_; }
+  [[nodiscard]] const std::vector<Samples>& first_writes() const { return first_writes_; }
 
  private:
   ClusterOptions ClusterFor(int voters, const std::string& timeouts) const;
@@ -182,6 +186,7 @@ class Program {
   const Flags flags_;
   Results* const results_;
   uint64_t needless_ = 0;
+  std::vector<Samples> first_writes_;
 };
 
 ClusterOptions Program::ClusterFor(int voters, const std::string& timeouts) const {
@@ -222,7 +227,8 @@ absl::Status Program::RunFaults() {
       }
     }
   }
-  AddScenarios(scenarios, results_);
+  AddScenarios(scenarios, !flags_.summary, results_);
+  first_writes_ = FirstWrites(scenarios);
   return absl::OkStatus();
 }
 
@@ -318,6 +324,10 @@ int Main(int argc, char** argv) {
   Program program(flags, &results);
   if (absl::Status done = program.Run(); !done.ok()) return Fail(done);
   if (absl::Status published = Publish(results, flags.out); !published.ok()) return Fail(published);
+  if (!program.first_writes().empty()) {
+    std::printf("\nTrials by milliseconds from the fault to the first write\n%s",
+                TextHistograms(program.first_writes()).c_str());
+  }
   if (program.needless() == 0) return 0;
   std::fprintf(stderr, "election: %llu needless elections in the stability run; there must be none\n",
                static_cast<unsigned long long>(program.needless()));

@@ -78,7 +78,7 @@ class Member {
   std::shared_ptr<LogSink> log_sink_;
   CuttableTransport* network_ = nullptr;  // the node's
   std::unique_ptr<DataDirectory> directory_;
-  std::unique_ptr<GrpcListener> listener_;
+  std::unique_ptr<TcpListener> listener_;
   Epoch wrote_in_{-1};  // apply thread: this node's newest leadership
   std::unique_ptr<QuorumNode> node_;
 };
@@ -91,20 +91,19 @@ absl::StatusOr<QuorumDependencies> Member::Dependencies() {
   if (!directory.ok()) return directory.status();
   directory_ = *std::move(directory);
 
-  GrpcListenerOptions listening;
+  TcpListenerOptions listening;
   for (const Voter& voter : options_.voters) {
     if (voter.key == options_.self) listening.bind = voter.endpoints.front();
   }
-  absl::StatusOr<std::unique_ptr<GrpcListener>> listener = GrpcListener::Create(std::move(listening));
+  absl::StatusOr<std::unique_ptr<TcpListener>> listener = TcpListener::Create(std::move(listening));
   if (!listener.ok()) return listener.status();
   listener_ = *std::move(listener);
 
   if (options_.log) log_sink_ = std::make_shared<StderrSink>();
-  GrpcTransportOptions grpc;
-  grpc.listener = listener_.get();
-  grpc.log_sink = log_sink_;
-  grpc.prefer_tcp = true;
-  auto network = std::make_unique<CuttableTransport>(NewGrpcTransport(std::move(grpc)));
+  TcpTransportOptions tcp;
+  tcp.listener = listener_.get();
+  tcp.log_sink = log_sink_;
+  auto network = std::make_unique<CuttableTransport>(NewTcpTransport(std::move(tcp)));
   network_ = network.get();
 
   QuorumDependencies dependencies;

@@ -1,4 +1,4 @@
-// One voter of the benchmark, as a process of its own: QuorumNode over gRPC with files and fsync, as a host would embed
+// One voter of the benchmark, as a process of its own: QuorumNode over TCP with files and fsync, as a host would embed
 // it. Its parent gives commands on standard input, a line each, and reads on standard output what happened when
 // (member_trace.h):
 //

@@ -70,7 +70,7 @@ void AddPhases(const Scenario& scenario, const std::vector<Samples>& phases, Res
 
 }  // namespace
 
-void AddScenarios(const std::vector<Scenario>& scenarios, Results* results) {
+void AddScenarios(const std::vector<Scenario>& scenarios, bool with_phases, Results* results) {
   if (scenarios.empty()) return;
   Table summary{
       "first-write",
@@ -85,7 +85,7 @@ void AddScenarios(const std::vector<Scenario>& scenarios, Results* results) {
   for (const Scenario& scenario : scenarios) {
     const std::vector<Samples> phases = PhasesOf(scenario.result);
     AddFigures(scenario, phases, results);
-    AddPhases(scenario, phases, results);
+    if (with_phases) AddPhases(scenario, phases, results);
     const FailoverResult& result = scenario.result;
     const std::vector<double> sorted = Sorted(result.first_write.milliseconds);
     std::vector<TableCell> row = {CaptionOf(scenario), sorted.size()};
@@ -104,6 +104,14 @@ void AddScenarios(const std::vector<Scenario>& scenarios, Results* results) {
   }
   results->tables.push_back(std::move(summary));
   results->charts.push_back(std::move(chart));
+}
+
+std::vector<Samples> FirstWrites(const std::vector<Scenario>& scenarios) {
+  std::vector<Samples> all;
+  for (const Scenario& scenario : scenarios) {
+    all.push_back({CaptionOf(scenario), scenario.result.first_write.milliseconds});
+  }
+  return all;
 }
 
 }  // namespace quorate::bench

@@ -21,7 +21,11 @@ struct Scenario {
 
 // Figures "election.<fault>.<timeouts>[.voters_N][.load_N].<phase>_<median|p90|p99|max>_ms" (three voters and no load
 // are not named), a summary of all, a table of phases and a chart for each, and one chart of all first writes.
-void AddScenarios(const std::vector<Scenario>& scenarios, Results* results);
+// Without `with_phases`, the tables and charts of phases are left out.
+void AddScenarios(const std::vector<Scenario>& scenarios, bool with_phases, Results* results);
+
+// Each scenario's times until the first write, named as in the summary.
+std::vector<Samples> FirstWrites(const std::vector<Scenario>& scenarios);
 
 }  // namespace quorate::bench
 

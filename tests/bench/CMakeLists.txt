@@ -1,4 +1,4 @@
-set(sources histogram_test.cc page_test.cc results_test.cc)
+set(sources histogram_test.cc page_test.cc results_test.cc text_histogram_test.cc)
 set(depends quorate_bench_page quorate_bench_support)
 if(QUORATE_GRPC)
   list(APPEND sources compare_client_test.cc compare_loop_test.cc compare_wire_test.cc)
