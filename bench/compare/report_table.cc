@@ -1,6 +1,5 @@
 #include "compare/report_table.h"
 
-#include <algorithm>
 #include <functional>
 #include <optional>
 
@@ -15,10 +14,6 @@ using Value = std::optional<double>;
 Value Median(const std::vector<double>& samples) {
   if (samples.empty()) return std::nullopt;
   return bench::Percentile(bench::Sorted(samples), 50);
-}
-Value Worst(const std::vector<double>& samples) {
-  if (samples.empty()) return std::nullopt;
-  return *std::max_element(samples.begin(), samples.end());
 }
 
 class Tabulator {
@@ -81,15 +76,10 @@ class Tabulator {
   }
 
   using PerContender = std::function<Value(const std::string& name)>;
-  // One row. `bar` as text and as a judgement, which is silent where something wasn't measured.
-  void Row(const std::string& work, const PerContender& value, const Value& in_process, const std::string& bar,
-           const std::function<std::optional<bool>()>& reached) {
+  void Row(const std::string& work, const PerContender& value, const Value& in_process = std::nullopt) {
     std::vector<bench::TableCell> row = {work};
     for (const Contender& contender : contenders_) row.push_back(CellOf(value(contender.name)));
     row.push_back(CellOf(in_process));
-    row.push_back(bar);
-    const std::optional<bool> verdict = reached();
-    row.push_back(!verdict.has_value() ? bench::TableCell() : bench::TableCell(*verdict ? "yes" : "no"));
     table_.rows.push_back(std::move(row));
   }
 
@@ -100,25 +90,12 @@ class Tabulator {
     };
   }
 
-  static std::optional<bool> AtMost(const Value& value, const Value& bound) {
-    if (!value.has_value() || !bound.has_value()) return std::nullopt;
-    return *value <= *bound;
-  }
-  static std::optional<bool> AtLeast(const Value& value, const Value& bound) { return AtMost(bound, value); }
-  static std::optional<bool> Both(std::optional<bool> a, std::optional<bool> b) {
-    if (a == false || b == false) return false;
-    return a.has_value() && b.has_value() ? std::optional<bool>(true) : std::nullopt;
-  }
-  static Value Times(const Value& value, double factor) {
-    return value.has_value() ? Value(*value * factor) : std::nullopt;
-  }
-
   void MainTable() {
     table_.name = "compare";
     table_.caption = "The same work on each; milliseconds are medians. quorate: its engine host, through a socket";
     table_.columns = {"work"};
     for (const Contender& contender : contenders_) table_.columns.push_back(contender.title);
-    for (const char* column : {"quorate in process", "bar", "reached"}) table_.columns.push_back(column);
+    table_.columns.push_back("quorate in process");
     FailoverRows();
     CommitRows();
     MemoryAndStartRows();
@@ -129,27 +106,14 @@ class Tabulator {
     const auto median = [this](const std::string& fault) {
       return Each([fault](const Measurements& m) { return Median(Of(m, fault)); });
     };
-    const auto worst = [this](const std::string& fault) {
-      const Measurements* m = Find("quorate");
-      return m == nullptr || Of(*m, fault).empty() ? Value()
-                                                   : Value(bench::Percentile(bench::Sorted(Of(*m, fault)), 99));
-    };
-    for (const std::string fault : {"kill.default", "kill.tuned"}) {
-      const PerContender value = median(fault);
-      Row(absl::StrCat("SIGKILL of the leader → first write, ", fault.substr(5), " timeouts, ms"), value, std::nullopt,
-          "median ≤ 5, p99 ≤ 20", [&] { return Both(AtMost(value("quorate"), 5.0), AtMost(worst(fault), 20.0)); });
-    }
-    const PerContender paused = median("pause.default");
-    Row("SIGSTOP of the leader → first write, default timeouts, ms", paused, std::nullopt, "≤ 250",
-        [&] { return AtMost(paused("quorate"), 250.0); });
-    Row("SIGSTOP of the leader → first write, tuned timeouts, ms", median("pause.tuned"), std::nullopt, "",
-        [] { return std::nullopt; });
-    const PerContender transfer = Each([](const Measurements& m) { return Median(m.transfer_first_write_ms); });
-    Row("transfer on request → first write, ms", transfer, std::nullopt, "≤ 1.5",
-        [&] { return AtMost(transfer("quorate"), 1.5); });
+    Row("SIGKILL of the leader → first write, default timeouts, ms", median("kill.default"));
+    Row("SIGKILL of the leader → first write, tuned timeouts, ms", median("kill.tuned"));
+    Row("SIGSTOP of the leader → first write, default timeouts, ms", median("pause.default"));
+    Row("SIGSTOP of the leader → first write, tuned timeouts, ms", median("pause.tuned"));
+    Row("transfer on request → first write, ms",
+        Each([](const Measurements& m) { return Median(m.transfer_first_write_ms); }));
     Row("transfer on request: the call returns, ms",
-        Each([](const Measurements& m) { return Median(m.transfer_call_ms); }), std::nullopt, "",
-        [] { return std::nullopt; });
+        Each([](const Measurements& m) { return Median(m.transfer_call_ms); }));
   }
 
   void CommitRows() {
@@ -160,49 +124,23 @@ class Tabulator {
     const auto cell = [this](int callers, size_t bytes, const std::function<double(const CommitResult&)>& of) {
       return [this, callers, bytes, of](const std::string& name) { return Cell(name, callers, bytes, of); };
     };
-    const PerContender one = cell(1, 100, p50);
-    Row("1 caller, 100 B: p50, ms", one, InProcess("1.100.p50_us", 1e-3), "gRPC ≤ 0.6 × etcd; in process ≤ C raft",
-        [&] {
-          return Both(AtMost(one("quorate_unary"), Times(one("etcd"), 0.6)),
-                      AtMost(InProcess("1.100.p50_us", 1e-3), one("craft")));
-        });
-    const PerContender many = cell(256, 100, rate);
-    Row("256 callers, 100 B: ops/s", many, InProcess("256.100.ops_per_s"),
-        "unary ≥ 4 × etcd, stream ≥ 6 × etcd, engine ≥ 2 × C raft", [&] {
-          const auto grpc = Both(AtLeast(many("quorate_unary"), Times(many("etcd"), 4)),
-                                 AtLeast(many("quorate_stream"), Times(many("etcd"), 6)));
-          return Both(grpc, AtLeast(many("quorate"), Times(many("craft"), 2)));
-        });
+    Row("1 caller, 100 B: p50, ms", cell(1, 100, p50), InProcess("1.100.p50_us", 1e-3));
+    Row("256 callers, 100 B: ops/s", cell(256, 100, rate), InProcess("256.100.ops_per_s"));
     for (const size_t bytes : {size_t{100}, size_t{1024}}) {
-      const PerContender thousand = cell(1000, bytes, rate);
-      Row(absl::StrCat("1000 callers, ", bytes, " B: ops/s"), thousand,
-          InProcess(absl::StrCat("1000.", bytes, ".ops_per_s")), "engine ≥ 2 × C raft",
-          [&] { return AtLeast(thousand("quorate"), Times(thousand("craft"), 2)); });
+      Row(absl::StrCat("1000 callers, ", bytes, " B: ops/s"), cell(1000, bytes, rate),
+          InProcess(absl::StrCat("1000.", bytes, ".ops_per_s")));
     }
-    const PerContender tail = cell(256, 100, p99);
-    Row("256 callers, 100 B: p99, ms", tail, InProcess("256.100.p99_us", 1e-3), "≤ 5",
-        [&] { return AtMost(tail("quorate"), 5.0); });
-    const PerContender cpu_one = cell(1, 100, cpu), cpu_many = cell(1000, 100, cpu);
-    Row("servers' CPU per 1000 commits, 1 caller, ms", cpu_one, InProcess("1.100.cpu_ms_per_1000"), "≤ 200",
-        [&] { return AtMost(cpu_one("quorate"), 200.0); });
-    Row("servers' CPU per 1000 commits, 1000 callers, ms", cpu_many, InProcess("1000.100.cpu_ms_per_1000"), "≤ 8",
-        [&] { return AtMost(cpu_many("quorate"), 8.0); });
+    Row("256 callers, 100 B: p99, ms", cell(256, 100, p99), InProcess("256.100.p99_us", 1e-3));
+    Row("servers' CPU per 1000 commits, 1 caller, ms", cell(1, 100, cpu), InProcess("1.100.cpu_ms_per_1000"));
+    Row("servers' CPU per 1000 commits, 1000 callers, ms", cell(1000, 100, cpu), InProcess("1000.100.cpu_ms_per_1000"));
   }
 
   void MemoryAndStartRows() {
-    const bool whole = plan_.entries == 1'000'000;
-    const PerContender memory = Each([](const Measurements& m) { return m.rss_mib; });
     Row(absl::StrCat("memory of the three nodes after ", plan_.entries, " entries over ", plan_.keys, " keys, MiB"),
-        memory, std::nullopt, whole ? "≤ 200" : "",
-        [&] { return whole ? AtMost(memory("quorate"), 200.0) : std::nullopt; });
-    const PerContender cold = Each([](const Measurements& m) { return Median(m.start_ms); });
-    Row("cold start → first write, ms", cold, std::nullopt, "≤ 100, worst ≤ 200", [&] {
-      const Measurements* quorate = Find("quorate");
-      return Both(AtMost(cold("quorate"), 100.0), AtMost(quorate ? Worst(quorate->start_ms) : Value(), 200.0));
-    });
-    const PerContender again = Each([](const Measurements& m) { return Median(m.restart_ms); });
-    Row(absl::StrCat("restart of all three after SIGKILL, ", plan_.entries, " entries → first write, ms"), again,
-        std::nullopt, whole ? "≤ 500" : "", [&] { return whole ? AtMost(again("quorate"), 500.0) : std::nullopt; });
+        Each([](const Measurements& m) { return m.rss_mib; }));
+    Row("cold start → first write, ms", Each([](const Measurements& m) { return Median(m.start_ms); }));
+    Row(absl::StrCat("restart of all three after SIGKILL, ", plan_.entries, " entries → first write, ms"),
+        Each([](const Measurements& m) { return Median(m.restart_ms); }));
   }
 
   // Every cell of every contender, and the latencies as a chart.

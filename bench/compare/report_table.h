@@ -1,5 +1,4 @@
-// The measurements of all contenders as one table beside the bars that quorate has set itself, with the figures,
-// tables and charts that stand behind it.
+// The measurements of all contenders as one table, with the figures, tables and charts that stand behind it.
 #ifndef QUORATE_BENCH_COMPARE_REPORT_TABLE_H_
 #define QUORATE_BENCH_COMPARE_REPORT_TABLE_H_
 

@@ -28,7 +28,10 @@ while (($# > 0)); do
       sed -n '2,15s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"
       exit 0
       ;;
-    --install) install=yes ;;
+    --install)
+      install=yes
+      arguments+=(--require-all) # an empty column is then an error
+      ;;
     --out)
       out=$(realpath -m "${2:?--out needs a folder}")
       shift
@@ -110,8 +113,6 @@ if ((${#missing[@]} > 0)) && [[ -z ${QUORATE_SKIP_SETUP:-} ]]; then
 fi
 
 setup_packages build
-# A library that came since the last configuration is only found by another one.
-if [[ -e $SETUP_BUILD/build.ninja ]]; then setup_run "cmake" configure cmake --preset "$SETUP_PRESET"; fi
 setup_build compare_all
 
 # What no socket of a peer compares with, quorate's callers in the leader's process, comes from bench/commit.
