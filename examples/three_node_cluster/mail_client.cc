@@ -22,10 +22,11 @@ using SteadyClock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
 constexpr milliseconds kSendInterval{5};  // the interval between two sends
-constexpr milliseconds kBefore{2000};     // how long to send before the kill
-constexpr milliseconds kAfter{2000};      // how long to send once records are acknowledged again
+constexpr milliseconds kBefore{1000};     // how long to send before the kill
+constexpr milliseconds kAfter{1000};      // how long to send once records are acknowledged again
 constexpr milliseconds kTimeout{60'000};  // the timeout of every wait
 constexpr int kPollMs = 1000;
+constexpr int kRefreshMs = 100;
 
 struct Deleter {
   void operator()(rd_kafka_t* client) const { rd_kafka_destroy(client); }
@@ -169,6 +170,10 @@ int main(int argc, char** argv) {
   rd_kafka_conf_t* conf = rd_kafka_conf_new();
   Set(conf, "bootstrap.servers", servers);
   Set(conf, "enable.idempotence", "true");  // a record that is sent again is stored once; implies acks=all
+  // librdkafka asks for the leader as soon as its connection breaks, which is too early: the cluster needs some
+  // milliseconds to name a new one. By default, librdkafka's next question comes up to a second later.
+  Set(conf, "topic.metadata.refresh.interval.ms", std::to_string(kRefreshMs));
+  Set(conf, "metadata.max.age.ms", "900000");  // the default, which would otherwise shrink to three intervals
   rd_kafka_conf_set_dr_msg_cb(conf, &OnDelivery);
   rd_kafka_conf_set_opaque(conf, &box);
   Owned<rd_kafka_t> producer = MakeClient(RD_KAFKA_PRODUCER, conf);
@@ -176,7 +181,6 @@ int main(int argc, char** argv) {
   SendUntil(producer.get(), topic, &box, [&] { return box.last_acknowledged != SteadyClock::time_point{}; });
   const SteadyClock::time_point first = SteadyClock::now();
   SendUntil(producer.get(), topic, &box, [&] { return SteadyClock::now() - first >= kBefore; });
-  const SteadyClock::time_point killed = SteadyClock::now();
   if (kill(pid, SIGKILL) != 0) Fail("process " + std::to_string(pid) + " can't be killed");
   const size_t sent_before = box.mails.size();
   SendUntil(producer.get(), topic, &box,
@@ -191,11 +195,12 @@ int main(int argc, char** argv) {
                          [](const Mail& m) { return m.is_acknowledged; });
   };
   std::printf(
-      "%td records sent before the kill were acknowledged, %td sent in the %.0f ms without a leader, %td after.\n",
-      acknowledged(0, sent_before), acknowledged(sent_before, sent_during),
-      std::chrono::duration<double, std::milli>(back - killed).count(), acknowledged(sent_during, box.mails.size()));
-  std::printf("The longest time without an acknowledgement: %.0f ms. Records that were given up: %zu.\n",
-              LongestGapMs(box), box.failed);
+      "The client's gap: %.0f ms without an acknowledgement. That includes the cluster's failover, and the\n"
+      "client's wait for its next look at the leaders, which it takes every %d ms.\n",
+      LongestGapMs(box), kRefreshMs);
+  std::printf("Acknowledged: %td records sent before the kill, %td during the gap, %td after it. Given up: %zu.\n",
+              acknowledged(0, sent_before), acknowledged(sent_before, sent_during),
+              acknowledged(sent_during, box.mails.size()), box.failed);
   const std::vector<size_t> read = ReadBack(servers, topic);
   if (const std::string wrong = Compare(box, read); !wrong.empty()) Fail(wrong);
   std::printf("A consumer read back %zu records: each acknowledged one is there, once, and in order.\n", read.size());

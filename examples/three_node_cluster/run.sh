@@ -372,8 +372,8 @@ setup_say "Killing node $leader, the active controller, with SIGKILL"
 run_killer "$leader" failover_probe "$SETUP_BUILD/bin/failover_probe" "${pids[$leader]}" failover.probe \
   "${survivor_list[@]}" >"$dir/logs/failover_probe.txt"
 read -r millis new_leader epoch <"$dir/logs/failover_probe.txt"
-setup_note "${SETUP_GREEN}${SETUP_BOLD}$millis ms${SETUP_OFF} from the kill to the first change that a new controller acknowledged:" \
-  "node $new_leader, epoch $epoch."
+setup_note "The controller's failover: ${SETUP_GREEN}${SETUP_BOLD}$millis ms${SETUP_OFF} from the kill to the first change that a new" \
+  "controller acknowledged (node $new_leader, epoch $epoch)."
 
 stage='waiting until the partitions of the dead broker have new leaders'
 setup_now_ms
