@@ -15,6 +15,7 @@ Cluster::Cluster(const Plan& plan, const RunOptions& options)
 
 void Cluster::Stop() {
   client_.reset();
+  for (const auto& machine : machines_) machine->disk().Watch(nullptr, machine->id());
   machines_.clear();
   scheduler_.Clear();
 }

@@ -36,21 +36,18 @@ std::vector<RecordId> MarkersIn(absl::string_view bytes) {
 }
 
 bool FileDamage::Hits(RecordId id, const std::string& name) const {
-  return Concerns(name) && (reach == Reach::kAll || records.contains(id) == (reach == Reach::kListed));
+  return Concerns(name) && (reach == Reach::kAll || records.contains(id) == (reach != Reach::kUnlisted));
 }
 
-void Copies::OnWrite(const std::string& path, absl::string_view bytes) {
-  const std::optional<size_t> index = DataDirectoryOf(path);
-  if (!index.has_value()) return;
-  Directory& directory = directories_[*index];
-  const std::vector<RecordId> ids = MarkersIn(bytes);
+void Copies::OnWrite(const std::string& path, const std::vector<RecordId>& ids) {
+  Directory& directory = directories_[DataDirectoryOf(path).value()];
   for (const RecordId id : ids) {
     if (directory.records.insert(id).second) directory.unsynced.push_back(id);
   }
   if (!absl::EndsWith(path, journal::kLogSuffix)) return;
   for (FileDamage& damage : damage_) {
     const bool is_listed = (path == damage.path) == (damage.reach == FileDamage::Reach::kListed);
-    if (is_listed) damage.records.insert(ids.begin(), ids.end());
+    if (is_listed && damage.reach != FileDamage::Reach::kBatch) damage.records.insert(ids.begin(), ids.end());
   }
 }
 

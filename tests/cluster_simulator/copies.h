@@ -28,6 +28,7 @@ std::vector<RecordId> MarkersIn(absl::string_view bytes);
 // A flipped bit or a removed file that hasn't been repaired yet.
 struct FileDamage {
   enum class Reach : uint8_t {
+    kBatch,     // one batch of a segment: only `records` are hit
     kListed,    // a closed segment or an index: only `records` are hit
     kUnlisted,  // the newest segment, which still grows: `records` are those in the other segments
     kAll,       // all records of the partition, or of the data directory if `partition` is empty
@@ -45,7 +46,8 @@ struct FileDamage {
 
 class Copies {
  public:
-  void OnWrite(const std::string& path, absl::string_view bytes);
+  // `path` lies in a data directory.
+  void OnWrite(const std::string& path, const std::vector<RecordId>& ids);
   void OnJournalSync(const std::string& path);
   void OnPowerLoss();
   void Remember(RecordId id, size_t directory) { directories_[directory].records.insert(id); }

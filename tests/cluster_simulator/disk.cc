@@ -11,24 +11,27 @@
 #include "base/file_errors.h"
 #include "journal/file_names.h"
 #include "testing/sim_direct_io.h"
+#include "wire/record_batch.h"
 
 namespace quorate::cluster_simulator {
 
+bool IsJournalFile(const std::string& path) { return absl::StrContains(path, "/quorate-journal."); }
+
 bool IsSharedFile(const std::string& path) {
-  return absl::StrContains(path, "/quorate-journal.") || absl::StrContains(path, "/quorate-catalog.");
+  return IsJournalFile(path) || absl::StrContains(path, "/quorate-catalog.");
 }
 
 class Disk::WatchedFile final : public File {
  public:
   WatchedFile(Disk* disk, const std::string& path, std::unique_ptr<File> file)
-      : disk_(disk), path_(path), is_journal_(absl::StrContains(path, "quorate-journal.")), file_(std::move(file)) {}
+      : disk_(disk), path_(path), is_journal_(IsJournalFile(path)), file_(std::move(file)) {}
 
   absl::Status WriteAt(uint64_t offset, absl::Span<const absl::string_view> pieces) override {
     ++disk_->writes_;
     const std::string bytes = absl::StrJoin(pieces, "");
     if (LacksSpaceUpTo(offset + bytes.size())) return ErrnoError("write", path_, ENOSPC);
     absl::Status written = file_->WriteAt(offset, pieces);
-    if (written.ok()) disk_->copies_.OnWrite(path_, bytes);
+    if (written.ok()) disk_->OnWrite(path_, bytes);
     return written;
   }
   absl::Status Sync() override {
@@ -137,6 +140,21 @@ std::string Disk::PathOf(const std::string& partition) {
   return "";
 }
 
+void Disk::OnWrite(const std::string& path, absl::string_view bytes) {
+  if (!DataDirectoryOf(path).has_value()) return;
+  copies_.OnWrite(path, MarkersIn(bytes));
+  if (watcher_ == nullptr) return;
+  const std::vector<RecordId> batches = watcher_->Identify(path, bytes);
+  copies_.OnWrite(path, batches);
+  for (const RecordId id : batches) watcher_->OnStored(broker_, id);
+}
+
+std::vector<RecordId> Disk::RecordsIn(const std::string& path, absl::string_view bytes) {
+  std::vector<RecordId> ids = watcher_ == nullptr ? std::vector<RecordId>() : watcher_->Identify(path, bytes);
+  for (const RecordId id : MarkersIn(bytes)) ids.push_back(id);
+  return ids;
+}
+
 FileDamage Disk::DamageTo(const std::string& path, const std::string& partition) {
   FileDamage damage{path, partition};
   for (const absl::string_view suffix :
@@ -149,16 +167,37 @@ FileDamage Disk::DamageTo(const std::string& path, const std::string& partition)
   damage.reach = is_newest ? FileDamage::Reach::kUnlisted : FileDamage::Reach::kListed;
   for (const std::string& segment : segments) {
     if ((segment == path) == is_newest) continue;
-    for (const RecordId id : MarkersIn(files_.Contents(segment))) damage.records.insert(id);
+    for (const RecordId id : RecordsIn(segment, files_.Contents(segment))) damage.records.insert(id);
   }
   return damage;
 }
 
+// A flipped bit hits one batch. A damaged header also hides where the next batch begins, and which offsets precede it.
+// A reader finds both again, unless the segment has gaps in its offsets or further damage.
+FileDamage Disk::DamageToByte(const std::string& path, const std::string& partition, size_t position) {
+  const bool is_damaged = std::ranges::count(copies_.damage(), path, &FileDamage::path) > 0;
+  if (!absl::EndsWith(path, journal::kLogSuffix) || is_damaged) return DamageTo(path, partition);
+  FileDamage damage{path, partition, FileDamage::Reach::kBatch};
+  const std::string bytes = files_.Contents(path);
+  std::optional<int64_t> next_offset;
+  bool has_gaps = false;
+  bool hits_header = false;
+  for (absl::string_view rest = bytes; const std::optional<wire::Batch> batch = wire::TakeBatch(&rest);) {
+    has_gaps |= next_offset.value_or(batch->header.base_offset) != batch->header.base_offset;
+    next_offset = batch->header.next_offset();
+    const auto begin = static_cast<size_t>(batch->bytes.data() - bytes.data());
+    if (position < begin || position >= begin + batch->bytes.size()) continue;
+    hits_header = position < begin + wire::kBatchHeaderBytes;
+    for (const RecordId id : RecordsIn(path, batch->bytes)) damage.records.insert(id);
+  }
+  return hits_header && has_gaps ? DamageTo(path, partition) : damage;
+}
+
 void Disk::FlipBit(const std::string& path, const std::string& partition, uint64_t choice) {
-  FileDamage damage = DamageTo(path, partition);
   // Every fourth flip hits the first batch's base offset, which no CRC covers.
   const uint64_t bits = files_.Contents(path).size() * 8;
   const uint64_t bit = (choice / 4) % (choice % 4 == 0 ? std::min<uint64_t>(bits, 64) : bits);
+  FileDamage damage = DamageToByte(path, partition, bit / 8);
   files_.FlipBit(path, bit);
   damage.flipped_at = bit / 8;
   damage.flipped_to = files_.Contents(path)[bit / 8];

@@ -14,8 +14,18 @@
 
 namespace quorate::cluster_simulator {
 
+bool IsJournalFile(const std::string& path);
 // Whether `path` names a file of a journal (write-ahead log) or a catalog (manifest of segments).
 bool IsSharedFile(const std::string& path);
+
+// Recognizes the records that contain no marker.
+class BatchWatcher {
+ public:
+  virtual ~BatchWatcher() = default;
+  // `bytes` are a part of the file `path`.
+  virtual std::vector<RecordId> Identify(const std::string& path, absl::string_view bytes) = 0;
+  virtual void OnStored(int broker, RecordId id) = 0;
+};
 
 class Disk final : public FileSystem {
  public:
@@ -67,6 +77,12 @@ class Disk final : public FileSystem {
   // Like Load, but only for the journals and the partitions. The metadata log stays as it is.
   void RollBackRecords(const Copy& copy);
 
+  // `watcher` may be null. `broker` is this disk's node.
+  void Watch(BatchWatcher* watcher, int broker) {
+    watcher_ = watcher;
+    broker_ = broker;
+  }
+
   Copies& copies() { return copies_; }
   [[nodiscard]] const Copies& copies() const { return copies_; }
   [[nodiscard]] uint64_t recycled_segments() const { return recycled_segments_; }
@@ -77,7 +93,10 @@ class Disk final : public FileSystem {
 
   static unsigned MaskOf(std::optional<size_t> directory) { return directory.has_value() ? 1u << *directory : ~0u; }
   static bool IsIn(unsigned mask, const std::string& path);
+  void OnWrite(const std::string& path, absl::string_view bytes);
+  std::vector<RecordId> RecordsIn(const std::string& path, absl::string_view bytes);
   FileDamage DamageTo(const std::string& path, const std::string& partition);
+  FileDamage DamageToByte(const std::string& path, const std::string& partition, size_t position);
 
   testing::SimFileSystem files_;
   unsigned full_ = 0;  // one bit for each data directory
@@ -85,6 +104,8 @@ class Disk final : public FileSystem {
   uint64_t writes_ = 0;
   uint64_t recycled_segments_ = 0;
   Copies copies_;
+  BatchWatcher* watcher_ = nullptr;
+  int broker_ = 0;
 };
 
 }  // namespace quorate::cluster_simulator

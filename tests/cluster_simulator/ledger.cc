@@ -82,12 +82,12 @@ void Ledger::RefreshBrokers(PartitionHistory* partition, const ReplicaList& brok
   const ReplicaList before = std::exchange(partition->brokers, brokers);
   if (before.empty() || before == brokers) return;
   cluster_->report().Count("changes of replicas");
-  partition->is_moving = partition->has_moved = true;
-  RefreshTransactionRisk();
+  partition->has_moved = true;
   for (const RecordId id : partition->records) {
     for (const NodeId broker : brokers) {
       if (std::ranges::count(before, broker) == 0) cluster_->At(broker.value()).copies().Forget(id);
     }
+    records_[id].committed |= !records_[id].writers.empty();  // fewer replicas may suffice now
     if (records_[id].committed) CheckCopies(id);
   }
 }
@@ -231,6 +231,13 @@ void Ledger::OnGroupCommit(RecordId id) {
   CheckCopies(id);
 }
 
+void Ledger::OnBatchStored(int broker, RecordId id) {
+  Record& record = records_[id];
+  record.writers.insert(broker);
+  if (std::ssize(record.writers) < std::min(record.partition->min_isr, record.partition->replicas)) return;
+  if (!std::exchange(record.committed, true)) CheckCopies(id);
+}
+
 void Ledger::CheckCopies(RecordId id) {
   if (data_losses_ == 0) return;
   PartitionHistory& partition = *records_[id].partition;
@@ -249,6 +256,7 @@ void Ledger::Excuse(RecordId id) {
   if (std::exchange(records_[id].excused, true)) return;
   records_[id].partition->loss_horizon = static_cast<RecordId>(records_.size());
   if (!records_[id].partition->deleted) cluster_->report().Count("records excused");
+  if (on_excuse_) on_excuse_(id);
 }
 
 void Ledger::OnDataDestroyed(const Machine& machine, const std::string& only_partition) {
@@ -262,7 +270,6 @@ void Ledger::OnDataDestroyed(const Machine& machine, const std::string& only_par
       if (records_[id].committed) CheckCopies(id);
     }
   }
-  RefreshTransactionRisk();
 }
 
 // Also true if the machine has no replica of the partition.
@@ -298,20 +305,8 @@ void Ledger::NoteRepairs() {
       return !cluster_->At(id).IsDamaged(partition->name) && IsInSync(cluster_->At(id), *partition);
     };
     std::erase_if(partition->impaired, is_sound);
-    if (partition->is_moving)
-      partition->is_moving = !std::ranges::all_of(ReplicaList(partition->brokers), is_sound, &NodeId::value);
     partition->lacks_whole_copy &= cluster_->IsDamaged(partition->name);
   }
-  RefreshTransactionRisk();
-}
-
-void Ledger::RefreshTransactionRisk() {
-  const bool at_risk = std::ranges::any_of(LivePartitions(), [&](const PartitionHistory* partition) {
-    // A reassignment may pass through a single replica. A risk lasts until every replica has been repaired.
-    const bool has_one_copy = partition->replicas == 1 || partition->is_moving || are_transactions_at_risk_;
-    return !IsOrdinaryTopic(partition->topic) && partition->impaired.size() >= (has_one_copy ? 1u : 2u);
-  });
-  if (!std::exchange(are_transactions_at_risk_, at_risk) && at_risk) ++transaction_losses_;
 }
 
 void Ledger::OnProducerId(int64_t id) {
@@ -335,7 +330,6 @@ void Ledger::OnRecovery() {
   }
   cleanup_is_paused_ = true;
   ++data_losses_;
-  RefreshTransactionRisk();
 }
 
 void Ledger::OnConfirming() {

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -65,7 +66,6 @@ struct PartitionHistory {
   RecordId loss_horizon = 0;      // the records below it were sent before the last excused loss
   bool lacks_whole_copy = false;  // only damaged replicas hold some record, so an operator may have to decide
   std::set<int> impaired;         // the brokers that have lost data, and aren't intact members of the ISR again yet
-  bool is_moving = false;         // the replicas have changed, and haven't all been intact and in sync since
   bool has_moved = false;
   int64_t log_start = 0;            // the highest log start offset that a client has seen
   int64_t committed_log_start = 0;  // no future leader may have a lower log start offset
@@ -92,6 +92,10 @@ class Ledger {
   void OnServed(RecordId id, Machine& leader);
   // A group's offset commit was acknowledged. The record's own offset in __consumer_offsets is unknown.
   void OnGroupCommit(RecordId id);
+  // A broker's disk has got a batch of a transaction. No client sees when such a batch is committed, so it counts as
+  // committed as soon as it may be.
+  void OnBatchStored(int broker, RecordId id);
+  void OnExcuse(std::function<void(RecordId)> observer) { on_excuse_ = std::move(observer); }
   [[nodiscard]] bool IsExcused(RecordId id) const;
   // A consumer found no record in the range of offsets [from, to).
   void OnAbsent(const PartitionHistory& partition, int64_t from, int64_t to);
@@ -113,10 +117,6 @@ class Ledger {
   // Whether the record is committed, and `broker` has a replica of its partition.
   [[nodiscard]] bool IsCommittedOn(RecordId id, int broker) const;
   [[nodiscard]] int data_losses() const { return data_losses_; }
-  // The ledger doesn't know the single records of transactions and their coordinators, which have at least two copies.
-  // It counts how often one of their partitions may have lost all copies, and knows whether that has been repaired.
-  [[nodiscard]] int transaction_losses() const { return transaction_losses_; }
-  [[nodiscard]] bool are_transactions_at_risk() const { return are_transactions_at_risk_; }
 
   // Returns the lowest acceptable log end offset. That is the offset after the last record that must still exist.
   [[nodiscard]] int64_t RequiredEnd(const PartitionHistory& partition) const;
@@ -129,6 +129,7 @@ class Ledger {
     absl::Time sent_at;
     int64_t sent_bytes = 0;  // the partition's, with this record
     int64_t offset = -1;
+    std::set<int> writers = {};  // from OnBatchStored
     bool committed = false;
     bool excused = false;
     bool expired = false;
@@ -138,7 +139,6 @@ class Ledger {
   void RefreshBrokers(PartitionHistory* partition, const ReplicaList& brokers);
   void RefreshPolicies(PartitionHistory* partition, const MetadataImage& image);
   void RefreshElection(PartitionHistory* partition, const PartitionInfo& info, const MetadataImage& image);
-  void RefreshTransactionRisk();
   void CheckCopies(RecordId id);
   void CheckOrder(const PartitionHistory& partition, RecordId id);
   void Excuse(RecordId id);
@@ -154,8 +154,7 @@ class Ledger {
   // delayed request may reach a new topic of the same name.
   std::map<std::string, int64_t> deletable_below_;
   int data_losses_ = 0;
-  int transaction_losses_ = 0;
-  bool are_transactions_at_risk_ = false;
+  std::function<void(RecordId)> on_excuse_;
   absl::Duration clock_lead_;
   std::set<int64_t> producer_ids_;
   bool cleanup_is_paused_ = false;

@@ -381,17 +381,17 @@ class Simulation {
   // The transactional producers have been killed by this time, so the coordinator must end their open transactions.
   void CheckTransactions() {
     TransactionLoops& loops = workload_.transactions();
-    if (!cluster_.plan().transactions || loops.MayHaveLostData() || report_.failed()) return;
+    if (!cluster_.plan().transactions || report_.failed()) return;
     for (const PartitionHistory* partition : ledger_.LivePartitions()) {
       if (!IsOrdinaryTopic(partition->topic) && !MustBeReadable(*partition)) return;
     }
     report_.Count("transaction checks");
     const auto holds = [&](const std::string& property, std::string (TransactionLoops::*problem)()) {
-      return Require(property, kRecoveryLimit, [&] { return loops.MayHaveLostData() ? "" : (loops.*problem)(); });
+      return Require(property, kRecoveryLimit, [&] { return loops.HasExcusedLoop() ? "" : (loops.*problem)(); });
     };
     if (!holds("transactions-end", &TransactionLoops::OpenTransaction)) return;
     loops.Rewind();
-    if (loops.may_hang() && !cluster_.Await([&] { return loops.UnstableOffset().empty(); }, absl::Seconds(1))) return;
+    if (loops.may_hang() && !cluster_.Await([&] { return loops.UnstableOffset().empty(); }, absl::Seconds(10))) return;
     if (holds("stable-advances", &TransactionLoops::UnstableOffset))
       holds("atomic", &TransactionLoops::PartialTransaction);
   }

@@ -16,22 +16,26 @@ namespace {
 std::string NameOfOutput(size_t output) { return absl::StrCat(kOutputs[output].topic, "-", kOutputs[output].index); }
 }  // namespace
 
-SentTransaction* TransactionLedger::Begin(const std::string& loop, int era, int64_t input,
-                                          std::vector<size_t> outputs) {
-  transactions_.push_back({transactions_.size(), loop, era, input, std::move(outputs)});
+void TransactionLedger::WatchDisks() {
+  for (const auto& machine : cluster_->machines()) machine->disk().Watch(&batches_, machine->id());
+}
+
+SentTransaction* TransactionLedger::Begin(const std::string& loop, int64_t input, std::vector<size_t> outputs) {
+  transactions_.push_back({transactions_.size(), loop, input, std::move(outputs)});
   return &transactions_.back();
 }
 
 void TransactionLedger::OnEnded(SentTransaction* transaction, bool committed) {
   cluster_->report().Count(committed ? "transactions committed" : "transactions aborted");
+  batches_.OnEnded(transaction->loop, transaction->number);
   (committed ? transaction->committed : transaction->aborted) = true;
   if (committed && transaction->fenced) {
-    Violate(transaction->era, "fenced",
+    Violate(*transaction, "fenced",
             absl::StrCat("a fenced producer was wrongly allowed to commit transaction ", transaction->number));
   }
   if (transaction->committed && transaction->aborted) {
     Violate(
-        transaction->era, "read-committed",
+        *transaction, "read-committed",
         absl::StrCat("transaction ", transaction->number, " was aborted, but a read_committed consumer has read it"));
   }
 }
@@ -43,8 +47,9 @@ int TransactionLedger::LeaderOf(NamedPartition partition) {
   return info.has_value() && info->leader != kNoNode ? info->leader.value() : 0;
 }
 
-void TransactionLedger::Violate(int era, const std::string& property, const std::string& detail) {
-  if (era == this->era()) cluster_->report().Violate(property, detail);
+void TransactionLedger::Violate(const SentTransaction& transaction, const std::string& property,
+                                const std::string& detail) {
+  if (transaction.number < batches_.FirstExcused(transaction.loop)) cluster_->report().Violate(property, detail);
 }
 
 void TransactionLedger::Rewind(size_t output) { readers_[output] = {.generation = readers_[output].generation + 1}; }
@@ -110,10 +115,10 @@ void TransactionLedger::OnRecord(size_t output, int64_t offset, absl::string_vie
   SentTransaction& transaction = transactions_[number];
   const std::string where = absl::StrCat(NameOfOutput(output), " shows transaction ", number, " at offset ", offset);
   if (!transaction.commit_requested || transaction.aborted)
-    Violate(transaction.era, "read-committed", where + ", although the transaction isn't committed");
-  if (transaction.fenced) Violate(transaction.era, "fenced", where + ", although its producer was fenced");
+    Violate(transaction, "read-committed", where + ", although the transaction isn't committed");
+  if (transaction.fenced) Violate(transaction, "fenced", where + ", although its producer was fenced");
   if (readers_[output].offsets.try_emplace(number, offset).first->second != offset)
-    Violate(transaction.era, "exactly-once", where + ", and also at another offset");
+    Violate(transaction, "exactly-once", where + ", and also at another offset");
   transaction.committed = true;
 }
 
@@ -127,10 +132,12 @@ std::string TransactionLedger::UnstableOutput() const {
   return "";
 }
 
-std::string TransactionLedger::PartialTransaction(const std::string& loop, int64_t committed_offset) const {
+std::string TransactionLedger::PartialTransaction(const std::string& loop,
+                                                  std::optional<int64_t> committed_offset) const {
   int64_t next_input = 0;
   for (const SentTransaction& transaction : transactions_) {
     if (transaction.loop != loop || !transaction.committed) continue;
+    if (transaction.number >= batches_.FirstExcused(loop)) break;
     for (const size_t output : transaction.outputs) {
       if (readers_[output].offsets.contains(transaction.number)) continue;
       return absl::StrCat(NameOfOutput(output), " lacks the committed transaction ", transaction.number);
@@ -139,9 +146,9 @@ std::string TransactionLedger::PartialTransaction(const std::string& loop, int64
     return absl::StrCat("transaction ", transaction.number, " consumed input offset ", transaction.input,
                         " instead of ", next_input - 1);
   }
-  if (committed_offset == next_input) return "";
+  if (committed_offset.value_or(next_input) == next_input) return "";
   return absl::StrCat(loop, " has committed the outputs of ", next_input, " inputs, but its committed input offset is ",
-                      committed_offset);
+                      *committed_offset);
 }
 
 }  // namespace quorate::cluster_simulator

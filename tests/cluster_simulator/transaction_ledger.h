@@ -7,10 +7,12 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cluster_simulator/ledger.h"
+#include "cluster_simulator/transaction_batches.h"
 #include "wire/messages/fetch.h"
 
 namespace quorate::cluster_simulator {
@@ -29,7 +31,6 @@ inline constexpr char kPlainRecord[] = "plain";
 struct SentTransaction {
   size_t number = 0;
   std::string loop;  // the loop's transactional id, which is also its group id
-  int era = 0;       // see TransactionLedger::era
   int64_t input = 0;
   std::vector<size_t> outputs = {};  // indexes of kOutputs
   bool commit_requested = false;
@@ -40,17 +41,19 @@ struct SentTransaction {
 
 class TransactionLedger {
  public:
-  TransactionLedger(Cluster* cluster, Ledger* ledger) : cluster_(cluster), ledger_(ledger) {}
+  TransactionLedger(Cluster* cluster, Ledger* ledger) : cluster_(cluster), batches_(ledger) {}
 
-  SentTransaction* Begin(const std::string& loop, int era, int64_t input, std::vector<size_t> outputs);
+  void WatchDisks();
+  void OnProducerId(const std::string& loop, int64_t producer_id) { batches_.OnProducerId(loop, producer_id); }
+  SentTransaction* Begin(const std::string& loop, int64_t input, std::vector<size_t> outputs);
   void OnEnded(SentTransaction* transaction, bool committed);
   // Returns the leader's id, or 0 if the partition has no leader or doesn't exist.
   int LeaderOf(NamedPartition partition);
 
-  // An era ends when a partition may have lost all copies of a record. The transactional ids of earlier eras have no
-  // guarantees, so Violate reports nothing for them.
-  [[nodiscard]] int era() const { return ledger_->transaction_losses(); }
-  void Violate(int era, const std::string& property, const std::string& detail);
+  // Whether faults have destroyed a batch that the loop's next transactions depend on.
+  [[nodiscard]] bool IsExcused(const std::string& loop) const { return batches_.FirstExcused(loop) != SIZE_MAX; }
+  // Reports nothing if the transaction depends on a destroyed batch.
+  void Violate(const SentTransaction& transaction, const std::string& property, const std::string& detail);
 
   void Poll(size_t output);
   void Rewind(size_t output);
@@ -58,8 +61,8 @@ class TransactionLedger {
   // description of a problem, or "" if there is none.
   [[nodiscard]] std::string UnstableOutput() const;
   // `committed_offset` is the input offset that the loop's group has committed after all of the loop's transactions
-  // have ended.
-  [[nodiscard]] std::string PartialTransaction(const std::string& loop, int64_t committed_offset) const;
+  // have ended. It is nullopt for an excused loop.
+  [[nodiscard]] std::string PartialTransaction(const std::string& loop, std::optional<int64_t> committed_offset) const;
 
  private:
   struct Reader {
@@ -74,7 +77,7 @@ class TransactionLedger {
   void OnRecord(size_t output, int64_t offset, absl::string_view value);
 
   Cluster* const cluster_;
-  Ledger* const ledger_;
+  TransactionBatches batches_;
   std::deque<SentTransaction> transactions_;
   std::array<Reader, kOutputs.size()> readers_;
 };

@@ -49,6 +49,7 @@ class TransactionLoops::Process {
 
   void Kill() { dead_ = true; }
   [[nodiscard]] bool dead() const { return dead_; }
+  [[nodiscard]] bool Runs(const Loop& loop) const { return &loop == &loop_; }
 
   void Poll() {
     if (dead_ || in_flight_) return;
@@ -121,7 +122,7 @@ class TransactionLoops::Process {
     dead_ = is_fenced || error == wire::kInvalidProducerIdMapping || error == wire::kInvalidTxnState ||
             error == wire::kTransactionAbortable || error == wire::kOutOfOrderSequenceNumber;
     if (error == wire::kOutOfOrderSequenceNumber)
-      ledger_.Violate(loop_.era, "in-sequence",
+      ledger_.Violate(*transaction_, "in-sequence",
                       loop_.name + " unexpectedly got OUT_OF_ORDER_SEQUENCE_NUMBER for a batch");
     return error == wire::kNone;
   }
@@ -138,6 +139,7 @@ class TransactionLoops::Process {
                                          if (!Succeeded("init", response.error_code)) return;
                                          producer_id_ = response.producer_id;
                                          epoch_ = response.producer_epoch;
+                                         ledger_.OnProducerId(loop_.name, producer_id_);
                                          loop_.newest_epoch = std::max(loop_.newest_epoch, Generation());
                                          GoTo(Step::kConsume);
                                        });
@@ -155,7 +157,7 @@ class TransactionLoops::Process {
 
   void Begin() {
     const size_t first = loops_.random_.Below(kOutputs.size());
-    transaction_ = ledger_.Begin(loop_.name, loop_.era, input_, {first, (first + 1) % kOutputs.size()});
+    transaction_ = ledger_.Begin(loop_.name, input_, {first, (first + 1) % kOutputs.size()});
     produced_ = 0;
     commits_ = !OneIn(loops_.awaits_stale_markers() ? 2 : 4);
     GoTo(loop_.bumps_epochs ? Step::kProduce : Step::kAddPartitions);
@@ -286,6 +288,7 @@ TransactionLoops::TransactionLoops(Cluster* cluster, Ledger* ledger)
 TransactionLoops::~TransactionLoops() = default;
 
 void TransactionLoops::Start() {
+  ledger_.WatchDisks();
   Admin admin(cluster_, records_);
   const auto replicas = static_cast<int16_t>(cluster_->plan().brokers());
   const Admin::Setting two_copies("min.insync.replicas", replicas > 1 ? "2" : "1");
@@ -308,18 +311,28 @@ void TransactionLoops::Start() {
   running_ = true;
 }
 
-void TransactionLoops::BeginEra() {
-  cluster_->report().Count("transactional loops replaced");
-  for (const std::unique_ptr<Process>& process : processes_) process->Kill();
-  former_loops_.splice(former_loops_.end(), loops_);
-  era_ = ledger_.era();
-  loops_ = {{absl::StrCat("old-protocol-", era_), false, era_}, {absl::StrCat("new-protocol-", era_), true, era_}};
-  Rewind();
+bool TransactionLoops::HasExcusedLoop() const {
+  return std::ranges::any_of(loops_, [this](const Loop& loop) { return ledger_.IsExcused(loop.name); });
+}
+
+void TransactionLoops::ReplaceExcusedLoops() {
+  for (auto next = loops_.begin(); next != loops_.end();) {
+    const auto loop = next++;
+    if (!ledger_.IsExcused(loop->name)) continue;
+    cluster_->report().Count("transactional loops replaced");
+    for (const std::unique_ptr<Process>& process : processes_) {
+      if (process->Runs(*loop)) process->Kill();
+    }
+    const char* protocol = loop->bumps_epochs ? "new-protocol-" : "old-protocol-";
+    loops_.insert(loop, {absl::StrCat(protocol, former_loops_.size() + 1), loop->bumps_epochs});
+    former_loops_.splice(former_loops_.end(), loops_, loop);
+    Rewind();
+  }
 }
 
 void TransactionLoops::Tick() {
   if (!running_) return;
-  if (MayHaveLostData() && !records_->are_transactions_at_risk()) BeginEra();
+  ReplaceExcusedLoops();
   for (Loop& loop : loops_) {
     const bool is_dead = loop.newest == nullptr || loop.newest->dead();
     if (random_.Below(is_dead ? 4 : 80) != 0 || (!is_dead && awaits_stale_markers())) continue;
@@ -361,6 +374,7 @@ void TransactionLoops::Rewind() {
 }
 
 std::string TransactionLoops::OpenTransaction() {
+  ReplaceExcusedLoops();
   if (!cluster_->image().FindTopic(kTransactionsTopic).has_value()) return "";
   const int coordinator = ledger_.LeaderOf(kTransactionLog);
   for (Loop& loop : loops_) {
@@ -402,7 +416,10 @@ std::string TransactionLoops::UnstableOffset() {
 std::string TransactionLoops::PartialTransaction() {
   std::string problem = UnstableOffset();
   for (const Loop& loop : loops_) {
-    if (problem.empty()) problem = ledger_.PartialTransaction(loop.name, *loop.committed_offset);
+    if (problem.empty()) problem = ledger_.PartialTransaction(loop.name, loop.committed_offset);
+  }
+  for (const Loop& loop : former_loops_) {
+    if (problem.empty()) problem = ledger_.PartialTransaction(loop.name, std::nullopt);
   }
   return problem;
 }

@@ -36,16 +36,15 @@ class TransactionLoops {
   std::string OpenTransaction();
   std::string UnstableOffset();
   std::string PartialTransaction();
-  [[nodiscard]] bool MayHaveLostData() const { return era_ != ledger_.era(); }
+  [[nodiscard]] bool HasExcusedLoop() const;
   // A loss may have left transactions of earlier loops open for good, and these block the readers.
-  [[nodiscard]] bool may_hang() const { return era_ > 0; }
+  [[nodiscard]] bool may_hang() const { return !former_loops_.empty(); }
 
  private:
   class Process;
   struct Loop {
     std::string name;
     bool bumps_epochs = false;
-    int era = 0;
     std::pair<int64_t, int16_t> newest_epoch = {-1, -1};  // the highest producer id and epoch from InitProducerId
     Process* newest = nullptr;
     // The final checks use the fields below.
@@ -57,15 +56,14 @@ class TransactionLoops {
   // A stale marker can only hit an open transaction of its own producer epoch. So while requests stall, processes keep
   // their epochs, leave each transaction open for a while, and abort more often.
   [[nodiscard]] bool awaits_stale_markers() const { return cluster_->network().stalls(); }
-  // Replaces the loops by two with unused transactional ids and groups.
-  void BeginEra();
+  // Gives each excused loop a successor with an unused transactional id and group.
+  void ReplaceExcusedLoops();
   void SendPlainRecord(NamedPartition output);
 
   Cluster* const cluster_;
   Ledger* const records_;
   TransactionLedger ledger_;
   Xoshiro random_;
-  int era_ = 0;
   std::list<Loop> loops_;
   std::list<Loop> former_loops_;
   std::vector<std::unique_ptr<Process>> processes_;  // includes dead processes, whose callbacks may still run

@@ -1,0 +1,54 @@
+// Follows every batch that a transaction depends on: its records, its markers, its offset commits and its coordinator's
+// state. Brokers write most of these by themselves, so they can't contain a marker such as "<record 0000042>". Instead,
+// the batches are recognized in the bytes that the disks get, and each counts as one record of the Ledger.
+//
+// If faults destroy every copy of such a batch, its transaction loses its guarantees. So do the later transactions of
+// that transactional id, because they build on the lost sequence number, marker or state.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_BATCHES_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_BATCHES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "cluster_simulator/disk.h"
+#include "cluster_simulator/ledger.h"
+#include "wire/record_batch.h"
+
+namespace quorate::cluster_simulator {
+
+class TransactionBatches final : public BatchWatcher {
+ public:
+  explicit TransactionBatches(Ledger* ledger);
+
+  void OnProducerId(const std::string& loop, int64_t producer_id) { loops_by_producer_[producer_id] = loop; }
+  void OnEnded(const std::string& loop, size_t transaction);
+  // The number of the loop's first transaction without guarantees, or SIZE_MAX.
+  [[nodiscard]] size_t FirstExcused(const std::string& loop) const;
+
+  std::vector<RecordId> Identify(const std::string& path, absl::string_view bytes) override;
+  void OnStored(int broker, RecordId id) override { ledger_->OnBatchStored(broker, id); }
+
+ private:
+  using Transactions = std::map<std::string, size_t>;  // a transaction's number for each loop
+  // The partition, the base offset, the leader epoch and the CRC.
+  using Key = std::tuple<const PartitionHistory*, int64_t, int32_t, uint32_t>;
+
+  void AddJournalBatches(absl::string_view bytes, std::vector<RecordId>* ids);
+  void AddBatches(PartitionHistory* partition, absl::string_view bytes, bool are_rewritten, std::vector<RecordId>* ids);
+  [[nodiscard]] std::vector<std::string> LoopsOf(const PartitionHistory& partition, const wire::Batch& batch) const;
+
+  Ledger* const ledger_;
+  std::map<int64_t, std::string> loops_by_producer_;
+  std::map<Key, RecordId> ids_;
+  std::map<RecordId, Transactions> first_dependent_;
+  Transactions last_ended_;
+  Transactions first_excused_;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_BATCHES_H_
