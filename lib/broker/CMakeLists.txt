@@ -9,6 +9,6 @@ quorate_room(broker
           replication/fetched_batches.cc
           replication/isr_proposals.cc replication/wakeups.cc serve/fetch_partition.cc serve/fetch_session.cc
           serve/leader_hints.cc serve/offset_handlers.cc serve/produce_handler.cc serve/producer_id_pool.cc
-          aborted_transactions.cc lost_markers.cc marker_search.cc replication/peer_polls.cc
+          aborted_transactions.cc lost_markers.cc marker_search.cc replication/log_comparison.cc replication/peer_polls.cc
   SEEDED_SOURCES housekeeping.cc partition.cc coordinator/marker_writer.cc
   DEPENDS quorate::groups quorate::metadata quorate::journal quorate::partition quorate::transactions quorate::wire)

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "broker/aborted_transactions.h"
 #include "broker/batch_walk.h"
+#include "broker/replication/log_comparison.h"
 #include "partition/replica.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
@@ -61,6 +62,10 @@ std::string DescribeIncident(absl::string_view topic, int32_t partition, const p
       return line("replica_copied_again", "leader",
                   "compaction has removed tombstones or markers below this offset without waiting for this replica, "
                   "which therefore copies the whole log again");
+    case Kind::kLogsDiffer:
+      return line("logs_differ", "leader",
+                  "the leader has other records at this offset, under the same leader epoch, so one of the two logs "
+                  "comes from a backup that has served; this replica sets its log aside and copies the leader's");
     case Kind::kGapCopied:
       return line("gap_copied", "follower",
                   "no registered replica has the damaged records at this offset; they are lost, and the follower's log "
@@ -380,6 +385,19 @@ void Partition::Repair(const partition::FetchPosition& requested, partition::Off
   };
   FitRepairToAborted(replica_, range, &batches);
   context_->journal->Repair(key(), {range.begin, range.end}, std::move(batches), std::move(done));
+}
+
+void Partition::Compare(const partition::FetchPosition& requested, const wire::BatchHeader& theirs) {
+  auto done = [self = shared_from_this(), generation = generation_, requested](absl::StatusOr<bool> differs) {
+    self->Notify(
+        [&partition = *self, generation, requested, differs = std::move(differs)](Replica& replica, Effects* out) {
+          if (generation != partition.generation_ || partition.closed_) return;
+          if (!differs.ok()) partition.ReportFailure(differs.status());
+          replica.OnCompared(partition.context_->clock->Now(), requested,
+                             differs.ok() ? std::optional(*differs) : std::nullopt, out);
+        });
+  };
+  CompareStoredBatch(context_->journal, key(), requested.from, theirs, std::move(done));
 }
 
 void Partition::StoreNow() {

@@ -39,6 +39,7 @@
 #include "partition/replica.h"
 #include "partition/settings.h"
 #include "wire/errors.h"
+#include "wire/record_batch.h"
 
 namespace quorate::broker {
 
@@ -120,6 +121,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // a fetch at the position `requested`.
   void Repair(const partition::FetchPosition& requested, partition::OffsetRange range,
               std::vector<BufferSlice> batches);
+  // Call it inside an action. Compares `theirs`, the leader's first batch at `requested`, with this replica's.
+  void Compare(const partition::FetchPosition& requested, const wire::BatchHeader& theirs);
   // Call it inside an action, when this follower keeps rejecting the response to `requested`. `first` is the response's
   // first batch, or null if that can't be read.
   void ReportRejection(const partition::FetchPosition& requested, const partition::BatchInfo* first);

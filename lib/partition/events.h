@@ -58,6 +58,7 @@ struct Incident {
     kRepairImpossible,   // the log of leader `peer` is damaged at `offset`, too
     kGapCopied,          // no replica has the records at `offset`, so the log of follower `peer` gets a gap there
     kCopiedAgain,        // leader `peer` has removed tombstones below `offset`, so this follower copies the log again
+    kLogsDiffer,         // leader `peer` has other records at `offset`, in the same epoch; this log is set aside
   };
   Kind kind = Kind::kTruncationRefused;
   NodeId peer = kNoNode;
@@ -107,6 +108,8 @@ struct Effects {
   std::vector<Incident> incidents;
   // If set, the fetched batches replace this damaged range. The owner must store the batches, and then call OnRepaired.
   std::optional<OffsetRange> repair;
+  // If set, the owner must compare the first fetched batch with its own at the fetch offset, and then call OnCompared.
+  bool compare = false;
   bool fetch = false;  // the result of Replica::NextFetch may have changed
   bool isr = false;    // Replica::ProposeIsr may have an ISR change to send to the controller
 
@@ -116,6 +119,7 @@ struct Effects {
     wake.clear();
     incidents.clear();
     repair.reset();
+    compare = false;
     fetch = false;
     isr = false;
   }

@@ -34,7 +34,8 @@ bool MayHaveLostRecords(const ReplicaOptions& options, const PartitionInfo& assi
 std::optional<FetchPosition> Following::NextFetch(Instant now) const {
   // Fetch only when the whole log is durable, because a fetch acknowledges all records below its offset.
   const bool all_durable = log_.durable() == log_.end();
-  if (!log_.open() || !all_durable || repair_in_flight_ || stands_still_ || now < backoff_until_) return std::nullopt;
+  const bool is_busy = repair_in_flight_ || comparison_in_flight_;
+  if (!log_.open() || !all_durable || is_busy || stands_still_ || now < backoff_until_) return std::nullopt;
   FetchPosition position{.leader = assignment_.leader,
                          .leader_epoch = assignment_.leader_epoch,
                          .last_epoch = log_.epochs().last_epoch(),
@@ -48,6 +49,10 @@ std::optional<FetchPosition> Following::NextFetch(Instant now) const {
   // already a member, the leader may remove it without waiting for a timeout.
   const bool cannot_append = position.in_isr && log_.end() < unstored_end_;
   if (repair.has_value() || MayHideRecords() || cannot_append) position.start = kNoOffset;
+  if (MustCompare()) {
+    position.from = log_.end() - 1;
+    position.start = kNoOffset;
+  }
   if (repair.has_value() && history_matches_) {
     position.from = repair->begin;
     position.last_epoch = kRepairEpoch;
@@ -78,6 +83,11 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   if (CopyAgainIfOutdated(now, response, out)) return 0;
   if (requested.last_epoch == kRepairEpoch) {
     Repair(now, requested, response, out);
+    return 0;
+  }
+  if (MustCompare() && !response.diverging.has_value() &&
+      (response.error == wire::kNone || response.error == wire::kCorruptMessage)) {
+    Compare(requested, response, out);
     return 0;
   }
   if (response.error != wire::kNone) {
@@ -208,12 +218,11 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Off
   } else if (log_.end() < leader_start) {
     // The logs can't be compared. Unless this one has records of the new history, the leader may never have had its
     // records.
-    // A topic that was created after the recovery has lower epochs, and no old history.
-    const bool may_differ = !history_matches_ && log_.epochs().last_epoch() < options_.recovery_epoch &&
-                            assignment_.leader_epoch >= options_.recovery_epoch;
-    if (may_differ && SetAsideOldHistory(log_.start(), out)) return;
+    if (PrecedesRecovery() && SetAsideOldHistory(log_.start(), out)) return;
     log_.Reset(leader_start, out);
     history_matches_ = true;
+  } else if (MustCompare() && (leader_start == log_.end() || options_.compacted)) {
+    compared_end_ = log_.end();  // the leader has deleted the batch
   } else {
     // This log's end lies within the leader's log, so keep this log and fetch again later.
     //
@@ -221,6 +230,46 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Off
     // deleted. Adopt the leader's log start offset, so that this follower deletes those records too.
     if (history_matches_) TakeLeaderStart(leader_start, out);
     BackOff(now + kBackoff);
+  }
+}
+
+// ---- Comparison after a recovery ----
+
+// Whether this log has no record of the new history, and the leader hasn't accepted it yet. A topic that was created
+// after the recovery has lower epochs, and no old history.
+bool Following::PrecedesRecovery() const {
+  return !history_matches_ && log_.epochs().last_epoch() < options_.recovery_epoch &&
+         assignment_.leader_epoch >= options_.recovery_epoch;
+}
+
+// A recovery empties the ISR and the ELR, so their members have been compared already.
+bool Following::MustCompare() const {
+  if (options_.recovery_epoch == 0 || !PrecedesRecovery() || compared_end_ == log_.end()) return false;
+  const Offset last = log_.end() - 1;
+  return last >= log_.start() && log_.SkipDamage(last) == last && !Contains(assignment_.isr, options_.self) &&
+         !Contains(assignment_.elr, options_.self);
+}
+
+void Following::Compare(const FetchPosition& requested, const Fetched& response, Effects* out) {
+  if (response.error == wire::kNone && response.batches.empty()) {
+    // The leader's log may be shorter. Otherwise a byte limit has withheld the batch, and a later response brings it.
+    request_offsets_ = response.high_watermark <= requested.from || options_.compacted;
+  } else if (response.error != wire::kNone || response.batches.front().base > requested.from) {
+    compared_end_ = log_.end();  // the leader's batch is damaged, or compacted away
+  } else {
+    comparison_in_flight_ = out->compare = true;
+  }
+}
+
+void Following::OnCompared(Instant now, const FetchPosition& requested, std::optional<bool> differs, Effects* out) {
+  if (requested.leader_epoch != assignment_.leader_epoch || !std::exchange(comparison_in_flight_, false)) return;
+  out->fetch = true;
+  if (!differs.has_value()) return BackOff(now + kBackoff);
+  if (!IsCurrent(now, requested)) return;
+  if (*differs && SetAsideOldHistory(log_.start(), out)) {
+    out->incidents.push_back({Incident::Kind::kLogsDiffer, requested.leader, requested.from});
+  } else {
+    compared_end_ = log_.end();
   }
 }
 

@@ -11,6 +11,9 @@
 //   - If its log is damaged, it fetches only the damaged ranges, and the replica's owner writes them into the log. The
 //     follower stays out of the ISR meanwhile. If the leader's copy of a range is damaged too, the repair waits for the
 //     next leader.
+//   - Before it joins the ISR with a log from before a quorum recovery, it compares its last batch with the leader's.
+//   If
+//     they differ, it sets the whole log aside.
 //
 // replica.h documents the events. Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_FOLLOWING_H_
@@ -42,6 +45,7 @@ class Following {
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
   void OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out);
+  void OnCompared(Instant now, const FetchPosition& requested, std::optional<bool> differs, Effects* out);
   // After a repair, the producer state may lack the repaired batches. In that case, this function asks the replica's
   // owner to reopen the log, which rebuilds the producer state.
   void ReloadIfDue(Effects* out);
@@ -64,6 +68,11 @@ class Following {
   // nothing, and returns false.
   bool SetAsideOldHistory(Offset offset, Effects* out);
 
+  // ---- Comparison after a recovery ----
+  [[nodiscard]] bool PrecedesRecovery() const;
+  [[nodiscard]] bool MustCompare() const;
+  void Compare(const FetchPosition& requested, const Fetched& response, Effects* out);
+
   // ---- Repair of a damaged log ----
   // Returns the first damaged range that this leader may still be able to supply.
   [[nodiscard]] std::optional<OffsetRange> NextRepair() const;
@@ -77,6 +86,8 @@ class Following {
   bool refusal_reported_ = false;
   bool repair_reported_ = false;
   bool repair_in_flight_ = false;
+  bool comparison_in_flight_ = false;
+  Offset compared_end_ = kNoOffset;         // this log's end when its last batch was compared
   OffsetRange repaired_;                    // offsets already repaired, which the log may still list as damaged
   std::vector<OffsetRange> leader_damage_;  // the ranges that this leader can't supply, sorted
   bool request_offsets_ = false;

@@ -426,6 +426,11 @@ void Replica::OnRepaired(Instant now, const FetchPosition& requested, std::optio
   CheckInvariants();
 }
 
+void Replica::OnCompared(Instant now, const FetchPosition& requested, std::optional<bool> differs, Effects* out) {
+  if (following() != nullptr) following()->OnCompared(now, requested, differs, out);
+  CheckInvariants();
+}
+
 void Replica::BackOff(Instant until) {
   if (following() != nullptr) following()->BackOff(until);
 }

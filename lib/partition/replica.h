@@ -163,6 +163,8 @@ class Replica {
   // Reports the result of Effects::repair. The store has written the fetched batches up to `reached`. If the store
   // refused the batches, `reached` is nullopt. Call OnDamage first, with the remaining damaged ranges.
   void OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out);
+  // Reports the result of Effects::compare. `differs` is nullopt if this replica's batch couldn't be read.
+  void OnCompared(Instant now, const FetchPosition& requested, std::optional<bool> differs, Effects* out);
   // A follower fetches nothing before `until`.
   void BackOff(Instant until);
 

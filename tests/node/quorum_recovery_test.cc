@@ -120,6 +120,50 @@ TEST_CASE("A node that rejoins late keeps a copy of its diverging tail, wherever
   CHECK(c.Values(3) == Texts{"first", "new", "newer"});
 }
 
+TEST_CASE("Replicas agree after a recovery, although a backup has served beside its original", "[recovery]") {
+  const int restored_writes = GENERATE(0, 1, 2, 3);  // the original gets two
+  CAPTURE(restored_writes);
+  RecoveringCluster c(3);
+  std::map<int, testing::SimDisk> backups;
+  for (const int id : {1, 2, 3}) {
+    c.At(id).files.SyncAll("/").IgnoreError();
+    backups.emplace(id, c.At(id).files.SaveDisk());
+  }
+  // Both sides elect the same leader in the same epoch.
+  const auto serve = [&](const char* value, int writes) {
+    for (const int id : {1, 2, 3}) {
+      c.Crash(id);
+      c.At(id).files.LoadDisk(backups.at(id));
+    }
+    c.StartAll();
+    c.AwaitIsr(3);
+    c.executor().RunFor(absl::Seconds(20));
+    for (int left = writes; left > 0; --left) c.Write(1, value);
+    return c.Partition(1, "t", 0)->leader_epoch;
+  };
+  const int32_t leader_epoch = serve("original", 2);
+  c.Crash(3);
+  const testing::SimDisk original = c.At(3).files.SaveDisk();
+  REQUIRE(serve("restored", restored_writes) == leader_epoch);
+  for (const int id : {1, 2, 3}) c.Crash(id);
+  c.At(3).files.LoadDisk(original);
+
+  const Epoch epoch = c.Form(1);
+  for (const int id : {2, 3}) REQUIRE(RejoinQuorum(c.Storage(id), epoch).ok());
+  for (const int id : {1, 2, 3}) c.Run(id);
+  c.AwaitIsr(3);
+  const Texts served = c.Values(1);
+  const int first_leader = c.Partition(1, "t", 0)->leader.value();
+  const int other_side = first_leader == 3 ? 1 : 3;
+  const std::string set_aside = c.SetAside(other_side);
+  CHECK(set_aside.empty() == (restored_writes == 0));
+  if (restored_writes > 0) CHECK(absl::StrContains(set_aside, other_side == 3 ? "original" : "restored"));
+  for (const int id : {1, 2, 3}) {
+    if (id != other_side) REQUIRE(c.ControlledShutdown(id, absl::Seconds(30)).ok());
+  }
+  CHECK(c.Values(other_side) == served);
+}
+
 TEST_CASE("A recovery is recorded exactly once, wherever the first start crashes", "[recovery]") {
   bool crashed = true;
   for (uint64_t calls = 1; crashed; ++calls) {

@@ -667,7 +667,7 @@ void Fetchers::Deliver(Delivery delivery, bool copies) {
     const bool may_report = is_repeated && replica.NextFetch(now) == requested;
     const size_t taken = replica.OnFetched(now, requested, response, self->context_->WallMs(), out);
     const bool is_stored = taken > 0 || out->repair.has_value();
-    if (may_report && !is_stored && out->log.empty())
+    if (may_report && !is_stored && !out->compare && out->log.empty())
       partition.ReportRejection(requested, batches.infos.empty() ? nullptr : &batches.infos.front());
     if (is_stored && purged_to > Offset(0))
       self->context_->journal->RaisePurged(partition.key(), purged_to, [](const absl::Status& /*status*/) {});
@@ -677,6 +677,7 @@ void Fetchers::Deliver(Delivery delivery, bool copies) {
       for (BufferSlice& slice : stored) slice = CopyToSlice(slice.memory);
     }
     if (taken > 0) partition.Store(std::move(stored), replica.end());
+    if (out->compare) partition.Compare(requested, wire::ReadBatchHeader(batches.bytes.front().memory.data()));
     if (out->repair.has_value()) partition.Repair(requested, *out->repair, std::move(batches.bytes));
     // Back off if the replica has rejected all batches. Otherwise the leader would send the same batches again at once.
     const bool in_vain = taken == 0 && !batches.infos.empty() && replica.NextFetch(now) == requested;
