@@ -1,6 +1,7 @@
 add_subdirectory(hello_quorum)
 add_subdirectory(test_your_state_machine)
 if(QUORATE_GRPC)
+  add_subdirectory(billing)
   add_subdirectory(durable_counter)
   add_subdirectory(embedded_kafka)
   add_subdirectory(embedded_service)
