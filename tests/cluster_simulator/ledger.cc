@@ -294,11 +294,12 @@ void Ledger::NoteRepairs() {
              machine->ReportsZero("quorate_replicas_damaged");
     };
     std::vector<FileDamage>& damage = machine->copies().damage();
-    const auto repaired = std::ranges::find_if(damage, is_repaired);
-    if (repaired == damage.end()) continue;
-    cluster_->report().Trace(absl::StrCat("node ", machine->id(), " has repaired ", repaired->path));
-    cluster_->report().Count("files repaired");
-    damage.erase(repaired);
+    for (auto repaired = damage.begin();
+         (repaired = std::find_if(repaired, damage.end(), is_repaired)) != damage.end();) {
+      cluster_->report().Trace(absl::StrCat("node ", machine->id(), " has repaired ", repaired->path));
+      cluster_->report().Count("files repaired");
+      repaired = damage.erase(repaired);
+    }
   }
   for (PartitionHistory* partition : partitions) {
     const auto is_sound = [&](int id) {

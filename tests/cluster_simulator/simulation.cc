@@ -319,11 +319,11 @@ class Simulation {
     constexpr uint64_t kSeconds = 3;
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Abandon();
     cluster_.RunFor(absl::Seconds(1));
-    // Measure up to three periods, and pass if the work in any one period is within the limits. A healthy idle node may
-    // exceed a limit in one period, while it moves earlier records from its write-ahead log into segments. A node in a
-    // busy loop exceeds a limit in every period.
+    // Pass if the work in any one period is within the limits. A healthy idle node may exceed a limit while it moves
+    // earlier records from its write-ahead log into segments, which it does ten seconds after their arrival. So the
+    // last period begins later than that. A node in a busy loop exceeds a limit in every period.
     std::string excess;
-    for (int period = 0; period < 3; ++period) {
+    for (int period = 0; period < 5; ++period) {
       const std::vector<Meter> before = read();
       cluster_.RunFor(absl::Seconds(kSeconds));
       const std::vector<Meter> after = read();

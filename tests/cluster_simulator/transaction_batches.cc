@@ -61,12 +61,15 @@ void TransactionBatches::AddJournalBatches(absl::string_view bytes, std::vector<
 void TransactionBatches::AddBatches(PartitionHistory* partition, absl::string_view bytes, bool are_rewritten,
                                     std::vector<RecordId>* ids) {
   if (IsOrdinaryTopic(partition->topic)) return;
+  constexpr size_t kMagicAt = 16;
   while (bytes.size() >= wire::kBatchHeaderBytes) {
     absl::string_view rest = bytes;
     const std::optional<wire::Batch> batch = wire::TakeBatch(&rest);
     // Direct I/O writes whole blocks, so a write may begin in the middle of a batch.
     if (!batch.has_value() || !wire::HasRightCrc(batch->bytes)) {
-      bytes.remove_prefix(1);
+      const size_t magic = bytes.find(wire::kBatchMagic, kMagicAt + 1);
+      if (magic == absl::string_view::npos) return;
+      bytes.remove_prefix(magic - kMagicAt);
       continue;
     }
     bytes = rest;
