@@ -11,7 +11,7 @@ target_link_libraries(quorate-cluster-sim PRIVATE quorate_cluster_simulator)
 set_target_properties(quorate-cluster-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
 quorate_optimize_lightly(quorate_cluster_simulator quorate-cluster-sim)
 
-add_test(NAME cluster_simulator COMMAND quorate-cluster-sim --seeds 1..7,9..12,15,22,31,35,48,56,2747,10851)
+add_test(NAME cluster_simulator COMMAND quorate-cluster-sim --seeds 1..7,9..12,15,22,31,35,48,56,162,2747,10851)
 add_test(NAME cluster_simulator_determinism COMMAND quorate-cluster-sim --seeds 1..6 --twice)
 set_tests_properties(cluster_simulator cluster_simulator_determinism PROPERTIES LABELS simulator)
 quorate_timeout("cluster_simulator;cluster_simulator_determinism" 600)

@@ -112,7 +112,10 @@ Settler::Hooks WriteLoop::SettlerHooks() {
       WakeWaiters();
     });
   };
-  hooks.touch = [this] { queue_.Push(WatermarksCall{}); };
+  hooks.touch = [this] {
+    must_flush_ = true;  // the settler polls until the frame is durable
+    queue_.Push(WatermarksCall{});
+  };
   return hooks;
 }
 
@@ -382,8 +385,8 @@ absl::Status WriteLoop::FlushAll() {
 absl::Status WriteLoop::Commit() {
   const bool completes_early = options_.flush == FlushMode::kNone;
   if (absl::Status status = writer_.Write(); !status.ok()) return status;
-  if (completes_early && !must_flush_ && writer_.unflushed_bytes() < kUnflushedBytesMax) return absl::OkStatus();
-  must_flush_ = false;
+  const bool must_flush = completes_early && must_flush_.exchange(false);
+  if (completes_early && !must_flush && writer_.unflushed_bytes() < kUnflushedBytesMax) return absl::OkStatus();
   return writer_.Flush();
 }
 

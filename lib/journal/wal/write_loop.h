@@ -123,6 +123,7 @@ class WriteLoop {
   AppendPacer pacer_;
   std::atomic<uint64_t> durable_bytes_{0};  // the journal's fill level, cached so that OnAppended needs no lock
   std::atomic<bool> is_offline_{false};
+  std::atomic<bool> must_flush_{false};  // the next group is synced even with FlushMode::kNone
 
   // Only the thread `quorate-journal` uses the members below.
   DirectWriter direct_;
@@ -130,8 +131,7 @@ class WriteLoop {
   std::vector<Call> calls_;      // the current group's calls
   size_t staged_ = 0;            // how many of calls_ have been handed to writer_
   bool waits_for_disk_ = false;  // the disk is full, so the loop will resume calls_ later
-  bool must_flush_ = false;
-  absl::Status failure_;  // the disk's first error
+  absl::Status failure_;         // the disk's first error
   bool timer_armed_ = false;
   bool review_armed_ = false;
   bool waits_for_pacer_ = false;  // a timer will wake the waiters when the pacer allows appends again
