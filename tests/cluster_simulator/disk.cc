@@ -31,7 +31,7 @@ class Disk::WatchedFile final : public File {
     const std::string bytes = absl::StrJoin(pieces, "");
     if (LacksSpaceUpTo(offset + bytes.size())) return ErrnoError("write", path_, ENOSPC);
     absl::Status written = file_->WriteAt(offset, pieces);
-    if (written.ok()) disk_->OnWrite(path_, bytes);
+    if (written.ok()) disk_->OnWrite(path_, is_journal_ ? bytes : HeaderBefore(offset) + bytes);
     return written;
   }
   absl::Status Sync() override {
@@ -63,6 +63,14 @@ class Disk::WatchedFile final : public File {
   absl::Status TryLock() override { return file_->TryLock(); }
 
  private:
+  // SimDirectIo skips the leading bytes that the file holds already, such as the zeros of a batch's base offset.
+  std::string HeaderBefore(uint64_t offset) {
+    std::string bytes;
+    const uint64_t length = std::min<uint64_t>(offset, wire::kBatchLengthEnd);
+    if (disk_->watcher_ != nullptr) file_->ReadAt(offset - length, length, &bytes).IgnoreError();
+    return bytes;
+  }
+
   bool LacksSpaceUpTo(uint64_t end) {
     return IsIn(disk_->full_, path_) && end > std::max(allocated_, file_->Size().value_or(0));
   }
