@@ -1,7 +1,7 @@
 // File: quorate/quorum_recovery.h
 //
 // Recovers a quorum after a majority of its voters have lost their disks. Recovery can lose committed records, so it is
-// never automatic. Stop all surviving members first (docs/manual/operations.md, "A lost majority").
+// never automatic. Stop all surviving members first (docs/manual/recover.md, "A lost majority").
 //
 //   auto stored = InspectQuorumDirectory({.path = "/var/lib/counter"});   // on each survivor; compare log_end
 //   auto epoch = FormNewQuorum({.path = "/var/lib/counter"});             // on the one with the highest log_end

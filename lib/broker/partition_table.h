@@ -128,7 +128,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   LookupResult Find(const TopicId& topic, int32_t index);
 
   [[nodiscard]] MetadataImagePtr image() const;
-  // Whether the cluster's quorate.version has reached kRecordsLevel (docs/manual/operations.md).
+  // Whether the cluster's quorate.version has reached kRecordsLevel (docs/manual/upgrade.md).
   [[nodiscard]] bool takes_records() const { return takes_records_.load(std::memory_order_relaxed); }
   // All Partitions that exist now.
   [[nodiscard]] std::vector<std::shared_ptr<Partition>> Partitions() const;

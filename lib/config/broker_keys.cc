@@ -103,7 +103,7 @@ constexpr KeyRow kQuorumKeys[] = {
     Int("quorate.version.max", kField<&NodeOptions::quorate_version_max>,
         Bounds{kQuorateVersionMin, kQuorateVersionMax},
         "The highest level of the feature quorate.version that this controller activates.")
-        .Note("See [upgrade](operations.md#upgrade)."),
+        .Note("See [upgrade](upgrade.md)."),
 };
 
 constexpr KeyRow kMetadataLogKeys[] = {
@@ -134,12 +134,12 @@ constexpr KeyRow kStorageKeys[] = {
          "When records are acknowledged: after the flush to disk (journal), or before it (none)."),
     Long("quorate.data.journal.bytes", kField<&BrokerOptions::journal_bytes>, AtLeast(64 << 20),
          "The largest size of the journal, the write-ahead log that a directory's partitions share.")
-        .Note("See [disk space](operations.md#disk-space)."),
+        .Note("See [disk space](deploy.md#disk-space)."),
     Long("quorate.data.journal.retention.ms", "3600000", AtLeast(10000),
          "How long the journal may keep a copy of a record, even of a deleted record."),
     Int("quorate.data.direct.bytes", "49152", AtLeast(0),
         "A partition bypasses the journal if it gets at least this many bytes per flush; 0: never.")
-        .Note("See [disk space](operations.md#disk-space)."),
+        .Note("See [disk space](deploy.md#disk-space)."),
     Boolean("quorate.data.direct.io", "true",
             "Whether large writes to segments bypass the page cache while consumers keep up.")
         .Note("It applies to busy partitions (except with `flush=none`) and to large copies from the journal."),
@@ -153,7 +153,7 @@ constexpr KeyRow kStorageKeys[] = {
          "How fast stored records are verified in the background; 0: never."),
     Long("quorate.stray.delete.delay.ms", defaults::kStrayDeleteDelay, AtLeast(-1),
          "How long a running broker keeps a partition that is missing from the metadata; -1: for ever.")
-        .Note("See [stray partitions](operations.md#stray-partitions)."),
+        .Note("See [stray partitions](recover.md#stray-partitions)."),
     Long("log.retention.check.interval.ms", kField<&BrokerOptions::retention_check_interval>, AtLeast(1),
          "How often the broker checks for records that retention deletes."),
     ClusterWide(Long("log.cleaner.backoff.ms", kField<&BrokerOptions::compaction_check_interval>, AtLeast(0),
@@ -171,7 +171,7 @@ constexpr KeyRow kBrokerKeys[] = {
             "Whether a broker hands its leaderships over before it stops."),
     Int("quorate.start.backoff.max.ms", kField<&NodeOptions::start_backoff_max>, Bounds{0, kHour},
         "The longest backoff before a node starts after repeated crashes.")
-        .Note("0: no backoff in a [crash loop](operations.md#crash-loops)."),
+        .Note("0: no backoff in a [crash loop](recover.md#crash-loops)."),
     Int("num.partitions", kField<&NodeOptions::num_partitions>, Bounds{1, limits::kPartitionsPerTopicMax},
         "The default number of partitions of a new topic."),
     Int("default.replication.factor", kField<&NodeOptions::default_replication_factor>, Bounds{1, INT16_MAX},

@@ -121,7 +121,7 @@ constexpr TopicRow kTopicRows[] = {
      "log.cleaner.min.compaction.lag.ms"},
     {Long("max.compaction.lag.ms", kField<&TopicSettings::max_compaction_lag_ms>, AtLeast(1),
           "The longest time before a record becomes eligible for compaction.")
-         .Note("Only [closed segments](operations.md#a-full-disk) are compacted."),
+         .Note("Only [closed segments](recover.md#a-full-disk) are compacted."),
      "log.cleaner.max.compaction.lag.ms"},
 
     // ---- Keys without effect ----
@@ -153,7 +153,7 @@ constexpr TopicRow kTopicRows[] = {
     {Idle(
          Boolean("preallocate", kField<&TopicSettings::preallocate>, "Whether a new file gets its whole size at once."),
          "quorate preallocates only the segments that it writes with direct I/O")
-         .Note("See [disk space](operations.md#disk-space)."),
+         .Note("See [disk space](deploy.md#disk-space)."),
      "log.preallocate"},
     {Idle(
          Long("remote.copy.lag.bytes", "-1", AtLeast(-1), "With tiered storage: how many bytes may wait to be copied."),

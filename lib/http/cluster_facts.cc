@@ -273,7 +273,7 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts) {
   if (facts.quorum.has_value()) CheckVoters(*facts.quorum, &problems);
   if (!facts.history_conflicts.empty()) {
     problems.push_back({"history_conflict", ReadableText(facts.history_conflicts.front()),
-                        "See \"Two histories\" in docs/manual/operations.md"});
+                        "See \"Two histories\" in docs/manual/recover.md"});
   }
   for (const std::string& reason : facts.unready_nodes) {
     problems.push_back({"voter_lost", ReadableText(reason), "Replace no other disk until this node is ready"});

@@ -182,7 +182,7 @@ bool Roles::HaltIfFormattedAgain(const ReplicaKey& voter) {
            absl::StrCat("node ", sole.id.value(), ", the sole voter, was formatted again: it has the directory id ",
                         voter.directory.ToString(), " and another history, and this node's log is from directory ",
                         sole.directory.ToString(), ". This node keeps its data. Start node ", sole.id.value(),
-                        " on its old directory, or see \"A lost sole controller\" in docs/manual/operations.md"));
+                        " on its old directory, or see \"A lost sole controller\" in docs/manual/recover.md"));
   return true;
 }
 

@@ -1,5 +1,5 @@
 // Faults that the cluster can't get over by itself, each followed by the operator's steps from
-// docs/manual/operations.md. Each one expects a whole quorum, and no other fault.
+// docs/manual/recover.md. Each one expects a whole quorum, and no other fault.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_DISASTERS_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_DISASTERS_H_
 

@@ -194,7 +194,7 @@ class Server {
                 absl::StrCat("node ", status.id.value(), " was started ", status.unclean_starts,
                              " times in a row without a clean stop; waiting ", absl::FormatDuration(backoff),
                              " before the next start. Look in the log for why it died; quorate.start.backoff.max.ms "
-                             "bounds the wait, and docs/manual/operations.md tells about it"));
+                             "bounds the wait, and docs/manual/recover.md tells about it"));
     const Instant until = context_.clock->Now() + backoff;
     while (context_.clock->Now() < until) {
       if (signals_->Wait(until - context_.clock->Now()) != Signals::Event::kStop) continue;

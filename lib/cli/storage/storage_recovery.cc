@@ -22,7 +22,7 @@ namespace {
 constexpr size_t kLostPartitionsShown = 20;
 constexpr absl::string_view kContradicted =
     " has committed records that the last leader lacked. The two sides' logs can't be compared, and their partitions "
-    "may differ at the same offsets. Follow \"Older copies\" in docs/manual/operations.md";
+    "may differ at the same offsets. Follow \"Older copies\" in docs/manual/recover.md";
 
 struct Survivor {
   NodeOptions options = {};
