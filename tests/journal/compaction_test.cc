@@ -8,6 +8,7 @@
 #include "journal/fixtures.h"
 #include "journal/held_far_lanes.h"
 #include "support/little_memory.h"
+#include "support/live_bytes.h"
 #include "wire/records.h"
 
 namespace quorate::journal {
@@ -413,6 +414,27 @@ TEST_CASE("Compaction needs no memory for commits, and takes several passes over
     if (batch->header.is_transactional() && !batch->header.is_control()) producers.insert(batch->header.producer_id);
   }
   CHECK(producers.size() == 1100);
+}
+
+TEST_CASE("Compaction's survey stays within its budget, however many markers the log has", "[journal]") {
+  constexpr int64_t kBudget = 100'000;
+  const bool commits = GENERATE(false, true);
+  const int producers = GENERATE(1, 20'000);
+  CAPTURE(commits, producers);
+  const int64_t before = testing::LiveBytes();
+  CompactionSurvey survey(/*since_ms=*/0, Offset(0), kBudget);
+  int64_t offset = 0;
+  for (int i = 0; i < 20'000; ++i) {
+    wire::BatchBuilder data({.producer_id = i % producers, .producer_epoch = 0, .transactional = true});
+    data.Add({.timestamp = kNow, .key = "key", .value = "value"});
+    for (std::string batch : {data.Build(), wire::EndTransactionMarker(commits, i % producers, 0, 0, kNow)}) {
+      wire::SetBaseOffset(offset++, batch.data());
+      absl::string_view rest = batch;
+      survey.Add(wire::TakeBatch(&rest).value());
+    }
+  }
+  CHECK(testing::LiveBytes() - before < kBudget);
+  CHECK((survey.FirstUnknown(Offset(offset)) == Offset(offset)) == commits);
 }
 
 TEST_CASE("Compaction treats a transaction without a marker as aborted, even if a later producer epoch commits",

@@ -1,22 +1,18 @@
 // Two million partitions: what they weigh and what a change costs. Memory is what the allocator has
 // handed out, so that the figures don't depend on the machine; where the allocator doesn't say (under a
 // sanitizer) only the behaviour is checked. docs/internals/controller.md quotes the figures.
-#include <malloc.h>
-
 #include <cstdint>
 #include <string>
 #include <utility>
 
 #include "metadata/image_builder.h"
 #include "support/catch.h"
+#include "support/live_bytes.h"
 
 namespace quorate::metadata {
 namespace {
 
-int64_t LiveBytes() {
-  const struct mallinfo2 info = mallinfo2();
-  return static_cast<int64_t>(info.uordblks + info.hblkhd);
-}
+using testing::LiveBytes;
 
 constexpr int kBrokers = 100;
 

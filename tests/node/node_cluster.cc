@@ -90,6 +90,7 @@ absl::Status NodeCluster::Start(int id) {
   dependencies.files = &member.files;
   dependencies.executors = member.executors != nullptr ? member.executors.get() : &executors_;
   dependencies.network = node_network_;
+  dependencies.log_sink = member.log_sink;
   FileStorageOptions storage;
   storage.path = member.path;
   storage.segment_bytes = 1u << 20;

@@ -28,6 +28,7 @@ class NodeCluster {
     std::string path = "/data";
     testing::SimFileSystem files;
     std::unique_ptr<ExecutorFactory> executors;  // null: the cluster's
+    std::shared_ptr<LogSink> log_sink;           // null: no log
     std::unique_ptr<Node> node;
     absl::Status fault;
   };

@@ -14,6 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "broker/kept_log.h"
 #include "config/keys.h"
 #include "node/records_fixture.h"
 #include "quorate/node_options.h"
@@ -151,6 +152,16 @@ TEST_CASE("a cluster works at the minimum and the maximum of every key that has 
       }
     }
   }
+}
+
+TEST_CASE("a node warns of a property that a field overrules", "[settings]") {
+  RecordsCluster cluster(1);
+  const auto log = std::make_shared<broker::KeptLog>();
+  cluster.At(1).log_sink = log;
+  cluster.At(1).options.properties = {{"num.partitions", "7"}, {"log.retention.ms", "1000"}};
+  cluster.StartAll();
+  CHECK(log->Count("event=property_ignored key=num.partitions") == 1);
+  CHECK(log->Count("event=property_ignored") == 1);
 }
 
 TEST_CASE("a broker-wide retention of zero is refused, and so is tiered storage", "[settings]") {
