@@ -7,6 +7,21 @@ quorate_room(base
           absl::flat_hash_map absl::btree absl::hash absl::inlined_vector absl::str_format
   PRIVATE_DEPENDS PkgConfig::ISAL)
 
+# Kafka's errors are listed once, in the public header. KafkaErrorName and wire::ErrorCode include this form of the list.
+set(errors_header ${PROJECT_SOURCE_DIR}/include/quorate/kafka_errors.h)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${errors_header})
+file(READ ${errors_header} errors)
+string(REGEX MATCHALL "constexpr int16_t k[A-Za-z0-9]+" errors "${errors}")
+list(TRANSFORM errors REPLACE "constexpr int16_t k" "")
+set(rows "")
+foreach(error IN LISTS errors)
+  string(REGEX REPLACE "([a-z0-9])([A-Z])" "\\1_\\2" name ${error})
+  string(TOUPPER ${name} name)
+  string(APPEND rows "QUORATE_KAFKA_ERROR(k${error}, \"${name}\")\n")
+endforeach()
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/base/kafka_errors.inc CONTENT "${rows}")
+target_include_directories(quorate_base PRIVATE ${PROJECT_BINARY_DIR}/generated)
+
 # system: the real clock, entropy, files and threads (quorate/system.h). What runs in the simulator doesn't link it.
 quorate_room(system
   SOURCES host_handle.cc platform.cc posix_file_system.cc system_clock.cc system_random.cc thread_executor.cc

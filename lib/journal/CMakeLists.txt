@@ -9,6 +9,6 @@ quorate_room(journal
           segments/log_writer.cc segments/partition_directories.cc segments/repairer.cc segments/scrubber.cc
           segments/segment_scanner.cc segments/settler.cc segments/settler_round.cc segments/spare_segments.cc
           segments/stray_copy.cc
-          wal/frame_codec.cc wal/frame_scanner.cc wal/group_writer.cc wal/journal_segments.cc
+          wal/frame_codec.cc wal/frame_correction.cc wal/frame_scanner.cc wal/group_writer.cc wal/journal_segments.cc
           wal/purger.cc wal/recovery.cc wal/tail.cc wal/write_loop.cc wal/write_queue.cc
   DEPENDS quorate::base quorate::system quorate::wire)

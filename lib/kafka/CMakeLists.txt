@@ -1,22 +1,37 @@
 # kafka: the server for the Kafka protocol. It has the connection handling, and one handler file per API.
+
+# These lists both compile and register the handlers: handlers/list_groups.cc defines ServeListGroups, and so on.
+set(hot_handlers fetch produce)
+set(cold_handlers
+  acls add_offsets_to_txn add_partitions_to_txn alter_configs alter_reassignments client_quotas consumer_group_describe
+  consumer_group_heartbeat controller_requests create_partitions create_topics delete_groups delete_records
+  delete_topics describe_cluster describe_configs describe_groups describe_log_dirs describe_producers describe_quorum
+  describe_topic_partitions describe_transactions elect_leaders end_txn find_coordinator heartbeat init_producer_id
+  join_group leave_group list_config_resources list_groups list_offsets list_reassignments list_transactions metadata
+  offset_commit offset_delete offset_fetch offset_for_leader_epoch quorate_admin raft_voters scram_credentials
+  sync_group txn_offset_commit unregister_broker update_features write_txn_markers)
+
+set(declarations "")
+set(functions "")
+foreach(handler IN LISTS hot_handlers cold_handlers)
+  set(function Serve)
+  string(REPLACE "_" ";" words ${handler})
+  foreach(word IN LISTS words)
+    string(SUBSTRING ${word} 0 1 first)
+    string(SUBSTRING ${word} 1 -1 rest)
+    string(TOUPPER ${first} first)
+    string(APPEND function ${first}${rest})
+  endforeach()
+  string(APPEND declarations "void ${function}(const Backend& backend, ApiTable* table);\n")
+  string(APPEND functions "    ${function},\n")
+endforeach()
+configure_file(handlers/all.h.in ${PROJECT_BINARY_DIR}/generated/kafka/handlers/all.h @ONLY)
+list(TRANSFORM hot_handlers REPLACE ".+" "handlers/\\0.cc")
+list(TRANSFORM cold_handlers REPLACE ".+" "handlers/\\0.cc")
+
 quorate_room(kafka
-  SOURCES connection.cc replica_client.cc server.cc handlers/consumer_group_describe.cc
-          handlers/consumer_group_heartbeat.cc handlers/delete_groups.cc handlers/delete_records.cc
-          handlers/describe_groups.cc handlers/errors.cc handlers/fetch.cc handlers/heartbeat.cc
-          handlers/init_producer_id.cc handlers/join_group.cc handlers/leave_group.cc handlers/list_groups.cc
-          handlers/list_offsets.cc handlers/listener_view.cc handlers/metadata.cc handlers/offset_commit.cc
-          handlers/offset_delete.cc handlers/offset_fetch.cc handlers/offset_for_leader_epoch.cc handlers/produce.cc
-          handlers/sync_group.cc handlers/add_offsets_to_txn.cc handlers/add_partitions_to_txn.cc
-          handlers/describe_producers.cc handlers/describe_transactions.cc handlers/end_txn.cc
-          handlers/list_transactions.cc handlers/txn_offset_commit.cc handlers/write_txn_markers.cc access_rules.cc
-          bounds.cc guard.cc
-  COLD_SOURCES api_versions.cc login.cc handlers/alter_configs.cc handlers/auto_create.cc handlers/backend.cc
-          handlers/create_partitions.cc handlers/create_topics.cc handlers/delete_topics.cc
-          handlers/describe_cluster.cc handlers/describe_configs.cc handlers/describe_log_dirs.cc
-          handlers/describe_quorum.cc handlers/describe_topic_partitions.cc handlers/elect_leaders.cc
-          handlers/find_coordinator.cc handlers/list_config_resources.cc handlers/list_reassignments.cc
-          handlers/quorate_admin.cc handlers/raft_voters.cc handlers/unregister_broker.cc handlers/update_features.cc
-          handlers/alter_reassignments.cc handlers/controller_requests.cc
-          handlers/acls.cc handlers/client_quotas.cc handlers/scram_credentials.cc
+  SOURCES api_table.cc bounds.cc connection.cc guard.cc replica_client.cc ruling.cc server.cc ${hot_handlers}
+  COLD_SOURCES api_versions.cc login.cc handlers/auto_create.cc handlers/backend.cc handlers/errors.cc
+          handlers/listener_view.cc ${cold_handlers}
   SEEDED_SOURCES rpc_replica_channel.cc
   DEPENDS quorate::broker quorate::client quorate::config quorate::io quorate::requests quorate::system quorate::wire)

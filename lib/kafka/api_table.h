@@ -4,8 +4,8 @@
 // any other API closes the connection. Example:
 //
 //   ApiTable table;
-//   table.Serve<wire::MetadataRequest, wire::MetadataResponse>(
-//       {.listeners = kBrokerListeners},
+//   table.Serve<wire::MetadataRequest>(
+//       {.needs = OnCluster<kDescribe>, .listeners = kBrokerListeners},
 //       [images](const Call& call, wire::MetadataRequest request, Reply<wire::MetadataResponse> reply) {
 //         std::move(reply)(DescribeTopics(call.context.listener, call.version(), request));
 //       });
@@ -15,8 +15,8 @@
 // `Reply` converts to an absl::AnyInvocable<void(Response) &&> without an allocation. If a handler destroys its Reply
 // without responding, the connection closes, so that the client doesn't wait for ever.
 //
-// Before a handler runs, the table's Guard applies quotas and ACLs to the request. Each API needs an ACL rule in
-// access_rules.cc. If the rule is missing, Serve doesn't add the API to the table.
+// Before a handler runs, the table's Guard applies quotas and ACLs to the request. Each API names its access rule in
+// ServeOptions::needs; a call of Serve without one doesn't compile.
 //
 // Threads: a table is filled before its server starts, and only read afterwards. Handlers must be thread-safe, because
 // several connections may call them at once.
@@ -63,6 +63,13 @@ struct Call {
   [[nodiscard]] int16_t version() const { return header.api_version; }
 };
 
+// An edit of a response. A virtual function compiles much faster than an absl::AnyInvocable for each lambda.
+class Amendment {
+ public:
+  virtual ~Amendment() = default;
+  virtual void Apply(void* response) = 0;
+};
+
 // Holds one request, and sends its response back to the client. Exactly one of Respond, RespondWithNothing and Close is
 // called, once, on any thread.
 class Exchange {
@@ -88,94 +95,84 @@ class Exchange {
     Mute(time);
   }
 
+  // Registers `change`, which has the signature void(Response&). It will edit the handler's response, for example to
+  // add errors for unauthorized items.
+  template <typename Response, typename Change>
+  void Amend(Change change) {
+    struct Typed final : Amendment {
+      explicit Typed(Change&& function) : edit(std::move(function)) {}
+      void Apply(void* response) override { edit(*static_cast<Response*>(response)); }
+      Change edit;
+    };
+    amendments.emplace_back(static_cast<Amendment*>(new Typed(std::move(change))));
+  }
+
   Call call;  // doesn't change once the handler runs
   absl::Duration throttle = absl::ZeroDuration();
-  // Functions that the Guard registers to edit the handler's response, for example to add errors for unauthorized
-  // items. Each function takes a Response*.
-  std::vector<absl::AnyInvocable<void(void*)>> amendments;
+  std::vector<std::unique_ptr<Amendment>> amendments;
 };
 
 // Encodes the response, and writes it as soon as the responses to earlier requests are written. `throttle_time_ms`
 // points to that field of the response, or is null. Reply explains `outcome`.
-inline void RespondWith(Exchange* exchange, wire::Value response, int32_t* throttle_time_ms,
-                        const absl::Status& outcome) {
-  if (KafkaErrorOf(outcome) == wire::kThrottlingQuotaExceeded) exchange->Throttle(DetailOf(outcome)->retry_after);
-  for (auto& amend : exchange->amendments) amend(response.address);
-  if (throttle_time_ms != nullptr && exchange->throttle > absl::ZeroDuration()) {
-    *throttle_time_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(exchange->throttle));
-  }
-  const wire::RequestHeader& header = exchange->call.header;
-  const bool wants_status = !outcome.ok() && exchange->call.context.client_id == wire::kAdminClientId;
-  wire::Writer out;
-  wire::BeginResponseFrame(header, &out, wants_status ? EncodeStatus(outcome) : "");
-  out.CutLongStrings();
-  wire::WriteFields(response, header.api_version, header.api->IsFlexible(header.api_version), &out);
-  exchange->Respond(wire::FinishFrame(&out));
-}
+void RespondWith(Exchange* exchange, wire::Value response, int32_t* throttle_time_ms, const absl::Status& outcome);
 
-// Completes one request. Call exactly one of operator(), Nothing and Close, once.
-template <typename Response>
-class Reply {
+// The part of a Reply that doesn't depend on the API.
+class AnyReply {
  public:
-  explicit Reply(std::shared_ptr<Exchange> exchange) : exchange_(std::move(exchange)) {}
-  Reply(Reply&&) noexcept = default;
-  Reply& operator=(Reply&& other) noexcept {
+  explicit AnyReply(std::shared_ptr<Exchange> exchange) : exchange_(std::move(exchange)) {}
+  AnyReply(AnyReply&&) noexcept = default;
+  AnyReply& operator=(AnyReply&& other) noexcept {
     std::swap(exchange_, other.exchange_);
     return *this;
   }
-  ~Reply() {
-    if (exchange_ != nullptr) exchange_->Close("the handler sent no response");
-  }
+  ~AnyReply();
 
-  // Encodes the response, and writes it as soon as the responses to earlier requests are written.
-  void operator()(Response response) && {
-    const std::shared_ptr<Exchange> exchange = std::move(exchange_);
-    Amend(exchange.get(), &response);
-    exchange->Respond(wire::EncodeResponseFrame(exchange->call.header, response));
-  }
-  // Like the overload above, for a request that may have failed as a whole. `outcome` is the status of the whole
-  // request. If `outcome` is an error and the client is quorate's own admin client, the response header carries the
-  // error too.
-  void operator()(Response response, const absl::Status& outcome) && {
-    const std::shared_ptr<Exchange> exchange = std::move(exchange_);
-    if (KafkaErrorOf(outcome) == wire::kThrottlingQuotaExceeded) exchange->Throttle(DetailOf(outcome)->retry_after);
-    Amend(exchange.get(), &response);
-    const bool wants_status = !outcome.ok() && exchange->call.context.client_id == wire::kAdminClientId;
-    exchange->Respond(
-        wire::EncodeResponseFrame(exchange->call.header, response, wants_status ? EncodeStatus(outcome) : ""));
-  }
   // Completes a request whose client expects no response: Produce with acks=0 (K-P1). If the Guard refused some of the
   // request's topics, the connection is closed instead.
-  void Nothing() && {
-    const std::shared_ptr<Exchange> exchange = std::move(exchange_);
-    exchange->amendments.empty() ? exchange->RespondWithNothing()
-                                 : exchange->Close("part of a request with acks=0 was refused");
-  }
+  void Nothing() &&;
   // Closes the connection after the responses to earlier requests. `why` is for the log.
-  void Close(absl::string_view why) && { std::exchange(exchange_, nullptr)->Close(why); }
+  void Close(absl::string_view why) &&;
+
+ protected:
+  void Send(wire::Value response, int32_t* throttle_time_ms, const absl::Status& outcome);
 
  private:
-  static void Amend(Exchange* exchange, Response* response) {
-    for (auto& amend : exchange->amendments) amend(response);
-    if constexpr (requires { response->throttle_time_ms; }) {
-      if (exchange->throttle > absl::ZeroDuration()) {
-        response->throttle_time_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(exchange->throttle));
-      }
-    }
-  }
-
   std::shared_ptr<Exchange> exchange_;
 };
 
+// Completes one request. Call exactly one of operator(), Nothing and Close, once.
+template <typename Response>
+class Reply : public AnyReply {
+ public:
+  using AnyReply::AnyReply;
+
+  // Encodes the response, and writes it as soon as the responses to earlier requests are written. `outcome` is the
+  // status of the whole request. If it is an error and the client is quorate's own admin client, the response header
+  // carries the error too.
+  void operator()(Response response, const absl::Status& outcome = absl::OkStatus()) && {
+    int32_t* throttle_time_ms = nullptr;
+    if constexpr (requires { response.throttle_time_ms; }) throttle_time_ms = &response.throttle_time_ms;
+    Send(wire::MessageValue(response), throttle_time_ms, outcome);
+  }
+};
+
+// All that is particular to an API, besides its handler and its definition in wire/messages/.
+template <typename Request>
 struct ServeOptions {
+  Permission<Request> needs;
   Listeners listeners = kBrokerListeners;
-  // The newest version to offer. The default is the newest version that wire/api.h lists.
+  // The newest version to offer. The default is the newest version of the API's definition.
   int16_t newest = std::numeric_limits<int16_t>::max();
   // If set, the server may start a request while an earlier request of the same API is still in flight on the same
   // connection. The handler still sees a connection's requests in order. Without this flag a connection has one request
   // in flight at a time (K-B4).
   bool pipelined = false;
   bool pipelined_for_brokers = false;  // like `pipelined`, but only for requests from other brokers
+  Bounds bounds = {};
+  // These two run before the access rule. If `check` fails, the connection closes. An API needs `drop_repeats` if its
+  // result for one item can be of any size (kafka/handlers/repeats.h).
+  absl::Status (*check)(const Request& request) = nullptr;
+  void (*drop_repeats)(Request* request) = nullptr;
 };
 
 // The prefix of the client id that a broker uses when it connects to another broker. The full client id is, for
@@ -184,9 +181,17 @@ inline constexpr absl::string_view kBrokerClientId = "broker-";
 
 class ApiTable {
  public:
+  // The ServeOptions that the connection reads.
+  struct RowOptions {
+    Listeners listeners = kBrokerListeners;
+    int16_t newest = std::numeric_limits<int16_t>::max();
+    bool pipelined = false;
+    bool pipelined_for_brokers = false;
+    Bounds bounds = {};
+  };
   struct Row {
     const wire::Api* api = nullptr;
-    ServeOptions options;
+    RowOptions options;
     // Returns an error, without completing the exchange, if the body is malformed or too heavy.
     absl::AnyInvocable<absl::Status(const std::shared_ptr<Exchange>&) const> handle;
 
@@ -197,22 +202,12 @@ class ApiTable {
   ApiTable() = default;  // creates a table without an authorizer or quotas
   explicit ApiTable(GuardParts parts) : guard_(std::make_shared<const Guard>(std::move(parts))) {}
 
-  // `handler` has the signature void(const Call&, Request, Reply<Response>) const. It must be thread-safe.
-  template <typename Request, typename Response, typename Handler>
-  void Serve(ServeOptions options, Handler handler) {
-    static_assert(Request::kKey == Response::kKey);
-    const AccessRule rule = FindAccessRule(Request::kKey);
-    if (rule == nullptr) return;
-    Row row{&wire::ApiOf(Request::kKey), options, nullptr};
-    row.handle = [guard = guard_, rule, handler = std::move(handler)](const std::shared_ptr<Exchange>& exchange) {
-      const Call& call = exchange->call;
-      const Guard::Stopwatch stopwatch(*guard, call);
-      Request request;
-      if (absl::Status bad = DecodeWithinBounds(exchange.get(), wire::MessageValue(request)); !bad.ok()) return bad;
-      if (guard->Admit(rule, exchange, &request)) handler(call, std::move(request), Reply<Response>(exchange));
-      return absl::OkStatus();
-    };
-    rows_.insert_or_assign(Request::kKey, std::move(row));
+  // `handler` has the signature void(const Call&, Request, Reply<Request::Response>) const. It must be thread-safe.
+  template <typename Request, typename Handler>
+  void Serve(const ServeOptions<Request>& options, Handler handler) {
+    Add(Request::kKey,
+        {options.listeners, options.newest, options.pipelined, options.pipelined_for_brokers, options.bounds},
+        std::unique_ptr<const AnyHandler>(new TypedHandler<Request, Handler>(options, std::move(handler))));
   }
 
   // Returns null if a listener of that kind doesn't offer the API.
@@ -228,6 +223,38 @@ class ApiTable {
   std::map<wire::ApiKey, Row>& mutable_rows() { return rows_; }
 
  private:
+  // Each API adds only one virtual function to the compiled code. The table's only absl::AnyInvocable is in Add.
+  class AnyHandler {
+   public:
+    virtual ~AnyHandler() = default;
+    virtual absl::Status Run(const Guard& guard, const std::shared_ptr<Exchange>& exchange) const = 0;
+  };
+
+  template <typename Request, typename Handler>
+  class TypedHandler final : public AnyHandler {
+   public:
+    TypedHandler(const ServeOptions<Request>& options, Handler&& handler)
+        : options_(options), handler_(std::move(handler)) {}
+
+    absl::Status Run(const Guard& guard, const std::shared_ptr<Exchange>& exchange) const override {
+      Request request;
+      absl::Status status = DecodeWithinBounds(exchange.get(), wire::MessageValue(request), options_.bounds);
+      if (status.ok() && options_.check != nullptr) status = options_.check(request);
+      if (!status.ok()) return status;
+      if (options_.drop_repeats != nullptr) options_.drop_repeats(&request);
+      if (guard.Admit(options_.needs, exchange, &request)) {
+        handler_(std::as_const(exchange->call), std::move(request), Reply<typename Request::Response>(exchange));
+      }
+      return status;
+    }
+
+   private:
+    const ServeOptions<Request> options_;
+    const Handler handler_;
+  };
+
+  void Add(wire::ApiKey key, RowOptions options, std::unique_ptr<const AnyHandler> handler);
+
   std::shared_ptr<const Guard> guard_ = std::make_shared<const Guard>(GuardParts());
   std::map<wire::ApiKey, Row> rows_;
 };

@@ -34,7 +34,7 @@ class Connection::Request final : public Exchange {
       : connection_(std::move(connection)), share_(std::move(share)), bytes_(share_.bytes()) {}
 
   void Respond(std::vector<BufferSlice> frame) override {
-    const absl::Status size = row == nullptr ? absl::OkStatus() : CheckResponseSize(row->api->key, SizeOf(frame));
+    const absl::Status size = row == nullptr ? absl::OkStatus() : CheckResponseSize(row->options.bounds, SizeOf(frame));
     size.ok() ? Finish(End::kResponse, std::move(frame), "") : Close(size.message());
   }
   void RespondWithNothing() override { Finish(End::kNothing, {}, ""); }

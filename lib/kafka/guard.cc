@@ -7,6 +7,7 @@
 #include "absl/strings/strip.h"
 #include "broker/replicas.h"
 #include "kafka/api_table.h"
+#include "kafka/ruling.h"
 #include "security/authorizer.h"
 #include "security/quotas.h"
 #include "wire/messages/fetch.h"
@@ -41,6 +42,18 @@ uint64_t RecordBytesOf(const wire::FetchResponse& response) {
 
 }  // namespace
 
+bool AccessRule::Apply(const GuardParts& parts, const security::Access& access,
+                       const std::shared_ptr<Exchange>& exchange, void* request) const {
+  if (run_ == nullptr) return true;
+  // If the authorizer isn't ready yet, close the connection. Every kind of client retries after a disconnect. An error
+  // response isn't an option, because many APIs have no retriable error.
+  if (const absl::Status early = access.readiness(); !early.ok()) {
+    exchange->Close(early.message());
+    return false;
+  }
+  return run_(steps_, AnyRuling(parts, access, exchange), request);
+}
+
 bool IsFromFollower(const wire::FetchRequest& request) {
   return request.replica_id >= 0 || request.replica_state.replica_id >= 0;
 }
@@ -71,7 +84,7 @@ void WritableTopics::Add(uint64_t acls_version, const std::string& principal, co
   }
 }
 
-bool Guard::Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, void* request) const {
+bool Guard::Admit(const AccessRule& rule, const std::shared_ptr<Exchange>& exchange, void* request) const {
   if (parts_.quotas != nullptr) ApplyQuotas(exchange.get(), request);
   if (parts_.authorizer == nullptr) return true;
   const Call& call = exchange->call;
@@ -83,7 +96,7 @@ bool Guard::Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, vo
   const uint64_t version = parts_.authorizer->version();
   if (produce != nullptr && writable->Covers(version, call.context.principal, *produce)) return true;
   const security::Access access = parts_.authorizer->AccessOf(call.context, call.header.api->name);
-  if (!access.is_unrestricted() && !rule(parts_, access, exchange, request)) return false;
+  if (!access.is_unrestricted() && !rule.Apply(parts_, access, exchange, request)) return false;
   // At this point the request holds only authorized topics, because `rule` removes the unauthorized ones.
   if (produce != nullptr) writable->Add(version, call.context.principal, *produce);
   return true;
@@ -109,9 +122,8 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
   const std::optional<double> bytes_max = parts_.quotas->FetchBytesMax(exchange->call.context);
   if (!bytes_max.has_value()) return;
   if (*bytes_max < request->max_bytes) request->max_bytes = static_cast<int32_t>(*bytes_max);
-  exchange->amendments.emplace_back([quotas = parts_.quotas, replicas = parts_.replicas, exchange,
-                                     is_full = request->session_epoch <= 0](void* untyped) {
-    auto& response = *static_cast<wire::FetchResponse*>(untyped);
+  exchange->Amend<wire::FetchResponse>([quotas = parts_.quotas, replicas = parts_.replicas, exchange,
+                                        is_full = request->session_epoch <= 0](wire::FetchResponse& response) {
     const security::Quotas::FetchVerdict verdict = quotas->RecordFetch(exchange->call.context, RecordBytesOf(response));
     exchange->Throttle(verdict.wait);
     if (verdict.may_send) return;

@@ -33,8 +33,11 @@ struct ProduceRequest;
 
 namespace quorate::kafka {
 
+class AnyRuling;
 struct Call;
 class Exchange;
+template <typename Request>
+class Ruling;
 
 // The guard's dependencies. `clock` and `replicas` must outlive the ApiTable that uses the guard.
 struct GuardParts {
@@ -47,12 +50,50 @@ struct GuardParts {
   std::string inter_broker_listener = {};
 };
 
-// Checks the ACLs for one API. A rule removes the unauthorized items from `request`, and arranges for the response to
-// report them as errors. Returns false if the rule has already responded.
-using AccessRule = bool (*)(const GuardParts& parts, const security::Access& access,
-                            const std::shared_ptr<Exchange>& exchange, void* request);
-// Returns null if access_rules.cc has no rule for the API.
-AccessRule FindAccessRule(wire::ApiKey key);
+// Checks the ACLs for one API. A rule removes the unauthorized items from the request, and arranges for the response to
+// report them as errors.
+class AccessRule {
+ public:
+  // A rule that checks nothing. Only kAnyone and kByRow are such rules.
+  struct Unchecked {};
+  explicit constexpr AccessRule(Unchecked /*unchecked*/) {}
+
+  // Returns false if the rule has already completed the request.
+  bool Apply(const GuardParts& parts, const security::Access& access, const std::shared_ptr<Exchange>& exchange,
+             void* request) const;
+
+ protected:
+  template <typename Request>
+  explicit AccessRule(void (&steps)(Ruling<Request>&))
+      : steps_(reinterpret_cast<AnySteps>(&steps)), run_(&Run<Request>) {}
+
+ private:
+  using AnySteps = void (*)();
+
+  template <typename Request>
+  static bool Run(AnySteps steps, const AnyRuling& base, void* request) {
+    Ruling<Request> ruling(base, static_cast<Request*>(request));
+    reinterpret_cast<void (*)(Ruling<Request>&)>(steps)(ruling);
+    return !ruling.has_responded();
+  }
+
+  AnySteps steps_ = nullptr;
+  bool (*run_)(AnySteps steps, const AnyRuling& base, void* request) = nullptr;
+};
+
+// For an API that needs no permission.
+inline constexpr AccessRule::Unchecked kAnyone;
+// For an API whose handler only forwards the request to lib/requests. The request's row there says what it needs.
+inline constexpr AccessRule::Unchecked kByRow;
+
+// The rule for one type of request: kAnyone, kByRow, or a function (kafka/ruling.h). It has no default value, so that
+// no API can be served without a rule.
+template <typename Request>
+class Permission : public AccessRule {
+ public:
+  Permission(Unchecked unchecked) : AccessRule(unchecked) {}          // NOLINT(google-explicit-constructor)
+  Permission(void (&steps)(Ruling<Request>&)) : AccessRule(steps) {}  // NOLINT(google-explicit-constructor)
+};
 
 // Whether the request carries a follower's replica id, in ReplicaId or in ReplicaState.
 bool IsFromFollower(const wire::FetchRequest& request);
@@ -82,7 +123,7 @@ class Guard {
 
   // Applies quotas and ACLs to one request. `request` points to the decoded request, such as a wire::ProduceRequest.
   // Returns false if the guard has already completed the request. In that case the handler must not run.
-  bool Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, void* request) const;
+  bool Admit(const AccessRule& rule, const std::shared_ptr<Exchange>& exchange, void* request) const;
 
   // A Stopwatch measures its own lifetime, and charges that time to the client's request_percentage quota.
   class Stopwatch {

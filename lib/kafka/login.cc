@@ -147,14 +147,16 @@ absl::Duration Login::SessionLifetime() const {
 }
 
 void ServeSasl(ApiTable* table) {
-  table->Serve<wire::SaslHandshakeRequest, wire::SaslHandshakeResponse>(
-      {.listeners = kAllListeners}, [](const Call& /*call*/, const wire::SaslHandshakeRequest& /*request*/,
-                                       Reply<wire::SaslHandshakeResponse> reply) {
+  table->Serve<wire::SaslHandshakeRequest>(
+      {.needs = kAnyone, .listeners = kAllListeners},
+      [](const Call& /*call*/, const wire::SaslHandshakeRequest& /*request*/,
+         Reply<wire::SaslHandshakeResponse> reply) {
         std::move(reply)({.error_code = wire::kIllegalSaslState, .mechanisms = {}});
       });
-  table->Serve<wire::SaslAuthenticateRequest, wire::SaslAuthenticateResponse>(
-      {.listeners = kAllListeners}, [](const Call& /*call*/, const wire::SaslAuthenticateRequest& /*request*/,
-                                       Reply<wire::SaslAuthenticateResponse> reply) {
+  table->Serve<wire::SaslAuthenticateRequest>(
+      {.needs = kAnyone, .listeners = kAllListeners},
+      [](const Call& /*call*/, const wire::SaslAuthenticateRequest& /*request*/,
+         Reply<wire::SaslAuthenticateResponse> reply) {
         std::move(reply)(UnexpectedAuthenticate("SaslAuthenticate request received after successful authentication"));
       });
 }

@@ -1,12 +1,21 @@
 # wire: Kafka's wire format. It covers messages and their encoding, record batches, compression and error codes.
+
+# The messages are generated while CMake configures, so that their headers exist before anything is compiled or checked.
+find_package(Python3 3.8 REQUIRED COMPONENTS Interpreter)
+set(generated ${PROJECT_BINARY_DIR}/generated)
+file(GLOB definitions CONFIGURE_DEPENDS messages/*.def)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS generate.py ${definitions})
+execute_process(COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/generate.py ${generated}/wire ${definitions}
+  COMMAND_ERROR_IS_FATAL ANY)
+set(hot_messages ${generated}/wire/messages/fetch.cc ${generated}/wire/messages/produce.cc)
+file(GLOB cold_messages ${generated}/wire/messages/*.cc)
+list(REMOVE_ITEM cold_messages ${hot_messages})
+
 quorate_room(wire
   SOURCES api.cc batch_builder.cc batch_check.cc codec.cc compression.cc compression_workspace.cc coordinator_key.cc
-          frame.cc reader.cc record_batch.cc records.cc writer.cc messages/fetch.cc messages/produce.cc
-  COLD_SOURCES field_printer.cc messages/api_versions.cc messages/cluster.cc
-          messages/configs.cc messages/consumer_groups.cc
-          messages/find_coordinator.cc messages/group_offsets.cc messages/groups.cc
-          messages/log_offsets.cc messages/metadata.cc
-          messages/quorate.cc messages/quorum.cc messages/partition_admin.cc messages/security.cc
-          messages/topics.cc messages/transactions.cc
+          frame.cc reader.cc record_batch.cc records.cc writer.cc ${hot_messages}
+  COLD_SOURCES field_printer.cc ${cold_messages}
   DEPENDS quorate::base
   PRIVATE_DEPENDS PkgConfig::LIBZ PkgConfig::LIBSNAPPY PkgConfig::LIBLZ4 PkgConfig::LIBZSTD)
+target_include_directories(quorate_wire PUBLIC $<BUILD_INTERFACE:${generated}>)
+target_include_directories(quorate_wire_cold PRIVATE ${generated})

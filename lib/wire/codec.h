@@ -1,7 +1,7 @@
 // File: wire/codec.h
 //
 // Encodes and decodes a message's body, in each version of its API (wire/api.h). The functions work for every struct in
-// wire/messages/. A Describe function in the matching .cc file lists each struct's fields. Frame headers are in
+// wire/messages/. A generated Describe function lists each struct's fields. Frame headers are in
 // wire/frame.h.
 //
 //   absl::StatusOr<MetadataRequest> request = Decode<MetadataRequest>(frame->body, frame->header.api_version);

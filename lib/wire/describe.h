@@ -1,7 +1,7 @@
 // File: wire/describe.h
 //
-// Include this header only from the .cc files in wire/messages/. Each message struct has one Describe function, which
-// lists its fields. The reader, the writer and the printer all use that function:
+// Only the sources that generate.py writes from wire/messages/*.def include this header. Each message struct has one
+// Describe function, which lists its fields. The reader, the writer and the printer all use that function:
 //
 //   void Describe(Fields& f, MetadataRequest::Topic& m) {
 //     f("TopicId", m.topic_id, Since(10));

@@ -91,4 +91,12 @@ std::vector<BufferSlice> FinishFrame(Writer* out) {
   return out->Finish();
 }
 
+std::vector<BufferSlice> EncodeResponseFrame(const RequestHeader& request, Value response, absl::string_view status) {
+  Writer out;
+  BeginResponseFrame(request, &out, status);
+  out.CutLongStrings();
+  WriteFields(response, request.api_version, request.api->IsFlexible(request.api_version), &out);
+  return FinishFrame(&out);
+}
+
 }  // namespace quorate::wire

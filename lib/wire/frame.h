@@ -69,14 +69,13 @@ std::vector<BufferSlice> EncodeRequestFrame(const RequestHeader& header, const M
   return FinishFrame(&out);
 }
 
+std::vector<BufferSlice> EncodeResponseFrame(const RequestHeader& request, Value response,
+                                             absl::string_view status = {});
+
 template <typename Message>
 std::vector<BufferSlice> EncodeResponseFrame(const RequestHeader& request, const Message& response,
                                              absl::string_view status = {}) {
-  Writer out;
-  BeginResponseFrame(request, &out, status);
-  out.CutLongStrings();
-  Encode(response, request.api_version, &out);
-  return FinishFrame(&out);
+  return EncodeResponseFrame(request, MessageValue(response), status);
 }
 
 }  // namespace quorate::wire

@@ -9,7 +9,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "auth/guarded_cluster.h"
-#include "kafka/guard.h"
 #include "requests/broker_codec.h"
 #include "requests/request_table.h"
 #include "wire/messages/cluster.h"
@@ -163,7 +162,7 @@ TEST_CASE("Every Kafka API refuses a user without rights, and changes nothing", 
   for (const wire::Api& api : wire::Apis()) {
     INFO(api.name);
     const bool is_login = api.key == wire::ApiKey::kSaslHandshake || api.key == wire::ApiKey::kSaslAuthenticate;
-    CHECK((is_login || walk.walked.contains(api.key) == (kafka::FindAccessRule(api.key) != nullptr)));
+    CHECK((is_login || walk.walked.contains(api.key) == (api.has_messages && api.key != wire::ApiKey::kApiVersions)));
   }
   walk.cluster.AwaitImages();
   CHECK(walk.cluster.Image(1)->topic_count() == 2);

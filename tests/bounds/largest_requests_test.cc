@@ -111,7 +111,8 @@ struct KafkaTrial {
     return LargestCount(limit, [&](size_t count) { return Frame(shape, count).size(); });
   }
   [[nodiscard]] size_t CountThatIsAdmitted(const Shape& shape) const {
-    const uint64_t limit = kafka::RequestWeightMax(api.key, MemoryBudget(kCapBytes));
+    const bool is_copied = api.key == wire::ApiKey::kListGroups || api.key == wire::ApiKey::kListTransactions;
+    const uint64_t limit = kafka::RequestWeightMax({.is_copied = is_copied}, MemoryBudget(kCapBytes));
     return std::min(CountThatFillsFrame(shape),
                     LargestCount(limit, [&](size_t count) { return WeightOfFrame(Frame(shape, count)); }));
   }

@@ -38,9 +38,10 @@ class ScriptedBroker {
   // Registers `respond` as the handler of this request type. `respond` takes a request and returns the response.
   template <typename Request, typename Response, typename Respond>
   void Serve(Respond respond) {
-    table_.Serve<Request, Response>({.listeners = kafka::kAllListeners},
-                                    [respond](const kafka::Call&, const Request& request,
-                                              kafka::Reply<Response> reply) { std::move(reply)(respond(request)); });
+    table_.Serve<Request>({.needs = kafka::kAnyone, .listeners = kafka::kAllListeners},
+                          [respond](const kafka::Call&, const Request& request, kafka::Reply<Response> reply) {
+                            std::move(reply)(respond(request));
+                          });
   }
   kafka::ApiTable& table() { return table_; }
   net::IoThreads& threads() { return *port_->threads; }
@@ -48,8 +49,9 @@ class ScriptedBroker {
 
   std::unique_ptr<AdminClient> Start(absl::Duration timeout = absl::Seconds(60),
                                      kafka::Listeners kind = kafka::kBrokerListeners) {
-    table_.Serve<wire::MetadataRequest, wire::MetadataResponse>(
-        {}, [this](const kafka::Call&, const wire::MetadataRequest&, kafka::Reply<wire::MetadataResponse> reply) {
+    table_.Serve<wire::MetadataRequest>(
+        {.needs = kafka::kAnyone},
+        [this](const kafka::Call&, const wire::MetadataRequest&, kafka::Reply<wire::MetadataResponse> reply) {
           wire::MetadataResponse response;
           response.brokers.push_back({1, "127.0.0.1", port_number_, std::nullopt});
           if (second_port > 0) {
@@ -170,8 +172,9 @@ TEST_CASE("A change is retried only if the response header says that the first a
   const Outcome outcome = GENERATE(Outcome::kNotApplied, Outcome::kUnknown);
   std::atomic<int> requests = 0;
   ScriptedBroker broker;
-  broker.table().Serve<wire::DeleteTopicsRequest, wire::DeleteTopicsResponse>(
-      {}, [&](const kafka::Call&, const wire::DeleteTopicsRequest&, kafka::Reply<wire::DeleteTopicsResponse> reply) {
+  broker.table().Serve<wire::DeleteTopicsRequest>(
+      {.needs = kafka::kAnyone},
+      [&](const kafka::Call&, const wire::DeleteTopicsRequest&, kafka::Reply<wire::DeleteTopicsResponse> reply) {
         wire::DeleteTopicsResponse response;
         response.responses.push_back({"mail", Uuid(), wire::kNone, std::nullopt});
         std::move(reply)(response,
@@ -385,8 +388,8 @@ TEST_CASE("A change's outcome stays unknown if a later attempt is refused", "[cl
   const bool validate_only = GENERATE(false, true);
   std::atomic<int> requests = 0;
   ScriptedBroker broker;
-  broker.table().Serve<wire::UpdateFeaturesRequest, wire::UpdateFeaturesResponse>(
-      {.listeners = kafka::kAllListeners},
+  broker.table().Serve<wire::UpdateFeaturesRequest>(
+      {.needs = kafka::kAnyone, .listeners = kafka::kAllListeners},
       [&](const kafka::Call&, const wire::UpdateFeaturesRequest&, kafka::Reply<wire::UpdateFeaturesResponse> reply) {
         std::move(reply)(wire::UpdateFeaturesResponse(), ++requests == 1
                                                              ? MakeError(Reason::kLeadershipLost, first, "deposed")
@@ -485,8 +488,8 @@ TEST_CASE("A call of an admin.proto method gives up on a frozen server before it
 TEST_CASE("A slow read isn't repeated while its server is alive", "[client]") {
   std::atomic<int> requests = 0;
   ScriptedBroker broker;
-  broker.table().Serve<wire::UpdateFeaturesRequest, wire::UpdateFeaturesResponse>(
-      {},
+  broker.table().Serve<wire::UpdateFeaturesRequest>(
+      {.needs = kafka::kAnyone},
       [&](const kafka::Call&, const wire::UpdateFeaturesRequest&, kafka::Reply<wire::UpdateFeaturesResponse> reply) {
         ++requests;
         broker.threads().Next()->PostAt(SystemClock()->Now() + absl::Seconds(3), [reply = std::move(reply)]() mutable {
@@ -503,8 +506,9 @@ TEST_CASE("A topic's outcome stays unknown if the controller resigned during the
   const bool resigns = GENERATE(false, true);
   std::atomic<int> requests = 0;
   ScriptedBroker broker;
-  broker.table().Serve<wire::DeleteTopicsRequest, wire::DeleteTopicsResponse>(
-      {}, [&](const kafka::Call&, const wire::DeleteTopicsRequest&, kafka::Reply<wire::DeleteTopicsResponse> reply) {
+  broker.table().Serve<wire::DeleteTopicsRequest>(
+      {.needs = kafka::kAnyone},
+      [&](const kafka::Call&, const wire::DeleteTopicsRequest&, kafka::Reply<wire::DeleteTopicsResponse> reply) {
         const bool is_first = ++requests == 1;
         const wire::ErrorCode error = is_first ? wire::kNotController : wire::kUnknownTopicOrPartition;
         wire::DeleteTopicsResponse response;

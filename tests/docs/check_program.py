@@ -63,8 +63,9 @@ def check_apis(program: str) -> Iterator[str]:
     yield from differences("APIs of a broker", {int(key): versions for key, _, versions, _ in table}, broker)
     yield from differences("APIs of a controller", {int(key): versions for key, _, versions, mark in table if mark},
                            controller)
-    keys = dict(re.findall(r"\bk(\w+) = (\d+),", read(ROOT / "lib/wire/api.h")))
-    yield from (f"the manual says that API key {key} is {name}, but lib/wire/api.h disagrees"
+    definitions = "".join(read(path) for path in (ROOT / "lib/wire/messages").glob("*.def"))
+    keys = dict(re.findall(r"^api (\w+) key (\d+)", definitions, re.MULTILINE))
+    yield from (f"the manual says that API key {key} is {name}, but its definition disagrees"
                 for key, name, *_ in table if keys.get(name) != key)
 
 

@@ -22,11 +22,11 @@ const ClusterId kCluster(Uuid(7, 8));
 
 ApiTable Table() {
   ApiTable table;
-  table.Serve<wire::MetadataRequest, wire::MetadataResponse>(
-      {.listeners = kAllListeners, .newest = 12},
+  table.Serve<wire::MetadataRequest>(
+      {.needs = kAnyone, .listeners = kAllListeners, .newest = 12},
       [](const Call&, wire::MetadataRequest, Reply<wire::MetadataResponse> reply) { std::move(reply)({}); });
-  table.Serve<wire::ProduceRequest, wire::ProduceResponse>(
-      {.listeners = kBrokerListeners},
+  table.Serve<wire::ProduceRequest>(
+      {.needs = kAnyone, .listeners = kBrokerListeners},
       [](const Call&, wire::ProduceRequest, Reply<wire::ProduceResponse> reply) { std::move(reply)({}); });
   return table;
 }
@@ -114,8 +114,8 @@ TEST_CASE("K-B2: an unknown version of ApiVersions gets a response, and the conn
 
 TEST_CASE("quorate's own APIs are advertised only to its own client", "[kafka]") {
   ApiTable table;
-  table.Serve<wire::QuorateAdminRequest, wire::QuorateAdminResponse>(
-      {}, [](const Call&, const wire::QuorateAdminRequest&, Reply<wire::QuorateAdminResponse>) {});
+  table.Serve<wire::QuorateAdminRequest>(
+      {.needs = kAnyone}, [](const Call&, const wire::QuorateAdminRequest&, Reply<wire::QuorateAdminResponse>) {});
   ApiVersionsRequest request = Request();
   CHECK(Ranges(DescribeApis(table, kBrokerListeners, Facts(), 4, request)) == "18:0-5 ");
   request.client_software_name = "quorate";

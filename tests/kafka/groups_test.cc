@@ -67,7 +67,7 @@ class PartitionsOfGroups final : public broker::GroupCoordinators {
 struct GroupsFixture {
   GroupsFixture() {
     cluster.backend.groups = &coordinators;
-    ServeGroups(cluster.backend, &cluster.table);
+    ServeBrokerApis(cluster.backend, &cluster.table);
   }
   // Creates the offsets topic with the default number of partitions.
   void CreateTopic() {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "kafka/ruling.h"
 #include "kafka/test_client.h"
 #include "kafka/test_port.h"
 #include "quorate/system.h"
@@ -14,6 +15,11 @@
 
 namespace quorate::kafka {
 namespace {
+
+void AuthorizeWrites(Ruling<wire::ProduceRequest>& r) {
+  if (r.request.transactional_id.has_value()) r.Need(kWrite, Resource::TransactionalId(*r.request.transactional_id));
+  r.EachTopic(kWrite, &wire::ProduceRequest::topic_data, &wire::ProduceResponse::responses);
+}
 
 // A server whose Produce handler accepts every topic that the guard allows.
 class GuardedPort {
@@ -45,15 +51,15 @@ class GuardedPort {
  private:
   [[nodiscard]] ApiTable Table() const {
     ApiTable table(GuardParts{.authorizer = authorizer_});
-    table.Serve<wire::ProduceRequest, wire::ProduceResponse>(
-        {}, [](const Call&, const wire::ProduceRequest& request, Reply<wire::ProduceResponse> reply) {
-          wire::ProduceResponse response;
-          for (const auto& topic : request.topic_data) {
-            response.responses.emplace_back().name = topic.name;
-            response.responses.back().partition_responses.emplace_back();
-          }
-          std::move(reply)(std::move(response));
-        });
+    table.Serve<wire::ProduceRequest>({.needs = AuthorizeWrites}, [](const Call&, const wire::ProduceRequest& request,
+                                                                     Reply<wire::ProduceResponse> reply) {
+      wire::ProduceResponse response;
+      for (const auto& topic : request.topic_data) {
+        response.responses.emplace_back().name = topic.name;
+        response.responses.back().partition_responses.emplace_back();
+      }
+      std::move(reply)(std::move(response));
+    });
     return table;
   }
 

@@ -15,13 +15,12 @@ using testing::Asked;
 
 ApiTable MetadataTable() {
   ApiTable table;
-  table.Serve<wire::MetadataRequest, wire::MetadataResponse>(
-      {.listeners = kBrokerListeners, .newest = 12},
-      [](const Call& call, wire::MetadataRequest, Reply<wire::MetadataResponse> reply) {
-        wire::MetadataResponse response;
-        response.cluster_id = call.context.listener;
-        std::move(reply)(std::move(response));
-      });
+  table.Serve<wire::MetadataRequest>({.needs = kAnyone, .listeners = kBrokerListeners, .newest = 12},
+                                     [](const Call& call, wire::MetadataRequest, Reply<wire::MetadataResponse> reply) {
+                                       wire::MetadataResponse response;
+                                       response.cluster_id = call.context.listener;
+                                       std::move(reply)(std::move(response));
+                                     });
   return table;
 }
 
@@ -57,11 +56,11 @@ TEST_CASE("A truncated request body reaches no handler", "[kafka]") {
 
 TEST_CASE("If a handler drops its Reply without responding, the connection closes", "[kafka]") {
   ApiTable table;
-  table.Serve<wire::ProduceRequest, wire::ProduceResponse>(
-      {.pipelined = true}, [](const Call&, wire::ProduceRequest request, Reply<wire::ProduceResponse> reply) {
-        if (request.acks == 0) return std::move(reply).Nothing();
-        if (request.acks == 1) std::move(reply).Close("told to");
-      });
+  table.Serve<wire::ProduceRequest>({.needs = kAnyone, .pipelined = true},
+                                    [](const Call&, wire::ProduceRequest request, Reply<wire::ProduceResponse> reply) {
+                                      if (request.acks == 0) return std::move(reply).Nothing();
+                                      if (request.acks == 1) std::move(reply).Close("told to");
+                                    });
   wire::ProduceRequest request;
   request.acks = -1;
   const Asked dropped = Ask(table, request, 9);

@@ -38,14 +38,14 @@ class Keeper {
   ~Keeper() { AnswerAll(); }
   ApiTable Table() {
     ApiTable table;
-    table.Serve<ProduceRequest, ProduceResponse>({.pipelined = true},
-                                                 [this](const Call&, ProduceRequest, Reply<ProduceResponse> reply) {
-                                                   const std::lock_guard<std::mutex> lock(mutex_);
-                                                   ++seen;
-                                                   kept_.push_back(std::move(reply));
-                                                 });
-    table.Serve<MetadataRequest, MetadataResponse>(
-        {}, [](const Call&, MetadataRequest, Reply<MetadataResponse> reply) { std::move(reply)({}); });
+    table.Serve<ProduceRequest>({.needs = kAnyone, .pipelined = true},
+                                [this](const Call&, ProduceRequest, Reply<ProduceResponse> reply) {
+                                  const std::lock_guard<std::mutex> lock(mutex_);
+                                  ++seen;
+                                  kept_.push_back(std::move(reply));
+                                });
+    table.Serve<MetadataRequest>(
+        {.needs = kAnyone}, [](const Call&, MetadataRequest, Reply<MetadataResponse> reply) { std::move(reply)({}); });
     return table;
   }
   void AnswerAll() {
@@ -268,13 +268,13 @@ TEST_CASE("The requests of clients that claim to be brokers use bounded memory",
 
 TEST_CASE("A throttled client's next request takes no memory from other clients", "[kafka]") {
   ApiTable table;
-  table.Serve<ProduceRequest, ProduceResponse>(
-      {.pipelined = true}, [](const Call&, ProduceRequest, Reply<ProduceResponse> reply) {
+  table.Serve<ProduceRequest>(
+      {.needs = kAnyone, .pipelined = true}, [](const Call&, ProduceRequest, Reply<ProduceResponse> reply) {
         const StatusDetail over{.retry_after = absl::Minutes(5), .kafka_error = wire::kThrottlingQuotaExceeded};
         std::move(reply)(ProduceResponse(), MakeError(over, "over the quota"));
       });
-  table.Serve<MetadataRequest, MetadataResponse>(
-      {}, [](const Call&, MetadataRequest, Reply<MetadataResponse> reply) { std::move(reply)({}); });
+  table.Serve<MetadataRequest>(
+      {.needs = kAnyone}, [](const Call&, MetadataRequest, Reply<MetadataResponse> reply) { std::move(reply)({}); });
   ServerOptions options;
   options.queued_request_bytes_max = 10'000;
   TestPort port(std::move(table), options);
@@ -369,8 +369,9 @@ TEST_CASE("The server disconnects consumers that stop reading, and keeps serving
   constexpr uint64_t kResponseBytes = 32U << 20;  // far larger than a socket's buffer
   const auto records = std::make_shared<const std::string>(kResponseBytes, 'x');
   ApiTable table;
-  table.Serve<wire::FetchRequest, wire::FetchResponse>(
-      {}, [records](const Call&, wire::FetchRequest, Reply<wire::FetchResponse> reply) {
+  table.Serve<wire::FetchRequest>(
+      {.needs = kAnyone, .bounds = {.limits_own_response = true}},
+      [records](const Call&, wire::FetchRequest, Reply<wire::FetchResponse> reply) {
         wire::FetchResponse response;
         response.responses.emplace_back().partitions.emplace_back().records = {BufferSlice{records, *records}};
         std::move(reply)(std::move(response));

@@ -1,6 +1,7 @@
 // Tests a broker with several listeners. A client gets the advertised addresses for the listener that it uses (K-M6).
 #include <string>
 
+#include "kafka/handlers/all.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/test_client.h"
 #include "kafka/test_port.h"

@@ -38,8 +38,8 @@ class SteppedClock final : public Clock {
 ApiTable PrincipalTable() {
   ApiTable table;
   ServeSasl(&table);
-  table.Serve<wire::MetadataRequest, wire::MetadataResponse>(
-      {}, [](const Call& call, const wire::MetadataRequest&, Reply<wire::MetadataResponse> reply) {
+  table.Serve<wire::MetadataRequest>(
+      {.needs = kAnyone}, [](const Call& call, const wire::MetadataRequest&, Reply<wire::MetadataResponse> reply) {
         wire::MetadataResponse response;
         response.cluster_id = call.context.principal;
         std::move(reply)(std::move(response));

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "kafka/handlers/all.h"
 #include "kafka/small_cluster.h"
 #include "support/catch.h"
 #include "wire/errors.h"

@@ -85,7 +85,7 @@ TEST_CASE("acks=0 gets no response, and an error closes the connection (K-P1)", 
   Backend backend;
   backend.replicas = &replicas;
   ApiTable table;
-  ServeRecords(backend, &table);
+  ServeBrokerApis(backend, &table);
   CHECK(testing::Ask(table, OneRecord(-1), 9).Answer<wire::ProduceResponse>().responses.size() == 1);
   const testing::Asked silent = testing::Ask(table, OneRecord(0), 9);
   CHECK(silent.exchange->ends == 1);
@@ -103,7 +103,7 @@ TEST_CASE("batches leave their frame only if the frame mostly holds other bytes"
   Backend backend;
   backend.replicas = &replicas;
   ApiTable table;
-  ServeRecords(backend, &table);
+  ServeBrokerApis(backend, &table);
   const std::string first(1000, 'a');
   const std::string second(500, 'b');
   wire::ProduceRequest request = OneRecord(1);
@@ -129,7 +129,7 @@ TEST_CASE("the handlers pass Fetch and the other non-Produce record requests to 
   Backend backend;
   backend.replicas = &replicas;
   ApiTable table;
-  ServeRecords(backend, &table);
+  ServeBrokerApis(backend, &table);
   wire::FetchRequest fetch;
   fetch.session_id = 5;
   CHECK(testing::Ask(table, fetch, 12).Answer<wire::FetchResponse>().session_id == 5);

@@ -68,8 +68,8 @@ struct Leader {
   }
   ApiTable Table() {
     ApiTable table;
-    table.Serve<wire::FetchRequest, wire::FetchResponse>(
-        {}, [this](const Call& call, wire::FetchRequest request, Reply<wire::FetchResponse> reply) {
+    table.Serve<wire::FetchRequest>(
+        {.needs = kAnyone}, [this](const Call& call, wire::FetchRequest request, Reply<wire::FetchResponse> reply) {
           const std::lock_guard<std::mutex> lock(mutex);
           version = call.version();
           if (keeps) return kept.push_back(std::move(reply));
@@ -77,8 +77,8 @@ struct Leader {
           response.session_id = request.session_id;
           std::move(reply)(std::move(response));
         });
-    table.Serve<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(
-        {},
+    table.Serve<wire::ListOffsetsRequest>(
+        {.needs = kAnyone},
         [](const Call&, wire::ListOffsetsRequest, Reply<wire::ListOffsetsResponse> reply) { std::move(reply)({}); });
     return table;
   }

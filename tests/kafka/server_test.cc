@@ -41,21 +41,22 @@ class Parked {
  public:
   ApiTable Table() {
     ApiTable table;
-    table.Serve<ProduceRequest, ProduceResponse>(
-        {.listeners = kBrokerListeners, .pipelined = true},
-        [this](const Call&, ProduceRequest request, Reply<ProduceResponse> reply) {
-          const std::lock_guard<std::mutex> lock(mutex_);
-          order.push_back(request.timeout_ms);
-          produces_.emplace_back(request.timeout_ms, std::move(reply));
-        });
-    table.Serve<MetadataRequest, MetadataResponse>(
-        {.listeners = kBrokerListeners}, [](const Call&, MetadataRequest request, Reply<MetadataResponse> reply) {
-          MetadataResponse response;
-          // The test sends a number as the topic name. The response is padded with that many bytes.
-          if (request.topics.has_value() && !request.topics->empty())
-            response.cluster_id = std::string(static_cast<size_t>(std::stoi(*request.topics->front().name)), 'x');
-          std::move(reply)(std::move(response));
-        });
+    table.Serve<ProduceRequest>({.needs = kAnyone, .listeners = kBrokerListeners, .pipelined = true},
+                                [this](const Call&, ProduceRequest request, Reply<ProduceResponse> reply) {
+                                  const std::lock_guard<std::mutex> lock(mutex_);
+                                  order.push_back(request.timeout_ms);
+                                  produces_.emplace_back(request.timeout_ms, std::move(reply));
+                                });
+    table.Serve<MetadataRequest>({.needs = kAnyone, .listeners = kBrokerListeners},
+                                 [](const Call&, MetadataRequest request, Reply<MetadataResponse> reply) {
+                                   MetadataResponse response;
+                                   // The test sends a number as the topic name. The response is padded with that many
+                                   // bytes.
+                                   if (request.topics.has_value() && !request.topics->empty())
+                                     response.cluster_id = std::string(
+                                         static_cast<size_t>(std::stoi(*request.topics->front().name)), 'x');
+                                   std::move(reply)(std::move(response));
+                                 });
     return table;
   }
   size_t count() {
@@ -119,7 +120,7 @@ TEST_CASE("The admission callback can delay or refuse a new connection", "[kafka
 
 TEST_CASE("A throttled client's next request waits until the throttle time has passed", "[kafka]") {
   ApiTable table;
-  table.Serve<MetadataRequest, MetadataResponse>({}, [](const Call&, MetadataRequest, Reply<MetadataResponse> reply) {
+  table.Serve<MetadataRequest>({.needs = kAnyone}, [](const Call&, MetadataRequest, Reply<MetadataResponse> reply) {
     const StatusDetail over{.retry_after = absl::Milliseconds(100), .kafka_error = wire::kThrottlingQuotaExceeded};
     std::move(reply)(MetadataResponse(), MakeError(over, "over the quota"));
   });
@@ -258,13 +259,13 @@ TEST_CASE("K-B3: trailing bytes after a request are ignored, and the client id m
 TEST_CASE("K-P1: the server sends no response to acks=0, and closes the connection on an error", "[kafka]") {
   ApiTable table;
   std::atomic<int> seen{0};
-  table.Serve<ProduceRequest, ProduceResponse>(
-      {.pipelined = true}, [&seen](const Call&, ProduceRequest request, Reply<ProduceResponse> reply) {
-        ++seen;
-        if (request.acks != 0) return std::move(reply)({});
-        if (request.timeout_ms == 0) return std::move(reply).Nothing();
-        std::move(reply).Close("the topic isn't led here");
-      });
+  table.Serve<ProduceRequest>({.needs = kAnyone, .pipelined = true},
+                              [&seen](const Call&, ProduceRequest request, Reply<ProduceResponse> reply) {
+                                ++seen;
+                                if (request.acks != 0) return std::move(reply)({});
+                                if (request.timeout_ms == 0) return std::move(reply).Nothing();
+                                std::move(reply).Close("the topic isn't led here");
+                              });
   TestPort port(std::move(table));
   TestClient client(port.port());
   ProduceRequest silent;

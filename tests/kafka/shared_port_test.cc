@@ -17,12 +17,12 @@ using testing::TestClient;
 
 TEST_CASE("A gRPC client and a Kafka client on one port", "[kafka]") {
   ApiTable table;
-  table.Serve<wire::MetadataRequest, wire::MetadataResponse>(
-      {}, [](const Call& call, wire::MetadataRequest, Reply<wire::MetadataResponse> reply) {
-        wire::MetadataResponse response;
-        response.cluster_id = call.context.listener;
-        std::move(reply)(std::move(response));
-      });
+  table.Serve<wire::MetadataRequest>({.needs = kAnyone},
+                                     [](const Call& call, wire::MetadataRequest, Reply<wire::MetadataResponse> reply) {
+                                       wire::MetadataResponse response;
+                                       response.cluster_id = call.context.listener;
+                                       std::move(reply)(std::move(response));
+                                     });
   const std::unique_ptr<net::IoThreads> threads = *net::IoThreads::Start();
   const std::shared_ptr<Server> server = Server::Make(threads.get(), std::move(table), {});
   GrpcListenerOptions options;

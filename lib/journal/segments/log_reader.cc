@@ -15,6 +15,7 @@
 #include "journal/file_names.h"
 #include "journal/segments/log_segment.h"
 #include "journal/wal/frame_codec.h"
+#include "journal/wal/frame_correction.h"
 #include "journal/wal/tail.h"
 #include "wire/record_batch.h"
 

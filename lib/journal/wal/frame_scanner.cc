@@ -7,6 +7,7 @@
 #include "base/little_endian.h"
 #include "journal/errors.h"
 #include "journal/wal/frame_codec.h"
+#include "journal/wal/frame_correction.h"
 
 namespace quorate::journal {
 namespace {

@@ -32,6 +32,7 @@
 #include "journal/file_names.h"
 #include "journal/free_space.h"
 #include "journal/wal/frame_codec.h"
+#include "journal/wal/frame_correction.h"
 #include "journal/wal/frame_scanner.h"
 #include "wire/record_batch.h"
 

@@ -8,6 +8,7 @@
 #include "controller/admin_decisions.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
+#include "kafka/ruling.h"
 #include "quorate/status.h"
 #include "wire/messages/security.h"
 
@@ -72,9 +73,10 @@ void RespondToAclDeletions(const absl::StatusOr<controller::DeleteAclsResponse>&
 void ServeAcls(const Backend& backend, ApiTable* table) {
   requests::Requests* const requests = backend.requests;
   const bool is_enabled = table->has_authorizer();
-  table->Serve<wire::DescribeAclsRequest, wire::DescribeAclsResponse>(
-      {.listeners = kAllListeners}, [requests, is_enabled](const Call& call, const wire::DescribeAclsRequest& request,
-                                                           Reply<wire::DescribeAclsResponse> reply) {
+  table->Serve<wire::DescribeAclsRequest>(
+      {.needs = OnCluster<kDescribe>, .listeners = kAllListeners},
+      [requests, is_enabled](const Call& call, const wire::DescribeAclsRequest& request,
+                             Reply<wire::DescribeAclsResponse> reply) {
         const AclFilter filter = client::AclFilterOf(request);
         const absl::Status checked = is_enabled ? controller::CheckAclFilter(filter) : SecurityDisabled();
         if (!checked.ok()) return RespondWithAcls(checked, filter, std::move(reply));
@@ -83,9 +85,10 @@ void ServeAcls(const Backend& backend, ApiTable* table) {
           RespondWithAcls(fresh, filter, std::move(reply));
         });
       });
-  table->Serve<wire::CreateAclsRequest, wire::CreateAclsResponse>(
-      {.listeners = kAllListeners}, [requests, is_enabled](const Call& call, const wire::CreateAclsRequest& request,
-                                                           Reply<wire::CreateAclsResponse> reply) {
+  table->Serve<wire::CreateAclsRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
+      [requests, is_enabled](const Call& call, const wire::CreateAclsRequest& request,
+                             Reply<wire::CreateAclsResponse> reply) {
         const size_t count = request.creations.size();
         if (!is_enabled) return RespondToAclCreations(SecurityDisabled(), count, std::move(reply));
         controller::CreateAclsRequest to;
@@ -96,9 +99,10 @@ void ServeAcls(const Backend& backend, ApiTable* table) {
               RespondToAclCreations(created, count, std::move(reply));
             });
       });
-  table->Serve<wire::DeleteAclsRequest, wire::DeleteAclsResponse>(
-      {.listeners = kAllListeners}, [requests, is_enabled](const Call& call, const wire::DeleteAclsRequest& request,
-                                                           Reply<wire::DeleteAclsResponse> reply) {
+  table->Serve<wire::DeleteAclsRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
+      [requests, is_enabled](const Call& call, const wire::DeleteAclsRequest& request,
+                             Reply<wire::DeleteAclsResponse> reply) {
         const size_t count = request.filters.size();
         if (!is_enabled) return RespondToAclDeletions(SecurityDisabled(), count, std::move(reply));
         controller::DeleteAclsRequest to;

@@ -8,6 +8,7 @@
 #include "broker/coordinator/coordinators.h"
 #include "kafka/handlers/auto_create.h"
 #include "kafka/handlers/backend.h"
+#include "kafka/ruling.h"
 #include "wire/coordinator_key.h"
 
 namespace quorate::kafka {
@@ -34,25 +35,31 @@ void AddOffsetsToTxn(const Backend& backend, const MetadataImage& image, int16_t
       });
 }
 
+void Authorize(Ruling<wire::AddOffsetsToTxnRequest>& r) {
+  OnTransactionalId<kWrite>(r);
+  OnGroup<kRead>(r);
+}
+
 }  // namespace
 
 void ServeAddOffsetsToTxn(const Backend& backend, ApiTable* table) {
+  if (backend.transactions == nullptr) return;
   using wire::AddOffsetsToTxnRequest;
   using wire::AddOffsetsToTxnResponse;
-  table->Serve<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>(
-      {}, [backend](const Call& call, AddOffsetsToTxnRequest request, Reply<AddOffsetsToTxnResponse> reply) {
-        const MetadataImagePtr image = backend.requests->Image();
-        if (image->FindTopic(broker::kGroupsTopic).has_value()) {
-          return AddOffsetsToTxn(backend, *image, call.version(), request, std::move(reply));
-        }
-        // __consumer_offsets doesn't exist yet, so create it here. Normally the first FindCoordinator for a group
-        // creates the topic. However, a producer sends AddOffsetsToTxn before it looks up the group's coordinator.
-        CreateTopicsAndThen(backend, call, GroupsTopic(PropertiesOf(backend), *image),
-                            [backend, version = call.version(), request = std::move(request), reply = std::move(reply)](
-                                const MetadataImage& now, const RefusedTopics& /*refused*/) mutable {
-                              AddOffsetsToTxn(backend, now, version, request, std::move(reply));
-                            });
-      });
+  table->Serve<AddOffsetsToTxnRequest>({.needs = Authorize}, [backend](const Call& call, AddOffsetsToTxnRequest request,
+                                                                       Reply<AddOffsetsToTxnResponse> reply) {
+    const MetadataImagePtr image = backend.requests->Image();
+    if (image->FindTopic(broker::kGroupsTopic).has_value()) {
+      return AddOffsetsToTxn(backend, *image, call.version(), request, std::move(reply));
+    }
+    // __consumer_offsets doesn't exist yet, so create it here. Normally the first FindCoordinator for a group
+    // creates the topic. However, a producer sends AddOffsetsToTxn before it looks up the group's coordinator.
+    CreateTopicsAndThen(backend, call, GroupsTopic(PropertiesOf(backend), *image),
+                        [backend, version = call.version(), request = std::move(request), reply = std::move(reply)](
+                            const MetadataImage& now, const RefusedTopics& /*refused*/) mutable {
+                          AddOffsetsToTxn(backend, now, version, request, std::move(reply));
+                        });
+  });
 }
 
 }  // namespace quorate::kafka

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kafka/handlers/transaction_routing.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
 namespace {
@@ -23,16 +24,35 @@ void AddPartitionsToTxn(const Backend& backend, int16_t version, wire::AddPartit
       });
 }
 
+// The request is all or nothing: if one topic is refused, no partition is added.
+void Authorize(Ruling<wire::AddPartitionsToTxnRequest>& r) {
+  if (r.call.version() >= transactions::kAddVersionOfBrokers) {
+    r.Need(kClusterAction);
+    return;
+  }
+  if (r.Need(kWrite, Resource::TransactionalId(r.request.v3_and_below_transactional_id)).has_responded()) return;
+  wire::AddPartitionsToTxnResponse refusal = r.Refusal(r.request, wire::kOperationNotAttempted);
+  bool is_refused = false;
+  for (auto& topic : refusal.results_by_topic_v3_and_below) {
+    if (r.JudgeTopic(kWrite, topic) == wire::kNone) continue;
+    is_refused = true;
+    for (auto& partition : topic.results_by_partition) partition.partition_error_code = wire::kTopicAuthorizationFailed;
+  }
+  if (is_refused) r.Respond(std::move(refusal));
+}
+
 }  // namespace
 
 void ServeAddPartitionsToTxn(const Backend& backend, ApiTable* table) {
+  if (backend.transactions == nullptr) return;
   // AddPartitionsToTxn is pipelined between brokers. A broker sends these requests for all its producers over one
   // connection. Without pipelining, one slow request would delay every producer.
-  table->Serve<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>(
-      {.pipelined_for_brokers = true}, [backend](const Call& call, wire::AddPartitionsToTxnRequest request,
-                                                 Reply<wire::AddPartitionsToTxnResponse> reply) {
-        AddPartitionsToTxn(backend, call.version(), std::move(request), std::move(reply));
-      });
+  table->Serve<wire::AddPartitionsToTxnRequest>({.needs = Authorize, .pipelined_for_brokers = true},
+                                                [backend](const Call& call, wire::AddPartitionsToTxnRequest request,
+                                                          Reply<wire::AddPartitionsToTxnResponse> reply) {
+                                                  AddPartitionsToTxn(backend, call.version(), std::move(request),
+                                                                     std::move(reply));
+                                                });
 }
 
 }  // namespace quorate::kafka

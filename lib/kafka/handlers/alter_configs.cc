@@ -12,6 +12,7 @@
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/config_resources.h"
 #include "kafka/handlers/errors.h"
+#include "kafka/ruling.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 #include "wire/messages/configs.h"
@@ -92,16 +93,27 @@ void Alter(const Backend& backend, const Call& call, const Request& request, boo
                     });
 }
 
+// The handler forwards changes to topic and broker configs to lib/requests, which authorizes them. This rule
+// authorizes the changes to all other types of resource.
+template <typename Request>
+void AuthorizeAlteration(Ruling<Request>& r) {
+  r.Each(&Request::resources, &Request::Response::responses, [&](const auto& item) {
+    const bool has_row = item.resource_type == kTopicResource || item.resource_type == kBrokerResource;
+    return has_row ? wire::kNone : r.Judge(kAlterConfigs, ResourceOfConfig(item));
+  });
+}
+
 }  // namespace
 
 void ServeAlterConfigs(const Backend& backend, ApiTable* table) {
-  table->Serve<wire::IncrementalAlterConfigsRequest, wire::IncrementalAlterConfigsResponse>(
-      {.listeners = kAllListeners}, [backend](const Call& call, const wire::IncrementalAlterConfigsRequest& request,
-                                              Reply<wire::IncrementalAlterConfigsResponse> reply) {
+  table->Serve<wire::IncrementalAlterConfigsRequest>(
+      {.needs = AuthorizeAlteration, .listeners = kAllListeners},
+      [backend](const Call& call, const wire::IncrementalAlterConfigsRequest& request,
+                Reply<wire::IncrementalAlterConfigsResponse> reply) {
         Alter(backend, call, request, false, std::move(reply));
       });
-  table->Serve<wire::AlterConfigsRequest, wire::AlterConfigsResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<wire::AlterConfigsRequest>(
+      {.needs = AuthorizeAlteration, .listeners = kAllListeners},
       [backend](const Call& call, const wire::AlterConfigsRequest& request, Reply<wire::AlterConfigsResponse> reply) {
         Alter(backend, call, request, true, std::move(reply));
       });

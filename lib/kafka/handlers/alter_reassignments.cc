@@ -51,15 +51,16 @@ wire::AlterPartitionReassignmentsResponse FromReassignments(
 void ServeAlterReassignments(const Backend& backend, ApiTable* table) {
   using Request = wire::AlterPartitionReassignmentsRequest;
   using Response = wire::AlterPartitionReassignmentsResponse;
-  table->Serve<Request, Response>(
-      {.listeners = kAllListeners}, [backend](const Call& call, const Request& request, Reply<Response> reply) {
-        controller::AlterReassignmentsRequest requested = ToReassignments(request);
-        backend.requests->Call(requested, WithTimeout(backend, call, request.timeout_ms),
-                               [requested, reply = std::move(reply)](
-                                   const absl::StatusOr<controller::AlterReassignmentsResponse>& result) mutable {
-                                 std::move(reply)(FromReassignments(requested, result), result.status());
-                               });
-      });
+  table->Serve<Request>({.needs = kByRow, .listeners = kAllListeners},
+                        [backend](const Call& call, const Request& request, Reply<Response> reply) {
+                          controller::AlterReassignmentsRequest requested = ToReassignments(request);
+                          backend.requests->Call(
+                              requested, WithTimeout(backend, call, request.timeout_ms),
+                              [requested, reply = std::move(reply)](
+                                  const absl::StatusOr<controller::AlterReassignmentsResponse>& result) mutable {
+                                std::move(reply)(FromReassignments(requested, result), result.status());
+                              });
+                        });
 }
 
 }  // namespace quorate::kafka

@@ -1,12 +1,13 @@
 // File: kafka/handlers/backend.h
 //
-// The dependencies of the Kafka API handlers, and the functions that register the handlers in a node's ApiTable:
+// The dependencies of the Kafka API handlers, and the function that registers the handlers in a node's ApiTable:
 //
 //   ApiTable table;
 //   ServeBrokerApis({.cluster_id = …, .self = …, .requests = …, .clock = …}, &table);
 //
-// Each API's handler is in a file named after the API. A few closely related APIs share a file, such as acls.cc. Each
-// Serve function below adds one or more handlers to the table.
+// Each API's handler is in a file named after the API. A few closely related APIs share a file, such as acls.cc. The
+// file list_groups.cc defines ServeListGroups, and so on. The generated header kafka/handlers/all.h declares these
+// functions.
 //
 // Threads: the table is filled before the server starts. The handlers run on any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_BACKEND_H_
@@ -96,70 +97,11 @@ inline constexpr absl::string_view kRedirected = "this broker's disk hangs, so t
 // expect the change to be made all the same. Such a request gets long enough for a healthy cluster.
 constexpr int32_t AdminTimeoutMs(int32_t requested_ms) { return requested_ms > 0 ? requested_ms : 5000; }
 
-// Returns the call's context, with its deadline limited to the AdminTimeoutMs of the request's timeout.
-CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeout_ms);
+// Returns the call's context, with its deadline limited to the AdminTimeoutMs of the request's timeout. A request
+// older than `quota_error_since` doesn't know THROTTLING_QUOTA_EXCEEDED, and waits for its quota instead (KIP-599).
+CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeout_ms, int16_t quota_error_since = 0);
 
-void ServeMetadata(const Backend& backend, ApiTable* table);
-void ServeDescribeCluster(const Backend& backend, ApiTable* table);
-void ServeDescribeTopicPartitions(const Backend& backend, ApiTable* table);
-void ServeCreateTopics(const Backend& backend, ApiTable* table);
-void ServeDeleteTopics(const Backend& backend, ApiTable* table);
-void ServeCreatePartitions(const Backend& backend, ApiTable* table);
-void ServeElectLeaders(const Backend& backend, ApiTable* table);
-void ServeDescribeConfigs(const Backend& backend, ApiTable* table);
-void ServeListConfigResources(const Backend& backend, ApiTable* table);
-void ServeAlterConfigs(const Backend& backend, ApiTable* table);  // and IncrementalAlterConfigs
-void ServeUpdateFeatures(const Backend& backend, ApiTable* table);
-void ServeUnregisterBroker(const Backend& backend, ApiTable* table);
-void ServeFindCoordinator(const Backend& backend, ApiTable* table);
-void ServeDescribeLogDirs(const Backend& backend, ApiTable* table);
-void ServeAlterReassignments(const Backend& backend, ApiTable* table);
-void ServeListReassignments(const Backend& backend, ApiTable* table);
-void ServeAcls(const Backend& backend, ApiTable* table);          // DescribeAcls, CreateAcls and DeleteAcls
-void ServeScramUsers(const Backend& backend, ApiTable* table);    // Describe- and AlterUserScramCredentials
-void ServeClientQuotas(const Backend& backend, ApiTable* table);  // Describe- and AlterClientQuotas
-void ServeQuorateAdmin(const Backend& backend, ApiTable* table);
-void ServeDescribeQuorum(const Backend& backend, ApiTable* table);
-void ServeRaftVoters(const Backend& backend, ApiTable* table);  // AddRaftVoter and RemoveRaftVoter
-
-// These need Backend::replicas.
-void ServeProduce(const Backend& backend, ApiTable* table);
-void ServeFetch(const Backend& backend, ApiTable* table);
-void ServeListOffsets(const Backend& backend, ApiTable* table);
-void ServeOffsetForLeaderEpoch(const Backend& backend, ApiTable* table);
-void ServeDeleteRecords(const Backend& backend, ApiTable* table);
-void ServeInitProducerId(const Backend& backend, ApiTable* table);
-
-// These need Backend::groups.
-void ServeJoinGroup(const Backend& backend, ApiTable* table);
-void ServeSyncGroup(const Backend& backend, ApiTable* table);
-void ServeHeartbeat(const Backend& backend, ApiTable* table);
-void ServeLeaveGroup(const Backend& backend, ApiTable* table);
-void ServeOffsetCommit(const Backend& backend, ApiTable* table);
-void ServeOffsetDelete(const Backend& backend, ApiTable* table);
-void ServeDescribeGroups(const Backend& backend, ApiTable* table);
-void ServeDeleteGroups(const Backend& backend, ApiTable* table);
-void ServeConsumerGroupHeartbeat(const Backend& backend, ApiTable* table);
-void ServeConsumerGroupDescribe(const Backend& backend, ApiTable* table);
-void ServeOffsetFetch(const Backend& backend, ApiTable* table);
-void ServeListGroups(const Backend& backend, ApiTable* table);
-
-// These need Backend::transactions.
-void ServeAddPartitionsToTxn(const Backend& backend, ApiTable* table);
-void ServeAddOffsetsToTxn(const Backend& backend, ApiTable* table);
-void ServeTxnOffsetCommit(const Backend& backend, ApiTable* table);
-void ServeEndTxn(const Backend& backend, ApiTable* table);
-void ServeWriteTxnMarkers(const Backend& backend, ApiTable* table);
-void ServeListTransactions(const Backend& backend, ApiTable* table);
-void ServeDescribeTransactions(const Backend& backend, ApiTable* table);
-void ServeDescribeProducers(const Backend& backend, ApiTable* table);
-
-// These register all the APIs that need Backend::replicas, Backend::groups and Backend::transactions, respectively.
-void ServeRecords(const Backend& backend, ApiTable* table);
-void ServeGroups(const Backend& backend, ApiTable* table);
-void ServeTransactions(const Backend& backend, ApiTable* table);
-
-// Registers all of the above.
+// Registers every API that the backend has the parts for.
 void ServeBrokerApis(const Backend& backend, ApiTable* table);
 
 // The key under which Backend::properties holds the cluster id, as the operator typed it. The key is present only if

@@ -10,6 +10,7 @@
 #include "client/security_wire.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
+#include "kafka/ruling.h"
 #include "quorate/status.h"
 #include "wire/messages/security.h"
 
@@ -105,9 +106,10 @@ void AlterQuotas(requests::Requests* requests, const Call& call, const wire::Alt
 
 void ServeClientQuotas(const Backend& backend, ApiTable* table) {
   requests::Requests* const requests = backend.requests;
-  table->Serve<wire::DescribeClientQuotasRequest, wire::DescribeClientQuotasResponse>(
-      {.listeners = kAllListeners}, [requests](const Call& call, const wire::DescribeClientQuotasRequest& request,
-                                               Reply<wire::DescribeClientQuotasResponse> reply) {
+  table->Serve<wire::DescribeClientQuotasRequest>(
+      {.needs = OnCluster<kDescribeConfigs>, .listeners = kAllListeners},
+      [requests](const Call& call, const wire::DescribeClientQuotasRequest& request,
+                 Reply<wire::DescribeClientQuotasResponse> reply) {
         const absl::StatusOr<ClientQuotaFilter> filter = ToQuotaFilter(request);
         if (!filter.ok()) return RespondWithQuotas(filter.status(), {}, std::move(reply));
         requests->FreshImage(call.context, [filter = *filter, reply = std::move(reply)](
@@ -115,9 +117,10 @@ void ServeClientQuotas(const Backend& backend, ApiTable* table) {
           RespondWithQuotas(fresh, filter, std::move(reply));
         });
       });
-  table->Serve<wire::AlterClientQuotasRequest, wire::AlterClientQuotasResponse>(
-      {.listeners = kAllListeners}, [requests](const Call& call, const wire::AlterClientQuotasRequest& request,
-                                               Reply<wire::AlterClientQuotasResponse> reply) {
+  table->Serve<wire::AlterClientQuotasRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
+      [requests](const Call& call, const wire::AlterClientQuotasRequest& request,
+                 Reply<wire::AlterClientQuotasResponse> reply) {
         AlterQuotas(requests, call, request, std::move(reply));
       });
 }

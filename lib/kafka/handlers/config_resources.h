@@ -16,6 +16,7 @@
 #include "kafka/handlers/backend.h"
 #include "quorate/status.h"
 #include "requests/describe_configs.h"
+#include "security/authorizer.h"
 #include "wire/errors.h"
 
 namespace quorate::kafka {
@@ -34,6 +35,14 @@ inline bool IsResourceType(int8_t type) {
 // Returns the error for a resource that is neither a topic nor a broker.
 inline absl::Status UnknownResourceType(int8_t type) {
   return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("Unknown resource type ", type));
+}
+
+// Returns the resource whose ACLs govern a request's item.
+template <typename Item>
+security::Resource ResourceOfConfig(const Item& item) {
+  if (item.resource_type == kTopicResource) return security::Resource::Topic(item.resource_name);
+  return item.resource_type == kGroupResource ? security::Resource::Group(item.resource_name)
+                                              : security::Resource::Cluster();
 }
 
 // Describes the topics and brokers of one response, until it is full. See requests/describe_configs.h for the rules.

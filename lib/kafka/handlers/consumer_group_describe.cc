@@ -1,12 +1,51 @@
 // ConsumerGroupDescribe: returns the state and members of groups that use the consumer protocol (KIP-848).
 // groups/consumer/consumer_group.cc builds each group's description.
+#include <utility>
+
 #include "kafka/handlers/group_routing.h"
+#include "kafka/handlers/repeats.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
+namespace {
+
+bool HasHiddenTopic(const Access& access, const wire::ConsumerGroupDescribeResponse::DescribedGroup& group) {
+  for (const auto& member : group.members) {
+    for (const auto* assignment : {&member.assignment, &member.target_assignment}) {
+      for (const auto& topic : assignment->topic_partitions) {
+        if (!access.Demand(kDescribe, Resource::Topic(topic.topic_name))) return true;
+      }
+    }
+  }
+  return false;
+}
+
+void Authorize(Ruling<wire::ConsumerGroupDescribeRequest>& r) {
+  r.EachName(kDescribe, AclResourceType::kGroup, &wire::ConsumerGroupDescribeRequest::group_ids,
+             &wire::ConsumerGroupDescribeResponse::groups);
+  r.Amend([access = r.access](wire::ConsumerGroupDescribeResponse& response) {
+    for (auto& group : response.groups) {
+      Narrow(access, Resource::Group(group.group_id), &group.authorized_operations);
+      if (!HasHiddenTopic(access, group)) continue;
+      wire::ConsumerGroupDescribeResponse::DescribedGroup hidden;
+      hidden.group_id = group.group_id;
+      hidden.error_code = wire::kTopicAuthorizationFailed;
+      hidden.error_message = "The group has described topic(s) that the client is not authorized to describe.";
+      group = std::move(hidden);
+    }
+  });
+}
+
+void DropRepeatedItems(wire::ConsumerGroupDescribeRequest* request) { DropRepeatsOfLongList(&request->group_ids); }
+
+}  // namespace
 
 void ServeConsumerGroupDescribe(const Backend& backend, ApiTable* table) {
-  ServeEach(backend, &wire::ConsumerGroupDescribeRequest::group_ids, &wire::ConsumerGroupDescribeResponse::groups,
-            table);
+  if (backend.groups == nullptr) return;
+  table->Serve<wire::ConsumerGroupDescribeRequest>(
+      {.needs = Authorize, .drop_repeats = DropRepeatedItems},
+      ToEachGroupCoordinator(backend, &wire::ConsumerGroupDescribeRequest::group_ids,
+                             &wire::ConsumerGroupDescribeResponse::groups));
 }
 
 }  // namespace quorate::kafka

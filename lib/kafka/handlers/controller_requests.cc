@@ -36,15 +36,17 @@ void ServeControllerRequests(const Backend& backend, const requests::RequestTabl
     served.handle = [backend, &row = *row, guard = table->guard()](const std::shared_ptr<Exchange>& exchange) {
       const Guard::Stopwatch stopwatch(*guard, exchange->call);
       const std::shared_ptr<void> request = row.kafka->NewRequest();
-      if (absl::Status bad = DecodeWithinBounds(exchange.get(), row.kafka->RequestValue(request.get())); !bad.ok())
+      if (absl::Status bad = DecodeWithinBounds(exchange.get(), row.kafka->RequestValue(request.get()), {}); !bad.ok())
         return bad;
-      const AccessRule by_row = [](const GuardParts&, const security::Access&, const std::shared_ptr<Exchange>&,
-                                   void*) { return true; };
-      if (guard->Admit(by_row, exchange, request.get())) PassToController(backend, row, exchange, request);
+      if (guard->Admit(AccessRule(kByRow), exchange, request.get())) PassToController(backend, row, exchange, request);
       return absl::OkStatus();
     };
     table->mutable_rows().insert_or_assign(row->kafka->key(), std::move(served));
   }
+}
+
+void ServeControllerRequests(const Backend& backend, ApiTable* table) {
+  ServeControllerRequests(backend, requests::RequestTable::OfNode(), table);
 }
 
 }  // namespace quorate::kafka

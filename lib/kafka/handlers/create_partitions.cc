@@ -40,8 +40,8 @@ CreatePartitionsResponse::CreatePartitionsTopicResult Show(const std::string& na
 }  // namespace
 
 void ServeCreatePartitions(const Backend& backend, ApiTable* table) {
-  table->Serve<CreatePartitionsRequest, CreatePartitionsResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<CreatePartitionsRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
       [backend](const Call& call, const CreatePartitionsRequest& request, Reply<CreatePartitionsResponse> reply) {
         controller::CreatePartitionsRequest requested;
         requested.validate_only = request.validate_only;
@@ -50,24 +50,25 @@ void ServeCreatePartitions(const Backend& backend, ApiTable* table) {
           requested.topics.push_back(ToController(topic));
           names.push_back(topic.name);
         }
-        backend.requests->Call(std::move(requested), WithTimeout(backend, call, request.timeout_ms),
-                               [names = std::move(names), reply = std::move(reply)](
-                                   const absl::StatusOr<controller::CreatePartitionsResponse>& result) mutable {
-                                 CreatePartitionsResponse response;
-                                 if (result.ok()) {
-                                   // If the request names a topic twice, the response lists it only once.
-                                   absl::flat_hash_set<std::string> responded;
-                                   for (const auto& topic : result->topics) {
-                                     if (!responded.insert(topic.name).second) continue;
-                                     response.results.push_back(Show(topic.name, topic.status));
-                                   }
-                                 } else {
-                                   for (const std::string& name : names) {
-                                     response.results.push_back(Show(name, result.status()));
-                                   }
-                                 }
-                                 std::move(reply)(std::move(response), result.status());
-                               });
+        backend.requests->Call(
+            std::move(requested), WithTimeout(backend, call, request.timeout_ms, /*quota_error_since=*/3),
+            [names = std::move(names),
+             reply = std::move(reply)](const absl::StatusOr<controller::CreatePartitionsResponse>& result) mutable {
+              CreatePartitionsResponse response;
+              if (result.ok()) {
+                // If the request names a topic twice, the response lists it only once.
+                absl::flat_hash_set<std::string> responded;
+                for (const auto& topic : result->topics) {
+                  if (!responded.insert(topic.name).second) continue;
+                  response.results.push_back(Show(topic.name, topic.status));
+                }
+              } else {
+                for (const std::string& name : names) {
+                  response.results.push_back(Show(name, result.status()));
+                }
+              }
+              std::move(reply)(std::move(response), result.status());
+            });
       });
 }
 

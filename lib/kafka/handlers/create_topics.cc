@@ -9,6 +9,7 @@
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/config_resources.h"
 #include "kafka/handlers/errors.h"
+#include "kafka/ruling.h"
 #include "wire/errors.h"
 #include "wire/messages/topics.h"
 
@@ -86,11 +87,24 @@ CreateTopicsResponse MakeResponse(const Backend& backend, int16_t version, const
   return response;
 }
 
+// lib/requests checks the permission to create the topic. This rule hides the new topic's configs from a client
+// without DESCRIBE_CONFIGS.
+void Authorize(Ruling<wire::CreateTopicsRequest>& r) {
+  r.Amend([access = r.access](wire::CreateTopicsResponse& response) {
+    for (wire::CreateTopicsResponse::CreatableTopicResult& topic : response.topics) {
+      if (topic.error_code != wire::kNone || access.Allows(kDescribeConfigs, Resource::Topic(topic.name))) continue;
+      topic.topic_config_error_code = wire::kTopicAuthorizationFailed;
+      topic.num_partitions = topic.replication_factor = -1;
+      topic.configs.emplace();
+    }
+  });
+}
+
 }  // namespace
 
 void ServeCreateTopics(const Backend& backend, ApiTable* table) {
-  table->Serve<CreateTopicsRequest, CreateTopicsResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<CreateTopicsRequest>(
+      {.needs = Authorize, .listeners = kAllListeners},
       [backend](const Call& call, const CreateTopicsRequest& request, Reply<CreateTopicsResponse> reply) {
         std::vector<std::string> names;
         std::vector<ConfigMap> configs;
@@ -100,7 +114,7 @@ void ServeCreateTopics(const Backend& backend, ApiTable* table) {
           for (const auto& config : topic.configs) own.insert_or_assign(config.name, config.value.value_or(""));
         }
         backend.requests->Call(
-            ToController(request), WithTimeout(backend, call, request.timeout_ms),
+            ToController(request), WithTimeout(backend, call, request.timeout_ms, /*quota_error_since=*/6),
             [backend, version = call.version(), names = std::move(names), configs = std::move(configs),
              reply = std::move(reply)](const absl::StatusOr<controller::CreateTopicsResponse>& result) mutable {
               if (result.ok()) {

@@ -4,14 +4,17 @@
 
 #include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
+#include "kafka/ruling.h"
 #include "wire/messages/log_offsets.h"
 
 namespace quorate::kafka {
 
 void ServeDeleteRecords(const Backend& backend, ApiTable* table) {
-  table->Serve<wire::DeleteRecordsRequest, wire::DeleteRecordsResponse>(
-      {}, [replicas = backend.replicas](const Call& call, wire::DeleteRecordsRequest request,
-                                        Reply<wire::DeleteRecordsResponse> reply) {
+  if (backend.replicas == nullptr) return;
+  table->Serve<wire::DeleteRecordsRequest>(
+      {.needs = OnEachTopic<kDelete>},
+      [replicas = backend.replicas](const Call& call, wire::DeleteRecordsRequest request,
+                                    Reply<wire::DeleteRecordsResponse> reply) {
         request.timeout_ms = AdminTimeoutMs(request.timeout_ms);
         replicas->DeleteRecords(call.context, call.version(), std::move(request), std::move(reply));
       });

@@ -67,11 +67,11 @@ DeleteTopicsResponse FromController(const controller::DeleteTopicsRequest& reque
 }  // namespace
 
 void ServeDeleteTopics(const Backend& backend, ApiTable* table) {
-  table->Serve<DeleteTopicsRequest, DeleteTopicsResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<DeleteTopicsRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
       [backend](const Call& call, const DeleteTopicsRequest& request, Reply<DeleteTopicsResponse> reply) {
         controller::DeleteTopicsRequest requested = ToController(request, call.version());
-        backend.requests->Call(requested, WithTimeout(backend, call, request.timeout_ms),
+        backend.requests->Call(requested, WithTimeout(backend, call, request.timeout_ms, /*quota_error_since=*/5),
                                [requested, reply = std::move(reply)](
                                    const absl::StatusOr<controller::DeleteTopicsResponse>& response) mutable {
                                  std::move(reply)(response.ok() ? FromController(requested, *response)

@@ -7,6 +7,7 @@
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
 #include "kafka/handlers/listener_view.h"
+#include "kafka/ruling.h"
 #include "wire/errors.h"
 #include "wire/messages/cluster.h"
 
@@ -93,11 +94,16 @@ DescribeClusterResponse DescribeControllers(const std::string& cluster_id, absl:
   return response;
 }
 
+void Authorize(Ruling<wire::DescribeClusterRequest>& r) {
+  if (r.call.listener == kControllerListeners) r.Need(kAlter);
+  r.Amend([access = r.access](auto& response) { NarrowForCluster(access, &response.cluster_authorized_operations); });
+}
+
 }  // namespace
 
 void ServeDescribeCluster(const Backend& backend, ApiTable* table) {
-  table->Serve<DescribeClusterRequest, DescribeClusterResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<DescribeClusterRequest>(
+      {.needs = Authorize, .listeners = kAllListeners},
       [backend](const Call& call, const DescribeClusterRequest& request, Reply<DescribeClusterResponse> reply) {
         const EndpointType ours = (call.listener & kBrokerListeners) != 0 ? kBrokers : kControllers;
         if (request.endpoint_type != ours) return std::move(reply)(Refuse(request.endpoint_type, ours));

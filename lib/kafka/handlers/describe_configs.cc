@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -10,6 +11,8 @@
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/config_resources.h"
 #include "kafka/handlers/errors.h"
+#include "kafka/handlers/repeats.h"
+#include "kafka/ruling.h"
 #include "wire/errors.h"
 #include "wire/messages/configs.h"
 
@@ -73,11 +76,22 @@ DescribeConfigsResponse MakeResponse(const Backend& backend, const MetadataImage
   return response;
 }
 
+void Authorize(Ruling<wire::DescribeConfigsRequest>& r) {
+  r.Each(&wire::DescribeConfigsRequest::resources, &wire::DescribeConfigsResponse::results,
+         [&](const auto& item) { return r.Judge(kDescribeConfigs, ResourceOfConfig(item)); });
+}
+
+void DropRepeatedItems(wire::DescribeConfigsRequest* request) {
+  DropRepeatsOfLongList(&request->resources, [](const auto& resource) {
+    return std::tuple(resource.resource_type, resource.resource_name, resource.configuration_keys);
+  });
+}
+
 }  // namespace
 
 void ServeDescribeConfigs(const Backend& backend, ApiTable* table) {
-  table->Serve<DescribeConfigsRequest, DescribeConfigsResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<DescribeConfigsRequest>(
+      {.needs = Authorize, .listeners = kAllListeners, .drop_repeats = DropRepeatedItems},
       [backend](const Call& call, DescribeConfigsRequest request, Reply<DescribeConfigsResponse> reply) {
         // The client may have just changed a config through another broker. Fetch the latest metadata first, so that
         // the response includes that change.

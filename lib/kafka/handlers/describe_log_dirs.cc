@@ -11,6 +11,7 @@
 #include "controller/configs.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
+#include "kafka/ruling.h"
 #include "wire/messages/partition_admin.h"
 
 namespace quorate::kafka {
@@ -49,8 +50,10 @@ DescribeLogDirsResponse::DescribeLogDirsResult Show(const LogDir& directory, con
 }  // namespace
 
 void ServeDescribeLogDirs(const Backend& backend, ApiTable* table) {
-  table->Serve<DescribeLogDirsRequest, DescribeLogDirsResponse>(
-      {}, [backend](const Call&, const DescribeLogDirsRequest& request, Reply<DescribeLogDirsResponse> reply) {
+  if (backend.log_dirs == nullptr) return;
+  table->Serve<DescribeLogDirsRequest>(
+      {.needs = OnCluster<kDescribe>},
+      [backend](const Call&, const DescribeLogDirsRequest& request, Reply<DescribeLogDirsResponse> reply) {
         const Wanted wanted = WantedOf(request);
         const bool is_cordoned = controller::IsCordoned(*backend.requests->Image(), backend.self);
         DescribeLogDirsResponse response;

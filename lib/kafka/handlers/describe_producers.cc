@@ -3,15 +3,26 @@
 
 #include "broker/coordinator/coordinators.h"
 #include "kafka/handlers/backend.h"
+#include "kafka/handlers/repeats.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
+namespace {
+
+void DropRepeatedItems(wire::DescribeProducersRequest* request) {
+  NamedPartitions named;
+  KeepNewPartitions(&request->topics, &named);
+}
+
+}  // namespace
 
 void ServeDescribeProducers(const Backend& backend, ApiTable* table) {
-  table->Serve<wire::DescribeProducersRequest, wire::DescribeProducersResponse>(
-      {}, [backend](const Call&, const wire::DescribeProducersRequest& request,
-                    Reply<wire::DescribeProducersResponse> reply) {
-        backend.transactions->DescribeProducers(request, std::move(reply));
-      });
+  if (backend.transactions == nullptr) return;
+  table->Serve<wire::DescribeProducersRequest>({.needs = OnEachTopic<kRead>, .drop_repeats = DropRepeatedItems},
+                                               [backend](const Call&, const wire::DescribeProducersRequest& request,
+                                                         Reply<wire::DescribeProducersResponse> reply) {
+                                                 backend.transactions->DescribeProducers(request, std::move(reply));
+                                               });
 }
 
 }  // namespace quorate::kafka

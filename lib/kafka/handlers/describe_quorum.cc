@@ -1,5 +1,7 @@
 // DescribeQuorum: returns the leader of the metadata log, and the progress of each replica. This file gets that
 // information from requests/admin/describe_quorum.cc, and converts it to Kafka's format.
+#include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -73,11 +75,19 @@ DescribeQuorumResponse MakeResponse(const DescribeQuorumRequest& request, const 
   return response;
 }
 
+void DropRepeatedItems(wire::DescribeQuorumRequest* request) {
+  std::map<std::string, std::set<int32_t>> named;
+  for (auto& topic : request->topics) {
+    std::set<int32_t>& seen = named[topic.topic_name];
+    std::erase_if(topic.partitions, [&](const auto& each) { return !seen.insert(each.partition_index).second; });
+  }
+}
+
 }  // namespace
 
 void ServeDescribeQuorum(const Backend& backend, ApiTable* table) {
-  table->Serve<DescribeQuorumRequest, DescribeQuorumResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<DescribeQuorumRequest>(
+      {.needs = kByRow, .listeners = kAllListeners, .drop_repeats = DropRepeatedItems},
       [backend](const Call& call, DescribeQuorumRequest request, Reply<DescribeQuorumResponse> reply) {
         backend.requests->Call(requests::DescribeQuorumRequest(), call.context,
                                [request = std::move(request),

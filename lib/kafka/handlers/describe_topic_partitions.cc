@@ -8,6 +8,7 @@
 #include "controller/topics.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
+#include "kafka/ruling.h"
 #include "wire/errors.h"
 #include "wire/messages/cluster.h"
 
@@ -130,12 +131,18 @@ Response MakeResponse(const MetadataImage& image, const CallContext& context, co
   return page.Take();
 }
 
+void Authorize(Ruling<wire::DescribeTopicPartitionsRequest>& r) {
+  r.call.context.topic_filter = (r.request.topics.empty() ? r.access.Quiet() : r.access).FilterFor(kDescribe);
+  r.Amend([access = r.access](auto& response) { NarrowForTopics(access, &response.topics); });
+}
+
 }  // namespace
 
 void ServeDescribeTopicPartitions(const Backend& backend, ApiTable* table) {
-  table->Serve<Request, Response>({}, [backend](const Call& call, const Request& request, Reply<Response> reply) {
-    std::move(reply)(MakeResponse(*backend.requests->Image(), call.context, request));
-  });
+  table->Serve<Request>({.needs = Authorize},
+                        [backend](const Call& call, const Request& request, Reply<Response> reply) {
+                          std::move(reply)(MakeResponse(*backend.requests->Image(), call.context, request));
+                        });
 }
 
 }  // namespace quorate::kafka

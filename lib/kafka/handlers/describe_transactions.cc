@@ -4,14 +4,36 @@
 #include <utility>
 #include <vector>
 
+#include "kafka/handlers/repeats.h"
 #include "kafka/handlers/transaction_routing.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
+namespace {
+
+void Authorize(Ruling<wire::DescribeTransactionsRequest>& r) {
+  r.EachName(kDescribe, AclResourceType::kTransactionalId, &wire::DescribeTransactionsRequest::transactional_ids,
+             &wire::DescribeTransactionsResponse::transaction_states);
+  r.Amend([access = r.access](wire::DescribeTransactionsResponse& response) {
+    for (auto& state : response.transaction_states) {
+      std::erase_if(state.topics,
+                    [&](const auto& topic) { return !access.Allows(kDescribe, Resource::Topic(topic.topic)); });
+    }
+  });
+}
+
+void DropRepeatedItems(wire::DescribeTransactionsRequest* request) {
+  DropRepeatsOfLongList(&request->transactional_ids);
+}
+
+}  // namespace
 
 void ServeDescribeTransactions(const Backend& backend, ApiTable* table) {
-  table->Serve<wire::DescribeTransactionsRequest, wire::DescribeTransactionsResponse>(
-      {}, [backend](const Call& call, wire::DescribeTransactionsRequest request,
-                    Reply<wire::DescribeTransactionsResponse> reply) {
+  if (backend.transactions == nullptr) return;
+  table->Serve<wire::DescribeTransactionsRequest>(
+      {.needs = Authorize, .drop_repeats = DropRepeatedItems},
+      [backend](const Call& call, wire::DescribeTransactionsRequest request,
+                Reply<wire::DescribeTransactionsResponse> reply) {
         std::vector<transactions::DescribeRequest> parts;
         for (std::string& id : request.transactional_ids) parts.push_back({std::move(id)});
         RouteToTransactions(backend, call.version(), std::move(parts),

@@ -50,8 +50,8 @@ ElectLeadersResponse Refuse(const std::optional<Partitions>& requested, const ab
 }  // namespace
 
 void ServeElectLeaders(const Backend& backend, ApiTable* table) {
-  table->Serve<ElectLeadersRequest, ElectLeadersResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<ElectLeadersRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
       [backend](const Call& call, const ElectLeadersRequest& request, Reply<ElectLeadersResponse> reply) {
         std::optional<Partitions> requested = ToController(request);
         if (request.election_type != kPreferred && request.election_type != kUnclean) {

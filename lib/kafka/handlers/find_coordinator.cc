@@ -15,6 +15,7 @@
 #include "kafka/handlers/auto_create.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
+#include "kafka/ruling.h"
 #include "metadata/version_gate.h"
 #include "wire/coordinator_key.h"
 #include "wire/errors.h"
@@ -125,6 +126,19 @@ controller::CreateTopicsRequest InternalTopic(absl::string_view name, absl::stri
   return request;
 }
 
+void Authorize(Ruling<wire::FindCoordinatorRequest>& r) {
+  const auto judge = [&](const std::string& key) {
+    if (r.request.key_type == 0) return r.Judge(kDescribe, Resource::Group(key));
+    if (r.request.key_type == 1) return r.Judge(kDescribe, Resource::TransactionalId(key));
+    return r.Judge(kClusterAction, Resource::Cluster());
+  };
+  if (r.call.version() >= kVersionWithSeveralKeys) {
+    r.Each(&wire::FindCoordinatorRequest::coordinator_keys, &wire::FindCoordinatorResponse::coordinators, judge);
+  } else if (const wire::ErrorCode error = judge(r.request.key); error != wire::kNone) {
+    r.Respond(r.Refusal(r.request, error));
+  }
+}
+
 }  // namespace
 
 const config::Values& PropertiesOf(const Backend& backend) {
@@ -147,24 +161,24 @@ controller::CreateTopicsRequest TransactionsTopic(const config::Values& properti
 }
 
 void ServeFindCoordinator(const Backend& backend, ApiTable* table) {
-  table->Serve<FindCoordinatorRequest, FindCoordinatorResponse>(
-      {}, [backend](const Call& call, FindCoordinatorRequest request, Reply<FindCoordinatorResponse> reply) {
-        const MetadataImagePtr image = backend.requests->Image();
-        const bool has_keys = call.version() < kVersionWithSeveralKeys || !request.coordinator_keys.empty();
-        const absl::string_view topic = InternalTopicOf(request.key_type);
-        if (topic.empty() || !has_keys || image->FindTopic(topic).has_value() ||
-            !CheckLevel(*image, request.key_type).ok()) {
-          FindCoordinatorResponse response = MakeResponse(*image, call, request);
-          if (backend.redirects_clients() && Names(response, backend.self)) return std::move(reply).Close(kRedirected);
-          return std::move(reply)(std::move(response));
-        }
-        const auto make_topic = request.key_type == kGroup ? GroupsTopic : TransactionsTopic;
-        CreateTopicsAndThen(backend, call, make_topic(PropertiesOf(backend), *image),
-                            [&call, request = std::move(request), reply = std::move(reply)](
-                                const MetadataImage& now, const RefusedTopics& /*refused*/) mutable {
-                              std::move(reply)(MakeResponse(now, call, request));
-                            });
-      });
+  table->Serve<FindCoordinatorRequest>({.needs = Authorize}, [backend](const Call& call, FindCoordinatorRequest request,
+                                                                       Reply<FindCoordinatorResponse> reply) {
+    const MetadataImagePtr image = backend.requests->Image();
+    const bool has_keys = call.version() < kVersionWithSeveralKeys || !request.coordinator_keys.empty();
+    const absl::string_view topic = InternalTopicOf(request.key_type);
+    if (topic.empty() || !has_keys || image->FindTopic(topic).has_value() ||
+        !CheckLevel(*image, request.key_type).ok()) {
+      FindCoordinatorResponse response = MakeResponse(*image, call, request);
+      if (backend.redirects_clients() && Names(response, backend.self)) return std::move(reply).Close(kRedirected);
+      return std::move(reply)(std::move(response));
+    }
+    const auto make_topic = request.key_type == kGroup ? GroupsTopic : TransactionsTopic;
+    CreateTopicsAndThen(backend, call, make_topic(PropertiesOf(backend), *image),
+                        [&call, request = std::move(request), reply = std::move(reply)](
+                            const MetadataImage& now, const RefusedTopics& /*refused*/) mutable {
+                          std::move(reply)(MakeResponse(now, call, request));
+                        });
+  });
 }
 
 }  // namespace quorate::kafka

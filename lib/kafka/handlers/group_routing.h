@@ -50,11 +50,11 @@ void RouteOne(const Backend& backend, const Call& call, Request request, Callbac
                          });
 }
 
-template <typename Request, typename Response>
-void ServeOne(const Backend& backend, ApiTable* table) {
-  table->Serve<Request, Response>({}, [backend](const Call& call, Request request, Reply<Response> reply) {
+// Returns the handler for an API whose request names one group.
+inline auto ToGroupCoordinator(const Backend& backend) {
+  return [backend]<typename Request, typename Response>(const Call& call, Request request, Reply<Response> reply) {
     RouteOne<Response>(backend, call, std::move(request), std::move(reply));
-  });
+  };
 }
 
 template <typename Message>
@@ -89,12 +89,13 @@ void RouteEach(const Backend& backend, const Call& call, Request request, std::v
   pending->Done();
 }
 
+// Returns the handler for an API whose request has a list of groups.
 template <typename Request, typename Response, typename Item, typename Result>
-void ServeEach(const Backend& backend, std::vector<Item> Request::*requested, std::vector<Result> Response::*reported,
-               ApiTable* table) {
-  table->Serve<Request, Response>({}, [=](const Call& call, Request request, Reply<Response> reply) {
+auto ToEachGroupCoordinator(const Backend& backend, std::vector<Item> Request::*requested,
+                            std::vector<Result> Response::*reported) {
+  return [=](const Call& call, Request request, Reply<Response> reply) {
     RouteEach(backend, call, std::move(request), requested, reported, std::move(reply));
-  });
+  };
 }
 
 }  // namespace quorate::kafka

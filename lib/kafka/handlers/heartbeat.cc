@@ -2,11 +2,13 @@
 // to a classic group or to a KIP-848 group. groups/classic/classic_group.cc handles the request for classic groups, and
 // groups/consumer/consumer_group.cc handles it for KIP-848 groups.
 #include "kafka/handlers/group_routing.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
 
 void ServeHeartbeat(const Backend& backend, ApiTable* table) {
-  ServeOne<wire::HeartbeatRequest, wire::HeartbeatResponse>(backend, table);
+  if (backend.groups == nullptr) return;
+  table->Serve<wire::HeartbeatRequest>({.needs = OnGroup<kRead>}, ToGroupCoordinator(backend));
 }
 
 }  // namespace quorate::kafka

@@ -2,11 +2,14 @@
 // delayed until the join phase ends (groups/classic/classic_group.cc). In a KIP-848 group,
 // groups/consumer/consumer_group.cc handles the request instead.
 #include "kafka/handlers/group_routing.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
 
 void ServeJoinGroup(const Backend& backend, ApiTable* table) {
-  ServeOne<wire::JoinGroupRequest, wire::JoinGroupResponse>(backend, table);
+  if (backend.groups == nullptr) return;
+  table->Serve<wire::JoinGroupRequest>({.needs = OnGroup<kRead>, .bounds = {.waits_for_other_clients = true}},
+                                       ToGroupCoordinator(backend));
 }
 
 }  // namespace quorate::kafka

@@ -2,11 +2,13 @@
 // group handles the request in groups/classic/classic_group.cc. A KIP-848 group handles it in
 // groups/consumer/consumer_group.cc.
 #include "kafka/handlers/group_routing.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
 
 void ServeLeaveGroup(const Backend& backend, ApiTable* table) {
-  ServeOne<wire::LeaveGroupRequest, wire::LeaveGroupResponse>(backend, table);
+  if (backend.groups == nullptr) return;
+  table->Serve<wire::LeaveGroupRequest>({.needs = OnGroup<kRead>}, ToGroupCoordinator(backend));
 }
 
 }  // namespace quorate::kafka

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/config_resources.h"
+#include "kafka/ruling.h"
 #include "wire/errors.h"
 #include "wire/messages/configs.h"
 
@@ -44,9 +45,10 @@ wire::ListConfigResourcesResponse List(const MetadataImage& image, std::vector<i
 }  // namespace
 
 void ServeListConfigResources(const Backend& backend, ApiTable* table) {
-  table->Serve<wire::ListConfigResourcesRequest, wire::ListConfigResourcesResponse>(
-      {}, [backend](const Call& call, const wire::ListConfigResourcesRequest& request,
-                    Reply<wire::ListConfigResourcesResponse> reply) {
+  table->Serve<wire::ListConfigResourcesRequest>(
+      {.needs = OnCluster<kDescribeConfigs>},
+      [backend](const Call& call, const wire::ListConfigResourcesRequest& request,
+                Reply<wire::ListConfigResourcesResponse> reply) {
         std::move(reply)(List(*backend.requests->Image(), request.resource_types, call.version()));
       });
 }

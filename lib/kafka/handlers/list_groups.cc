@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "kafka/handlers/group_routing.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
 namespace {
@@ -40,11 +41,21 @@ void ListGroups(const Backend& backend, const Call& call, const wire::ListGroups
   pending->Done();
 }
 
+void Authorize(Ruling<wire::ListGroupsRequest>& r) {
+  if (r.HasOnCluster(kDescribe)) return;
+  r.Amend([access = r.access](wire::ListGroupsResponse& response) {
+    std::erase_if(response.groups,
+                  [&](const auto& group) { return !access.Allows(kDescribe, Resource::Group(group.group_id)); });
+  });
+}
+
 }  // namespace
 
 void ServeListGroups(const Backend& backend, ApiTable* table) {
-  table->Serve<wire::ListGroupsRequest, wire::ListGroupsResponse>(
-      {}, [backend](const Call& call, const wire::ListGroupsRequest& request, Reply<wire::ListGroupsResponse> reply) {
+  if (backend.groups == nullptr) return;
+  table->Serve<wire::ListGroupsRequest>(
+      {.needs = Authorize, .bounds = {.is_copied = true}},
+      [backend](const Call& call, const wire::ListGroupsRequest& request, Reply<wire::ListGroupsResponse> reply) {
         ListGroups(backend, call, request, std::move(reply));
       });
 }

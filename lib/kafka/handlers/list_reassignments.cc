@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "kafka/handlers/backend.h"
+#include "kafka/ruling.h"
 #include "metadata/image_state.h"
 #include "wire/messages/partition_admin.h"
 
@@ -63,8 +64,8 @@ wire::ListPartitionReassignmentsResponse ListReassignments(const MetadataImage& 
 void ServeListReassignments(const Backend& backend, ApiTable* table) {
   using wire::ListPartitionReassignmentsRequest;
   using wire::ListPartitionReassignmentsResponse;
-  table->Serve<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<ListPartitionReassignmentsRequest>(
+      {.needs = OnCluster<kDescribe>, .listeners = kAllListeners},
       [requests = backend.requests](const Call& call, const ListPartitionReassignmentsRequest& request,
                                     Reply<ListPartitionReassignmentsResponse> reply) {
         // Use the latest metadata. Stale metadata might lack a new reassignment, and the client would then conclude

@@ -5,14 +5,28 @@
 #include <utility>
 
 #include "kafka/handlers/transaction_routing.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
+namespace {
+
+void Authorize(Ruling<wire::ListTransactionsRequest>& r) {
+  r.Amend([access = r.access](wire::ListTransactionsResponse& response) {
+    std::erase_if(response.transaction_states, [&](const auto& state) {
+      return !access.Allows(kDescribe, Resource::TransactionalId(state.transactional_id));
+    });
+  });
+}
+
+}  // namespace
 
 void ServeListTransactions(const Backend& backend, ApiTable* table) {
+  if (backend.transactions == nullptr) return;
   using wire::ListTransactionsRequest;
   using wire::ListTransactionsResponse;
-  table->Serve<ListTransactionsRequest, ListTransactionsResponse>(
-      {}, [backend](const Call& call, ListTransactionsRequest request, Reply<ListTransactionsResponse> reply) {
+  table->Serve<ListTransactionsRequest>(
+      {.needs = Authorize, .bounds = {.is_copied = true}},
+      [backend](const Call& call, ListTransactionsRequest request, Reply<ListTransactionsResponse> reply) {
         // Every coordinator compiles the pattern, which takes seconds for one that is longer than Kafka's strings.
         if (request.transactional_id_pattern.has_value() && request.transactional_id_pattern->size() > INT16_MAX) {
           ListTransactionsResponse refusal;

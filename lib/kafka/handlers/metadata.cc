@@ -16,6 +16,7 @@
 #include "kafka/handlers/auto_create.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
+#include "kafka/ruling.h"
 #include "wire/errors.h"
 
 namespace quorate::kafka {
@@ -211,11 +212,38 @@ bool LeadsReplaceably(const Backend& backend, const MetadataImage& image, const 
   });
 }
 
+// A Metadata request can auto-create missing topics. Returns the missing topics that the client may not create.
+absl::flat_hash_set<std::string> Uncreatable(Ruling<wire::MetadataRequest>& r) {
+  absl::flat_hash_set<std::string> names;
+  if (!r.parts.auto_create_topics || !r.request.allow_auto_topic_creation || r.HasOnCluster(kCreate)) return names;
+  for (const wire::MetadataRequest::Topic& topic : *r.request.topics) {
+    if (!topic.name.has_value() || r.image().FindTopic(*topic.name).has_value()) continue;
+    const Resource resource = Resource::Topic(*topic.name);
+    if (r.access.Allows(kDescribe, resource) && !r.access.Demand(kCreate, resource)) names.insert(*topic.name);
+  }
+  return names;
+}
+
+void Authorize(Ruling<wire::MetadataRequest>& r) {
+  if (!r.request.topics.has_value() || r.request.topics->empty()) {
+    r.call.context.topic_filter = r.access.Quiet().FilterFor(kDescribe);
+  } else {
+    r.call.context.topic_filter = std::make_shared<const TopicFilter>(
+        TopicFilter{[access = r.access, uncreatable = Uncreatable(r)](absl::string_view topic) {
+          return !uncreatable.contains(topic) && access.Demand(kDescribe, Resource::Topic(topic));
+        }});
+  }
+  r.Amend([access = r.access](wire::MetadataResponse& response) {
+    NarrowForCluster(access, &response.cluster_authorized_operations);
+    NarrowForTopics(access, &response.topics);
+  });
+}
+
 }  // namespace
 
 void ServeMetadata(const Backend& backend, ApiTable* table) {
-  table->Serve<MetadataRequest, MetadataResponse>(
-      {}, [backend](const Call& call, MetadataRequest request, Reply<MetadataResponse> reply) {
+  table->Serve<MetadataRequest>(
+      {.needs = Authorize}, [backend](const Call& call, MetadataRequest request, Reply<MetadataResponse> reply) {
         const MetadataImagePtr image = backend.requests->Image();
         PreferTopicIds(call.version(), &request);
         DropRepeated(&request);

@@ -1,10 +1,20 @@
 // OffsetCommit: stores a group's offsets. groups/committed_offsets.cc does the work.
 #include "kafka/handlers/group_routing.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
+namespace {
+
+void Authorize(Ruling<wire::OffsetCommitRequest>& r) {
+  OnGroup<kRead>(r);
+  OnEachTopic<kRead>(r);
+}
+
+}  // namespace
 
 void ServeOffsetCommit(const Backend& backend, ApiTable* table) {
-  ServeOne<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(backend, table);
+  if (backend.groups == nullptr) return;
+  table->Serve<wire::OffsetCommitRequest>({.needs = Authorize}, ToGroupCoordinator(backend));
 }
 
 }  // namespace quorate::kafka

@@ -3,14 +3,24 @@
 
 #include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
+#include "kafka/ruling.h"
 #include "wire/messages/log_offsets.h"
 
 namespace quorate::kafka {
+namespace {
+
+void Authorize(Ruling<wire::OffsetForLeaderEpochRequest>& r) {
+  if (r.HasOnCluster(kClusterAction)) return;
+  r.EachTopic(kDescribe, &wire::OffsetForLeaderEpochRequest::topics, &wire::OffsetForLeaderEpochResponse::topics);
+}
+
+}  // namespace
 
 void ServeOffsetForLeaderEpoch(const Backend& backend, ApiTable* table) {
-  table->Serve<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse>(
-      {}, [replicas = backend.replicas](const Call& call, wire::OffsetForLeaderEpochRequest request,
-                                        Reply<wire::OffsetForLeaderEpochResponse> reply) {
+  if (backend.replicas == nullptr) return;
+  table->Serve<wire::OffsetForLeaderEpochRequest>(
+      {.needs = Authorize}, [replicas = backend.replicas](const Call& call, wire::OffsetForLeaderEpochRequest request,
+                                                          Reply<wire::OffsetForLeaderEpochResponse> reply) {
         replicas->OffsetForLeaderEpoch(call.context, call.version(), std::move(request), std::move(reply));
       });
 }

@@ -6,9 +6,11 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
+#include "kafka/ruling.h"
 #include "wire/errors.h"
 
 namespace quorate::kafka {
@@ -59,13 +61,31 @@ broker::ResponseCallback<ProduceResponse> WithoutResponse(Reply<ProduceResponse>
   };
 }
 
+void Authorize(Ruling<wire::ProduceRequest>& r) {
+  if (r.request.transactional_id.has_value()) r.Need(kWrite, Resource::TransactionalId(*r.request.transactional_id));
+  r.EachTopic(kWrite, &wire::ProduceRequest::topic_data, &wire::ProduceResponse::responses);
+}
+
+absl::Status CheckBatches(const wire::ProduceRequest& request) {
+  uint64_t batches = 0;
+  for (const auto& topic : request.topic_data) batches += topic.partition_data.size();
+  return CheckBatchCount(batches, [&request] {
+    std::vector<BatchTarget> targets;
+    for (const auto& topic : request.topic_data) {
+      for (const auto& each : topic.partition_data) targets.emplace_back(topic.topic_id, topic.name, each.index, -1);
+    }
+    return targets;
+  });
+}
+
 }  // namespace
 
 void ServeProduce(const Backend& backend, ApiTable* table) {
+  if (backend.replicas == nullptr) return;
   // Produce is pipelined, so that the broker can accept a producer's next batch while the previous batch is still being
   // written and replicated.
-  table->Serve<ProduceRequest, ProduceResponse>(
-      {.pipelined = true},
+  table->Serve<ProduceRequest>(
+      {.needs = Authorize, .pipelined = true, .check = CheckBatches},
       [replicas = backend.replicas](const Call& call, ProduceRequest request, Reply<ProduceResponse> reply) {
         const bool wants_response = request.acks != 0;
         std::shared_ptr<const void> owner = CopyIfPadded(call, &request);

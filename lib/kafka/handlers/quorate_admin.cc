@@ -25,8 +25,8 @@ constexpr absl::string_view kCarriedMethods[] = {
 void ServeQuorateAdmin(const Backend& backend, ApiTable* table) {
   using wire::QuorateAdminRequest;
   using wire::QuorateAdminResponse;
-  table->Serve<QuorateAdminRequest, QuorateAdminResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<QuorateAdminRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
       [backend](const Call& call, const QuorateAdminRequest& request, Reply<QuorateAdminResponse> reply) {
         auto respond = [reply = std::move(reply)](absl::StatusOr<std::string> payload) mutable {
           const absl::Status status = payload.status();

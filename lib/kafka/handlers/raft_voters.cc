@@ -45,8 +45,8 @@ void ChangeVoters(const Backend& backend, Change change, const CallContext& cont
 }  // namespace
 
 void ServeRaftVoters(const Backend& backend, ApiTable* table) {
-  table->Serve<AddRaftVoterRequest, AddRaftVoterResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<AddRaftVoterRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
       [backend](const Call& call, const AddRaftVoterRequest& request, Reply<AddRaftVoterResponse> reply) {
         const absl::Status cluster = CheckCluster(backend, request.cluster_id);
         if (!cluster.ok()) return std::move(reply)(ResponseFor<AddRaftVoterResponse>(cluster));
@@ -57,8 +57,8 @@ void ServeRaftVoters(const Backend& backend, ApiTable* table) {
         }
         ChangeVoters(backend, std::move(change), WithTimeout(backend, call, request.timeout_ms), std::move(reply));
       });
-  table->Serve<RemoveRaftVoterRequest, RemoveRaftVoterResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<RemoveRaftVoterRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
       [backend](const Call& call, const RemoveRaftVoterRequest& request, Reply<RemoveRaftVoterResponse> reply) {
         const absl::Status cluster = CheckCluster(backend, request.cluster_id);
         if (!cluster.ok()) return std::move(reply)(ResponseFor<RemoveRaftVoterResponse>(cluster));

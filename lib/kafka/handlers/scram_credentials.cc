@@ -10,6 +10,7 @@
 #include "base/utf8.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
+#include "kafka/ruling.h"
 #include "metadata/image_state.h"
 #include "quorate/limits.h"
 #include "quorate/security.h"
@@ -96,11 +97,11 @@ wire::AlterUserScramCredentialsResponse FromScramChanges(
 
 }  // namespace
 
-void ServeScramUsers(const Backend& backend, ApiTable* table) {
+void ServeScramCredentials(const Backend& backend, ApiTable* table) {
   requests::Requests* const requests = backend.requests;
   using Described = wire::DescribeUserScramCredentialsResponse;
-  table->Serve<wire::DescribeUserScramCredentialsRequest, Described>(
-      {.listeners = kAllListeners},
+  table->Serve<wire::DescribeUserScramCredentialsRequest>(
+      {.needs = OnCluster<kDescribe>, .listeners = kAllListeners},
       [requests](const Call& call, const wire::DescribeUserScramCredentialsRequest& request, Reply<Described> reply) {
         requests->FreshImage(call.context, [request, reply = std::move(reply)](
                                                const absl::StatusOr<requests::FreshImage>& fresh) mutable {
@@ -111,8 +112,8 @@ void ServeScramUsers(const Backend& backend, ApiTable* table) {
         });
       });
   using Altered = wire::AlterUserScramCredentialsResponse;
-  table->Serve<wire::AlterUserScramCredentialsRequest, Altered>(
-      {.listeners = kAllListeners},
+  table->Serve<wire::AlterUserScramCredentialsRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
       [requests](const Call& call, const wire::AlterUserScramCredentialsRequest& request, Reply<Altered> reply) {
         controller::AlterScramUsersRequest to = ToScramChanges(request);
         std::set<std::string> names;

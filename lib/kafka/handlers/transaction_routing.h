@@ -29,13 +29,6 @@ void RouteToTransaction(const Backend& backend, int16_t version, transactions::R
                                });
 }
 
-template <typename Request, typename Response>
-void ServeByCoordinator(const Backend& backend, ApiTable* table) {
-  table->Serve<Request, Response>({}, [backend](const Call& call, Request request, Reply<Response> reply) {
-    RouteToTransaction<Response>(backend, call.version(), std::move(request), std::move(reply));
-  });
-}
-
 template <typename Response, typename Result, typename Request>
 void RouteToTransactions(const Backend& backend, int16_t version, std::vector<Request> requests,
                          std::vector<Result> Response::*results, Reply<Response> reply) {

@@ -3,12 +3,23 @@
 #include <utility>
 
 #include "kafka/handlers/group_routing.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
+namespace {
+
+void Authorize(Ruling<wire::TxnOffsetCommitRequest>& r) {
+  OnTransactionalId<kWrite>(r);
+  OnGroup<kRead>(r);
+  OnEachTopic<kRead>(r);
+}
+
+}  // namespace
 
 void ServeTxnOffsetCommit(const Backend& backend, ApiTable* table) {
-  table->Serve<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
-      {},
+  if (backend.transactions == nullptr) return;
+  table->Serve<wire::TxnOffsetCommitRequest>(
+      {.needs = Authorize},
       [backend](const Call& call, wire::TxnOffsetCommitRequest request, Reply<wire::TxnOffsetCommitResponse> reply) {
         backend.transactions->CommitOffsets(CallerOf(call), std::move(request), std::move(reply));
       });

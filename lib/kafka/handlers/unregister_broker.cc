@@ -11,8 +11,8 @@ namespace quorate::kafka {
 void ServeUnregisterBroker(const Backend& backend, ApiTable* table) {
   using wire::UnregisterBrokerRequest;
   using wire::UnregisterBrokerResponse;
-  table->Serve<UnregisterBrokerRequest, UnregisterBrokerResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<UnregisterBrokerRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
       [backend](const Call& call, const UnregisterBrokerRequest& request, Reply<UnregisterBrokerResponse> reply) {
         backend.requests->Call(
             controller::UnregisterBrokerRequest{NodeId(request.broker_id)}, call.context,

@@ -23,8 +23,8 @@ constexpr int8_t kUnsafeDowngrade = 3;  // the last upgrade type
 }  // namespace
 
 void ServeUpdateFeatures(const Backend& backend, ApiTable* table) {
-  table->Serve<UpdateFeaturesRequest, UpdateFeaturesResponse>(
-      {.listeners = kAllListeners},
+  table->Serve<UpdateFeaturesRequest>(
+      {.needs = kByRow, .listeners = kAllListeners},
       [backend](const Call& call, const UpdateFeaturesRequest& request, Reply<UpdateFeaturesResponse> reply) {
         controller::UpdateFeaturesRequest requested;
         requested.validate_only = request.validate_only;

@@ -5,12 +5,14 @@
 #include <map>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/strip.h"
 #include "base/mutex.h"
 #include "broker/coordinator/coordinators.h"
 #include "kafka/handlers/backend.h"
+#include "kafka/ruling.h"
 
 namespace quorate::kafka {
 namespace {
@@ -41,13 +43,36 @@ bool HasPositions(const wire::WriteTxnMarkersRequest& request) {
   });
 }
 
+void Authorize(Ruling<wire::WriteTxnMarkersRequest>& r) {
+  if (!r.HasOnCluster(kAlter)) r.Need(kClusterAction);
+}
+
+absl::Status CheckBatches(const wire::WriteTxnMarkersRequest& request) {
+  uint64_t batches = 0;
+  for (const auto& marker : request.markers) {
+    for (const auto& topic : marker.topics) batches += topic.partition_indexes.size();
+  }
+  return CheckBatchCount(batches, [&request] {
+    std::vector<BatchTarget> targets;
+    for (const auto& marker : request.markers) {
+      for (const auto& topic : marker.topics) {
+        for (const int32_t index : topic.partition_indexes) {
+          targets.emplace_back(Uuid(), topic.name, index, marker.producer_id);
+        }
+      }
+    }
+    return targets;
+  });
+}
+
 }  // namespace
 
 void ServeWriteTxnMarkers(const Backend& backend, ApiTable* table) {
+  if (backend.transactions == nullptr) return;
   // WriteTxnMarkers is pipelined between brokers. A broker sends these requests for all its producers over one
   // connection. Without pipelining, one slow request would delay every producer.
-  table->Serve<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse>(
-      {.pipelined_for_brokers = true},
+  table->Serve<wire::WriteTxnMarkersRequest>(
+      {.needs = Authorize, .pipelined_for_brokers = true, .check = CheckBatches},
       [backend, connections = std::make_shared<MarkerConnections>()](
           const Call& call, const wire::WriteTxnMarkersRequest& request, Reply<wire::WriteTxnMarkersResponse> reply) {
         if (connections->IsAbandoned(call, *backend.requests->Image()) && !HasPositions(request)) {
