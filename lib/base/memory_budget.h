@@ -27,6 +27,8 @@ class MemoryBudget {
   [[nodiscard]] uint64_t responses() const { return Part(8, 256); }
   // The state of idempotent producers, in all partitions.
   [[nodiscard]] uint64_t producers() const { return Part(4, 4096); }
+  // The groups, committed offsets and transactional ids of all coordinators.
+  [[nodiscard]] uint64_t coordinators() const { return Part(8, 4096); }
   // The newest batches of all partitions.
   [[nodiscard]] uint64_t tail() const { return Part(16, 64); }
   // The keys of a compaction pass.

@@ -156,6 +156,7 @@ struct BrokerContext {
   std::atomic<bool> knows_lossy_elections{false};
   std::atomic<int32_t> recovery_epoch{0};            // see ReplicaOptions::recovery_epoch
   std::atomic<bool> saw_superseded_metadata{false};  // see Replicas::AwaitRegistration
+  std::atomic<uint64_t> coordinator_bytes{0};        // the used part of ReplicasOptions::coordinator_state_bytes
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
   // The time for every decision to delete something because of its age.

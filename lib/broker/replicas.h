@@ -114,6 +114,7 @@ struct ReplicasOptions {
   absl::Duration compaction_check_interval = BrokerOptions{}.compaction_check_interval;
   size_t fetch_sessions_max = static_cast<size_t>(BrokerOptions{}.fetch_sessions_max);
   uint64_t fetch_sessions_bytes_max = UINT64_MAX;  // of all consumers' sessions
+  uint64_t coordinator_state_bytes = UINT64_MAX;   // of all group and transaction coordinators
   absl::Duration groups_commit_timeout = BrokerOptions{}.offsets_commit_timeout;
   absl::Duration transaction_timeout_max = BrokerOptions{}.transaction_timeout_max;
   absl::Duration transactional_id_expiration = BrokerOptions{}.transactional_id_expiration;

@@ -24,6 +24,10 @@ bool HasPartition(const std::optional<TopicInfo>& topic, int32_t index) {
   return topic.has_value() && index >= 0 && index < topic->partition_count;
 }
 
+size_t OffsetBytes(absl::string_view topic, absl::string_view metadata) {
+  return kOffsetOverheadBytes + topic.size() + metadata.size();
+}
+
 constexpr int16_t kTxnCommitVersionWithTopicIds = 6;
 // A group validates the sender of a TxnOffsetCommit as if the request were an OffsetCommit of this version.
 constexpr int16_t kCommitVersionForTransactions = 9;
@@ -45,14 +49,41 @@ wire::OffsetCommitRequest AsPlainCommit(const wire::TxnOffsetCommitRequest& requ
 }  // namespace
 
 void CommittedOffsets::Put(const std::string& topic, int32_t partition, OffsetValue value) {
-  if (!pending_.empty()) pending_.erase({topic, partition});
+  ErasePending(topic, partition);
   PutCommitted(topic, partition, std::move(value));
 }
 
 void CommittedOffsets::PutCommitted(const std::string& topic, int32_t partition, OffsetValue value) {
   const auto [offsets, is_new] = topics_.try_emplace(topic);
   if (is_new) known_.try_emplace(topic, TopicId(value.topic_id));
-  if (offsets->second.insert_or_assign(partition, std::move(value)).second) ++size_;
+  const auto [offset, is_first] = offsets->second.try_emplace(partition);
+  if (is_first) ++size_;
+  bytes_ = bytes_ + OffsetBytes(topic, value.metadata) - (is_first ? 0 : OffsetBytes(topic, offset->second.metadata));
+  // Assigning short metadata would keep the buffer of the old metadata.
+  std::string().swap(offset->second.metadata);
+  offset->second = std::move(value);
+}
+
+void CommittedOffsets::ErasePending(const std::string& topic, int32_t partition) {
+  if (pending_.empty()) return;
+  const auto found = pending_.find({topic, partition});
+  if (found == pending_.end()) return;
+  for (const Pending& commit : found->second) bytes_ -= OffsetBytes(topic, commit.value.metadata);
+  pending_.erase(found);
+}
+
+// A partition's first pending offset counts as a replacement, so that transactional applications keep running at the
+// limit. That of a further producer doesn't, because their number has no bound.
+size_t CommittedOffsets::ReplacedBytes(absl::string_view topic, int32_t partition, int64_t producer_id) const {
+  if (producer_id >= 0 && IsPending(topic, partition)) {
+    const std::vector<Pending>& commits = pending_.at({std::string(topic), partition});
+    const auto own = std::ranges::find(commits, producer_id, &Pending::producer_id);
+    return own == commits.end() ? 0 : OffsetBytes(topic, own->value.metadata);
+  }
+  const auto offsets = topics_.find(topic);
+  if (offsets == topics_.end()) return 0;
+  const auto found = offsets->second.find(partition);
+  return found == offsets->second.end() ? 0 : OffsetBytes(topic, found->second.metadata);
 }
 
 bool CommittedOffsets::Has(absl::string_view topic, int32_t partition) const {
@@ -66,7 +97,11 @@ bool CommittedOffsets::IsPending(absl::string_view topic, int32_t partition) con
 
 void CommittedOffsets::PutPending(int64_t producer_id, const std::string& topic, int32_t partition, OffsetValue value) {
   std::vector<Pending>& commits = pending_[{topic, partition}];
-  std::erase_if(commits, [producer_id](const Pending& commit) { return commit.producer_id == producer_id; });
+  if (const auto own = std::ranges::find(commits, producer_id, &Pending::producer_id); own != commits.end()) {
+    bytes_ -= OffsetBytes(topic, own->value.metadata);
+    commits.erase(own);
+  }
+  bytes_ += OffsetBytes(topic, value.metadata);
   commits.push_back({producer_id, std::move(value)});
 }
 
@@ -75,17 +110,22 @@ void CommittedOffsets::EndTransaction(int64_t producer_id, bool commit) {
     std::vector<Pending>& commits = at->second;
     const auto ended = std::ranges::find(commits, producer_id, &Pending::producer_id);
     if (ended != commits.end()) {
+      const auto first = commit ? commits.begin() : ended;
+      for (auto gone = first; gone <= ended; ++gone) bytes_ -= OffsetBytes(at->first.first, gone->value.metadata);
       if (commit) PutCommitted(at->first.first, at->first.second, std::move(ended->value));
-      commits.erase(commit ? commits.begin() : ended, std::next(ended));
+      commits.erase(first, std::next(ended));
     }
     at = commits.empty() ? pending_.erase(at) : std::next(at);
   }
 }
 
 void CommittedOffsets::Erase(const std::string& topic, int32_t partition) {
-  if (!pending_.empty()) pending_.erase({topic, partition});
+  ErasePending(topic, partition);
   const auto found = topics_.find(topic);
   if (found == topics_.end()) return;
+  if (const auto offset = found->second.find(partition); offset != found->second.end()) {
+    bytes_ -= OffsetBytes(topic, offset->second.metadata);
+  }
   const size_t erased = found->second.erase(partition);
   QUORATE_INVARIANT(size_ >= erased, "topic=", topic, " partition=", partition);
   size_ -= erased;
@@ -95,15 +135,15 @@ void CommittedOffsets::Erase(const std::string& topic, int32_t partition) {
 // ---------------------------------------------------------------------------------------------------------- commit
 
 wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& caller, Group* group,
-                                                    const wire::OffsetCommitRequest& request, size_t new_offsets_max) {
+                                                    const wire::OffsetCommitRequest& request, OffsetRoom room) {
   const wire::ErrorCode refused = group->CheckCommit(event, caller, request);
-  return Write(event, *group, request, caller.version >= 10, refused, -1, new_offsets_max);
+  return Write(event, *group, request, caller.version >= 10, refused, -1, room);
 }
 
 // Handles TxnOffsetCommit. The offsets stay pending until the transaction's marker arrives (K-T8).
 wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, const Caller& caller, Group* group,
                                                               const wire::TxnOffsetCommitRequest& request,
-                                                              size_t new_offsets_max) {
+                                                              OffsetRoom room) {
   const wire::OffsetCommitRequest plain = AsPlainCommit(request);
   const bool is_newest = caller.version >= kTxnCommitVersionWithTopicIds;
   wire::ErrorCode refused = wire::kNone;
@@ -116,8 +156,7 @@ wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, cons
   // new owner sets require_stable in its OffsetFetch request, so it gets no offset until this transaction has ended.
   if (refused == wire::kRebalanceInProgress) refused = wire::kNone;
   if (refused == wire::kGroupIdNotFound && !empty()) refused = wire::kUnknownMemberId;
-  const wire::OffsetCommitResponse written =
-      Write(event, *group, plain, is_newest, refused, request.producer_id, new_offsets_max);
+  const wire::OffsetCommitResponse written = Write(event, *group, plain, is_newest, refused, request.producer_id, room);
   event->out.producer = {request.producer_id, request.producer_epoch};
   wire::TxnOffsetCommitResponse response;
   for (const auto& topic : written.topics) {
@@ -133,8 +172,7 @@ wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, cons
 
 wire::OffsetCommitResponse CommittedOffsets::Write(Event* event, const Group& group,
                                                    const wire::OffsetCommitRequest& request, bool by_id,
-                                                   wire::ErrorCode refused, int64_t producer_id,
-                                                   size_t new_offsets_max) {
+                                                   wire::ErrorCode refused, int64_t producer_id, OffsetRoom room) {
   struct Change {
     OffsetKey key;
     OffsetValue value;
@@ -161,10 +199,19 @@ wire::OffsetCommitResponse CommittedOffsets::Write(Event* event, const Group& gr
         error = by_id && !known.has_value() ? wire::kUnknownTopicId : wire::kUnknownTopicOrPartition;
       } else if (error == wire::kNone && metadata.size() > static_cast<size_t>(event->options.metadata_bytes_max)) {
         error = wire::kOffsetMetadataTooLarge;
-      } else if (error == wire::kNone && !Has(known->name, partition.partition_index) &&
-                 ++new_offsets > new_offsets_max) {
+      } else if (error == wire::kNone && !Has(known->name, partition.partition_index) && ++new_offsets > room.offsets) {
         error = wire::kPolicyViolation;
         event->out.limit_reached = "quorate.coordinator.offsets.max";
+      } else if (error == wire::kNone) {
+        const size_t needed = OffsetBytes(known->name, metadata);
+        const size_t growth =
+            needed - std::min(needed, ReplacedBytes(known->name, partition.partition_index, producer_id));
+        if (growth <= room.bytes) {
+          room.bytes -= growth;
+        } else {
+          error = wire::kPolicyViolation;
+          event->out.limit_reached = kStateBytesLimit;
+        }
       }
       reply.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
       if (error != wire::kNone) continue;
@@ -329,6 +376,7 @@ bool CommittedOffsets::Drop(Event* event, const Group& group, Drops drops) {
       if (event->appended_bytes >= event->RecordBytesMax()) return false;
       event->Append(EncodeOffsetKey({.group = group.id(), .topic = topic->first, .partition = offset->first}),
                     std::nullopt);
+      bytes_ -= OffsetBytes(topic->first, offset->second.metadata);
       offset = topic->second.erase(offset);
       --size_;
     }

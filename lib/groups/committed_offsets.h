@@ -31,6 +31,12 @@ namespace quorate::groups {
 // compares these ids with the metadata to detect deleted topics. A zero id means that the id is unknown.
 using TopicIds = std::map<std::string, TopicId, std::less<>>;
 
+// What one commit request may add.
+struct OffsetRoom {
+  size_t offsets = 0;  // the number of partitions that may get their first offset
+  uint64_t bytes = 0;
+};
+
 class CommittedOffsets {
  public:
   // `known` must outlive this object.
@@ -43,14 +49,15 @@ class CommittedOffsets {
   void EndTransaction(int64_t producer_id, bool commit);
   [[nodiscard]] bool empty() const { return topics_.empty() && pending_.empty(); }
   [[nodiscard]] size_t size() const { return size_ + pending_.size(); }
+  // An estimate of the memory that the committed and pending offsets take.
+  [[nodiscard]] size_t bytes() const { return bytes_; }
 
   // These functions handle one request each. For each change that they accept, they add a record to `event`, which
-  // collects the records to append to __consumer_offsets. `new_offsets_max` limits how many partitions may get their
-  // first offset from one commit request.
+  // collects the records to append to __consumer_offsets.
   wire::OffsetCommitResponse Commit(Event* event, const Caller& caller, Group* group,
-                                    const wire::OffsetCommitRequest& request, size_t new_offsets_max);
+                                    const wire::OffsetCommitRequest& request, OffsetRoom room);
   wire::TxnOffsetCommitResponse CommitPending(Event* event, const Caller& caller, Group* group,
-                                              const wire::TxnOffsetCommitRequest& request, size_t new_offsets_max);
+                                              const wire::TxnOffsetCommitRequest& request, OffsetRoom room);
   [[nodiscard]] wire::OffsetFetchResponse Fetch(const Event& event, const Caller& caller, const Group& group,
                                                 const wire::OffsetFetchRequest& request) const;
   wire::OffsetDeleteResponse Delete(Event* event, const Group& group, const wire::OffsetDeleteRequest& request);
@@ -69,10 +76,13 @@ class CommittedOffsets {
   // Stores the request's offsets, and appends their records. `refused` is the error from Group::CheckCommit, or kNone.
   // `producer_id` is -1 outside of a transaction.
   wire::OffsetCommitResponse Write(Event* event, const Group& group, const wire::OffsetCommitRequest& request,
-                                   bool by_id, wire::ErrorCode refused, int64_t producer_id, size_t new_offsets_max);
+                                   bool by_id, wire::ErrorCode refused, int64_t producer_id, OffsetRoom room);
   void PutCommitted(const std::string& topic, int32_t partition, OffsetValue value);
   // Whether the partition has a committed or pending offset.
   [[nodiscard]] bool Has(absl::string_view topic, int32_t partition) const;
+  // The bytes of the offset that a commit by `producer_id` replaces, at once or when its transaction ends.
+  [[nodiscard]] size_t ReplacedBytes(absl::string_view topic, int32_t partition, int64_t producer_id) const;
+  void ErasePending(const std::string& topic, int32_t partition);
   [[nodiscard]] bool IsPending(absl::string_view topic, int32_t partition) const;
   template <typename Partition>
   [[nodiscard]] Partition FetchOne(const std::optional<TopicInfo>& topic, int32_t index, bool require_stable) const;
@@ -83,6 +93,7 @@ class CommittedOffsets {
 
   TopicIds& known_;
   size_t size_ = 0;
+  size_t bytes_ = 0;
   // Committed offsets by topic and partition.
   std::map<std::string, std::map<int32_t, OffsetValue>, std::less<>> topics_;
   // The offsets of open transactions, by topic and partition, in log order.

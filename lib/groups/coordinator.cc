@@ -85,12 +85,29 @@ bool IsExpiredGroup(const Event& event, const Group& group) {
   return empty_since <= event.now.expiry_ms() - absl::ToInt64Milliseconds(least);
 }
 
-// Whether `group` is a KIP-848 group with this member. Such a group fails an offset fetch with UNKNOWN_MEMBER_ID
-// exactly if it lacks the member.
 bool HasConsumerMember(const Group& group, const std::string& member_id) {
-  wire::OffsetFetchRequest::Group fetch;
-  fetch.member_id = member_id;
-  return group.kind() == GroupKind::kConsumer && group.CheckFetch(fetch) != wire::kUnknownMemberId;
+  return group.kind() == GroupKind::kConsumer && group.HasMember(member_id);
+}
+
+// The id counts twice, because it is also the group's key.
+size_t GroupBytes(const std::string& id) { return kGroupOverheadBytes + 2 * id.size(); }
+
+// Estimates the memory of the member that `request` would add to `group`, which is null if it doesn't exist. Returns 0
+// if the request adds no member.
+size_t NewMemberBytes(const Request& request, const Group* group) {
+  const auto is_new = [group](const std::string& id, const std::optional<std::string>& instance_id) {
+    return group == nullptr || !(group->HasMember(id) || group->HasInstance(instance_id));
+  };
+  size_t bytes = kMemberOverheadBytes;
+  const auto* join = std::get_if<wire::JoinGroupRequest>(&request);
+  if (join != nullptr && is_new(join->member_id, join->group_instance_id)) {
+    for (const auto& protocol : join->protocols) bytes += kNameOverheadBytes + protocol.metadata.size();
+    return bytes;
+  }
+  const auto* beat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
+  if (beat == nullptr || beat->member_epoch != 0 || !is_new(beat->member_id, beat->instance_id)) return 0;
+  if (beat->subscribed_topic_names.has_value()) bytes += beat->subscribed_topic_names->size() * kNameOverheadBytes;
+  return bytes;
 }
 
 // Gives the new group `classic` a record that says when its predecessor, the KIP-848 group `old`, became empty. The
@@ -128,6 +145,8 @@ class GroupTable final : public Coordinator {
   [[nodiscard]] Instant next_deadline() const override;
   void OnMetadata(Now now, MetadataImagePtr image, Effects* out) override;
   void SetBatchBytesMax(size_t bytes) override { options_.batch_bytes_max = bytes; }
+  void SetStateBytesMax(uint64_t bytes) override { options_.state_bytes_max = bytes; }
+  [[nodiscard]] uint64_t state_bytes() const override { return total_bytes_; }
 
  private:
   struct Entry {
@@ -138,11 +157,15 @@ class GroupTable final : public Coordinator {
     std::vector<uint64_t> deletions;     // tokens of the DeleteGroups requests that wait for this group
     size_t counted_members = 0;          // this entry's share of total_members_
     size_t counted_offsets = 0;
+    size_t counted_bytes = 0;
     [[nodiscard]] bool IsNeeded() const;
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
 
   Event Begin(Now now, Effects* out) { return {options_, random_, now, image_, *out}; }
+  [[nodiscard]] uint64_t FreeBytes() const {
+    return options_.state_bytes_max - std::min(total_bytes_, options_.state_bytes_max);
+  }
   Entries::iterator Enter(const std::string& id);
   // Must be called after a group has handled a request or a timer. Removes the group if it isn't needed any more.
   // Otherwise schedules the group's timer, at least `backoff` from now. Returns the entry that follows in entries_.
@@ -172,6 +195,7 @@ class GroupTable final : public Coordinator {
   Entries entries_;
   size_t total_members_ = 0;  // updated by Reschedule
   size_t total_offsets_ = 0;
+  uint64_t total_bytes_ = 0;
   std::set<std::pair<Instant, absl::string_view>> wakes_;  // the groups' timers; the ids point into entries_
 
   std::map<int64_t, std::set<std::string>> groups_in_transaction_;  // producer id → groups with pending offsets
@@ -213,6 +237,8 @@ GroupTable::Entries::iterator GroupTable::Reschedule(Now now, Entries::iterator 
   const size_t members = needed ? entry.group->member_count() : 0;
   total_members_ = total_members_ + members - std::exchange(entry.counted_members, members);
   total_offsets_ = total_offsets_ + entry.offsets.size() - std::exchange(entry.counted_offsets, entry.offsets.size());
+  const size_t bytes = needed ? GroupBytes(at->first) + entry.group->member_bytes() + entry.offsets.bytes() : 0;
+  total_bytes_ = total_bytes_ + bytes - std::exchange(entry.counted_bytes, bytes);
   if (needed && wake == entry.wake) return std::next(at);
   // The group's timer in wakes_ holds a view of the entry's key, so erase the timer before the entry.
   const size_t erased = wakes_.erase({entry.wake, at->first});
@@ -345,12 +371,17 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
   const bool commits = std::holds_alternative<wire::OffsetCommitRequest>(request) ||
                        std::holds_alternative<wire::TxnOffsetCommitRequest>(request);
   const bool adds_group = known == nullptr && (joins || commits);
+  const size_t group_bytes = adds_group ? GroupBytes(GroupOf(request)) : 0;
+  const size_t member_bytes = NewMemberBytes(request, known == nullptr ? nullptr : known->group.get());
   wire::ErrorCode error = wire::kPolicyViolation;
   if (adds_group && entries_.size() >= options_.total_groups_max) {
     event->out.limit_reached = "quorate.coordinator.groups.max";
   } else if (joins && !may_return && total_members_ >= options_.total_members_max) {
     event->out.limit_reached = "quorate.coordinator.members.max";
     error = wire::kGroupMaxSizeReached;
+  } else if (group_bytes + member_bytes > FreeBytes()) {
+    event->out.limit_reached = kStateBytesLimit;
+    if (!adds_group) error = wire::kGroupMaxSizeReached;
   } else {
     return std::nullopt;
   }
@@ -363,7 +394,8 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
 
 void GroupTable::Route(Event* event, const Caller& caller, uint64_t token, const Request& request, Entry* entry) {
   CommittedOffsets& offsets = entry->offsets;
-  const size_t room = options_.total_offsets_max - std::min(total_offsets_, options_.total_offsets_max);
+  const OffsetRoom room{.offsets = options_.total_offsets_max - std::min(total_offsets_, options_.total_offsets_max),
+                        .bytes = FreeBytes()};
   std::visit(Overloaded{[&](const wire::OffsetCommitRequest& r) {
                           event->Respond(token, offsets.Commit(event, caller, entry->group.get(), r, room), true);
                         },

@@ -62,6 +62,9 @@ struct TransactionalProducer {
   int16_t epoch = -1;
 };
 
+// Stands for Options::state_bytes_max, which has no configuration key, in Effects::limit_reached.
+inline constexpr char kStateBytesLimit[] = "coordinator_memory";
+
 // The actions that a coordinator's owner must carry out after an event, that is, after one call to the coordinator.
 struct Effects {
   std::vector<Record> append;  // the records to append, atomically as one batch
@@ -93,6 +96,8 @@ struct Options {
   size_t total_groups_max = config::defaults::kCoordinatorGroupsMax;
   size_t total_members_max = config::defaults::kCoordinatorMembersMax;
   size_t total_offsets_max = config::defaults::kCoordinatorOffsetsMax;
+  // Beyond this state_bytes(), new groups, members and offsets are refused, and so is longer metadata for an offset.
+  uint64_t state_bytes_max = UINT64_MAX;
 };
 
 struct Now {
@@ -130,6 +135,10 @@ class Coordinator {
   virtual void OnMetadata(Now now, MetadataImagePtr image, Effects* out) = 0;
   // Replaces Options::batch_bytes_max, for the events that follow.
   virtual void SetBatchBytesMax(size_t /*bytes*/) {}
+  // Likewise replaces Options::state_bytes_max.
+  virtual void SetStateBytesMax(uint64_t /*bytes*/) {}
+  // An estimate of the memory that the groups and their offsets take. The call takes constant time.
+  [[nodiscard]] virtual uint64_t state_bytes() const { return 0; }
 };
 
 }  // namespace quorate::groups

@@ -33,6 +33,13 @@ namespace quorate::groups {
 // An upper bound on the size of a record in a batch, given the sizes of its key and value.
 constexpr size_t RecordBytes(size_t key, size_t value) { return key + value + 32; }
 
+// Estimates of the memory that an item takes beyond its texts: its struct, its nodes in maps, and the heap's headers.
+inline constexpr size_t kGroupOverheadBytes = 1024;
+inline constexpr size_t kMemberOverheadBytes = 640;
+inline constexpr size_t kOffsetOverheadBytes = 192;
+inline constexpr size_t kNameOverheadBytes = 128;  // a subscribed topic, a protocol or a reserved member id
+inline constexpr size_t kPartitionOverheadBytes = 64;
+
 // The inputs and outputs of a group during one event.
 struct Event {
   const Options& options;
@@ -119,10 +126,13 @@ class Group {
   [[nodiscard]] virtual wire::ListGroupsResponse::ListedGroup List() const = 0;
   // The coordinator doesn't delete a group that has members.
   [[nodiscard]] virtual bool has_members() const = 0;
+  [[nodiscard]] virtual bool HasMember(const std::string& member_id) const = 0;
   // Whether a static member has this instance id.
   [[nodiscard]] virtual bool HasInstance(const std::optional<std::string>& instance_id) const = 0;
   // The number of members, plus the clients that have received a member id but haven't joined yet.
   [[nodiscard]] virtual size_t member_count() const = 0;
+  // An estimate of the members' memory, with their subscriptions and assignments. The call takes constant time.
+  [[nodiscard]] virtual size_t member_bytes() const = 0;
 
   // ---- Deletion ----
   // Whether the log has any records of the group, not counting committed offsets.

@@ -350,6 +350,7 @@ void DataPlane::MakeReplicas() {
   replicas.producer_state_bytes =
       static_cast<uint64_t>(config::BrokerNumber(properties_, "quorate.producer.state.bytes"));
   if (replicas.producer_state_bytes == 0) replicas.producer_state_bytes = MemoryBudget::OfProcess().producers();
+  replicas.coordinator_state_bytes = MemoryBudget::OfProcess().coordinators();
   replicas.producer_retry_window =
       absl::Milliseconds(config::BrokerNumber(properties_, "quorate.producer.retry.window.ms"));
   replicas.fetch_sessions_max = static_cast<size_t>(options.broker.fetch_sessions_max);

@@ -57,6 +57,11 @@ bool Contains(const TopicPartitions& partitions, const std::string& topic, int32
   return found != partitions.end() && found->second.contains(index);
 }
 
+// Estimates of the memory that an item takes, with its nodes in maps and the heap's headers.
+size_t IdBytes(const std::string& id) { return 384 + id.size(); }
+size_t TopicBytes(const std::string& topic) { return 128 + topic.size(); }
+constexpr size_t kPartitionBytes = 48;
+
 size_t BytesOf(const Record& record) { return record.key.size() + (record.value ? record.value->size() : 0) + 32; }
 
 template <typename Message>
@@ -97,6 +102,8 @@ void Coordinator::Start(Now now, MetadataImagePtr image, Effects* out) {
   image_ = std::move(image);
   for (auto at = entries_.begin(); at != entries_.end(); ++at) {
     const Transaction& transaction = at->second.transaction;
+    id_bytes_ += IdBytes(at->first);
+    CountPartitions(&at->second);
     TrackIdleness(now, at);
     if (IsPreparing(transaction)) RequestMarkers(now, at, out);
     if (transaction.state != State::kOngoing) continue;
@@ -170,10 +177,16 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
     const bool is_full = entries_.size() >= options_.ids_max;
     out->ids_limit_reached = out->ids_limit_reached || is_full;
     if (is_full && idle_.empty()) return RespondWithError(call, wire::kCoordinatorNotAvailable, out);
+    // No id expires early to make room. Groups may fill the budget while this coordinator has only ids in daily use.
+    if (!is_full && state_bytes() + IdBytes(*request.transactional_id) > options_.state_bytes_max) {
+      out->bytes_limit_reached = true;
+      return RespondWithError(call, wire::kCoordinatorNotAvailable, out);
+    }
     const std::optional<int64_t> id = TakeProducerId(&call, out);
     if (!id.has_value()) return;
     if (is_full) ExpireOldest(out);
     at = entries_.try_emplace(*request.transactional_id).first;
+    id_bytes_ += IdBytes(at->first);
     // If the transactional id is unknown because it has expired, the request may carry an old producer id and epoch. A
     // retry would carry them too. Store that id and epoch, so that the coordinator recognizes the retry and doesn't
     // fence the producer.
@@ -236,6 +249,18 @@ std::optional<AddResponse> Coordinator::CheckPartitions(const AddRequest& reques
   return response;
 }
 
+bool Coordinator::HasRoomFor(const AddRequest& request, const Transaction& transaction) const {
+  uint64_t growth = 0;
+  for (const auto& topic : request.topics) {
+    if (!transaction.partitions.contains(topic.name)) growth += TopicBytes(topic.name);
+    for (const int32_t index : topic.partitions) {
+      if (!Contains(transaction.partitions, topic.name, index)) growth += kPartitionBytes;
+    }
+  }
+  return growth == 0 || state_bytes() + growth <= options_.state_bytes_max ||
+         partition_bytes_ + growth <= options_.partition_bytes_min;
+}
+
 // Handles AddPartitionsToTxn, which adds all of the partitions or none (K-T22). A `verify_only` request only checks
 // that the partitions are already in the transaction (K-T10).
 void Coordinator::AddPartitions(Now now, Call call, Effects* out) {
@@ -251,6 +276,10 @@ void Coordinator::AddPartitions(Now now, Call call, Effects* out) {
     return RespondWithError(call, error, out);
   }
   if (IsPreparing(transaction)) return WaitForMarkers(&at->second, std::move(call), out);
+  if (!request.verify_only && !HasRoomFor(request, transaction)) {
+    out->bytes_limit_reached = true;
+    return RespondWithError(call, wire::kCoordinatorNotAvailable, out);
+  }
 
   AddResponse response = Accept(request);
   bool lacks_some = false;
@@ -379,7 +408,15 @@ void Coordinator::Complete(Now now, Entries::iterator at, Effects* out) {
 void Coordinator::Store(Now now, Entries::iterator at, Effects* out) {
   at->second.transaction.update_ms = now.wall_ms;
   out->append.push_back({EncodeKey(at->first), EncodeValue(at->second.transaction)});
+  CountPartitions(&at->second);
   TrackIdleness(now, at);
+}
+
+void Coordinator::CountPartitions(Entry* entry) {
+  size_t bytes = 0;
+  for (const auto& [topic, indexes] : entry->transaction.partitions)
+    bytes += TopicBytes(topic) + indexes.size() * kPartitionBytes;
+  partition_bytes_ = partition_bytes_ + bytes - std::exchange(entry->partition_bytes, bytes);
 }
 
 // ---- Time ----
@@ -412,6 +449,8 @@ void Coordinator::ExpireOldest(Effects* out) {
   const auto at = entries_.find(idle_.begin()->second);
   out->append.push_back({EncodeKey(at->first), std::nullopt});
   idle_.erase(idle_.begin());
+  id_bytes_ -= IdBytes(at->first);
+  partition_bytes_ -= at->second.partition_bytes;
   entries_.erase(at);
 }
 

@@ -44,6 +44,11 @@ struct Options {
   absl::Duration id_expiration = BrokerOptions{}.transactional_id_expiration;
   size_t ids_max = 100'000;  // at this limit, the id that has been idle longest expires early
   absl::Duration markers_wait = absl::Milliseconds(250);
+  // Beyond this state_bytes(), new ids are refused, and so are further partitions of transactions.
+  uint64_t state_bytes_max = UINT64_MAX;
+  // The partitions of all open transactions may always take this much. Each transaction adds its partitions anew, so
+  // known producers would otherwise stop at the limit.
+  uint64_t partition_bytes_min = 256u << 10;
 };
 
 struct Now {
@@ -86,6 +91,7 @@ struct Effects {
   std::vector<std::string> timed_out;  // the ids whose transactions timed out, for the caller to log
   size_t producer_ids_wanted = 0;      // the caller must call OnProducerId this many times
   bool ids_limit_reached = false;      // a new transactional id arrived while Options::ids_max ids existed
+  bool bytes_limit_reached = false;    // Options::state_bytes_max has refused a request
 };
 
 class Coordinator {
@@ -107,6 +113,10 @@ class Coordinator {
   void OnMetadata(Now now, MetadataImagePtr image, Effects* out);
   void OnTime(Now now, Effects* out);
   [[nodiscard]] Instant next_deadline() const;
+  // Replaces Options::state_bytes_max, for the events that follow.
+  void SetStateBytesMax(uint64_t bytes) { options_.state_bytes_max = bytes; }
+  // An estimate of the memory that the ids and their partitions take.
+  [[nodiscard]] uint64_t state_bytes() const { return id_bytes_ + partition_bytes_; }
 
  private:
   struct Call {
@@ -121,6 +131,7 @@ class Coordinator {
     Instant deadline = Instant::Infinite();
     std::optional<int64_t> idle_since_ms;  // the entry's key in idle_, if it is idle
     std::vector<Call> waiting;             // calls that wait for the markers
+    size_t partition_bytes = 0;            // the entry's part of partition_bytes_
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
 
@@ -148,14 +159,18 @@ class Coordinator {
   void Complete(Now now, Entries::iterator at, Effects* out);
   // Adds a record with the entry's current state to `out->append`.
   void Store(Now now, Entries::iterator at, Effects* out);
+  void CountPartitions(Entry* entry);
+  [[nodiscard]] bool HasRoomFor(const AddRequest& request, const Transaction& transaction) const;
   void TrackIdleness(Now now, Entries::iterator at);
   void SetDeadline(Entries::iterator at, Instant deadline);
   void ExpireOldest(Effects* out);
   void ScheduleExpiry(Now now);
 
-  const Options options_;
+  Options options_;
   MetadataImagePtr image_ = MetadataImage::Empty();
   Entries entries_;
+  uint64_t id_bytes_ = 0;
+  uint64_t partition_bytes_ = 0;
   // The string_views in deadlines_ and idle_ are transactional ids. They point to the keys of entries_.
   std::set<std::pair<Instant, absl::string_view>> deadlines_;
   std::set<std::pair<int64_t, absl::string_view>> idle_;  // ids with no open transaction, oldest update first

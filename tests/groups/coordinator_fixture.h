@@ -83,6 +83,8 @@ class Desk {
     Take(effects);
   }
 
+  [[nodiscard]] Coordinator& coordinator() { return *coordinator_; }
+
   // Returns the newest value of each key, which is what log compaction would keep.
   [[nodiscard]] std::map<std::string, std::string> Compacted() const {
     std::map<std::string, std::string> newest;

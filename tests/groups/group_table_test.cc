@@ -30,10 +30,10 @@ std::string TypeOf(Desk* desk) {
   return groups.empty() ? "" : groups.at(0).group_type + " " + groups.at(0).group_state;
 }
 
-int16_t CommitAlone(Desk* desk, const std::string& group, int32_t partition) {
+int16_t CommitAlone(Desk* desk, const std::string& group, int32_t partition, const std::string& metadata = "") {
   wire::OffsetCommitRequest request;
   request.group_id = group;
-  request.topics.push_back({"t", Uuid(), {{partition, 5, -1, ""}}});
+  request.topics.push_back({"t", Uuid(), {{partition, 5, -1, metadata}}});
   return desk->Ask<wire::OffsetCommitResponse>(std::move(request), 8).topics.at(0).partitions.at(0).error_code;
 }
 
@@ -54,6 +54,74 @@ TEST_CASE("a coordinator at its limits refuses new groups and offsets, but updat
   CHECK(CommitAlone(&desk, "a", 1) == 0);
   desk.Pass(absl::Hours(24 * 8));
   for (int32_t partition = 0; partition < 3; ++partition) CHECK(CommitAlone(&desk, "c", partition) == 0);
+}
+
+TEST_CASE("a coordinator without free memory refuses only the commits that add bytes", "[groups]") {
+  Desk desk({.state_bytes_max = 10'000});
+  const std::string text(4000, 'x');
+  REQUIRE(CommitAlone(&desk, "a", 0, text) == wire::kNone);
+  REQUIRE(CommitAlone(&desk, "a", 1, text) == wire::kNone);
+  CHECK(CommitAlone(&desk, "a", 2, text) == wire::kPolicyViolation);
+  const uint64_t bytes = desk.coordinator().state_bytes();
+  desk.Restart();
+  CHECK(desk.coordinator().state_bytes() == bytes);
+  desk.coordinator().SetStateBytesMax(0);
+  CHECK(CommitAlone(&desk, "b", 0) == wire::kPolicyViolation);
+  CHECK(CommitAlone(&desk, "a", 0, text + "x") == wire::kPolicyViolation);
+  CHECK(CommitAlone(&desk, "a", 0, text) == wire::kNone);
+  CHECK(CommitAlone(&desk, "a", 1) == wire::kNone);
+  CHECK(desk.coordinator().state_bytes() == bytes - text.size());
+  desk.Pass(absl::Hours(24 * 8));
+  CHECK(desk.coordinator().state_bytes() == 0);
+}
+
+TEST_CASE("a pending offset takes memory until its transaction ends, and may replace an offset at the limit",
+          "[groups]") {
+  Desk desk;
+  REQUIRE(CommitAlone(&desk, "a", 0) == wire::kNone);
+  const uint64_t bytes = desk.coordinator().state_bytes();
+  desk.coordinator().SetStateBytesMax(0);
+  const auto commit = [&](int64_t producer_id) {
+    wire::TxnOffsetCommitRequest request;
+    request.group_id = "a";
+    request.producer_id = producer_id;
+    request.topics.push_back({"t", Uuid(), {{0, 6, -1, ""}}});
+    return desk.Ask<wire::TxnOffsetCommitResponse>(std::move(request), 3).topics.at(0).partitions.at(0).error_code;
+  };
+  for (const bool commits : {false, true}) {
+    CHECK(commit(7) == wire::kNone);
+    CHECK(commit(7) == wire::kNone);
+    CHECK(commit(8) == wire::kPolicyViolation);
+    CHECK(desk.coordinator().state_bytes() > bytes);
+    MarkerRequest marker;
+    marker.producer_id = 7;
+    marker.commit = commits;
+    Effects effects;
+    desk.coordinator().Handle({}, {}, 0, marker, &effects);
+    CHECK(desk.coordinator().state_bytes() == bytes);
+  }
+}
+
+TEST_CASE("a coordinator without free memory refuses new members, but lets known ones rejoin and leave", "[groups]") {
+  Desk desk({.initial_rebalance_delay = absl::ZeroDuration()});
+  SECTION("in a classic group") {
+    Member(&desk, {.instance = "first"}).Settle();
+    desk.coordinator().SetStateBytesMax(0);
+    CHECK(desk.Ask<wire::JoinGroupResponse>(JoinRequest({})).error_code == wire::kGroupMaxSizeReached);
+    Member(&desk, {.instance = "first"}).Settle();
+  }
+  SECTION("in a consumer group") {
+    Beat(&desk, "a", 0);
+    desk.coordinator().SetStateBytesMax(0);
+    CHECK(desk.Ask<wire::ConsumerGroupHeartbeatResponse>(Heartbeat("b", 0)).error_code == wire::kGroupMaxSizeReached);
+    Beat(&desk, "a", 0);
+  }
+  const uint64_t bytes = desk.coordinator().state_bytes();
+  desk.Pass(absl::Seconds(50));  // the member's session ends, but the group stays
+  CHECK(desk.coordinator().state_bytes() < bytes);
+  CHECK(desk.coordinator().state_bytes() > 0);
+  desk.Pass(absl::Hours(24 * 8));
+  CHECK(desk.coordinator().state_bytes() == 0);
 }
 
 TEST_CASE("a coordinator refuses members beyond its limit until others have left", "[groups]") {

@@ -292,6 +292,30 @@ TEST_CASE("An idle transactional id is removed after id_expiration, or earlier i
   CHECK(shard.StateOf() == "Ongoing");
 }
 
+TEST_CASE("Without free memory, a new transactional id is refused until another has expired", "[transactions]") {
+  Shard shard({.id_expiration = absl::Milliseconds(500), .state_bytes_max = 500});
+  shard.Init();
+  shard.FailOver();
+  CHECK(ErrorOf(shard.Init(kNoProducer, "other")) == wire::kCoordinatorNotAvailable);
+  const Producer producer = ProducerOf(shard.Init());
+  CHECK(shard.Add(producer) == wire::kNone);
+  CHECK(ErrorOf(shard.End(producer, true, kOldEnd)) == wire::kNone);
+  shard.WriteMarkers();
+  shard.Pass(absl::Milliseconds(500));
+  CHECK(ErrorOf(shard.Init(kNoProducer, "other")) == wire::kNone);
+}
+
+TEST_CASE("Without free memory, a transaction gets no further partition, but can end", "[transactions]") {
+  Shard shard({.state_bytes_max = 500, .partition_bytes_min = 200});
+  const Producer producer = ProducerOf(shard.Init());
+  REQUIRE(shard.Add(producer) == wire::kNone);
+  CHECK(ErrorOf(shard.Call(Shard::Adding(producer, 1), 3)) == wire::kCoordinatorNotAvailable);
+  CHECK(shard.Add(producer) == wire::kNone);
+  CHECK(ErrorOf(shard.End(producer, true, kOldEnd)) == wire::kNone);
+  shard.WriteMarkers();
+  CHECK(ErrorOf(shard.Call(Shard::Adding(producer, 1), 3)) == wire::kNone);
+}
+
 TEST_CASE("ListTransactions filters by state, producer, duration and pattern", "[transactions]") {
   Shard shard;
   REQUIRE(shard.Add(ProducerOf(shard.Init())) == wire::kNone);

@@ -261,6 +261,18 @@ void CoordinatorShard<Kind>::RefreshRules() {
     coordinator_->SetBatchBytesMax(
         std::clamp(static_cast<size_t>(std::max<int64_t>(bytes, 0)), kGroupBatchBytesMin, kUncommittedBytesMax));
   }
+  // Shards on other threads may take the same room meanwhile, so each can exceed the budget by one request.
+  const uint64_t limit = context_->broker->options.coordinator_state_bytes;
+  const uint64_t others = context_->broker->coordinator_bytes.load(std::memory_order_relaxed) - counted_bytes_;
+  coordinator_->SetStateBytesMax(limit - std::min(others, limit));
+}
+
+template <typename Kind>
+void CoordinatorShard<Kind>::CountState(uint64_t bytes) {
+  if (bytes == counted_bytes_) return;
+  // A negative difference wraps around, and so subtracts.
+  context_->broker->coordinator_bytes.fetch_add(bytes - std::exchange(counted_bytes_, bytes),
+                                                std::memory_order_relaxed);
 }
 
 template <typename Kind>
@@ -283,6 +295,7 @@ void CoordinatorShard<Kind>::CarryOut(const Verification& verification) {
   const absl::Status broken = InvariantScope::Take();
   if (!broken.ok()) return Fail(wire::kCoordinatorNotAvailable, broken.message());
   QUORATE_INVARIANT(effects_.append.empty() || state_ == State::kActive, "records=", effects_.append.size());
+  if (coordinator_ != nullptr) CountState(coordinator_->state_bytes());
   CarryOutEffects(std::exchange(effects_, {}), verification);
   ArmTimer();
 }
@@ -337,6 +350,7 @@ template <>
 void CoordinatorShard<OfTransactions>::CarryOutEffects(transactions::Effects effects,
                                                        const Verification& /*verification*/) {
   if (effects.ids_limit_reached) LogLimit("transactional_ids");
+  if (effects.bytes_limit_reached) LogLimit(groups::kStateBytesLimit);
   for (const std::string& id : effects.timed_out) {
     context_->broker->log_sink->Write(LogLevel::kInfo, OfTransactions::kLogComponent,
                                       absl::StrCat("event=transaction_timed_out id=", QuotedText(id)));
@@ -547,6 +561,7 @@ void CoordinatorShard<Kind>::Drop(wire::ErrorCode error) {
   if (cancelled_ != nullptr) cancelled_->store(true, std::memory_order_relaxed);
   cancelled_.reset();
   coordinator_.reset();
+  CountState(0);
   partition_.reset();
   effects_ = {};
   batches_ = {};

@@ -243,8 +243,10 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
 
   // ---- On the strand: requests ----
   void Take(HeldRequest held);
-  // Rereads the topic's settings, which may change while the coordinator runs.
+  // Rereads the topic's settings and the free part of the broker's budget, which change while the coordinator runs.
   void RefreshRules();
+  // Makes `bytes` this shard's part of BrokerContext::coordinator_bytes.
+  void CountState(uint64_t bytes);
   void LogLimit(absl::string_view key);
   void CarryOut(const Verification& verification = std::nullopt);
   // Specialized for each Kind.
@@ -281,6 +283,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   std::shared_ptr<const TopicRules> rules_;                  // set while loading or active
   std::shared_ptr<std::atomic<bool>> cancelled_;             // cancels this generation's load and marker writes
   std::unique_ptr<typename Kind::Coordinator> coordinator_;  // set while active
+  uint64_t counted_bytes_ = 0;                               // see CountState
   typename Kind::Effects effects_;
   std::vector<HeldRequest> held_;  // requests that wait for the log to load
   uint64_t last_token_ = 0;

@@ -55,6 +55,10 @@ class ClassicGroup final : public Group {
     return members_.instances().MemberOf(instance_id) != nullptr;
   }
   [[nodiscard]] size_t member_count() const override { return members_.size() + members_.reserved(); }
+  [[nodiscard]] bool HasMember(const std::string& member_id) const override {
+    return members_.CheckMember(member_id, std::nullopt) == wire::kNone;
+  }
+  [[nodiscard]] size_t member_bytes() const override { return members_.bytes() + rebalance_.protocol_type().size(); }
   [[nodiscard]] bool logged() const override { return rebalance_.logged(); }
   [[nodiscard]] bool busy() const override { return !members_.empty() || members_.has_reserved(); }
   void Delete(Event* event) override { rebalance_.Delete(event); }

@@ -27,6 +27,8 @@ Instant SessionExpiry(const ClassicMember& member) {
   return waits ? Instant::Infinite() : member.alive_until;
 }
 
+size_t ReservationBytes(const std::string& id) { return kNameOverheadBytes + id.size(); }
+
 }  // namespace
 
 const std::string& MetadataFor(const ClassicMember& member, absl::string_view protocol) {
@@ -56,9 +58,15 @@ void ClassicMembers::Load(const GroupValue& group) {
 }
 
 void ClassicMembers::Reserve(const std::string& id, Instant until) {
-  if (pending_.size() >= kPendingMax) pending_.erase(pending_.begin());
-  pending_.emplace(id, until);
+  if (pending_.size() >= kPendingMax) Release(std::string(pending_.begin()->first));
+  if (pending_.emplace(id, until).second) bytes_ += ReservationBytes(id);
   alarm_->WakeAt(until);
+}
+
+bool ClassicMembers::Release(const std::string& id) {
+  if (pending_.erase(id) == 0) return false;
+  bytes_ -= ReservationBytes(id);
+  return true;
 }
 
 ClassicMember* ClassicMembers::Add(const std::string& id, const std::optional<std::string>& instance_id) {
@@ -97,6 +105,22 @@ void ClassicMembers::SetProtocols(ClassicMember* member, ClassicMember::Protocol
   member->protocols = std::move(protocols);
   for (const std::string& name : names) ++supporters_[name];
   for (const auto& protocol : member->protocols) metadata_bytes_ += protocol.metadata.size();
+  Recount(member);
+}
+
+void ClassicMembers::SetAssignment(ClassicMember* member, std::string assignment) {
+  member->assignment.swap(assignment);  // an assignment of a short string would keep the old buffer
+  Recount(member);
+}
+
+// The ids and the protocols' names count twice, because they are also keys of maps.
+void ClassicMembers::Recount(ClassicMember* member) {
+  size_t bytes = kMemberOverheadBytes + 2 * (member->id.size() + member->instance_id.value_or("").size()) +
+                 member->client_id.size() + member->host.size() + member->assignment.size();
+  for (const auto& protocol : member->protocols) {
+    bytes += kNameOverheadBytes + 2 * protocol.name.size() + protocol.metadata.size();
+  }
+  bytes_ = bytes_ + bytes - std::exchange(member->counted_bytes, bytes);
 }
 
 void ClassicMembers::Remove(Event* event, const std::string& id) {
@@ -106,6 +130,7 @@ void ClassicMembers::Remove(Event* event, const std::string& id) {
   CompleteJoin(event, member, RefuseJoin(wire::kUnknownMemberId, ""));
   RefuseSync(event, member, wire::kUnknownMemberId);
   SetProtocols(member, {});
+  bytes_ -= member->counted_bytes;
   instances_.Erase(member->instance_id);
   const bool led = leader_ == id;
   members_.erase(found);
@@ -122,7 +147,10 @@ void ClassicMembers::DropAbsent(Event* event) {
 
 bool ClassicMembers::DropLate(Event* event, bool sync_is_over) {
   const Instant now = event->now.time;
-  std::erase_if(pending_, [&](const auto& pending) { return pending.second <= now; });
+  std::erase_if(pending_, [&](const auto& pending) {
+    if (pending.second <= now) bytes_ -= ReservationBytes(pending.first);
+    return pending.second <= now;
+  });
   std::vector<std::string> gone;
   for (const auto& [id, member] : members_) {
     if (SessionExpiry(member) <= now || (member.owes_sync && sync_is_over)) gone.push_back(id);

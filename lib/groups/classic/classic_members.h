@@ -41,6 +41,7 @@ struct ClassicMember {
   std::optional<uint64_t> sync;  // identifies the member's SyncGroup request while it awaits a response
   bool owes_sync = false;        // the member has joined this generation, but hasn't sent SyncGroup yet
   bool newcomer = true;          // the member hasn't been part of any generation yet
+  size_t counted_bytes = 0;      // the member's part of ClassicMembers::bytes()
 };
 
 // The metadata that a member has sent for one protocol; empty if it doesn't support that protocol.
@@ -57,10 +58,11 @@ class ClassicMembers {
   // JoinGroup, even if all members have already rejoined.
   void Reserve(const std::string& id, Instant until);
   // Ends the reservation of `id`. Returns false if the id wasn't reserved.
-  bool Release(const std::string& id) { return pending_.erase(id) > 0; }
+  bool Release(const std::string& id);
   ClassicMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
   ClassicMember* Rename(Event* event, const std::string& old_id, const std::string& new_id);
   void SetProtocols(ClassicMember* member, ClassicMember::Protocols protocols);
+  void SetAssignment(ClassicMember* member, std::string assignment);
   void Remove(Event* event, const std::string& id);
   // Removes the dynamic (non-static) members that haven't rejoined.
   void DropAbsent(Event* event);
@@ -99,6 +101,8 @@ class ClassicMembers {
   [[nodiscard]] const std::string& leader() const { return leader_; }
   [[nodiscard]] size_t joins() const { return joins_; }
   [[nodiscard]] size_t metadata_bytes() const { return metadata_bytes_; }
+  // An estimate of the memory that the members and the reserved ids take.
+  [[nodiscard]] size_t bytes() const { return bytes_; }
   [[nodiscard]] size_t size() const { return members_.size(); }
   [[nodiscard]] bool empty() const { return members_.empty(); }
   [[nodiscard]] auto begin() { return members_.begin(); }
@@ -107,7 +111,10 @@ class ClassicMembers {
   [[nodiscard]] auto end() const { return members_.end(); }
 
  private:
+  void Recount(ClassicMember* member);
+
   Alarm* alarm_;
+  size_t bytes_ = 0;
   std::map<std::string, ClassicMember> members_;
   StaticMembers instances_;
   std::string leader_;

@@ -116,9 +116,11 @@ void ClassicRebalance::BeginGeneration(Event* event) {
 void ClassicRebalance::TakeAssignment(Event* event, const wire::SyncGroupRequest& request) {
   QUORATE_INVARIANT(state_ == ClassicState::kCompleting && request.generation_id == generation_,
                     "generation=", generation_, " assigned=", request.generation_id);
-  for (auto& [id, member] : members_) member.assignment.clear();
+  for (auto& [id, member] : members_) members_.SetAssignment(&member, "");
   for (const auto& assignment : request.assignments) {
-    if (ClassicMember* member = members_.Find(assignment.member_id)) member->assignment = assignment.assignment;
+    if (ClassicMember* member = members_.Find(assignment.member_id)) {
+      members_.SetAssignment(member, assignment.assignment);
+    }
   }
   SetState(*event, ClassicState::kStable);
   if (!Log(event)) {

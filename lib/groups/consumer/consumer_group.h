@@ -57,6 +57,10 @@ class ConsumerGroup final : public Group {
     return members_.instances().MemberOf(instance_id) != nullptr;
   }
   [[nodiscard]] size_t member_count() const override { return members_.size(); }
+  [[nodiscard]] bool HasMember(const std::string& member_id) const override {
+    return members_.Find(member_id) != nullptr;
+  }
+  [[nodiscard]] size_t member_bytes() const override { return members_.bytes(); }
   [[nodiscard]] bool logged() const override { return epochs_.logged(); }
   [[nodiscard]] bool busy() const override { return !members_.empty(); }
   void Delete(Event* event) override { epochs_.Delete(event); }

@@ -33,6 +33,7 @@ void ConsumerMembers::Start(Event* event) {
     instances_.Set(member.info.instance_id, member_id);
     topics_.Count(member.info);
     Hold(member.has, 1);
+    Recount(&member);
     KeepAlive(*event, &member);
     if (member.has.state != MemberState::kUnrevoked) continue;
     StartRebalanceTimeout(*event, &member);
@@ -118,6 +119,7 @@ void ConsumerMembers::Remove(Event* event, const std::string& member_id) {
   if (!QUORATE_INVARIANT(found != members_.end(), "member=", member_id, " of=", members_.size())) return;
   const ConsumerMember member = std::move(found->second);
   members_.erase(found);
+  bytes_ -= member.counted_bytes;
   Hold(member.has, -1);
   instances_.Erase(member.info.instance_id);
   AppendTombstones(event, member.id);
@@ -161,6 +163,7 @@ bool ConsumerMembers::Update(Event* event, ConsumerMember* member, MemberValue i
   event->Append(EncodeConsumerKey(RecordType::kConsumerMember, group_id_, member->id), EncodeMember(info));
   member->is_logged = true;
   const MemberValue before = std::exchange(member->info, std::move(info));
+  Recount(member);
   if (before.instance_id != member->info.instance_id) instances_.Erase(before.instance_id);
   if (wants_others) {
     topics_.Subscribe(event, member->info);
@@ -188,6 +191,7 @@ void ConsumerMembers::TrimTarget(Event* event, ConsumerMember* member) {
 void ConsumerMembers::SetTarget(Event* event, ConsumerMember* member, Partitions target) {
   if (target == member->target) return;
   member->target = std::move(target);
+  Recount(member);
   event->Append(EncodeConsumerKey(RecordType::kConsumerTargetOfMember, group_id_, member->id),
                 EncodeTarget(member->target));
 }
@@ -208,6 +212,22 @@ void ConsumerMembers::SetAssignment(Event* event, ConsumerMember* member, Member
     StartRebalanceTimeout(*event, member);
   }
   member->has = std::move(next);
+  Recount(member);
+}
+
+// The ids and the subscription count twice, because they are also keys of maps.
+void ConsumerMembers::Recount(ConsumerMember* member) {
+  const MemberValue& info = member->info;
+  const size_t partitions = member->target.size() + member->has.assigned.size() + member->has.revoking.size();
+  size_t bytes = kMemberOverheadBytes + partitions * kPartitionOverheadBytes + info.client_id.size() +
+                 info.client_host.size() + info.rack_id.value_or("").size() +
+                 2 * (member->id.size() + info.instance_id.value_or("").size() + info.regex.size());
+  for (const std::string& topic : info.topics) bytes += kNameOverheadBytes + 2 * topic.size();
+  if (info.classic.has_value()) {
+    for (const auto& [name, metadata] : info.classic->protocols)
+      bytes += kNameOverheadBytes + name.size() + metadata.size();
+  }
+  bytes_ = bytes_ + bytes - std::exchange(member->counted_bytes, bytes);
 }
 
 void ConsumerMembers::Hold(const MemberAssignmentValue& assignment, int32_t by) {

@@ -38,7 +38,8 @@ struct ConsumerMember {
   // The end of the member's rebalance timeout. For a KIP-848 member, this is the deadline for revoking partitions. For
   // a member on the classic protocol, it is the deadline for the next JoinGroup or SyncGroup.
   Instant done_by = Instant::Infinite();
-  bool is_logged = false;  // whether `info` has been written to __consumer_offsets
+  bool is_logged = false;    // whether `info` has been written to __consumer_offsets
+  size_t counted_bytes = 0;  // the member's part of ConsumerMembers::bytes()
 };
 
 class ConsumerMembers {
@@ -90,6 +91,8 @@ class ConsumerMembers {
   }
   [[nodiscard]] const std::string& group_id() const { return group_id_; }
   [[nodiscard]] const StaticMembers& instances() const { return instances_; }
+  // An estimate of the memory that the members take, from Start on.
+  [[nodiscard]] size_t bytes() const { return bytes_; }
   [[nodiscard]] size_t size() const { return members_.size(); }
   [[nodiscard]] bool empty() const { return members_.empty(); }
   [[nodiscard]] auto begin() { return members_.begin(); }
@@ -104,12 +107,14 @@ class ConsumerMembers {
   // Removes the partitions of unsubscribed topics from the member's target assignment.
   void TrimTarget(Event* event, ConsumerMember* member);
   void Hold(const MemberAssignmentValue& assignment, int32_t by);
+  void Recount(ConsumerMember* member);
 
   const std::string& group_id_;
   ConsumerTopics& topics_;
   Alarm* const alarm_;
   std::map<std::string, ConsumerMember> members_;
   StaticMembers instances_;
+  size_t bytes_ = 0;
   // The number of owners of each partition. A member that has yet to revoke a partition counts as an owner. Each count
   // is 1 if the log is consistent.
   absl::flat_hash_map<std::pair<TopicId, int32_t>, int32_t> held_;
