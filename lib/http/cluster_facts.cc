@@ -143,7 +143,13 @@ void CheckLeaders(const ClusterFacts& facts, Problems* problems) {
   report(facts.refusing_leaders, " but doesn't serve it",
          "If the broker has logged event=leader_lacks_records, stop the broker and run quorate leader-election "
          "--election-type unclean. The election discards that broker's newer records");
-  report(facts.damaged_leaders, " with damaged records, which block consumers and followers",
+  std::vector<PartitionFacts::LoneLeader> sole;
+  std::vector<PartitionFacts::LoneLeader> replicated;
+  for (const auto& leader : facts.damaged_leaders) (leader.is_sole ? sole : replicated).push_back(leader);
+  report(sole, " with damaged or missing records, and no other replica exists",
+         "If the broker has logged event=partition_disk_absent, mount that disk. Otherwise put the files back and "
+         "restart, or give up the offsets of event=batch_damaged with quorate delete-records");
+  report(replicated, " with damaged records, which block consumers and followers",
          "Bring back the other replicas, or unregister the brokers that won't return. To find the damaged offsets, "
          "look for event=replica_damaged in the leader's log");
 }
@@ -233,6 +239,9 @@ void PartitionFacts::Add(absl::string_view topic, int32_t index, const Partition
   }
   if (AwaitsImport(partition)) return Count(topic, index, partition, &awaiting_import);
   const PartitionHealth health = HealthOf(partition, min_isr);
+  if (health != PartitionHealth::kOffline && partition.replicas.size() == 1 && !unreplicated_topics.contains(topic)) {
+    unreplicated_topics.emplace(topic);
+  }
   if (health == PartitionHealth::kOk) return;
   if (health == PartitionHealth::kUnderMinIsr) Count(topic, index, partition, &under_min_isr);
   Count(topic, index, partition, health == PartitionHealth::kOffline ? &offline : &under_replicated);

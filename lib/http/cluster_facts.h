@@ -11,6 +11,7 @@
 #define QUORATE_HTTP_CLUSTER_FACTS_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -51,6 +52,7 @@ struct PartitionFacts {
     std::string topic = {};
     int32_t index = 0;
     NodeId leader = kNoNode;
+    bool is_sole = false;  // the partition has no other replica
   };
 
   static PartitionFacts Of(const MetadataImage& image, int32_t fallback_min_isr);
@@ -58,10 +60,11 @@ struct PartitionFacts {
 
   Tally offline = {};
   Tally under_min_isr = {};
-  Tally under_replicated = {};                           // includes the partitions of `under_min_isr`
-  std::map<std::string, size_t> internal_replicas = {};  // each internal topic's lowest replica count
-  std::vector<LoneLeader> lone_leaders = {};             // at most 1,000
-  Tally awaiting_import = {};                            // not included in `offline`
+  Tally under_replicated = {};                                  // includes the partitions of `under_min_isr`
+  std::map<std::string, size_t> internal_replicas = {};         // each internal topic's lowest replica count
+  std::vector<LoneLeader> lone_leaders = {};                    // at most 1,000
+  std::set<std::string, std::less<>> unreplicated_topics = {};  // those with a led partition of one replica
+  Tally awaiting_import = {};                                   // not included in `offline`
 };
 
 struct BrokerFacts {

@@ -74,7 +74,10 @@ absl::StatusOr<std::unique_ptr<DiskJournal>> DiskJournal::Open(JournalOptions op
     if (!unlisted.ok()) return unlisted.status();
     for (const UnlistedPartition& partition : *unlisted) options.on_unlisted(partition);
   }
-  return std::unique_ptr<DiskJournal>(new DiskJournal(std::move(options), std::move(segments), *std::move(state)));
+  std::unique_ptr<DiskJournal> journal(new DiskJournal(std::move(options), std::move(segments), *std::move(state)));
+  // A sole replica isn't opened before its first request, but the log and the health check must show its absent disk.
+  for (const KnownPartition& known : journal->Partitions()) journal->damage_.CheckMounted(known.key).IgnoreError();
+  return journal;
 }
 
 DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments> segments, RecoveredJournal state)
@@ -413,8 +416,8 @@ std::vector<KnownPartition> DiskJournal::Partitions() const {
     out.reserve(catalog.partitions.size());
     for (const auto& [key, log] : catalog.partitions) {
       out.push_back({key, log.topic, log.start, log.high_watermark, log.end, log.TotalBytes(), !log.damage.empty(),
-                     log.UndamagedEnd(), log.LastBatchEpoch(),
-                     log.epochs.empty() ? Epoch(-1) : log.epochs.back().epoch});
+                     log.UndamagedEnd(), log.LastBatchEpoch(), log.epochs.empty() ? Epoch(-1) : log.epochs.back().epoch,
+                     log.unmounted});
     }
     return out;
   });

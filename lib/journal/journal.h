@@ -132,6 +132,7 @@ struct KnownPartition {
   Offset undamaged_end = {};       // the first damaged offset, or else the end
   Epoch last_epoch = Epoch(-1);    // the leader epoch of the last batch, damaged or not; -1 if there is none
   Epoch newest_epoch = Epoch(-1);  // the same, or a later epoch that has no batch yet
+  bool unmounted = false;          // the segments lie behind a symbolic link whose disk is absent
 };
 
 // A partition directory that was copied in from elsewhere. It holds records, but the catalog doesn't list it.

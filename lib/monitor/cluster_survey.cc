@@ -39,6 +39,34 @@ absl::StatusOr<int64_t> SurveyConfigs(AdminClient& admin, NodeId broker, http::C
   return reserve;
 }
 
+// Finds the damaged partitions that have a single replica. They may be far too many for PartitionFacts::lone_leaders.
+void SurveySoleReplicas(const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
+  const auto for_each_replica = [&](const auto& visit) {
+    for (const BrokerLogDirs& broker : brokers) {
+      for (const LogDirDescription& directory : broker.directories) {
+        for (const ReplicaOnDisk& replica : directory.replicas) {
+          if (!replica.is_future && facts->partitions.unreplicated_topics.contains(replica.topic))
+            visit(broker.broker, replica);
+        }
+      }
+    }
+  };
+  std::map<TopicPartition, NodeId> damaged;
+  for_each_replica([&](NodeId broker, const ReplicaOnDisk& replica) {
+    if (replica.offset_lag > 0) damaged.try_emplace({replica.topic, replica.partition}, broker);
+  });
+  if (damaged.empty()) return;
+  // Some of the topic's partitions may have further replicas.
+  for_each_replica([&](NodeId broker, const ReplicaOnDisk& replica) {
+    const auto found = damaged.find({replica.topic, replica.partition});
+    if (found != damaged.end() && found->second != broker) damaged.erase(found);
+  });
+  for (const auto& lone : facts->partitions.lone_leaders) damaged.erase({lone.topic, lone.index});
+  for (const auto& [partition, broker] : damaged) {
+    facts->damaged_leaders.push_back({partition.topic, partition.partition, broker, /*is_sole=*/true});
+  }
+}
+
 // Checks each partition leader that is alone in its ISR. Finds out whether the leader has a damaged log or refuses to
 // lead. To detect a refusal, this function sends ListOffsets to the leader.
 //
@@ -124,6 +152,7 @@ absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
     }
   }
   SurveyLeaders(admin, *described, facts);
+  SurveySoleReplicas(*described, facts);
   // Skip ListTransactions if a broker is unreachable. The request goes to every broker, and would block until it times
   // out.
   if (!std::ranges::all_of(*described, [](const BrokerLogDirs& broker) { return broker.status.ok(); })) return answered;

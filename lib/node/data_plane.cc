@@ -563,7 +563,8 @@ std::vector<kafka::LogDir> DataPlane::DescribeDirectories() const {
       if (!state.status.ok()) continue;  // as in Kafka, a directory that is offline lists nothing
       // For a damaged replica, the reported lag is the number of offsets from the first corrupt record to the log end.
       // The health check finds damaged leaders by this lag.
-      const int64_t lag = known.damaged ? std::max<int64_t>(known.end - known.undamaged_end, 0) : 0;
+      int64_t lag = known.damaged ? std::max<int64_t>(known.end - known.undamaged_end, 0) : 0;
+      if (known.unmounted) lag = std::max<int64_t>(known.end - known.start, 1);
       directory.partitions.push_back({known.topic, known.key.partition, static_cast<int64_t>(known.bytes), lag});
     }
     if (!state.status.ok()) {

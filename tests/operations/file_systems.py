@@ -66,6 +66,15 @@ class Single(Nodes):
         consumer.close()
         require(found == values[start:], f"read {len(found)} records, which aren't the {len(values) - start} written")
 
+    def await_lacking_records(self) -> None:
+        command = [self.program, "health", "--bootstrap-server", self.servers]
+
+        def is_reported() -> bool:
+            result = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+            return result.returncode != 0 and "t-0 with damaged or missing records" in result.stdout + result.stderr
+
+        wait_until("the health check names the partition", is_reported)
+
     @contextmanager
     def mounted(self, *what: object) -> Iterator[Path]:
         path = self.folder / "mounted"
@@ -179,6 +188,40 @@ def partition_on_another_disk(node: Single) -> None:
         node.expect(values)
 
 
+def directory_removed_by_hand(node: Single) -> None:
+    node.begin()
+    shutil.rmtree(node.home / "t-0")
+    node.up()
+    node.await_lacking_records()
+
+
+def linked_disk_absent(node: Single) -> None:
+    values = node.begin()
+    target, away = node.folder / "linked", node.folder / "away"
+    (node.home / "t-0").rename(away)
+    (node.home / "t-0").symlink_to(target)
+
+    def start_without_disk() -> None:
+        node.up()
+        node.await_lacking_records()
+        errors = []
+        producer = Producer({"bootstrap.servers": node.servers, "message.timeout.ms": 2000, "log_level": 0})
+        producer.produce("t", b"refused", partition=0, on_delivery=lambda error, _: errors.append(error))
+        producer.flush(TIMEOUT_S)
+        require(any(errors), "a write was acknowledged")
+        require("event=partition_disk_absent" in node.log(1, node.log_offsets[1]), "the log doesn't name the cause")
+
+    start_without_disk()  # the link dangles
+    node.stop(1)
+    target.mkdir()
+    start_without_disk()  # the link leads to an empty mount point
+    require(not any(target.iterdir()), "the node wrote onto the bare mount point")
+    away.rename(target)
+    values += node.write(b"b", 1)
+    node.expect(values)
+    require(not node.any_log_has("event=batch_damaged"), "the records counted as damaged")
+
+
 def topic_in_lower_layer(node: Single) -> None:
     node.begin()
     with node.on_overlay():
@@ -221,7 +264,7 @@ def journalled_data(node: Single) -> None:
 
 
 CASES = (hard_linked_backup, backup_of_running_node, segments_removed_by_hand, partition_on_another_disk,
-         topic_in_lower_layer, stray_in_lower_layer, journalled_data)
+         directory_removed_by_hand, linked_disk_absent, topic_in_lower_layer, stray_in_lower_layer, journalled_data)
 
 
 def main() -> None:

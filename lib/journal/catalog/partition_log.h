@@ -88,9 +88,10 @@ struct PartitionLog {
   // Set while a truncation is being written to the journal. The truncation's journal entry says at which byte to cut a
   // segment. No batch may settle meanwhile, because settling changes the segments and would make the entry out of date.
   bool truncating = false;
-  bool queued = false;    // the partition is in the settler's queue
-  bool unusable = false;  // the settler's last attempt to use the directory failed (UnusableDirectories)
-  uint64_t pass = 0;      // identifies the running compaction or repair; a truncation resets it to 0
+  bool queued = false;     // the partition is in the settler's queue
+  bool unusable = false;   // the settler's last attempt to use the directory failed (UnusableDirectories)
+  bool unmounted = false;  // the last DamageTracker::CheckMounted failed
+  uint64_t pass = 0;       // identifies the running compaction or repair; a truncation resets it to 0
   // The DirectWriter writes a busy partition's appends straight to the active segment, bypassing the journal. This flag
   // is set while the DirectWriter waits for the settler to hand over that segment.
   bool wants_direct = false;

@@ -15,7 +15,7 @@ namespace quorate::journal {
 
 void DamageTracker::Mark(const PartitionKey& key, uint64_t generation, OffsetRange range,
                          absl::string_view description) {
-  if (IsMissingFile(absl::UnknownError(description)) && IsDataDirectoryGone(key)) return;
+  if (IsMissingFile(absl::UnknownError(description)) && (IsDataDirectoryGone(key) || !CheckMounted(key).ok())) return;
   const std::optional<std::string> name = catalog_->With([&](Catalog& catalog) -> std::optional<std::string> {
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr || log->generation != generation || !log->MarkDamaged(range, description)) return std::nullopt;
@@ -62,7 +62,27 @@ bool DamageTracker::IsDataDirectoryGone(const PartitionKey& key) {
   return true;
 }
 
+absl::Status DamageTracker::CheckMounted(const PartitionKey& key) {
+  const std::string topic = catalog_->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    return log == nullptr || log->segments.empty() ? std::string() : log->topic;
+  });
+  absl::Status status;
+  if (!topic.empty()) status = PartitionDirectories(options_.files, options_.path).CheckMounted(key, topic);
+  const bool was_unmounted = catalog_->With([&](Catalog& catalog) {
+    PartitionLog* log = catalog.Find(key);
+    return log != nullptr && std::exchange(log->unmounted, !status.ok());
+  });
+  if (status.ok() || was_unmounted) return status;
+  options_.log_sink->Write(
+      LogLevel::kError, "journal",
+      absl::StrCat("event=partition_disk_absent partition=", PartitionDirectoryName(topic, key.partition), " error=\"",
+                   status.message(), "\""));
+  return status;
+}
+
 bool DamageTracker::CheckOwner(const PartitionKey& key) {
+  if (!CheckMounted(key).ok()) return false;
   std::string topic;
   uint64_t generation = 0;
   OffsetRange settled;

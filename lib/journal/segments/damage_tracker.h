@@ -13,6 +13,7 @@
 #include <functional>
 #include <utility>
 
+#include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "journal/catalog/catalog.h"
 #include "journal/journal.h"
@@ -36,6 +37,9 @@ class DamageTracker {
   // Marks all segments as damaged if the partition's directory belongs to another topic. Returns false in that case, or
   // if the directory's topic id can't be read. Does blocking I/O.
   bool CheckOwner(const PartitionKey& key);
+  // Fails if the partition's segments lie behind a symbolic link whose disk is absent. The records may come back with
+  // the disk, so they aren't damaged. Updates PartitionLog::unmounted, and does blocking I/O.
+  absl::Status CheckMounted(const PartitionKey& key);
   [[nodiscard]] BadBlocks* bad_blocks() { return &bad_blocks_; }
 
  private:

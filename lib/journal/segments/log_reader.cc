@@ -565,6 +565,7 @@ absl::StatusOr<std::string> LogReader::ReadSnapshot(const PartitionKey& key, con
 }
 
 absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) const {
+  if (absl::Status status = damage_->CheckMounted(key); !status.ok()) return status;
   damage_->CheckOwner(key);
   damage_->CheckSegmentsExist(key);
   const std::optional<PartitionLog> log = catalog_->With([&](const Catalog& catalog) -> std::optional<PartitionLog> {

@@ -70,6 +70,21 @@ bool PartitionDirectories::IsOnOtherDevice(const PartitionKey& key, absl::string
   return !parent.ok() || !own.ok() || own->device != parent->device;
 }
 
+absl::Status PartitionDirectories::CheckMounted(const PartitionKey& key, absl::string_view topic) const {
+  const std::string directory = PathOf(key, topic);
+  const absl::StatusOr<PathInfo> info = files_->Describe(directory);
+  if (info.ok() ? !info->is_symbolic_link : !IsMissingFile(info.status())) return absl::OkStatus();
+  // A dangling link can't be described, but its parent lists it.
+  const absl::StatusOr<std::vector<std::string>> names = files_->List(info.ok() ? directory : path_);
+  if (!names.ok()) return absl::OkStatus();
+  const bool is_absent = info.ok() ? std::ranges::none_of(*names, IsPartitionFileName)
+                                   : std::ranges::binary_search(*names, PartitionDirectoryName(topic, key.partition));
+  if (!is_absent) return absl::OkStatus();
+  return ErrnoError(
+      "mount the disk, or remove the link to give up this replica's records: no files are behind the link", directory,
+      ENOMEDIUM);
+}
+
 absl::StatusOr<Uuid> PartitionDirectories::TopicOf(const std::string& directory) const {
   const absl::StatusOr<std::unique_ptr<File>> file =
       files_->Open(JoinPath(directory, kPartitionMetadataName), OpenMode::kRead);

@@ -30,6 +30,9 @@ class PartitionDirectories {
   [[nodiscard]] std::string PathOf(const PartitionKey& key, absl::string_view topic) const;
   // Whether a link or a mount puts the partition on another file system than the data directory. True if in doubt.
   [[nodiscard]] bool IsOnOtherDevice(const PartitionKey& key, absl::string_view topic) const;
+  // Fails with ENOMEDIUM if the directory is a symbolic link whose target is missing, or has none of a partition's
+  // files. Call it only for a partition that has segments. Other errors are left to the next use of the directory.
+  [[nodiscard]] absl::Status CheckMounted(const PartitionKey& key, absl::string_view topic) const;
   // Reads the topic id in the directory at this partition's path. Returns that id if it is another topic's, and zero
   // otherwise. An id that can't be parsed, or that differs from `key.topic` in only one character, counts as corrupt
   // and not as another topic's.

@@ -284,6 +284,7 @@ absl::Status Repairer::Begin(const Call& call) {
     status = MakeError(Reason::kDiskFull, Outcome::kNotApplied,
                        absl::StrCat("no space to repair a segment: the repair temporarily needs ", bytes, " bytes"));
   }
+  if (status.ok()) status = parts_.damage->CheckMounted(call.key);
   // Prepare the partition's directory, because it may be missing or may belong to another topic.
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
   if (status.ok()) status = rewrite_->Open(parts_.damage->bad_blocks());

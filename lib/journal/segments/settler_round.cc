@@ -41,7 +41,8 @@ constexpr uint64_t kLargeWritesPerSegment = 64;
 bool IsAboutOnePath(const absl::Status& error) {
   const int number = ErrnoOf(error);
   return IsMissingFile(error) || number == EACCES || number == EPERM || number == EEXIST || number == EISDIR ||
-         number == ENOTEMPTY || number == EBUSY || number == EMLINK || number == ELOOP || number == EXDEV;
+         number == ENOTEMPTY || number == EBUSY || number == EMLINK || number == ELOOP || number == EXDEV ||
+         number == ENOMEDIUM;
 }
 
 }  // namespace
@@ -96,6 +97,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
     return absl::OkStatus();
   }
   current_ = key;
+  if (absl::Status status = damage_->CheckMounted(key); !status.ok()) return status;
   if (!log->settled_before) {
     // A removed topic of the same name may still have its directory, which must be deleted first.
     const auto has_same_name = [&](const Removal& removal) {
