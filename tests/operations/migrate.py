@@ -213,6 +213,31 @@ def require_refusal(nodes, reason, *arguments):
     require(result.returncode == 1 and reason in result.stdout + result.stderr, f"no '{reason}' in {result}")
 
 
+def repeat_after_deletions(source, target, command):
+    """Runs the command while the source has a topic and a group that it then loses."""
+    source.create_topic("gone", 1)
+    source.wait_until_healthy()
+    source.tool("consumer-groups", "--reset-offsets", "--group", "former", "--topic", "orders:0", "--to-offset", 5,
+                "--execute")
+
+    def has_offset():
+        client = Consumer({"bootstrap.servers": target.servers, "group.id": "former", "logger": QUIET})
+        offset = client.committed([TopicPartition("orders", 0)], TIMEOUT_S)[0].offset
+        client.close()
+        return offset >= 0
+
+    target.run(target.program, *command)
+    require(has_offset(), "the offset wasn't copied")
+    source.tool("consumer-groups", "--delete", "--group", "former")
+    source.tool("topics", "--delete", "--topic", "gone")
+    wait_until("the source has lost the topic", lambda: all("gone" not in source.topics(node) for node in IDS))
+    require_refusal(target, "now excluded: gone", *command)
+    target.tool("topics", "--delete", "--topic", "gone")
+    wait_until("the target has lost the topic", lambda: all("gone" not in target.topics(node) for node in IDS))
+    target.run(target.program, *command)
+    require(not has_offset(), "the target keeps an offset that the source has lost")
+
+
 def copy_metadata(source, target):
     command = ["migrate", "--from", source.servers, "--bootstrap-server", target.servers]
     member = Consumer({"bootstrap.servers": source.servers, "group.id": "forgotten", "enable.auto.commit": False,
@@ -225,13 +250,17 @@ def copy_metadata(source, target):
     require_refusal(target, "need broker 7", *command, "--broker-map", "1:7")
     require_refusal(target, "would replace two", *command, "--broker-map", "1:2")
     require_refusal(target, "already in service", *command[:-1], source.servers)
+    require_refusal(target, "no topics to move", "migrate", "--from", target.servers, *command[3:])
+    require_refusal(target, "no topics to move", "migrate", "--from", target.servers, command[3], source.servers)
     require(not target.topics(1), "a dry or refused run has created topics")
     mapped = [*command, "--broker-map", ",".join(f"{old}:{new}" for old, new in SUCCESSORS.items())]
     target.run(target.program, *mapped, "--exclude-topic", "orders")
     require("orders" not in target.topics(1), "an excluded topic was created")
+    repeat_after_deletions(source, target, mapped)
     said = target.run(target.program, *mapped)
     print(said, end="")
     require("alice SCRAM-SHA-512" in said, "the SCRAM user isn't listed")
+    require_refusal(target, "the same cluster", "migrate", "--from", target.servers, *command[3:])
     require_refusal(target, "other partitions or replicas", *command)
     require_refusal(target, "import_pending", "health", "--bootstrap-server", target.servers)
     require_refusal(target, "until its records are imported", "reassign-partitions", "--bootstrap-server",

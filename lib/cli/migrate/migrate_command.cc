@@ -58,6 +58,20 @@ absl::Status MapBrokers(const std::vector<std::string>& pairs, SourceCluster* so
   return absl::OkStatus();
 }
 
+// The cluster id alone proves nothing, because the new cluster may have been formatted with Kafka's.
+absl::Status CheckClustersDiffer(AdminClient& kafka, AdminClient& admin) {
+  const auto theirs = kafka.DescribeCluster();
+  if (!theirs.ok()) return ErrorAbout("Kafka", theirs.status());
+  const auto ours = admin.DescribeCluster();
+  if (!ours.ok()) return ours.status();
+  if (theirs->cluster_id != ours->cluster_id) return absl::OkStatus();
+  for (const BrokerDescription& broker : ours->brokers) {
+    if (std::ranges::count(theirs->brokers, broker.endpoints, &BrokerDescription::endpoints) > 0)
+      return Bad("--from and --bootstrap-server name the same cluster");
+  }
+  return absl::OkStatus();
+}
+
 void PrintMigration(const SourceCluster& source, bool dry_run, const Context& context) {
   size_t partitions = 0;
   for (const auto& [name, topic] : source.topics) partitions += topic.replicas.size();
@@ -97,6 +111,10 @@ int RunMigrate(const MigrateArgs& args, const Context& context) {
 
   absl::StatusOr<SourceCluster> source = ReadSourceCluster(**kafka, args.excluded_topics);
   if (!source.ok()) return fail_in_kafka(source.status());
+  if (source->topics.empty() && args.excluded_topics.empty()) {
+    return Fail(context, absl::StrCat("the cluster at ", args.from, " has no topics to move"),
+                "Name Kafka with --from, and quorate with --bootstrap-server");
+  }
   if (args.skip_acls) source->acls.reset();
   if (absl::Status status = MapBrokers(args.broker_map, &*source); !status.ok()) return Fail(context, status);
   constexpr absl::string_view kStopThem = "Stop their consumers, and repeat the command";
@@ -108,6 +126,7 @@ int RunMigrate(const MigrateArgs& args, const Context& context) {
   }
   TargetCluster target(context, args.connection, **admin, *source);
   if (absl::Status status = target.Check(); !status.ok()) return Fail(context, status);
+  if (absl::Status status = CheckClustersDiffer(**kafka, **admin); !status.ok()) return Fail(context, status);
   if (!args.dry_run) {
     if (absl::Status status = target.Fill(); !status.ok())
       return Fail(context, status, "The copy is incomplete: keep Kafka running, and repeat the command");

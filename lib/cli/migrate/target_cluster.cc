@@ -55,6 +55,7 @@ absl::Status TargetCluster::Fill() {
     if (status.ok()) status = AwaitTopics(broker);
   }
   if (status.ok()) status = CopySettings();
+  if (status.ok()) status = DropStaleOffsets();
   if (status.ok()) status = CopyOffsets();
   // Quotas and ACLs come last, because they may apply to this command's own user.
   if (status.ok()) status = CopyQuotas();
@@ -81,10 +82,14 @@ absl::Status TargetCluster::FindNewTopics() {
   const auto present = admin_.DescribeTopics(std::nullopt);
   if (!present.ok()) return present.status();
   std::set<std::string> waiting;
+  std::vector<std::string> abandoned;
   for (const TopicDescription& topic : *present) {
     if (topic.stale) return StaleError();
     const auto source = source_.topics.find(topic.name);
-    if (source == source_.topics.end()) continue;
+    if (source == source_.topics.end()) {
+      if (std::ranges::any_of(topic.partitions, AwaitsImport<PartitionDescription>)) abandoned.push_back(topic.name);
+      continue;
+    }
     // This also keeps a late repetition from rewinding the groups.
     if (!std::ranges::all_of(topic.partitions, AwaitsImport<PartitionDescription>)) {
       return Bad(absl::StrCat("the topic ", topic.name,
@@ -101,6 +106,10 @@ absl::Status TargetCluster::FindNewTopics() {
                               "Kafka has now. Delete it in this cluster, and repeat the command"));
     }
     waiting.insert(topic.name);
+  }
+  if (!abandoned.empty()) {
+    return Bad(absl::StrCat("an earlier run created topics that Kafka no longer has, or that are now excluded: ",
+                            SomeNames(abandoned), ". Delete them in this cluster, and repeat the command"));
   }
   for (const auto& [name, topic] : source_.topics) {
     if (!waiting.contains(name)) new_topics_.push_back(WaitingTopic(name, topic));
@@ -187,6 +196,34 @@ absl::Status TargetCluster::AlterSettings(const ResourceChange& topic) {
   }
   for (const ConfigChange& change : topic.changes) {
     if (absl::Status one = AlterSettings({topic.resource, {change}}); !one.ok()) return one;
+  }
+  return absl::OkStatus();
+}
+
+// Deletes the offsets that an earlier run copied, and that Kafka no longer has. If Kafka's topic was created again
+// meanwhile, such an offset would skip its records. All of the source's topics wait here, so no consumer has used them.
+absl::Status TargetCluster::DropStaleOffsets() {
+  if (new_topics_.size() == source_.topics.size()) return absl::OkStatus();
+  const auto groups = admin_.ListGroups();
+  if (!groups.ok()) return groups.status();
+  for (const GroupListing& listed : *groups) {
+    const std::string subject = absl::StrCat("the offsets of group ", listed.group);
+    const auto present = admin_.ListGroupOffsets(listed.group);
+    if (!present.ok()) return ErrorAbout(subject, present.status());
+    std::set<TopicPartition> stale;
+    for (const PartitionOffset& offset : *present) {
+      if (source_.topics.contains(offset.partition.topic)) stale.insert(offset.partition);
+    }
+    if (const auto kept = source_.groups.offsets.find(listed.group); kept != source_.groups.offsets.end()) {
+      for (const OffsetWithMetadata& offset : kept->second) stale.erase(offset.position.partition);
+    }
+    const std::vector<TopicPartition> partitions(stale.begin(), stale.end());
+    for (const std::vector<TopicPartition>& batch : InBatches(partitions)) {
+      const auto results = admin_.DeleteGroupOffsets(listed.group, batch);
+      absl::Status status = results.status();
+      for (size_t i = 0; status.ok() && i < results->size(); ++i) status = (*results)[i].status;
+      if (!status.ok()) return ErrorAbout(subject, status);
+    }
   }
   return absl::OkStatus();
 }

@@ -35,6 +35,7 @@ class TargetCluster {
   absl::Status AwaitTopics(const BrokerVersions& broker);
   absl::Status CopySettings();
   absl::Status AlterSettings(const ResourceChange& topic);
+  absl::Status DropStaleOffsets();
   absl::Status CopyOffsets();
   absl::Status CopyQuotas();
   absl::Status CopyAcls();
