@@ -42,6 +42,10 @@ class Signals {
 // programs that use select().
 void RaiseFileLimit();
 
+// `ulimit -d` and `ulimit -v` count mapped memory, and each of glibc's arenas keeps its peak mapped. Under such a
+// limit, the threads therefore share two arenas. Call it before the first thread starts.
+void ShareArenasUnderLimit();
+
 }  // namespace quorate::cli
 
 #endif  // QUORATE_CLI_COMMON_SIGNALS_H_
