@@ -2,6 +2,7 @@
 
 #include <malloc.h>
 #include <poll.h>
+#include <pthread.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -95,12 +96,19 @@ void RaiseFileLimit() {
   static_cast<void>(::setrlimit(RLIMIT_NOFILE, &limit));
 }
 
-void ShareArenasUnderLimit() {
+void MapLessUnderLimit() {
 #ifdef __GLIBC__
-  for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
+  constexpr size_t kStackBytes = 2u << 20;
+  const auto is_limited = [](auto resource) {
     rlimit limit{};
-    if (::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) ::mallopt(M_ARENA_MAX, 2);
-  }
+    return ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
+  };
+  if (!is_limited(RLIMIT_DATA) && !is_limited(RLIMIT_AS)) return;
+  ::mallopt(M_ARENA_MAX, 2);
+  pthread_attr_t attributes;
+  if (::pthread_attr_init(&attributes) != 0) return;
+  if (::pthread_attr_setstacksize(&attributes, kStackBytes) == 0) ::pthread_setattr_default_np(&attributes);
+  ::pthread_attr_destroy(&attributes);
 #endif
 }
 

@@ -42,9 +42,9 @@ class Signals {
 // programs that use select().
 void RaiseFileLimit();
 
-// `ulimit -d` and `ulimit -v` count mapped memory, and each of glibc's arenas keeps its peak mapped. Under such a
-// limit, the threads therefore share two arenas. Call it before the first thread starts.
-void ShareArenasUnderLimit();
+// `ulimit -d` and `ulimit -v` count mapped memory: each thread's whole stack, and the peak of each of glibc's arenas.
+// Under such a limit, threads therefore get smaller stacks and share two arenas. Call it before the first one starts.
+void MapLessUnderLimit();
 
 }  // namespace quorate::cli
 

@@ -81,7 +81,7 @@ int RunDev(const DevArgs& args, const Context& context) {
                 absl::StrCat("Add --secure, or delete ", security, " to open its data to every client"));
   }
   RaiseFileLimit();
-  ShareArenasUnderLimit();
+  MapLessUnderLimit();
   absl::StatusOr<std::unique_ptr<Signals>> signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());
   const auto summaries = std::make_shared<SummarizingLog>(

@@ -401,7 +401,7 @@ int RunServer(const ServerArgs& args, const Context& context) {
     return Fail(context, "FILE is required", "Name a properties file, or use --env; quorate dev needs neither");
   }
   RaiseFileLimit();
-  ShareArenasUnderLimit();
+  MapLessUnderLimit();
   // Before anything that may start a thread: the mask is inherited.
   absl::StatusOr<std::unique_ptr<Signals>> signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());
