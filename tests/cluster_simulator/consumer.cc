@@ -113,6 +113,7 @@ void ConsumerClient::OnFetched(const wire::FetchResponse::PartitionData& data) {
                                absl::StrCat(partition_->name, " serves offset ", position_ - 1,
                                             ", although its high watermark is only ", data.high_watermark));
   }
+  if (position_ > before) cluster_->scheduler().OnUsefulRequest();
   at_end_ = position_ >= data.high_watermark;
   if (!at_end_ && position_ > before) Poll();
 }

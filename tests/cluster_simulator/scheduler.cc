@@ -38,6 +38,11 @@ bool Scheduler::RunFor(absl::Duration span) {
   return true;
 }
 
+void Scheduler::OnUsefulRequest() {
+  constexpr uint64_t kTasksPerRequest = 10;
+  tasks_in_second_ -= std::min(tasks_in_second_, kTasksPerRequest);
+}
+
 void Scheduler::Clear() {
   while (!due_.empty()) {
     const TimerId id = due_.top().second;

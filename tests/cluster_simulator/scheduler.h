@@ -35,6 +35,8 @@ class Scheduler final : public Executor, public Clock {
   // Runs the tasks that are due within `span`. Returns false on a likely busy loop: too many tasks in one virtual
   // second.
   bool RunFor(absl::Duration span);
+  // A client has read further records. The tasks of its request were useful, so they don't count against that limit.
+  void OnUsefulRequest();
   // Drops all tasks.
   void Clear();
 

@@ -102,6 +102,7 @@ void TransactionLedger::OnFetched(size_t output, const wire::FetchResponse::Part
     }
     reader.position = std::max(reader.position, header.next_offset());
   }
+  if (reader.position > before) cluster_->scheduler().OnUsefulRequest();
   reader.high_watermark = data.high_watermark;
   if (reader.position > before && reader.position < data.last_stable_offset) Poll(output);
 }
