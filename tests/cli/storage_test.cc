@@ -7,6 +7,7 @@
 #include "cli/harness.h"
 #include "cli/temp_dir.h"
 #include "quorate/cluster_name.h"
+#include "quorate/metadata.h"
 #include "quorate/storage_adapters.h"
 #include "support/catch.h"
 
@@ -269,7 +270,8 @@ TEST_CASE("A cluster's id may be any text, and is shown as it was typed", "[cli]
 }
 
 TEST_CASE("Releases and features are named as in Kafka", "[cli]") {
-  const std::string all = "metadata.version=25 (4.0-IV3)\nkraft.version=1\nquorate.version=7\n";
+  const std::string all =
+      "metadata.version=25 (4.0-IV3)\nkraft.version=1\nquorate.version=" + std::to_string(kQuorateVersionMax) + "\n";
   CHECK(Storage({"version-mapping"}).out == all);
   CHECK_THAT(Storage({"version-mapping", "--release-version", "4.0"}).out, StartsWith("metadata.version=25 (4.0)\n"));
   CHECK_THAT(Storage({"version-mapping", "-r", "3.9"}).err, Contains("no metadata.version 21 (3.9)"));
