@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "kafka/handlers/all.h"
 #include "kafka/small_cluster.h"
 #include "quorate/status.h"
 #include "support/catch.h"
