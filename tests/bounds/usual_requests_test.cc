@@ -115,11 +115,11 @@ TEST_CASE("Consumers fetch without a session while the sessions' memory is used 
   CHECK(node.Ask<wire::FetchResponse>(fetch, 12).session_id != 0);
 }
 
-TEST_CASE("Only a fetch's response may exceed the bound of one message", "[bounds][usual]") {
+TEST_CASE("Only a response that its handler limits may exceed the bound of one message", "[bounds][usual]") {
   const uint64_t limit = MemoryBudget::OfProcess().one_message();
-  CHECK(kafka::CheckResponseSize(wire::ApiKey::kMetadata, limit).ok());
-  CHECK_FALSE(kafka::CheckResponseSize(wire::ApiKey::kMetadata, limit + 1).ok());
-  CHECK(kafka::CheckResponseSize(wire::ApiKey::kFetch, limit + 1).ok());
+  CHECK(kafka::CheckResponseSize({}, limit).ok());
+  CHECK_FALSE(kafka::CheckResponseSize({}, limit + 1).ok());
+  CHECK(kafka::CheckResponseSize({.limits_own_response = true}, limit + 1).ok());
 }
 
 TEST_CASE("Admin requests without a timeout take effect and say so", "[bounds][usual]") {
