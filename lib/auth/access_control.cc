@@ -74,6 +74,15 @@ std::optional<absl::Duration> AccessControl::AdmitConnection(const std::string& 
   return quotas_->AdmitFrom(peer) ? quotas_->DelayOfConnection() : std::nullopt;
 }
 
+bool AccessControl::MayBeNode(const NodeOptions& options, const CallContext& context) const {
+  if (authorizer_ != nullptr) {
+    return authorizer_->AccessOf(context, "Connect")
+        .Allows(AclOperation::kClusterAction, security::Resource::Cluster());
+  }
+  return options.security.Of(context.listener).protocol() == SecurityProtocol::kPlaintext ||
+         options.IsControllerListener(context.listener) || context.listener == config::InterBrokerListener(options);
+}
+
 PeerAuthorizer AccessControl::peer_authorizer() const {
   if (authorizer_ == nullptr) return nullptr;
   return [authorizer = authorizer_](const PeerIntroduction& peer) {

@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 
+#include "base/call_context.h"
 #include "base/metrics.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
@@ -36,6 +37,10 @@ class AccessControl {
   // connection's first request, or nullopt if it must refuse the connection.
   [[nodiscard]] std::optional<absl::Duration> AdmitConnection(const std::string& listener,
                                                               const std::string& peer) const;
+  // Returns whether the request could come from another node of the cluster. With an authorizer, the sender needs the
+  // CLUSTER_ACTION permission. Without an authorizer, the request must have arrived on a controller listener, the
+  // inter-broker listener, or a PLAINTEXT listener.
+  [[nodiscard]] bool MayBeNode(const NodeOptions& options, const CallContext& context) const;
   // Returns a function that admits only peers with the CLUSTER_ACTION permission, or null if there is no authorizer.
   [[nodiscard]] PeerAuthorizer peer_authorizer() const;
   [[nodiscard]] const std::shared_ptr<security::Authorizer>& authorizer() const { return authorizer_; }  // may be null

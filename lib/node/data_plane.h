@@ -33,7 +33,6 @@
 #include "broker/lifecycle/log_doubts.h"
 #include "broker/replicas.h"
 #include "config/keys.h"
-#include "http/cluster_facts.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/replica_client.h"
 #include "kafka/rpc_replica_channel.h"
@@ -42,6 +41,7 @@
 #include "node/log_dirs.h"
 #include "quorate/node.h"
 #include "reports/broker_watch.h"
+#include "reports/disk_report.h"
 #include "reports/log_reporter.h"
 #include "requests/requests.h"
 
@@ -106,8 +106,7 @@ class DataPlane {
   // Stop doesn't wait at all. Only the first call does the work. Later calls block until the first has finished.
   void Stop(absl::Duration limit);
 
-  // Describes each directory in log.dirs. Also describes the metadata directory, unless log.dirs includes it.
-  [[nodiscard]] std::vector<http::DiskFacts> DescribeDisks() const;
+  [[nodiscard]] DiskReport disk_report() const;
   void CollectMetrics(MetricsBuilder* out) const;
 
   // Null if this node isn't a broker.
@@ -137,12 +136,8 @@ class DataPlane {
   void MakeReplicas();
   [[nodiscard]] kafka::ApiTable MakeTable() const;
   void MakeServer();
-  [[nodiscard]] bool MayBeNode(const CallContext& context) const;
   void ListenIfCaughtUp(const MetadataImage& image);
   void Listen();
-  [[nodiscard]] absl::Status CheckLeaderEpochs() const;
-  [[nodiscard]] std::vector<kafka::LogDir> DescribeDirectories() const;
-  [[nodiscard]] http::DiskFacts DescribeDisk(const std::string& path) const;
 
   const DataPlaneDependencies given_;
   const config::Values properties_;

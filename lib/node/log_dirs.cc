@@ -300,6 +300,20 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   return records;
 }
 
+absl::Status CheckLeaderEpochs(NodeId self, const std::vector<journal::KnownPartition>& stored,
+                               const MetadataImage& image) {
+  for (const journal::KnownPartition& log : stored) {
+    const std::optional<PartitionInfo> info = image.FindPartition(TopicId(log.key.topic), log.key.partition);
+    if (!info.has_value() || !info->HasReplica(self) || log.newest_epoch.value() <= info->leader_epoch) continue;
+    return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                     absl::StrCat("the log of ", log.topic, "-", log.key.partition, " has leader epoch ",
+                                  log.newest_epoch.value(), ", but the metadata is only at epoch ", info->leader_epoch,
+                                  ", so it is older than the records. Stop all nodes and run quorate storage "
+                                  "recover-quorum, or give this broker an empty disk"));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckUnlisted(const std::vector<journal::UnlistedPartition>& unlisted, const MetadataImage& image) {
   for (const journal::UnlistedPartition& found : unlisted) {
     const std::optional<TopicInfo> topic =

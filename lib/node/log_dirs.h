@@ -77,6 +77,12 @@ struct RecordsEnvironment {
 absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, ClusterId cluster,
                                              DirectoryId metadata_directory, const RecordsEnvironment& environment);
 
+// A log can have a later leader epoch than current metadata only if the metadata has gone back in time. Such a replica
+// can't lead. Once elections had caught up with its epoch, it would take other records of that epoch for its own.
+// `image` must be read after `stored`, so that it is no older.
+absl::Status CheckLeaderEpochs(NodeId self, const std::vector<journal::KnownPartition>& stored,
+                               const MetadataImage& image);
+
 // `unlisted` holds the partition directories that exist on disk but are unknown to the journal. Fails if any of them
 // belongs to a topic in `image`. Without this check, the broker would treat the partition as empty, and overwrite the
 // records in that directory.

@@ -322,7 +322,7 @@ Monitor::Sources NodeImpl::SourcesForMonitor() {
   Monitor::Sources sources{.node = this};
   sources.disks = [this] {
     std::vector<http::DiskFacts> disks;
-    UseEngine([&](quorum::Engine& /*engine*/) { disks = data_->DescribeDisks(); });
+    UseEngine([&](quorum::Engine& /*engine*/) { disks = data_->disk_report().DescribeDisks(); });
     return disks;
   };
   sources.certificates = [this] {

@@ -12,8 +12,7 @@
 //     follower stays out of the ISR meanwhile. If the leader's copy of a range is damaged too, the repair waits for the
 //     next leader.
 //   - Before it joins the ISR with a log from before a quorum recovery, it compares its last batch with the leader's.
-//   If
-//     they differ, it sets the whole log aside.
+//     If they differ, it sets the whole log aside.
 //
 // replica.h documents the events. Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_FOLLOWING_H_

@@ -58,7 +58,7 @@ const std::map<std::string, std::set<std::string>> kStrangers = {
      {"wire", "raft", "storage", "transport", "quorum", "service", "testing", "config", "metadata", "controller",
       "journal", "partition", "groups", "transactions", "broker", "requests", "client", "kafka"}},
     {"auth", {"raft", "journal", "partition", "groups", "transactions", "broker", "client", "kafka"}},
-    {"reports", {"raft", "storage", "quorum", "http", "auth"}},
+    {"reports", {"raft", "storage", "quorum", "auth"}},
     {"monitor", {"raft", "storage", "quorum", "journal", "partition", "groups", "transactions", "broker", "kafka"}},
     {"test_cluster", {"transfer"}},
 };

@@ -1,0 +1,179 @@
+#include "node/broker_settings.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
+#include "base/memory_budget.h"
+#include "config/option_fields.h"
+#include "config/topic_settings.h"
+#include "controller/configs.h"
+#include "metadata/version_gate.h"
+#include "reports/broker_probes.h"
+
+namespace quorate::node {
+namespace {
+
+// Returns the dynamic value of a config that holds a duration. The value may be set for this broker or for all brokers.
+// Returns nullopt if there is no dynamic value. The broker then uses the static value in ReplicasOptions.
+std::optional<absl::Duration> DynamicDuration(absl::string_view key,
+                                              std::initializer_list<const config::Values*> layers) {
+  for (const config::Values* values : layers) {
+    const auto set = values->find(key);
+    if (set == values->end()) continue;
+    const absl::StatusOr<int64_t> number =
+        config::ParseNumber(*config::FindKey(config::Resource::kBroker, key), set->second);
+    if (number.ok()) return absl::Milliseconds(*number);
+  }
+  return std::nullopt;
+}
+
+// Returns a broker config's value from the first of `layers` that sets it. Returns the default if none does.
+int64_t BrokerNumber(absl::string_view name, std::initializer_list<const config::Values*> layers) {
+  const config::Key& key = *config::FindKey(config::Resource::kBroker, name);
+  for (const config::Values* values : layers) {
+    const auto set = values->find(name);
+    if (set == values->end()) continue;
+    const absl::StatusOr<int64_t> number = config::ParseNumber(key, set->second);
+    if (number.ok()) return *number;
+  }
+  return config::ParseNumber(key, key.value.value_or("")).value_or(0);
+}
+
+// `replicas` holds "*", or entries like "0:1" for partition 0 on broker 1.
+partition::ThrottleSettings ThrottleOf(const std::vector<std::string>& replicas, NodeId broker, int64_t rate) {
+  partition::ThrottleSettings throttle;
+  if (replicas.empty()) return throttle;
+  throttle.rate = std::max<int64_t>(rate, 1);
+  for (const std::string& replica : replicas) {
+    const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(replica, ':');
+    int32_t partition = 0;
+    int32_t id = 0;
+    if (absl::SimpleAtoi(parts.first, &partition) && absl::SimpleAtoi(parts.second, &id) && id == broker.value())
+      throttle.partitions.push_back(partition);
+    throttle.all_partitions = throttle.all_partitions || replica == "*";
+  }
+  std::sort(throttle.partitions.begin(), throttle.partitions.end());
+  return throttle;
+}
+
+}  // namespace
+
+broker::ReplicasOptions ReplicasOptionsOf(const NodeOptions& options, const config::Values& properties) {
+  broker::ReplicasOptions replicas;
+  replicas.self = options.id;
+  // Any non-empty value means the rack-aware selector, because config validation rejects every other selector class.
+  const auto selector = properties.find("replica.selector.class");
+  replicas.rack_aware_reads = selector != properties.end() && !selector->second.empty();
+  replicas.replica_lag_time_max = options.broker.replica_lag_time_max;
+  replicas.silence = SilenceBoundsOf(options);
+  // Enforce a minimum wait and size. Otherwise the leader responds at once, and an idle follower spins.
+  replicas.fetch_wait_max = std::max(options.broker.replica_fetch_wait_max, absl::Milliseconds(10));
+  replicas.fetch_backoff = options.broker.replica_fetch_backoff;
+  replicas.fetch_min_bytes = std::max<int32_t>(options.broker.replica_fetch_bytes_min, 1);
+  replicas.fetch_response_max_bytes = std::max<int32_t>(options.broker.replica_fetch_response_bytes_max, 1);
+  replicas.fetch_partition_max_bytes = options.broker.replica_fetch_bytes_max;
+  replicas.client_fetch_max_bytes = options.broker.fetch_bytes_max;
+  replicas.producer_id_expiration = options.broker.producer_id_expiration;
+  replicas.producer_state_bytes =
+      static_cast<uint64_t>(config::BrokerNumber(properties, "quorate.producer.state.bytes"));
+  if (replicas.producer_state_bytes == 0) replicas.producer_state_bytes = MemoryBudget::OfProcess().producers();
+  replicas.coordinator_state_bytes = MemoryBudget::OfProcess().coordinators();
+  replicas.producer_retry_window =
+      absl::Milliseconds(config::BrokerNumber(properties, "quorate.producer.retry.window.ms"));
+  replicas.fetch_sessions_max = static_cast<size_t>(options.broker.fetch_sessions_max);
+  replicas.fetch_sessions_bytes_max = MemoryBudget::OfProcess().one_message();  // a session keeps its request
+  replicas.retention_check_interval = options.broker.retention_check_interval;
+  replicas.compaction_check_interval = options.broker.compaction_check_interval;
+  replicas.groups_commit_timeout = options.broker.offsets_commit_timeout;
+  replicas.transaction_timeout_max = options.broker.transaction_timeout_max;
+  replicas.transactional_id_expiration = options.broker.transactional_id_expiration;
+  const int64_t stray_delay_ms = config::BrokerNumber(properties, "quorate.stray.delete.delay.ms");
+  replicas.stray_delete_delay = stray_delay_ms < 0 ? absl::InfiniteDuration() : absl::Milliseconds(stray_delay_ms);
+  return replicas;
+}
+
+groups::Options GroupOptionsOf(const BrokerOptions& broker, const config::Values& properties) {
+  groups::Options options;
+  options.initial_rebalance_delay = broker.group_initial_rebalance_delay;
+  options.session_timeout_min = broker.group_session_timeout_min;
+  options.session_timeout_max = broker.group_session_timeout_max;
+  options.members_max = broker.group_size_max;
+  options.metadata_bytes_max = broker.offset_metadata_bytes_max;
+  options.offsets_retention = broker.offsets_retention;
+  options.offsets_check_interval = broker.offsets_retention_check_interval;
+  const auto time = [&](absl::string_view name) { return absl::Milliseconds(config::BrokerNumber(properties, name)); };
+  options.consumer_session_timeout = time("group.consumer.session.timeout.ms");
+  options.consumer_heartbeat_interval = time("group.consumer.heartbeat.interval.ms");
+  options.consumer_assignment_interval = time("group.consumer.assignment.interval.ms");
+  options.consumer_members_max = static_cast<int32_t>(config::BrokerNumber(properties, "group.consumer.max.size"));
+  const auto count = [&](absl::string_view name) {
+    return static_cast<size_t>(config::BrokerNumber(properties, name));
+  };
+  options.total_groups_max = count("quorate.coordinator.groups.max");
+  options.total_members_max = count("quorate.coordinator.members.max");
+  options.total_offsets_max = count("quorate.coordinator.offsets.max");
+  return options;
+}
+
+partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo& topic, NodeId broker,
+                                    const config::Values& file) {
+  const config::TopicSettings now =
+      config::Resolve({&image.TopicConfigs(topic.id), &image.BrokerConfigs(broker), &image.ClusterConfigs(), &file});
+  partition::Settings settings;
+  settings.min_insync_replicas = now.min_insync_replicas;
+  if (image.quorate_version() >= kQuorateVersionElr) {
+    // Use at least the min ISR that the controller uses. With a lower value, the high watermark could advance past the
+    // log end of an eligible leader replica (ELR). Electing that replica would then lose committed records.
+    settings.min_insync_replicas =
+        std::max(now.min_insync_replicas, static_cast<int32_t>(controller::MinIsrOf(image, topic.id)));
+  }
+  settings.max_message_bytes = now.max_message_bytes;
+  settings.max_decompressed_message_bytes = now.max_decompressed_message_bytes;
+  if (now.compression != config::CompressionType::kProducer)
+    settings.compression = static_cast<int8_t>(now.compression);
+  settings.gzip_level = now.compression_gzip_level;
+  settings.lz4_level = now.compression_lz4_level;
+  settings.zstd_level = now.compression_zstd_level;
+  settings.log_append_time = now.log_append_time;
+  settings.timestamp_before_max = config::Millis(now.message_timestamp_before_max_ms);
+  settings.timestamp_after_max = config::Millis(now.message_timestamp_after_max_ms);
+  settings.delete_old = now.cleanup_delete;
+  settings.compact = now.cleanup_compact;
+  settings.retention = config::Millis(now.retention_ms);
+  settings.retention_bytes = now.retention_bytes;
+  settings.segment_bytes = now.segment_bytes;
+  settings.segment_age = config::Millis(now.segment_ms);
+  settings.segment_jitter = config::Millis(now.segment_jitter_ms);
+  settings.index_interval_bytes = now.index_interval_bytes;
+  settings.delete_retention = config::Millis(now.delete_retention_ms);
+  settings.min_compaction_lag = config::Millis(now.min_compaction_lag_ms);
+  settings.max_compaction_lag = config::Millis(now.max_compaction_lag_ms);
+  settings.min_cleanable_dirty_ratio = now.min_cleanable_dirty_ratio;
+  const auto dynamic_duration = [&](absl::string_view key) {
+    return DynamicDuration(key, {&image.BrokerConfigs(broker), &image.ClusterConfigs()});
+  };
+  settings.producer_id_expiration = dynamic_duration("producer.id.expiration.ms");
+  settings.compaction_interval = dynamic_duration("log.cleaner.backoff.ms");
+  const auto broker_number = [&](absl::string_view key) {
+    return BrokerNumber(key, {&image.BrokerConfigs(broker), &image.ClusterConfigs(), &file});
+  };
+  const auto broker_int = [&](absl::string_view key) { return static_cast<int32_t>(broker_number(key)); };
+  settings.leader_throttle =
+      ThrottleOf(now.leader_throttled_replicas, broker, broker_number("leader.replication.throttled.rate"));
+  settings.follower_throttle =
+      ThrottleOf(now.follower_throttled_replicas, broker, broker_number("follower.replication.throttled.rate"));
+  settings.producers_max = broker_int("quorate.partition.producers.max");
+  if (image.quorate_version() < broker::kQuorateVersionProducerBudget)
+    settings.producers_max = std::min<int32_t>(settings.producers_max, partition::Producers::kProducersMax);
+  settings.decompression_ratio_max = broker_int("quorate.decompression.ratio.max");
+  return settings;
+}
+
+}  // namespace quorate::node
