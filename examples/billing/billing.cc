@@ -25,7 +25,7 @@ absl::StatusOr<std::unique_ptr<quorate::AdminClient>> LogIn(const quorate::Endpo
   quorate::AdminClientOptions options;
   options.servers = {server};
   options.security.tls = trusted;  // such as {.trust_store_file = "ca.pem"}
-  options.security.sasl = {quorate::SaslMechanism::kScramSha512, "admin", password};
+  options.security.sasl = {quorate::SaslMechanism::kPlain, "admin", password};
   return quorate::AdminClient::Create(std::move(options));
 }
 
