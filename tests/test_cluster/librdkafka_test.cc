@@ -244,6 +244,9 @@ TEST_CASE("librdkafka follows leaders and coordinators that are moved") {
   REQUIRE_DONE(cluster->MoveGroupCoordinator("billing", 3));
   OrderWriter writer(*cluster);
   OrderReader reader(*cluster, {{"enable.auto.commit", "false"}});
+  // librdkafka never repeats an OffsetFetch that gets NOT_COORDINATOR. So the reader learns its offset before a move.
+  REQUIRE(writer.Write("0") == 0);
+  REQUIRE(reader.Receives("0"));
   for (const int id : {1, 2}) {
     INFO(id);
     REQUIRE_DONE(cluster->MoveLeader({"orders", 0}, id));
@@ -259,7 +262,7 @@ TEST_CASE("librdkafka follows leaders and coordinators that are moved") {
       return reader.Commit() == kafka_errors::kOffsetMetadataTooLarge;
     }));
   }
-  CHECK(reader.values.size() == 2);
+  CHECK(reader.values.size() == 3);
 }
 
 TEST_CASE("A librdkafka transaction survives injected errors and a coordinator move") {
