@@ -84,6 +84,10 @@ struct QuorumMemberOptions {
   // If Open fails after it has created the node, it calls this function before it destroys the node. Destroy here what
   // `attach` has created, because a ProposalService must not outlive its node.
   std::function<void()> undo_attach = {};
+
+  DiskStateMachine* disk_state_machine = nullptr;  // instead of `state_machine`; must outlive the member
+  // QuorumDependencies::checkpoint_directory. Empty: the folder "checkpoints" in `storage.path`.
+  std::string checkpoint_directory = {};
 };
 
 // Parses a list such as "1@host-1:9093, 2@[fd00::2]:9093", whose entries are separated by commas or white space.

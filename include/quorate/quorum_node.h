@@ -32,7 +32,9 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "quorate/client_session.h"
+#include "quorate/disk_state_machine.h"
 #include "quorate/environment.h"
+#include "quorate/file_system.h"
 #include "quorate/host_version.h"
 #include "quorate/log_sink.h"
 #include "quorate/metrics.h"
@@ -78,6 +80,9 @@ struct QuorumOptions {
   absl::Duration scrub_interval = absl::Minutes(10);
   // Whether empty members may found the quorum while some of the others are silent (quorate/history.h).
   Founding founding = Founding::kMajority;
+  // The state machine already has data, with which a new quorum begins. This node must found it as the only voter. The
+  // others join empty, and copy its state. Unset it once this node has been ready.
+  bool existing_state = false;
 };
 
 // What the node runs on. Pointers outlive the node; unique_ptrs are the node's.
@@ -95,6 +100,12 @@ struct QuorumDependencies {
   absl::AnyInvocable<void(absl::Status)> on_fault = {};
   // Sees every step of the core (quorate/raft/observer.h). For the simulator and for benchmarks; null otherwise.
   raft::Observer* observer = nullptr;
+  // Instead of `state_machine`. It needs `snapshots` and `checkpoint_directory`.
+  DiskStateMachine* disk_state_machine = nullptr;
+  // Holds checkpoints on their way to or from the database, best on its file system. The node owns the folders "made",
+  // "sending" and "received" in it, and empties them at each start.
+  std::string checkpoint_directory = {};
+  FileSystem* files = nullptr;  // for `checkpoint_directory`; null: PosixFileSystem()
 };
 
 struct Proposal {

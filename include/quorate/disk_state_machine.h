@@ -1,0 +1,65 @@
+// File: quorate/disk_state_machine.h
+//
+// A state machine whose state is a database, such as SQLite or RocksDB (docs/manual/state-on-disk.md).
+//
+// The database stores the library's note together with the data, so a restart applies only the records that it lacks.
+// The log is trimmed after a Sync, without a copy of the database. A copy, the checkpoint, is made only for a member
+// that can't catch up from the log.
+//
+//   options.disk_state_machine = &database;   // QuorumMemberOptions or QuorumDependencies, instead of state_machine
+//
+// Calls come from one thread at a time, and may block. An error or an exception halts the node, except in Checkpoint.
+// quorate/testing/disk_state_machine_conformance.h tests an implementation.
+#ifndef QUORATE_DISK_STATE_MACHINE_H_
+#define QUORATE_DISK_STATE_MACHINE_H_
+
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "quorate/state_machine.h"
+
+namespace quorate {
+
+struct OpenedDatabase {
+  std::string note = {};  // of the last Commit that survived; empty if there is none
+  // Whether the database has any of the application's data. It matters only without a note: such data didn't come from
+  // the log, so the node refuses them unless QuorumOptions::existing_state is set, or a snapshot replaces them.
+  bool has_data = false;
+};
+
+class DiskStateMachine : public StateMachine {
+ public:
+  using Done = absl::AnyInvocable<void(absl::Status) &&>;
+
+  // Opens the database, or creates an empty one. QuorumNode::Start calls it first, and it follows each Install.
+  virtual absl::StatusOr<OpenedDatabase> Open() = 0;
+
+  // Stores `note` and the changes of all Apply calls since the last Commit, atomically. It needn't sync: a crash may
+  // undo the newest commits, but only whole ones. Changes that no Commit follows must not be stored. The note is binary,
+  // and has 60 bytes plus the results that client sessions may still ask for.
+  virtual absl::Status Commit(absl::string_view note) = 0;
+
+  // Makes all commits durable.
+  virtual absl::Status Sync() = 0;
+
+  // Puts a copy of the database as of the last Commit, note included, into `directory`, which exists and is empty. Hard
+  // links to files that never change will do, and nothing needs a sync. Fix the copy's contents before you return,
+  // because Apply follows. Call `done` once, now or later and on any thread, when the files are complete. An error
+  // costs only this checkpoint. Only one is made at a time.
+  virtual void Checkpoint(const std::string& directory, Done done) = 0;
+
+  // Replaces the database by another member's checkpoint, atomically and durably. The files in `directory` are verified
+  // and synced, and may be moved away. After a crash, the call is repeated unless Open shows that it took effect.
+  virtual absl::Status Install(const std::string& directory) = 0;
+
+  // CaptureSnapshot and LoadSnapshot are only for a quorum in which some members still run a plain StateMachine. While
+  // CaptureSnapshot returns a source, this member keeps and sends whole snapshots, as those members do. The changes of
+  // LoadSnapshot belong to the next Commit.
+};
+
+}  // namespace quorate
+
+#endif  // QUORATE_DISK_STATE_MACHINE_H_
