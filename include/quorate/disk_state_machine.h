@@ -38,8 +38,8 @@ class DiskStateMachine : public StateMachine {
   virtual absl::StatusOr<OpenedDatabase> Open() = 0;
 
   // Stores `note` and the changes of all Apply calls since the last Commit, atomically. It needn't sync: a crash may
-  // undo the newest commits, but only whole ones. Changes that no Commit follows must not be stored. The note is binary,
-  // and has 60 bytes plus the results that client sessions may still ask for.
+  // undo the newest commits, but only whole ones. Changes that no Commit follows must not be stored. The note is
+  // binary, and has 50 bytes plus the results that client sessions may still ask for.
   virtual absl::Status Commit(absl::string_view note) = 0;
 
   // Makes all commits durable.
@@ -54,6 +54,8 @@ class DiskStateMachine : public StateMachine {
   // Replaces the database by another member's checkpoint, atomically and durably. The files in `directory` are verified
   // and synced, and may be moved away. After a crash, the call is repeated unless Open shows that it took effect.
   virtual absl::Status Install(const std::string& directory) = 0;
+
+  [[nodiscard]] bool keeps_state_on_disk() const final { return true; }
 
   // CaptureSnapshot and LoadSnapshot are only for a quorum in which some members still run a plain StateMachine. While
   // CaptureSnapshot returns a source, this member keeps and sends whole snapshots, as those members do. The changes of

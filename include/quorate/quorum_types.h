@@ -25,7 +25,7 @@ struct QuorumTimeouts {
   absl::Duration silence_min = absl::Milliseconds(150);  // quorate.quorum.silence.min.ms
   // A leader whose disk made no progress for so long resigns.
   absl::Duration disk_stall = absl::Milliseconds(600);  // quorate.quorum.disk.stall.ms
-  // A node whose state machine has been at one piece (of about a mebibyte, or a snapshot) for so long is taken to be
+  // A node whose state machine has been in one call of Apply or LoadSnapshot for so long is taken to be
   // stuck: it hands leadership over if there is a voter that isn't, doesn't stand for election, and ends calls whose
   // deadline passed on another thread than the apply thread. 0: never.
   absl::Duration apply_stall = absl::Seconds(30);  // quorate.quorum.apply.stall.ms
@@ -34,7 +34,7 @@ struct QuorumTimeouts {
 // When a node writes snapshots of its own, and how fast it hands them out (KIP-630).
 struct SnapshotPolicy {
   // So many bytes of committed log since the last one: metadata.log.max.record.bytes.between.snapshots. 0: never by
-  // bytes.
+  // bytes. The default grows to the size of the last snapshot.
   uint64_t log_bytes = 20u << 20;
   // So long since the last one, if anything was committed since: metadata.log.max.snapshot.interval.ms. 0: never by
   // time.

@@ -66,7 +66,8 @@ class StateMachine {
  public:
   virtual ~StateMachine() = default;
   // Committed data records, in offset order, each exactly once per start of the process. Offsets may
-  // skip: the quorum's own records are not shown. Must be deterministic in the records.
+  // skip: the quorum's own records are not shown. Must be deterministic in the records, however they are
+  // grouped into calls: one call gets all that wait, up to 1,024.
   virtual absl::Status Apply(absl::Span<const CommittedRecord> records) = 0;
   // Captures the state as it is now, for a snapshot that stands for everything applied so far. Must be quick - share
   // structure, copy on write - because nothing is applied meanwhile. Null: this state machine takes no snapshots, so
@@ -80,6 +81,8 @@ class StateMachine {
   virtual absl::Status LoadSnapshot(SnapshotRecords& records, LogPosition position);
   // The latest leadership, after everything committed before it was applied. Epochs never go back.
   virtual void OnLeadership(const Leadership& leadership) { (void)leadership; }
+  // True for a DiskStateMachine, so that a node can refuse one that is passed as a plain StateMachine.
+  [[nodiscard]] virtual bool keeps_state_on_disk() const { return false; }
 };
 
 }  // namespace quorate

@@ -42,7 +42,10 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
   }
   CommittedChunk chunk;
   chunk.batches = std::move(batches);
-  for (const Batch& batch : chunk.batches) snapshot_schedule_.Committed(batch.size());
+  for (const Batch& batch : chunk.batches) {
+    snapshot_schedule_.Committed(batch.size());
+    handed_out_bytes_ += batch.size();
+  }
   auto batch = chunk.batches.begin();
   std::vector<ProposalWaiterPtr> waiters = calls_.proposals().CommitBelow(chunk.end());
   chunk.proposals.reserve(waiters.size());
@@ -170,6 +173,14 @@ void CommitFeed::LoadNewest() {
         // halt.
         return load_.has_value() ? LoadNewest() : context_.halt(records.status());
       }
+      const SnapshotKind kind = (*records)->head().kind;
+      if (kind != SnapshotKind::kWhole && context_.dependencies.disk_state_machine == nullptr) {
+        return context_.halt(MakeError(
+            Reason::kUnsupportedVersion, Outcome::kNotApplied,
+            absl::StrCat(context_.snapshots->store()->NameOf(id),
+                         " was made for a DiskStateMachine, and this node runs a plain StateMachine: convert it too")));
+      }
+      loads_checkpoint_ = kind == SnapshotKind::kCheckpoint;
       const int64_t append_time_ms = (*records)->head().append_time_ms;
       absl::Status taken = context_.sink->Load({id, append_time_ms, *std::move(records)});
       if (!taken.ok()) context_.halt(std::move(taken));
@@ -189,6 +200,7 @@ void CommitFeed::Loaded(LogPosition position) {
   if (context_.dependencies.observer != nullptr)
     context_.dependencies.observer->OnApplied(position.end, /*loaded=*/true);
   loading_ = false;
+  if (loads_checkpoint_) context_.snapshots->Shrink(position);
   if (load_.has_value()) LoadNewest();
 }
 

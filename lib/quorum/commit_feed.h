@@ -27,6 +27,8 @@ class CommitFeed {
 
   void FeedSink();
   void Applied(Offset end);
+  // The sink has finished a part of its work, such as one of several calls of Apply.
+  void Progressed() { apply_moved_at_ = context_.Now(); }
   [[nodiscard]] absl::Duration ApplyAge() const;
   [[nodiscard]] Instant ApplyStallDeadline() const;
   void WatchApply();
@@ -38,6 +40,7 @@ class CommitFeed {
   [[nodiscard]] std::string FeedText() const;
   [[nodiscard]] bool Applying() const { return chunks_in_flight_ > 0 || loading_; }
   [[nodiscard]] Offset applied_end() const { return applied_end_; }
+  [[nodiscard]] uint64_t handed_out_bytes() const { return handed_out_bytes_; }
   [[nodiscard]] bool loading() const { return loading_; }
   [[nodiscard]] bool apply_stalled() const { return apply_stalled_; }
 
@@ -56,14 +59,16 @@ class CommitFeed {
   // (F-N17). This field remembers such a high watermark, so that FeedSink doesn't read the batch again until the high
   // watermark moves.
   Offset high_watermark_in_batch_ = kNoOffset;
+  uint64_t handed_out_bytes_ = 0;
   Offset applied_end_;
   int chunks_in_flight_ = 0;
   int rewound_chunks_ = 0;      // those in flight that are from before Rewind
   Instant apply_moved_at_;      // when the sink last started or finished a piece of work
   bool apply_stalled_ = false;  // the value that was last reported to the core and the sink
   bool reading_committed_ = false;
-  uint64_t feed_generation_ = 0;     // incremented by Install, to discard the results of older log reads
-  bool loading_ = false;             // the sink is loading a snapshot
+  uint64_t feed_generation_ = 0;  // incremented by Install, to discard the results of older log reads
+  bool loading_ = false;          // the sink is loading a snapshot
+  bool loads_checkpoint_ = false;
   std::optional<LogPosition> load_;  // the snapshot to load next
 };
 

@@ -133,6 +133,8 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.keeps_history =
       context_.dependencies.election_state->keeps_standing() && context_.dependencies.transport->carries_standing();
   config.founding = context_.options.founding;
+  config.offers_on_demand = context_.checkpoints != nullptr;
+  config.state_precedes_log = context_.starting_state.precedes_log;
   return config;
 }
 
@@ -142,10 +144,12 @@ absl::Status Engine::Start() {
   absl::Status refusal;
   context_.strand.RunAndWait([&] { refusal = BeginStart(); });
   if (!refusal.ok()) return refusal;
+  const absl::StatusOr<std::optional<Offset>> database_end = context_.sink->OpenState();
+  if (!database_end.ok()) return database_end.status();
   SnapshotStore* store = context_.snapshots == nullptr ? nullptr : context_.snapshots->store();
   StoreRecovery stores({context_.options.cluster_id, context_.dependencies.log.get(),
                         context_.dependencies.election_state.get(), store, context_.dependencies.log_sink.get(),
-                        &ending_, context_.options.initial_voters, &context_.metrics.repairs});
+                        &ending_, context_.options.initial_voters, &context_.metrics.repairs, *database_end});
   if (std::optional<absl::StatusOr<RecoveredStores>> opened = stores.Open()) return Join(*std::move(opened));
   if (!StartRepair::IsPossible(context_, stores)) return Join(stores.OpenWithoutCopies());
   context_.strand.RunAndWait([&] { refusal = BeginRepair(std::move(stores)); });
@@ -188,7 +192,9 @@ TransportIdentity Engine::IdentityOf(const raft::CoreConfig& config) {
 
 absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
   if (!recovered.ok()) return recovered.status();
+  if (absl::Status resumed = Resume(*recovered); !resumed.ok()) return resumed;
   raft::RecoveredState& state = recovered->state;
+  state.applied = context_.starting_state.position;
   if (context_.snapshots != nullptr) {
     std::optional<SnapshotInfo> verified;
     if (state.snapshot.has_value()) verified = state.snapshot->info;
@@ -210,6 +216,28 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
         });
       });
   return absl::OkStatus();
+}
+
+// Other founders would begin without the existing state.
+absl::Status Engine::CheckFoundsAlone(const raft::RecoveredState& state) const {
+  const std::vector<Voter>& voters =
+      state.voters.empty() ? context_.options.initial_voters : state.voters.back().voters;
+  const bool is_alone = voters.size() == 1 && voters.front().key.id == context_.options.self.id;
+  if (is_alone || state.snapshot.has_value()) return absl::OkStatus();
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                   "a node with existing_state must found its quorum as the only voter, and add the others afterwards. "
+                   "To join a quorum instead, unset existing_state and begin with an empty state");
+}
+
+absl::Status Engine::Resume(const RecoveredStores& stores) {
+  const bool has_existing_state = context_.options.existing_state;
+  if (absl::Status alone = has_existing_state ? CheckFoundsAlone(stores.state) : absl::OkStatus(); !alone.ok())
+    return alone;
+  absl::StatusOr<StartingState> state = context_.sink->Resume(stores);
+  if (!state.ok()) return state.status();
+  state->precedes_log = state->precedes_log || has_existing_state;
+  context_.strand.RunAndWait([&] { context_.starting_state = *state; });
+  return state->precedes_log && state->position.end == Offset(0) ? CheckFoundsAlone(stores.state) : absl::OkStatus();
 }
 
 absl::Status Engine::BeginStart() {
@@ -241,6 +269,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   const TransportIdentity identity = IdentityOf(config);
   const std::optional<raft::RecoveredState::Snapshot> snapshot = recovered.snapshot;
   context_.core = raft::Core::Make(std::move(config), std::move(recovered), context_.dependencies.random);
+  if (context_.dependencies.state_machine != nullptr) snapshot_driver_.AwaitReplay(context_.core->log_end().end);
   if (snapshot.has_value()) {
     // Nothing is applied before it is loaded.
     snapshot_schedule_.NoteSize(snapshot->info.bytes);
@@ -307,6 +336,8 @@ QuorumDescription Engine::Describe() {
     out = DescribeQuorum(context_, feed_);
     if (out.leader == kNoNode)
       out.not_ready = out.fault.ok() ? health_.NoLeaderText() : std::string(out.fault.message());
+    if (out.not_ready.empty() && snapshot_driver_.IsStateOutsideLog())
+      out.not_ready = "no snapshot has the existing state yet";
   });
   return out;
 }
@@ -382,6 +413,10 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   snapshot_driver_.PerformSnapshotEffects(effects);
   if (effects.refused_life.has_value()) health_.LogRefusedLife(*effects.refused_life);
   if (effects.forget_applied) feed_.Rewind();
+  if (effects.forget_applied && context_.starting_state.precedes_log) {
+    Halt(MakeError(Reason::kWrongCluster, Outcome::kNotApplied,
+                   "this node was to found a quorum with its existing state, but the quorum exists already"));
+  }
   calls_.Complete(effects);
   if (effects.history_changed && context_.fault.ok()) {
     const raft::HistoryStatus history = context_.core->history();
@@ -426,9 +461,8 @@ void Engine::UpdateLeadership() {
 }
 
 void Engine::ArmTimer() {
-  Instant next =
-      std::min({context_.core->NextDeadline(), calls_.NextDeadline(),
-                snapshot_schedule_.NextDeadline(snapshot_driver_.MayTakeSnapshot()), feed_.ApplyStallDeadline()});
+  Instant next = std::min({context_.core->NextDeadline(), calls_.NextDeadline(),
+                           snapshot_schedule_.NextDeadline(snapshot_driver_.MayCapture()), feed_.ApplyStallDeadline()});
   if (context_.stopping && !context_.stopped) next = std::min(next, resigned_ ? shutdown_deadline_ : drain_deadline_);
   // An armed timer that is early enough stays: it costs one needless look, re-arming costs a lock each event.
   if (next.is_infinite() || timer_armed_for_ <= next) return;
@@ -459,6 +493,7 @@ void Engine::Halt(absl::Status cause) {
   calls_.FailCalls(refusal, "this node stopped itself");
   snapshot_schedule_.FailAll(refusal);
   if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
+  if (context_.checkpoints != nullptr) context_.checkpoints->CancelWrite();
   context_.sink->Halted(context_.fault);
   // Off the strand: stopping the transport waits for handlers that may be waiting to get in here, and the
   // host's callback is the host's. Closing the connections lets the others notice at once.
@@ -538,6 +573,7 @@ void Engine::Close() {
     start_repair_.reset();
     context_.dependencies.transport->Stop();
     if (context_.snapshots != nullptr) context_.snapshots->Stop();  // no host's code runs there any more
+    if (context_.checkpoints != nullptr) context_.checkpoints->Stop();
     context_.dependencies.log.reset();
     context_.dependencies.election_state.reset();
   });

@@ -48,7 +48,7 @@ namespace quorate::quorum {
 class Engine final {
  public:
   // Pointers in `dependencies` are non-null by now (QuorumNode::Create fills in the defaults);
-  // dependencies.state_machine is not used. `sink` outlives the engine.
+  // dependencies.state_machine is not called. `sink` outlives the engine.
   Engine(QuorumOptions options, QuorumDependencies dependencies, CommitSink* sink);
   ~Engine();
 
@@ -92,6 +92,7 @@ class Engine final {
     return calls_.ProposeOnStrand(std::move(records), timeout, std::move(done));
   }
   void Applied(Offset end) { feed_.Applied(end); }
+  void Progressed() { feed_.Progressed(); }
   void Loaded(LogPosition position) { feed_.Loaded(position); }
   [[nodiscard]] Offset applied_end() const { return feed_.applied_end(); }
   [[nodiscard]] Offset high_watermark() const;
@@ -114,7 +115,9 @@ class Engine final {
   absl::Status BeginStart();  // an error: it was started, or shut down, before
   absl::Status BeginRepair(StoreRecovery stores);
   absl::Status Join(absl::StatusOr<RecoveredStores> recovered);  // off the strand
-  void OnRepairMessage(Message message);                         // [any]
+  absl::Status Resume(const RecoveredStores& stores);            // likewise
+  [[nodiscard]] absl::Status CheckFoundsAlone(const raft::RecoveredState& state) const;
+  void OnRepairMessage(Message message);  // [any]
   TransportIdentity IdentityOf(const raft::CoreConfig& config);
   absl::Status StartCore(raft::RecoveredState recovered);
   raft::CoreConfig MakeCoreConfig() const;

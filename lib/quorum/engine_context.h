@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,6 +25,7 @@
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
 #include "quorum/pending.h"
+#include "quorum/recover.h"
 #include "quorum/snapshot_file.h"
 #include "quorum/snapshot_worker.h"
 #include "quorum/strand.h"
@@ -49,6 +51,7 @@ struct CapturedState {
   int64_t append_time_ms = 0;              // the append time of the last applied batch
   std::unique_ptr<SnapshotSource> source;  // null if the sink takes no snapshots
   uint64_t session_records = 0;            // the source begins with this many client session records
+  SnapshotKind kind = SnapshotKind::kWhole;
 };
 using CaptureDone = absl::AnyInvocable<void(absl::StatusOr<CapturedState>) &&>;
 
@@ -60,16 +63,30 @@ struct SnapshotToLoad {
   std::unique_ptr<SnapshotFileReader> records;
 };
 
+// What a sink has before it gets a snapshot or a batch.
+struct StartingState {
+  LogPosition position = {};  // a database reflects the log up to here
+  bool precedes_log = false;  // the state has data that no record contains
+};
+
 // Receives the engine's commits. Called on the strand; must not block.
 class CommitSink {
  public:
   virtual ~CommitSink() = default;
+  // The next two run while the engine starts, off the strand, and may block. OpenState precedes the opening of the
+  // stores, and returns StoreRecovery::Parts::database_end.
+  virtual absl::StatusOr<std::optional<Offset>> OpenState() { return std::nullopt; }
+  virtual absl::StatusOr<StartingState> Resume(const RecoveredStores& /*stores*/) { return StartingState(); }
   // Applies the chunk, now or later. The sink must call Engine::Applied(chunk.end()) for each chunk, in order. The
   // engine lets only a few chunks be outstanding at a time.
   virtual void Commit(CommittedChunk chunk) = 0;
   // Captures the applied state, now or a little later. `done` runs once, on any thread. If the capture fails, the
   // engine retries it later.
   virtual void Capture(CaptureDone done) { std::move(done)(CapturedState()); }
+  // Like Capture, but the result is complete without this node's database. Only a DiskStateMachine's sink is asked.
+  virtual void CaptureForPeer(CaptureDone done) { Capture(std::move(done)); }
+  // Reports that a snapshot of the sink's state is durable.
+  virtual void SnapshotTaken(LogPosition /*position*/) {}
   // Returns the time when the sink expects to finish its current urgent work. The engine postpones a scheduled
   // snapshot until that time, but not indefinitely.
   [[nodiscard]] virtual Instant busy_until() const { return {}; }
@@ -81,7 +98,7 @@ class CommitSink {
                      absl::StrCat("the log begins with a snapshot up to offset ", snapshot.position.end.value(),
                                   ", which nobody here knows how to load"));
   }
-  // Called with true when the sink has spent longer than timeouts.apply_stall on one chunk or snapshot. Called with
+  // Called with true when the sink has spent longer than timeouts.apply_stall on one call or snapshot. Called with
   // false when the sink has recovered.
   virtual void ApplyStalled(bool stalled) { (void)stalled; }
   // Reports the newest leadership. The call is ordered after all earlier Commit calls. On a new leader,
@@ -126,6 +143,10 @@ struct EngineContext {
   // Runs `task` on the strand. Skips the task if the engine isn't running when the task's turn comes.
   void RunUnlessStopped(Task task);
   void RunLater(absl::Duration delay, Task task);  // likewise
+  // Returns a callback for any thread, which runs `done` on the strand unless the engine has stopped.
+  CaptureDone OnStrand(absl::AnyInvocable<void(absl::StatusOr<CapturedState>&)> done);
+  // Checks the captured position against the log, and returns the head of its snapshot.
+  [[nodiscard]] absl::StatusOr<SnapshotHead> HeadOf(const CapturedState& captured) const;
 
   const QuorumOptions options;
   QuorumDependencies dependencies;
@@ -133,8 +154,10 @@ struct EngineContext {
   absl::AnyInvocable<void(absl::Status)> halt;  // stops this node for good
   std::unique_ptr<Executor> timer;              // runs timers and the fault callback; takes over a busy strand
   Strand strand;
-  std::unique_ptr<raft::Core> core;           // null before Start
-  std::unique_ptr<SnapshotWorker> snapshots;  // null without a snapshot store
+  std::unique_ptr<raft::Core> core;             // null before Start
+  std::unique_ptr<SnapshotWorker> snapshots;    // null without a snapshot store
+  std::unique_ptr<SnapshotWorker> checkpoints;  // for CheckpointOffer; null without a DiskStateMachine
+  StartingState starting_state;
 
   QuorumMetrics metrics;
   absl::Status fault;

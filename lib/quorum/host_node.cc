@@ -11,51 +11,12 @@
 #include "quorum/guarded.h"
 #include "quorum/session_table.h"
 #include "quorum/snapshot_schedule.h"
-#include "raft/control_records.h"
 
 namespace quorate::quorum {
 namespace {
 
-// One call of Apply gets at most so many records: between two calls the node can stop.
-constexpr size_t kRecordsPerCall = 1024;
 // How long Shutdown waits silently, beyond its deadline, for a call of the host's code to return.
 constexpr absl::Duration kSilentWait = absl::Milliseconds(100);
-
-// The host's source, on the snapshot thread: its calls are known as the host's code, like all others. The records of
-// the client sessions go first.
-class KnownSource final : public SnapshotSource {
- public:
-  KnownSource(HostCode* host, const std::atomic<bool>* abandoned, std::vector<std::string> sessions,
-              std::unique_ptr<SnapshotSource> source)
-      : host_(host), abandoned_(abandoned), sessions_(std::move(sessions)), source_(std::move(source)) {}
-  // The source's destructor is the host's code too, and may release the node's last owner.
-  ~KnownSource() override {
-    (void)host_->Run(Name, [this] {
-      source_.reset();
-      return absl::OkStatus();
-    });
-  }
-
-  absl::StatusOr<std::optional<std::string>> Next() override {
-    if (next_session_ < sessions_.size()) return std::make_optional(std::move(sessions_[next_session_++]));
-    absl::StatusOr<std::optional<std::string>> next = std::nullopt;
-    const absl::Status called = host_->Run(Name, [&] {
-      next = *abandoned_ ? absl::CancelledError("the host has left") : source_->Next();
-      return absl::OkStatus();
-    });
-    if (!called.ok()) return called;
-    return next;
-  }
-
- private:
-  static std::string Name() { return "the snapshot's source"; }
-
-  HostCode* const host_;
-  const std::atomic<bool>* const abandoned_;
-  std::vector<std::string> sessions_;
-  size_t next_session_ = 0;
-  std::unique_ptr<SnapshotSource> source_;
-};
 
 absl::Status StatusOf(const absl::Status& result) { return result; }
 template <typename T>
@@ -78,7 +39,13 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies)
       clock_(dependencies.clock),
       apply_thread_(dependencies.executors->MakeSerial("quorate-apply")),
       apply_(apply_thread_.get()),
-      completions_(apply_, dependencies.executors, clock_) {
+      completions_(apply_, dependencies.executors, clock_),
+      database_(dependencies.disk_state_machine == nullptr
+                    ? nullptr
+                    : std::make_unique<Database>(options, dependencies, &host_, &abandoned_, apply_)),
+      applier_({this, state_machine_, database_.get(), &host_, &abandoned_, clock_, options.timeouts.apply_stall}) {
+  // A bound that somebody chose is kept to the letter.
+  const bool scales = options.snapshots.log_bytes == SnapshotPolicy().log_bytes;
   if (dependencies.on_fault) {
     dependencies.on_fault = [this, told = std::move(dependencies.on_fault)](absl::Status cause) mutable {
       CallHost("the fault callback", [&] {
@@ -88,6 +55,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies)
   }
   engine_ = std::make_unique<Engine>(std::move(options), std::move(dependencies), static_cast<CommitSink*>(this));
   engine_->versions().set_own(kSessionsLevel);
+  if (scales) engine_->ScaleSnapshotsWithState();
 }
 
 HostNode::~HostNode() {
@@ -95,10 +63,23 @@ HostNode::~HostNode() {
   if (!host_.AwaitOthers(kSilentWait)) SayWhatIsAwaited();
   engine_->Close();
   completions_.Stop();
+  if (database_ != nullptr) database_->Close();
   apply_thread_.reset();  // runs what is left, also what that posts: completions
 }
 
 absl::Status HostNode::Start() { return engine_->Start(); }
+
+absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
+  if (database_ == nullptr) return std::nullopt;
+  return database_->Open();
+}
+
+absl::StatusOr<StartingState> HostNode::Resume(const RecoveredStores& stores) {
+  if (database_ == nullptr) return StartingState();
+  absl::StatusOr<StartingState> state = database_->Resume(stores);
+  if (state.ok()) apply_->Post([this, stored = state->position] { applier_.ResumeAt(stored); });
+  return state;
+}
 
 template <typename Result>
 absl::AnyInvocable<void(Result) &&> HostNode::Completing(absl::string_view what, absl::Duration timeout,
@@ -138,7 +119,7 @@ void HostNode::ReadStale(absl::AnyInvocable<void(LogPosition) &&> read) {
   }
   apply_->Post([this, read = std::move(read)]() mutable {
     --stale_reads_;
-    CallHost("a stale read", [&] { std::exchange(read, nullptr)(applied_); });
+    CallHost("a stale read", [&] { std::exchange(read, nullptr)(applier_.position()); });
   });
 }
 
@@ -263,22 +244,50 @@ void HostNode::Abandon() {
 // ---- On the strand -----------------------------------------------------------------------------------
 
 void HostNode::Commit(CommittedChunk chunk) {
-  apply_->Post([this, chunk = std::move(chunk)]() mutable { ApplyChunk(chunk); });
+  std::unique_lock<std::mutex> lock(group_mutex_);
+  if (open_group_ != nullptr) return open_group_->push_back(std::move(chunk));
+  const std::shared_ptr<ChunkGroup> group = open_group_ = std::make_shared<ChunkGroup>();
+  group->push_back(std::move(chunk));
+  lock.unlock();
+  apply_->Post([this, group] { ApplyGroup(group); });
+}
+
+void HostNode::PostInOrder(Task task) {
+  {
+    const std::lock_guard<std::mutex> lock(group_mutex_);
+    open_group_.reset();
+  }
+  apply_->Post(std::move(task));
 }
 
 void HostNode::Capture(CaptureDone done) {
-  apply_->Post([this, done = std::move(done)]() mutable { std::move(done)(CaptureNow()); });
+  PostInOrder([this, done = std::move(done)]() mutable { std::move(done)(applier_.Capture()); });
+}
+
+void HostNode::CaptureForPeer(CaptureDone done) {
+  PostInOrder([this, done = std::move(done)]() mutable { applier_.CaptureForPeer(std::move(done)); });
+}
+
+void HostNode::SnapshotTaken(LogPosition position) {
+  if (database_ != nullptr) apply_->Post([this, position] { database_->SetSnapshotEnd(position.end); });
+}
+
+void HostNode::HistoryChanged(const raft::HistoryStatus& status) {
+  if (database_ == nullptr) return;
+  PostInOrder([this, history = status.id] {
+    if (const absl::Status fits = database_->SetHistory(history); !fits.ok()) Fail(fits);
+  });
 }
 
 absl::Status HostNode::Load(SnapshotToLoad snapshot) {
   // Chunks that were handed out before are applied before: the thread keeps the order.
-  apply_->Post([this, snapshot = std::move(snapshot)]() mutable { LoadNow(snapshot); });
+  PostInOrder([this, snapshot = std::move(snapshot)] { LoadNow(snapshot); });
   return absl::OkStatus();
 }
 
 void HostNode::LeadershipChanged(const Leadership& leadership) {
   watchers_.Set(leadership);
-  apply_->Post([this] { ReportLeadership(); });
+  PostInOrder([this] { ReportLeadership(); });
 }
 
 void HostNode::Halted(const absl::Status&) { halted_ = true; }
@@ -295,133 +304,35 @@ absl::Status HostNode::WhyNotApplied() const {
                    "this node was shut down before it applied the proposal, which is committed");
 }
 
-void HostNode::ApplyChunk(CommittedChunk& chunk) {
-  size_t next = 0;  // proposal
-  for (const Batch& batch : chunk.batches) {
-    const auto in_batch = [&] {
-      return next < chunk.proposals.size() && chunk.proposals[next]->base_offset < batch.end_offset();
-    };
-    std::vector<std::string> results(in_batch() ? batch.record_count() : 0);
-    absl::Status applied = WhyNotApplied();
-    Skipped skipped;
-    if (applied.ok() && batch.kind() == BatchKind::kData) {
-      applied =
-          ApplyRecords(batch.base_offset(), batch.epoch(), batch.Records(), in_batch() ? results.data() : nullptr);
-    } else if (applied.ok() && raft::CarriesProposals(batch)) {
-      applied = ApplySessionBatch(batch, &results, &skipped);
-    }
-    // Committed, but not applied here: the others have it.
-    if (!applied.ok()) return FailProposals(chunk, next, applied);
-    applied_ = {batch.epoch(), batch.end_offset()};
-    append_time_ms_ = batch.header().append_time_ms;
-    for (; in_batch(); ++next) {
-      const ProposalWaiterPtr& waiter = chunk.proposals[next];
-      if (const auto found = skipped.find(waiter->base_offset); found != skipped.end()) {
-        waiter->Complete(std::move(found->second));
-        continue;
-      }
-      const auto first = results.begin() + (waiter->base_offset - batch.base_offset());
-      const auto last = first + static_cast<int64_t>(waiter->record_count);
-      waiter->Complete(Proposed{
-          waiter->base_offset, batch.epoch(), {std::make_move_iterator(first), std::make_move_iterator(last)}});
-    }
+void HostNode::ApplyGroup(const std::shared_ptr<ChunkGroup>& group) {
+  {
+    const std::lock_guard<std::mutex> lock(group_mutex_);
+    if (open_group_ == group) open_group_.reset();
   }
-  engine_->RunOnStrand([this, end = chunk.end()] { engine_->Applied(end); });
-}
-
-void HostNode::FailProposals(CommittedChunk& chunk, size_t first, const absl::Status& why) {
-  for (size_t i = first; i < chunk.proposals.size(); ++i) chunk.proposals[i]->Complete(why);
-  if (ReasonOf(why) != Reason::kShuttingDown) StopApplyingAndHalt(&halted_, engine_.get(), why);
-}
-
-// Every member asks for the results, because any of them may have to answer a repetition.
-absl::Status HostNode::ApplySessionBatch(const Batch& batch, std::vector<std::string>* results, Skipped* skipped) {
-  const absl::StatusOr<std::vector<LoggedProposal>> proposals = DecodeSessionBatch(batch);
-  if (!proposals.ok()) return proposals.status();
-  engine_->versions().Require(kSessionsLevel);
-  results->resize(batch.record_count());
-  for (const LoggedProposal& proposal : *proposals) {
-    if (proposal.records.empty()) {
-      sessions_.Open({batch.epoch(), proposal.offset}, proposal.sessions_max);
-      continue;
-    }
-    if (proposal.id.has_value()) {
-      if (std::optional<absl::StatusOr<Proposed>> response = sessions_.Admit(*proposal.id, proposal.offset)) {
-        skipped->emplace(proposal.offset, *std::move(response));
-        continue;
-      }
-    }
-    std::string* const own = results->data() + (proposal.offset - batch.base_offset());
-    absl::Status applied = ApplyRecords(proposal.offset, batch.epoch(), proposal.records, own);
-    if (!applied.ok()) return applied;
-    if (!proposal.id.has_value()) continue;
-    sessions_.Remember(*proposal.id,
-                       {proposal.offset, batch.epoch(), std::vector<std::string>(own, own + proposal.records.size())});
+  if (const absl::Status applied = applier_.Apply(*group); !applied.ok()) {
+    if (ReasonOf(applied) != Reason::kShuttingDown) Fail(applied);
+    return;
   }
-  return absl::OkStatus();
+  engine_->RunOnStrand([this, group] {
+    for (const CommittedChunk& chunk : *group) engine_->Applied(chunk.end());
+  });
 }
 
-absl::Status HostNode::ApplyRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data,
-                                    std::string* results) {
-  std::vector<CommittedRecord> records;
-  records.reserve(data.size());
-  for (size_t i = 0; i < data.size(); ++i) {
-    records.push_back({base + static_cast<int64_t>(i), epoch, data[i], results == nullptr ? nullptr : results + i});
-  }
-  const absl::Span<const CommittedRecord> all = records;
-  for (size_t at = 0; at < all.size(); at += kRecordsPerCall) {
-    if (absl::Status stopped = WhyNotApplied(); !stopped.ok()) return stopped;
-    const absl::Span<const CommittedRecord> some = all.subspan(at, kRecordsPerCall);
-    const absl::Status applied = host_.Run(
-        [&] {
-          return absl::StrCat("the state machine's Apply at offsets ", some.front().offset.value(), "..",
-                              some.back().offset.value());
-        },
-        [&] { return abandoned_ ? absl::OkStatus() : state_machine_->Apply(some); });
-    if (!applied.ok()) return applied;
-  }
-  return absl::OkStatus();
-}
-
-// Between two chunks, so the state is that of a batch boundary (M-21). A failure costs this snapshot, not the node: the
-// state itself is as good as before (F-H07).
-absl::StatusOr<CapturedState> HostNode::CaptureNow() {
-  if (absl::Status stopped = WhyNotApplied(); !stopped.ok()) return stopped;
-  CapturedState captured{applied_, append_time_ms_, nullptr};
-  const absl::Status called = host_.Run(
-      [] { return std::string("the state machine's CaptureSnapshot"); },
-      [&]() -> absl::Status {
-        if (abandoned_) return absl::OkStatus();
-        absl::StatusOr<std::unique_ptr<SnapshotSource>> source = state_machine_->CaptureSnapshot();
-        if (!source.ok()) return source.status();
-        if (*source == nullptr) return absl::OkStatus();
-        std::vector<std::string> sessions = sessions_.Encode();
-        captured.session_records = sessions.size();
-        captured.source = std::make_unique<KnownSource>(&host_, &abandoned_, std::move(sessions), *std::move(source));
-        return absl::OkStatus();
-      },
-      Reason::kUnspecified);
-  if (!called.ok()) return called;
-  return captured;
-}
-
-void HostNode::LoadNow(SnapshotToLoad& snapshot) {
+void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
   if (!WhyNotApplied().ok()) return;
-  const absl::Status loaded = host_.Run(
-      [&] { return absl::StrCat("the state machine's LoadSnapshot up to offset ", snapshot.position.end.value()); },
-      [&] {
-        if (abandoned_) return absl::OkStatus();
-        absl::Status status = sessions_.Load(*snapshot.records, snapshot.records->head().session_records);
-        if (sessions_.sessions() > 0) engine_->versions().Require(kSessionsLevel);
-        if (status.ok()) status = state_machine_->LoadSnapshot(*snapshot.records, snapshot.position);
-        // Half a state must not pass for a whole one, whatever the state machine made of the error.
-        return status.ok() ? snapshot.records->status() : status;
-      });
-  if (!loaded.ok()) return StopApplyingAndHalt(&halted_, engine_.get(), loaded);
-  applied_ = snapshot.position;
-  append_time_ms_ = snapshot.append_time_ms;
+  if (const absl::Status loaded = applier_.Load(snapshot); !loaded.ok()) return Fail(loaded);
   engine_->RunOnStrand([this, position = snapshot.position] { engine_->Loaded(position); });
 }
+
+void HostNode::Progressed() {
+  engine_->RunOnStrand([this] { engine_->Progressed(); });
+}
+
+void HostNode::WantSnapshot() {
+  engine_->TakeSnapshot([](const absl::StatusOr<LogPosition>&) {});
+}
+
+void HostNode::Fail(const absl::Status& cause) { StopApplyingAndHalt(&halted_, engine_.get(), cause); }
 
 void HostNode::ReportLeadership() {
   if (abandoned_) return;

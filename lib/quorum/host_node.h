@@ -28,6 +28,8 @@
 #include "quorate/environment.h"
 #include "quorate/quorum_node.h"
 #include "quorum/application_code.h"
+#include "quorum/applier.h"
+#include "quorum/database.h"
 #include "quorum/engine.h"
 #include "quorum/session_table.h"
 #include "quorum/watchers.h"
@@ -96,7 +98,7 @@ class Completions {
 
 // ---- Host node ------------------------------------------------------------------------------------------------------
 
-class HostNode final : public QuorumNode, private CommitSink {
+class HostNode final : public QuorumNode, private CommitSink, private Applier::Owner {
  public:
   HostNode(QuorumOptions options, QuorumDependencies dependencies);
   ~HostNode() override;
@@ -130,26 +132,35 @@ class HostNode final : public QuorumNode, private CommitSink {
   void ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl::Status) &&> done) override;
 
  private:
-  // CommitSink, on the strand.
+  // The chunks that arrive while the apply thread is busy. They are applied together.
+  using ChunkGroup = std::vector<CommittedChunk>;
+
+  // CommitSink, on the strand but for the first two.
+  absl::StatusOr<std::optional<Offset>> OpenState() override;
+  absl::StatusOr<StartingState> Resume(const RecoveredStores& stores) override;
   void Commit(CommittedChunk chunk) override;
   void Capture(CaptureDone done) override;
+  void CaptureForPeer(CaptureDone done) override;
+  void SnapshotTaken(LogPosition position) override;
+  void HistoryChanged(const raft::HistoryStatus& status) override;
   absl::Status Load(SnapshotToLoad snapshot) override;
   void ApplyStalled(bool stalled) override { completions_.ApplyStalled(stalled); }
   void LeadershipChanged(const Leadership& leadership) override;
   void Halted(const absl::Status& cause) override;
 
+  // Later chunks are applied after `task`.
+  void PostInOrder(Task task);
+
+  // Applier::Owner, on the apply thread.
+  absl::Status WhyNotApplied() const override;
+  void Progressed() override;
+  void SessionsAreUsed() override { engine_->versions().Require(kSessionsLevel); }
+  void WantSnapshot() override;
+  void Fail(const absl::Status& cause) override;
+
   // On the apply thread.
-  void ApplyChunk(CommittedChunk& chunk);
-  absl::StatusOr<CapturedState> CaptureNow();
-  void LoadNow(SnapshotToLoad& snapshot);
-  // The responses of the proposals that weren't applied, by their offsets.
-  using Skipped = std::map<Offset, absl::StatusOr<Proposed>>;
-  absl::Status ApplySessionBatch(const Batch& batch, std::vector<std::string>* results, Skipped* skipped);
-  // `results` has one element for each record, or is null.
-  absl::Status ApplyRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data, std::string* results);
-  void FailProposals(CommittedChunk& chunk, size_t first, const absl::Status& why);
-  // Why nothing more is applied; OK: it is.
-  absl::Status WhyNotApplied() const;
+  void ApplyGroup(const std::shared_ptr<ChunkGroup>& group);
+  void LoadNow(const SnapshotToLoad& snapshot);
   void StopApplyingAt(Instant when);
   // Returns when all that was posted to the threads of the host's code has run. Says in the log what it waits for once
   // `patience` is over.
@@ -169,10 +180,7 @@ class HostNode final : public QuorumNode, private CommitSink {
 
   StateMachine* const state_machine_;
   LeadershipWatchers watchers_;
-  Leadership reported_;         // apply thread: what the state machine was told last
-  LogPosition applied_;         // apply thread: what the state machine reflects
-  int64_t append_time_ms_ = 0;  // apply thread: of the last batch in it
-  SessionTable sessions_;       // apply thread
+  Leadership reported_;  // apply thread: what the state machine was told last
   std::shared_ptr<LogSink> log_sink_;
   Clock* const clock_;
   HostCode host_;
@@ -183,6 +191,10 @@ class HostNode final : public QuorumNode, private CommitSink {
   std::unique_ptr<Executor> apply_thread_;            // before engine_: outlives its callbacks
   Executor* const apply_;                             // the same, still valid for what the destructor waits for
   Completions completions_;
+  const std::unique_ptr<Database> database_;  // null for a plain StateMachine
+  Applier applier_;
+  std::mutex group_mutex_;
+  std::shared_ptr<ChunkGroup> open_group_;  // guarded by group_mutex_; takes further chunks until its turn begins
   std::unique_ptr<Engine> engine_;
 };
 

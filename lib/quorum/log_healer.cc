@@ -200,15 +200,18 @@ void LogHealer::Serve(const Message& message, const RepairRequest& request) {
   const raft::Core& core = *context_.core;
   if (request.snapshot.has_value() && context_.snapshots != nullptr) {
     // Otherwise the peer would copy a damaged file again and again.
-    if (request.position == 0) snapshots_.CheckSnapshot(*request.snapshot);
-    return context_.snapshots->ReadChunk(
-        *request.snapshot, request.position, kRepairBytesMax,
-        [this, message, request](const absl::StatusOr<raft::SnapshotChunk>& chunk) {
-          context_.RunUnlessStopped([this, message, request, chunk] {
-            Answer(message, {.request = request, .chunk = chunk.value_or(raft::SnapshotChunk())});
-          });
-        });
+    if (request.position == 0) snapshots_.CheckServed(*request.snapshot);
+    return snapshots_.ReadChunk(*request.snapshot, request.position, kRepairBytesMax,
+                                [this, message, request](const absl::StatusOr<raft::SnapshotChunk>& chunk) {
+                                  context_.RunUnlessStopped([this, message, request, chunk] {
+                                    Answer(message,
+                                           {.request = request, .chunk = chunk.value_or(raft::SnapshotChunk())});
+                                  });
+                                });
   }
+  // The peer asks all members, and one checkpoint is enough.
+  const bool others_serve = core.role() == ReplicaRole::kFollower;
+  if (request.from < core.log_start().end && !others_serve) snapshots_.WantForPeer();
   std::vector<Batch> cached = core.ReadTail(request.from, kRepairBytesMax);
   if (!cached.empty() || request.from < core.log_start().end || request.from >= core.log_end().end) {
     return Answer(message, {.request = request, .batches = std::move(cached)});
@@ -235,7 +238,7 @@ void LogHealer::Answer(const Message& message, RepairResponse response) {
   const bool is_blank = core.log_end().end == Offset(0) || !core.history().not_ready.empty();
   if (response.leads || (!is_blank && core.missing_records().empty())) response.log_end = core.log_end();
   response.voters = core.VotersAsOf(core.log_end().end);
-  response.snapshot = core.snapshot();
+  response.snapshot = snapshots_.served();
   link_.Answer(message, std::move(response));
 }
 

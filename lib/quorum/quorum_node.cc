@@ -234,12 +234,38 @@ class Handle final : public QuorumNode {
   const HostHandle<HostNode> node_;
 };
 
+// A DiskStateMachine also serves as the node's `state_machine`.
+absl::Status PrepareStateMachine(const QuorumOptions& options, QuorumDependencies* dependencies) {
+  const auto refuse = [](absl::string_view why) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, why);
+  };
+  DiskStateMachine* const disk = dependencies->disk_state_machine;
+  if ((options.existing_state || disk != nullptr) && dependencies->snapshots == nullptr) {
+    return refuse("disk_state_machine and existing_state need a snapshot store");
+  }
+  if (disk == nullptr) {
+    const bool is_misplaced =
+        dependencies->state_machine != nullptr && dependencies->state_machine->keeps_state_on_disk();
+    return is_misplaced ? refuse("pass a DiskStateMachine as disk_state_machine, not as state_machine")
+                        : absl::OkStatus();
+  }
+  if (dependencies->state_machine != nullptr) return refuse("set either state_machine or disk_state_machine, not both");
+  if (dependencies->checkpoint_directory.empty()) return refuse("disk_state_machine needs a checkpoint_directory");
+  if (dependencies->files == nullptr) dependencies->files = PosixFileSystem();
+  absl::StatusOr<std::string> directory = dependencies->files->AbsolutePath(dependencies->checkpoint_directory);
+  if (!directory.ok()) return directory.status();
+  dependencies->checkpoint_directory = *std::move(directory);
+  dependencies->state_machine = disk;
+  return absl::OkStatus();
+}
+
 }  // namespace
 }  // namespace quorum
 
 absl::StatusOr<std::unique_ptr<QuorumNode>> QuorumNode::Create(QuorumOptions options, QuorumDependencies dependencies) {
   absl::Status valid = quorum::ValidateOptions(options);
   if (valid.ok()) valid = quorum::CheckReach(options);
+  if (valid.ok()) valid = quorum::PrepareStateMachine(options, &dependencies);
   if (!valid.ok()) return valid;
   if (dependencies.log == nullptr || dependencies.election_state == nullptr || dependencies.transport == nullptr ||
       dependencies.state_machine == nullptr) {

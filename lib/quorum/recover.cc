@@ -24,13 +24,15 @@ absl::Status GivenUp() {
 }
 
 absl::StatusOr<Snapshot> Verify(SnapshotStore* store, ClusterId cluster, LogPosition id,
-                                const std::atomic<bool>* give_up, std::vector<DamagedLog::VotersAt>* voters) {
+                                const std::atomic<bool>* give_up, std::vector<DamagedLog::VotersAt>* voters,
+                                SnapshotKind* kind) {
   absl::StatusOr<std::unique_ptr<SnapshotReader>> reader = store->OpenReader(id);
   if (!reader.ok()) return reader.status();
   absl::StatusOr<std::unique_ptr<SnapshotFileReader>> file = SnapshotFileReader::Open(
       *std::move(reader), id, cluster, store->NameOf(id), std::make_shared<std::atomic<bool>>(false));
   if (!file.ok()) return file.status();
   if ((*file)->head().voters.offset != kNoOffset) voters->push_back((*file)->head().voters);
+  *kind = (*file)->head().kind;
   while (true) {
     if (IsSet(give_up)) return GivenUp();
     absl::StatusOr<std::optional<absl::string_view>> record = (*file)->Next();
@@ -78,7 +80,13 @@ absl::Status StoreRecovery::FindSnapshot() {
   for (snapshot_.reset(); !contents_.snapshots.empty(); contents_.snapshots.pop_back()) {
     const LogPosition newest = contents_.snapshots.back();
     absl::StatusOr<Snapshot> verified =
-        Verify(parts_.snapshots, parts_.cluster, newest, parts_.give_up, &snapshot_voters_);
+        Verify(parts_.snapshots, parts_.cluster, newest, parts_.give_up, &snapshot_voters_, &kind_);
+    const Offset database_end = parts_.database_end.value_or(newest.end);
+    if (verified.ok() && kind_ == SnapshotKind::kSmall && database_end < newest.end) {
+      database_behind_ = absl::StrCat("the database is missing or too old: it ends at offset ", database_end.value(),
+                                      ", and this node had synced it up to offset ", newest.end.value());
+      verified = MakeError(Reason::kCorruption, Outcome::kNotApplied, database_behind_);
+    }
     if (verified.ok()) {
       const absl::Status own = CheckHistory(*verified, election_.value_or(ElectionState()), *parts_.snapshots);
       if (!own.ok()) return own;
@@ -196,6 +204,7 @@ absl::Status StoreRecovery::Hole(Offset start) const {
 }
 
 std::string StoreRecovery::Damage() const {
+  if (!database_behind_.empty() && !snapshot_.has_value()) return database_behind_;
   if (lacks_prefix()) return absl::StrCat("no intact snapshot reaches offset ", damaged_.survey.begin.value());
   std::string text = DescribeGap(damaged_.survey.gaps.front());
   for (const BadSnapshot& each : bad_)
@@ -204,6 +213,9 @@ std::string StoreRecovery::Damage() const {
 }
 
 std::string StoreRecovery::Remedy() const {
+  if (!database_behind_.empty() && !snapshot_.has_value()) {
+    return "If no peer can send a checkpoint, stop this node, and put back its database or a stopped member's";
+  }
   return absl::StrCat(
       "The files are kept. If the quorum works without this node, replace this node's disk. If no copy exists, restore "
       "a backup; or, to lose these records and all later ones, stop the node, ",
@@ -230,6 +242,7 @@ absl::StatusOr<RecoveredStores> StoreRecovery::OpenLog() {
   RecoveredStores out;
   out.state = recovery.Finish(*bounds, election_, snapshot_);
   out.snapshots = contents.snapshots;
+  out.snapshot_kind = kind_;
   const LogPosition snapshot = out.state.snapshot.has_value() ? out.state.snapshot->info.id : LogPosition();
   if (out.state.log.start.end > snapshot.end) return Hole(out.state.log.start.end);
   for (const BadSnapshot& each : bad_) {

@@ -21,6 +21,7 @@
 #include "quorate/raft/core.h"
 #include "quorate/storage.h"
 #include "quorum/damaged_log.h"
+#include "quorum/snapshot_file.h"
 
 namespace quorate::quorum {
 
@@ -30,6 +31,7 @@ struct RecoveredStores {
   // The snapshot is ahead of the log, or the log goes another way: it must go on from the snapshot before anything is
   // said about it. A crash between receiving a snapshot and resetting the log leaves this (M-22).
   std::optional<LogPosition> reset_log_to;
+  SnapshotKind snapshot_kind = SnapshotKind::kWhole;  // of state.snapshot
 };
 
 // `snapshots` may be null. kCorruption: with file and remedy. `give_up` may become true meanwhile: kShuttingDown, soon.
@@ -49,6 +51,8 @@ class StoreRecovery {
     const std::atomic<bool>* give_up = nullptr;
     std::vector<Voter> initial_voters = {};
     EventCounter* repairs = nullptr;
+    // A small snapshot beyond this offset lacks its database, and so counts as a bad one.
+    std::optional<Offset> database_end = {};
   };
   explicit StoreRecovery(Parts parts);
 
@@ -65,6 +69,10 @@ class StoreRecovery {
   [[nodiscard]] bool lacks_prefix() const { return damaged_.survey.begin > snapshot().id.end; }
   [[nodiscard]] const DamagedLog& log() const { return damaged_; }
   [[nodiscard]] SnapshotInfo snapshot() const { return snapshot_.has_value() ? snapshot_->info : SnapshotInfo(); }
+  // The same, if a peer can use it.
+  [[nodiscard]] SnapshotInfo snapshot_for_peers() const {
+    return kind_ == SnapshotKind::kSmall ? SnapshotInfo() : snapshot();
+  }
   [[nodiscard]] ElectionState election() const { return election_.value_or(ElectionState()); }
   [[nodiscard]] std::string Damage() const;
   [[nodiscard]] std::string Remedy() const;
@@ -87,6 +95,8 @@ class StoreRecovery {
   std::optional<ElectionState> election_;
   SnapshotStore::Contents contents_;  // without the bad ones
   std::optional<raft::RecoveredState::Snapshot> snapshot_;
+  SnapshotKind kind_ = SnapshotKind::kWhole;
+  std::string database_behind_;  // a sentence, if that has made a snapshot unusable
   std::vector<BadSnapshot> bad_;
   std::vector<DamagedLog::VotersAt> snapshot_voters_;  // also from the intact head of a bad snapshot
   bool log_is_open_ = false;

@@ -74,13 +74,30 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
 }
 
 void SessionTable::Remember(const ProposalId& id, const Proposed& response) {
-  const bool fits = ResultBytesOf(response) <= limits::kSessionResultBytesMax;
-  Keep(&sessions_.at(id.session.offset), id.sequence, fits ? response : Proposed{response.base_offset, response.epoch});
+  Keep(&sessions_.at(id.session.offset), id.sequence, {response.base_offset, response.epoch});
   // Expire the least recently used sessions until the number of remembered proposals is within the limit. This never
   // expires the current proposal's session: that session is the most recently used one, and a single session can't hold
   // enough proposals to exceed the limit.
   while (proposals_ > limits::kSessionProposalsMax && sessions_.size() > 1) ExpireOldest();
+  KeepResults(id, response.results);
+}
+
+void SessionTable::KeepResults(const ProposalId& id, std::vector<std::string> results) {
+  const auto session = results.empty() ? sessions_.end() : sessions_.find(id.session.offset);
+  if (session == sessions_.end()) return;
+  const auto applied = session->second.applied.find(id.sequence);
+  if (applied == session->second.applied.end()) return;
+  Proposed& response = applied->second;
+  response.results = std::move(results);
+  const size_t bytes = ResultBytesOf(response);
+  result_bytes_ += bytes;
+  with_results_.emplace(response.base_offset, &response);
+  if (bytes > limits::kSessionResultBytesMax) DropResults(&response);
   while (result_bytes_ > limits::kSessionResultsBytesMax) DropResults(with_results_.begin()->second);
+}
+
+void SessionTable::ForEachResult(Offset from, absl::FunctionRef<void(const Proposed&)> visit) const {
+  for (auto at = with_results_.lower_bound(from); at != with_results_.end(); ++at) visit(*at->second);
 }
 
 SessionTable::Session* SessionTable::Add(Session session) {

@@ -21,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
@@ -39,6 +40,10 @@ class SessionTable {
   // calls Remember. Otherwise the caller skips the proposal, and responds with the returned value.
   std::optional<absl::StatusOr<Proposed>> Admit(const ProposalId& id, Offset offset);
   void Remember(const ProposalId& id, const Proposed& response);
+  // Adds the results to a proposal that was remembered without them, unless the table has forgotten it since.
+  void KeepResults(const ProposalId& id, std::vector<std::string> results);
+  // Visits the proposals at `from` or later whose results are kept.
+  void ForEachResult(Offset from, absl::FunctionRef<void(const Proposed&)> visit) const;
 
   // Encodes the table for a snapshot, where its records precede the state machine's records. Returns no records if no
   // session was ever opened.

@@ -22,6 +22,7 @@ namespace {
 
 // After a follower has requested a chunk, its download counts as active for this many fetch timeouts.
 constexpr int kServingFetches = 5;
+constexpr absl::Duration kProgressInterval = absl::Seconds(10);
 
 }  // namespace
 
@@ -32,24 +33,35 @@ bool SnapshotDriver::MayTakeSnapshot() const {
   return !feed_.loading() && !context_.stopping && context_.fault.ok();
 }
 
+// A state machine that keeps its own state on disk may be ahead of a replay, and its snapshot would then get too low an
+// offset. A repair can't wait, because the replay may depend on it.
+bool SnapshotDriver::MayCapture() const {
+  if (!MayTakeSnapshot() || feed_.applied_end() < context_.starting_state.position.end) return false;
+  const bool has_nothing_new = feed_.applied_end() == context_.core->snapshot().end && !feed_.Applying();
+  return feed_.applied_end() >= replay_end_ || has_nothing_new || requested_for_repair_;
+}
+
+bool SnapshotDriver::IsStateOutsideLog() const {
+  return context_.starting_state.precedes_log && context_.runs() && context_.core->log_start().end == Offset(0);
+}
+
 void SnapshotDriver::AdvanceSnapshots() {
+  replay_end_ = std::min(replay_end_, context_.core->log_end().end);  // the recovered log may have been truncated
   if (damaged_end_ > Offset(0)) ReplaceDamaged();
+  // Once the log begins after a snapshot, no member can miss the existing state.
+  if (IsStateOutsideLog() && feed_.applied_end() > Offset(0)) Cover(Offset(0));
+  if (context_.checkpoints != nullptr) offer_.Advance(MayCapture());
   // Postpone the next scheduled snapshot while a follower downloads a snapshot from this node. The download counts as
   // active for a while after each request, because the follower's disk may be slow to write the chunk.
   const std::optional<Instant> asked_at = context_.core->snapshot_asked_at();
-  const Instant serving =
-      asked_at.has_value() ? *asked_at + kServingFetches * context_.options.timeouts.fetch : Instant();
+  const Instant serving = asked_at.has_value() && context_.checkpoints == nullptr
+                              ? *asked_at + kServingFetches * context_.options.timeouts.fetch
+                              : Instant();
   snapshot_schedule_.ServingUntil(context_.Now(), std::max(serving, context_.sink->busy_until()));
-  if (!MayTakeSnapshot() || !snapshot_schedule_.IsDue(context_.Now())) return;
+  if (!MayCapture() || !snapshot_schedule_.IsDue(context_.Now())) return;
   snapshot_schedule_.Begin();
   capture_end_ = Offset(INT64_MAX);
-  context_.sink->Capture([this](absl::StatusOr<CapturedState> captured) {
-    context_.strand.Run([this, captured = std::move(captured)]() mutable {
-      if (context_.runs()) OnCaptured(captured);
-      // The source's destructor is the application's code. It may block, or take a lock that the strand's thread holds.
-      if (captured.ok() && captured->source != nullptr) context_.snapshots->Discard(std::move(captured->source));
-    });
-  });
+  context_.sink->Capture(context_.OnStrand([this](absl::StatusOr<CapturedState>& captured) { OnCaptured(captured); }));
 }
 
 void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState>& captured) {
@@ -64,29 +76,13 @@ void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState>& captured) {
   // nothing since that snapshot, or this node installed that snapshot during the capture.
   if (captured->position.end <= context_.core->snapshot().end)
     return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
-  const absl::Status sane = CheckCaptured(*captured);
-  if (!sane.ok()) return OnSnapshotWritten(sane);
+  absl::StatusOr<SnapshotHead> head = context_.HeadOf(*captured);
+  if (!head.ok()) return OnSnapshotWritten(head.status());
   capture_end_ = captured->position.end;
-  SnapshotHead head{captured->position, captured->append_time_ms, {}, captured->session_records};
-  // M-40: store the voters as of the snapshot's end offset. The voters may have changed since that offset.
-  head.voters = context_.core->VotersAsOf(head.position.end);
-  context_.snapshots->Write(std::move(head), std::move(captured->source), [this](absl::StatusOr<SnapshotInfo> written) {
-    context_.RunUnlessStopped([this, written = std::move(written)] { OnSnapshotWritten(written); });
-  });
-}
-
-// M-21: a snapshot must end at or below the high watermark. The snapshot's epoch must match the epoch of the last log
-// record that it covers.
-absl::Status SnapshotDriver::CheckCaptured(const CapturedState& captured) const {
-  const LogPosition position = captured.position;
-  if (position.end <= context_.core->high_watermark() && context_.core->EpochAt(position.end - 1) == position.epoch) {
-    return absl::OkStatus();
-  }
-  return MakeError(
-      Reason::kInvalidArgument, Outcome::kNotApplied,
-      absl::StrCat("the state was captured at offset ", position.end.value(), " in epoch ", position.epoch.value(),
-                   ", but the log is committed up to ", context_.core->high_watermark().value(), " and has epoch ",
-                   context_.core->EpochAt(position.end - 1).value(), " there"));
+  context_.snapshots->Write(
+      *std::move(head), std::move(captured->source), [this](absl::StatusOr<SnapshotInfo> written) {
+        context_.RunUnlessStopped([this, written = std::move(written)] { OnSnapshotWritten(written); });
+      });
 }
 
 void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
@@ -112,8 +108,14 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   // Trim the log only up to the previous snapshot. If the new snapshot turns out corrupt, this node can rebuild the
   // state from the previous snapshot and the log (F-D03).
   const LogPosition previous = context_.core->snapshot();
-  context_.core->SnapshotTaken(context_.Now(), *written, previous);
-  if (previous.end > Offset()) log_.TrimLog(previous);
+  if (offer_.Pins(previous)) {
+    context_.core->SnapshotTaken(context_.Now(), *written, context_.core->log_start());
+    context_.snapshots->RemoveOlderThan(previous);
+  } else {
+    context_.core->SnapshotTaken(context_.Now(), *written, previous);
+    if (previous.end > Offset()) log_.TrimLog(previous);
+  }
+  context_.sink->SnapshotTaken(written->id);
   snapshot_schedule_.NoteSize(written->bytes);
   snapshot_schedule_.Succeed(context_.Now(), written->id);
 }
@@ -141,21 +143,21 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
     return;
   }
   for (const raft::ReadSnapshotChunk& read : effects.read_snapshot) {
-    context_.snapshots->ReadChunk(
-        read.snapshot, read.position, read.bytes_max,
-        [this, id = read.id, file = read.snapshot](absl::StatusOr<raft::SnapshotChunk> chunk) {
-          context_.RunUnlessStopped([this, id, file, chunk = std::move(chunk)]() mutable {
-            if (absl::IsNotFound(chunk.status()) || ReasonOf(chunk.status()) == Reason::kCorruption) {
-              CheckSnapshot(file);
-              chunk = absl::NotFoundError("the snapshot is gone");
-            }
-            context_.core->SnapshotChunkRead(context_.Now(), id, std::move(chunk));
-          });
-        });
+    ReadChunk(read.snapshot, read.position, read.bytes_max,
+              [this, id = read.id, file = read.snapshot](absl::StatusOr<raft::SnapshotChunk> chunk) {
+                context_.RunUnlessStopped([this, id, file, chunk = std::move(chunk)]() mutable {
+                  if (absl::IsNotFound(chunk.status()) || ReasonOf(chunk.status()) == Reason::kCorruption) {
+                    CheckServed(file);
+                    chunk = absl::NotFoundError("the snapshot is gone");
+                  }
+                  context_.core->SnapshotChunkRead(context_.Now(), id, std::move(chunk));
+                });
+              });
   }
   if (effects.abandon_snapshot) context_.snapshots->Abandon();
   if (effects.write_snapshot.has_value()) {
     const uint64_t id = effects.write_snapshot->id;
+    LogProgress(effects.write_snapshot->info, effects.write_snapshot->position);
     context_.snapshots->WriteChunk(*std::move(effects.write_snapshot), [this, id](absl::Status written) {
       context_.RunUnlessStopped([this, id, written = std::move(written)] {
         context_.core->SnapshotChunkWritten(context_.Now(), id, written);
@@ -171,11 +173,38 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
       });
     });
   }
-  if (effects.check_snapshot.has_value()) CheckSnapshot(*effects.check_snapshot);
+  if (effects.check_snapshot.has_value()) CheckServed(*effects.check_snapshot);
+  if (effects.snapshot_wanted) WantForPeer();
   if (effects.install_snapshot.has_value()) {
     QUORATE_MARK("C-29");
     feed_.Install(effects.install_snapshot->info.id);
   }
+}
+
+LogPosition SnapshotDriver::served() const {
+  return context_.checkpoints == nullptr ? context_.core->snapshot() : offer_.id();
+}
+
+void SnapshotDriver::WantForPeer() {
+  if (context_.checkpoints != nullptr) offer_.Want();
+}
+
+void SnapshotDriver::ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max,
+                               SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done) {
+  if (context_.checkpoints != nullptr) return offer_.ReadChunk(id, position, bytes_max, std::move(done));
+  context_.snapshots->ReadChunk(id, position, bytes_max, std::move(done));
+}
+
+void SnapshotDriver::CheckServed(LogPosition id) {
+  context_.checkpoints == nullptr ? CheckSnapshot(id) : offer_.Check(id);
+}
+
+void SnapshotDriver::LogProgress(const SnapshotInfo& info, uint64_t bytes) {
+  if (bytes > 0 && context_.Now() < progress_logged_at_ + kProgressInterval) return;
+  progress_logged_at_ = context_.Now();
+  context_.Log(
+      LogLevel::kInfo, "snapshot",
+      absl::StrCat("event=snapshot_progress end=", info.id.end.value(), " received=", bytes, " of=", info.bytes));
 }
 
 void SnapshotDriver::LogRefusedSnapshot(const SnapshotInfo& info, const absl::Status& why) {

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/lasting_condition.h"
+#include "quorum/checkpoint_offer.h"
 #include "quorum/commit_feed.h"
 #include "quorum/engine_context.h"
 #include "quorum/log_driver.h"
@@ -26,9 +27,20 @@ class SnapshotDriver {
   SnapshotDriver(EngineContext& context, SnapshotSchedule& snapshot_schedule, LogDriver& log, CommitFeed& feed)
       : context_(context), snapshot_schedule_(snapshot_schedule), log_(log), feed_(feed) {}
 
-  [[nodiscard]] bool MayTakeSnapshot() const;
+  [[nodiscard]] bool MayCapture() const;
+  // No snapshot is captured until the state machine has applied the log up to `end`.
+  void AwaitReplay(Offset end) { replay_end_ = end; }
+  // The state machine has existing data, and a peer could still replay the log without them.
+  [[nodiscard]] bool IsStateOutsideLog() const;
   void AdvanceSnapshots();
   void PerformSnapshotEffects(raft::Effects& effects);
+
+  // Peers get this node's newest snapshot or, with a DiskStateMachine, a checkpoint. {0, 0}: none is ready.
+  [[nodiscard]] LogPosition served() const;
+  void WantForPeer();
+  void ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max,
+                 SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done);
+  void CheckServed(LogPosition id);
 
   // Verifies a snapshot's file, and replaces it from memory if it is damaged or missing.
   void CheckSnapshot(LogPosition id);
@@ -40,20 +52,24 @@ class SnapshotDriver {
   void SkipTo(const SnapshotInfo& info);
 
  private:
+  [[nodiscard]] bool MayTakeSnapshot() const;
   void OnCaptured(absl::StatusOr<CapturedState>& captured);
-  [[nodiscard]] absl::Status CheckCaptured(const CapturedState& captured) const;
   void OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written);
   void RequestForRepair();
   void ReplaceDamaged();
   void TrimTo(const SnapshotInfo& info);
   void LogRefusedSnapshot(const SnapshotInfo& info, const absl::Status& why);
+  void LogProgress(const SnapshotInfo& info, uint64_t bytes);
   void LogOvertaken(const raft::OvertakenDownload& download);
 
   EngineContext& context_;
   SnapshotSchedule& snapshot_schedule_;
   LogDriver& log_;
   CommitFeed& feed_;
+  CheckpointOffer offer_{context_, feed_};
 
+  Offset replay_end_;
+  Instant progress_logged_at_;
   Offset capture_end_;  // the end offset of the snapshot being taken; INT64_MAX until the state is captured
   Offset damaged_end_;  // the end of the newest damaged snapshot that isn't replaced yet, or 0
   std::set<LogPosition> checking_;

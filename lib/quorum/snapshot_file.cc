@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "base/little_endian.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -24,11 +25,28 @@ std::string SessionsMarker() {
   return std::string(sizeof(int64_t), '\0') + raft::SessionRecordPrefix(raft::SessionRecordType::kSnapshot);
 }
 
+// The snapshots of a DiskStateMachine begin with this, which release 0.3 refuses in the same way.
+std::string KindMarker(SnapshotKind kind) {
+  std::string marker =
+      std::string(sizeof(int64_t), '\0') + raft::SessionRecordPrefix(raft::SessionRecordType::kDatabase);
+  AppendLittleEndian(static_cast<uint8_t>(kind), &marker);
+  return marker;
+}
+
 std::string EncodeQuorumState(const SnapshotHead& head) {
-  if (head.session_records == 0) return EncodeVotersAt(head.voters);
-  std::string bytes = SessionsMarker();
-  AppendLittleEndian(head.session_records, &bytes);
+  std::string bytes = head.kind == SnapshotKind::kWhole ? "" : KindMarker(head.kind);
+  if (head.session_records > 0) {
+    bytes += SessionsMarker();
+    AppendLittleEndian(head.session_records, &bytes);
+  }
   return bytes + EncodeVotersAt(head.voters);
+}
+
+SnapshotKind TakeKind(absl::string_view* quorum_state) {
+  for (const SnapshotKind kind : {SnapshotKind::kSmall, SnapshotKind::kCheckpoint}) {
+    if (absl::ConsumePrefix(quorum_state, KindMarker(kind))) return kind;
+  }
+  return SnapshotKind::kWhole;
 }
 
 uint64_t TakeSessionRecords(absl::string_view* quorum_state) {
@@ -138,6 +156,7 @@ absl::StatusOr<std::unique_ptr<SnapshotFileReader>> SnapshotFileReader::Open(
   absl::StatusOr<storage::SnapshotHeader> header = impl->decoder.ReadHeader();
   if (!header.ok()) return header.status();
   absl::string_view quorum_state = header->quorum_state;
+  const SnapshotKind kind = TakeKind(&quorum_state);
   const uint64_t session_records = TakeSessionRecords(&quorum_state);
   absl::StatusOr<VotersAt> voters = DecodeVotersAt(quorum_state);
   if (!voters.ok()) {
@@ -149,7 +168,7 @@ absl::StatusOr<std::unique_ptr<SnapshotFileReader>> SnapshotFileReader::Open(
                      absl::StrCat(name, ": it ends at offset ", id.end.value(), ", but its voter set is of offset ",
                                   voters->offset.value()));
   }
-  impl->head = {id, header->last_append_time_ms, *std::move(voters), session_records};
+  impl->head = {id, header->last_append_time_ms, *std::move(voters), session_records, kind};
   return std::unique_ptr<SnapshotFileReader>(new SnapshotFileReader(std::move(impl)));
 }
 

@@ -22,11 +22,19 @@
 
 namespace quorate::quorum {
 
+// What follows the records of the client sessions.
+enum class SnapshotKind : uint8_t {
+  kWhole,       // the records of StateMachine::CaptureSnapshot
+  kSmall,       // nothing, because the state is in this node's database; never sent to a peer
+  kCheckpoint,  // the files of DiskStateMachine::Checkpoint (checkpoint_stream.h)
+};
+
 struct SnapshotHead {
   LogPosition position;        // stands for everything below position.end
   int64_t append_time_ms = 0;  // of the last batch below it; display only
   raft::RecoveredState::VotersAt voters;
   uint64_t session_records = 0;  // the first records belong to client sessions, not to the state machine
+  SnapshotKind kind = SnapshotKind::kWhole;
 };
 
 class SnapshotFileWriter {

@@ -415,6 +415,36 @@ void SnapshotWorker::Abandon() {
 
 // ---- Removing --------------------------------------------------------------------------------------
 
+void SnapshotWorker::Shrink(LogPosition id) {
+  executor_->Post([this, id] {
+    if (!verified_.contains(id) || stopping_->load()) return;
+    if (absl::Status shrunk = ShrinkNow(id); !shrunk.ok()) {
+      log_sink_->Write(
+          LogLevel::kWarning, "snapshot",
+          absl::StrCat("event=shrink_failed file=", store_->NameOf(id), " cause=\"", shrunk.message(), "\""));
+    }
+  });
+}
+
+absl::Status SnapshotWorker::ShrinkNow(LogPosition id) {
+  const absl::StatusOr<std::unique_ptr<SnapshotFileReader>> whole = OpenFile(id);
+  if (!whole.ok()) return whole.status();
+  SnapshotHead head = (*whole)->head();
+  head.kind = SnapshotKind::kSmall;
+  absl::StatusOr<std::unique_ptr<SnapshotWriter>> writer = store_->Create(id);
+  if (!writer.ok()) return writer.status();
+  SnapshotFileWriter small(*std::move(writer), head, cluster_);
+  for (uint64_t i = 0; i < head.session_records; ++i) {
+    const absl::StatusOr<std::optional<absl::string_view>> record = (*whole)->Next();
+    absl::Status added = record.ok() ? small.Add(record->value_or("")) : record.status();
+    if (!added.ok()) return added;
+  }
+  // Even after an error, the name may belong to either file.
+  Published(id);
+  verified_[id] = {id, 0, 0};
+  return small.Finish();
+}
+
 void SnapshotWorker::Remove(LogPosition id) {
   executor_->Post([this, id] { RemoveNow(id); });
 }

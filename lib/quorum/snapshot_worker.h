@@ -81,6 +81,9 @@ class SnapshotWorker {
   // For loading. The records may outlive the worker's last task, not the store.
   void OpenRecords(LogPosition id, Done<absl::StatusOr<std::unique_ptr<SnapshotFileReader>>> done);
 
+  // Replaces an installed checkpoint by a small snapshot, so that it takes no space and no start reads it.
+  void Shrink(LogPosition id);
+
   void Remove(LogPosition id);
   void RemoveOlderThan(LogPosition id);
   // From now on what is being loaded ends with an error.
@@ -139,9 +142,11 @@ class SnapshotWorker {
   // There is a file of that name from now on.
   uint64_t Published(LogPosition id) {
     damaged_.erase(id);
+    readers_.erase(id);
     return files_[id] = ++publications_;
   }
   bool IsStill(LogPosition id, uint64_t publication) const;
+  absl::Status ShrinkNow(LogPosition id);
   void RemoveNow(LogPosition id);
   void CloseIdleReaders();
 

@@ -134,12 +134,12 @@ void StartRepair::Serve(const Message& message, const RepairRequest& request) {
                           .history = own.standing.history,
                           .epoch = own.epoch,
                           .voters = log.voter_sets().rbegin()->second,
-                          .snapshot = stores_.snapshot().id};
+                          .snapshot = stores_.snapshot_for_peers().id};
   if (request.anchor.has_value()) response.anchor = log.Has(*request.anchor);
   if (!own.standing.blank && log.survey.lost_end <= log.end()) response.log_end = log.end();
   const auto hides = [&](const LogGap& gap) { return gap.begin <= request.from && request.from < gap.end; };
   if (request.snapshot.has_value()) {
-    if (request.snapshot == response.snapshot && request.position < stores_.snapshot().bytes) {
+    if (request.snapshot == response.snapshot && request.position < stores_.snapshot_for_peers().bytes) {
       const auto reader = context_.snapshots->store()->OpenReader(response.snapshot);
       std::string data;
       if (reader.ok() && (*reader)->ReadAt(request.position, kRepairBytesMax, &data).ok()) {

@@ -56,7 +56,13 @@ std::string EncodeControlRecord(const ControlRecord& record);
 absl::StatusOr<ControlRecord> DecodeControlRecord(absl::string_view bytes);
 
 // The types that belong to client sessions (quorum/session_table.h). The core passes them through unread.
-enum class SessionRecordType : uint16_t { kRecord = 100, kFirstRecord = 101, kOpenSession = 102, kSnapshot = 103 };
+enum class SessionRecordType : uint16_t {
+  kRecord = 100,
+  kFirstRecord = 101,
+  kOpenSession = 102,
+  kSnapshot = 103,
+  kDatabase = 104
+};
 std::string SessionRecordPrefix(SessionRecordType type);
 std::optional<SessionRecordType> SessionRecordTypeOf(absl::string_view record);
 // Whether this is a control batch of such records.

@@ -97,6 +97,7 @@ class CoreImpl final : public Core {
   void AgreeOnHostVersion(int32_t version) override {
     if (Leader* role = state_.As<Leader>()) role->host_version = version;
   }
+  void OfferSnapshot(const SnapshotInfo& info) override { protocol_.snapshots.Offer(info); }
 
  private:
   // Begins an event: time moves, and timers that are due run before the event does (F-P06). False: halted.
@@ -134,6 +135,8 @@ CoreImpl::CoreImpl(CoreConfig config, RecoveredState recovered, Random* random)
     // Snapshots are of committed state: to know less after a restart is to forget commits (M-26).
     state_.high_watermark = std::max(state_.high_watermark, recovered.snapshot->info.id.end);
   }
+  if (state_.log.Covers(recovered.applied))
+    state_.high_watermark = std::max(state_.high_watermark, recovered.applied.end);
   if (recovered.partial_snapshot.has_value()) {
     protocol_.snapshot_fetch.Resume(*recovered.partial_snapshot, recovered.partial_snapshot_bytes);
   }

@@ -205,7 +205,7 @@ std::optional<FetchResponse> Leading::CheckPosition(const Message& message, cons
     return response;
   }
   if (snapshots_.NeedsSnapshot(request)) {
-    response.snapshot = snapshots_.snapshot();
+    response.snapshot = snapshots_.ForFollower();
     return response;
   }
   if (request.fetch_offset == Offset(0)) return std::nullopt;  // an empty log is a prefix of every log
@@ -282,7 +282,7 @@ void Leading::OfferSnapshot(Leader& role) {
     if (!replica.open() || replica.send_position() >= state_.log.start().end) continue;
     // The batches that it would be sent next are gone, and so are those that are being read for it.
     FetchResponse response = PushMessage(role, replica);
-    response.snapshot = snapshots_.snapshot();
+    response.snapshot = snapshots_.ForFollower();
     SendPush(key, replica, std::move(response));
     replica.pending_read = 0;
     replica.Close();

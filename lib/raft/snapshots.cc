@@ -65,6 +65,12 @@ bool Snapshots::CheckRecovered() {
 
 LogPosition Snapshots::snapshot() const { return kept_.empty() ? LogPosition() : kept_.front().id; }
 
+LogPosition Snapshots::ForFollower() {
+  if (!state_.config.offers_on_demand) return snapshot();
+  state_.effects.snapshot_wanted = true;
+  return FindSnapshot(offered_.id) == nullptr ? LogPosition() : offered_.id;
+}
+
 void Snapshots::SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to) {
   // The driver drops a damaged part of the log that the newest snapshot covers.
   if (info.id == snapshot() && trim_to == info.id) state_.log.TrimTo(trim_to);
@@ -95,7 +101,8 @@ void Snapshots::SnapshotDamaged(LogPosition id) {
 // ---- Handing them out ---------------------------------------------------------------------------------
 
 bool Snapshots::NeedsSnapshot(const FetchRequest& request) const {
-  if (kept_.empty() && state_.log.start().end == Offset(0)) return false;  // the log is whole
+  const bool is_whole = state_.log.start().end == Offset(0) && !state_.config.state_precedes_log;
+  if (is_whole && (kept_.empty() || state_.config.offers_on_demand)) return false;
   if (request.fetch_offset == Offset(0)) return true;  // shorter than the log from its beginning, as in KRaft
   // M-24: a follower that was caught up by a snapshot is past it, and isn't asked to load it again (etcd #10308).
   const LogPosition start = state_.log.start();
@@ -110,6 +117,7 @@ bool Snapshots::NeedsSnapshot(const FetchRequest& request) const {
 const SnapshotInfo* Snapshots::FindSnapshot(LogPosition id) const {
   // One that ends below the log's start is of no use: a follower that has loaded it would have to load the next.
   if (id.end < state_.log.start().end) return nullptr;
+  if (state_.config.offers_on_demand) return id == offered_.id ? &offered_ : nullptr;
   const auto at = std::find_if(kept_.begin(), kept_.end(), [id](const auto& info) { return info.id == id; });
   return at == kept_.end() ? nullptr : &*at;
 }

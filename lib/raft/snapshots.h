@@ -50,6 +50,9 @@ class Snapshots {
   // Checks that the recovered log continues from the newest snapshot. If not, halts the node and returns false.
   bool CheckRecovered();
   LogPosition snapshot() const;
+  // The snapshot that a follower is told to fetch. {0, 0} makes it ask again. Reports Effects::snapshot_wanted.
+  LogPosition ForFollower();
+  void Offer(const SnapshotInfo& info) { offered_ = info; }
   void SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to);
   void SnapshotDamaged(LogPosition id);
   // Returns true if the follower needs a snapshot. That is the case if the leader has trimmed records that the follower
@@ -71,6 +74,7 @@ class Snapshots {
   Roles& roles_;
 
   std::vector<SnapshotInfo> kept_;  // newest first; at most two, as a follower may still be downloading the older one
+  SnapshotInfo offered_;            // see CoreConfig::offers_on_demand
   SendBudget snapshot_budget_;      // kept after leadership ends, because sent chunks may still be in flight
 };
 

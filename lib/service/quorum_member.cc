@@ -25,13 +25,15 @@ class QuorumMemberImpl final : public QuorumMember {
     if (options.listener.log_sink == nullptr) options.listener.log_sink = options.log_sink;
     if (options.tls.has_value()) options.listener.tls = std::move(options.tls);
     if (absl::Status prepared = service::PrepareSafeStart(&options); !prepared.ok()) return prepared;
+    if (options.checkpoint_directory.empty()) options.checkpoint_directory = options.storage.path + "/checkpoints";
+    FileSystem* const files = options.storage.files;
     if (absl::Status opened = OpenDirectory(&options); !opened.ok()) return opened;
     // The port is bound before the node is created, so that a second process on the same port fails before it starts a
     // node.
     absl::StatusOr<std::unique_ptr<TcpListener>> listener = network.listen(std::move(options.listener));
     if (!listener.ok()) return listener.status();
     listener_ = *std::move(listener);
-    if (absl::Status made = MakeNode(&options, network); !made.ok()) return made;
+    if (absl::Status made = MakeNode(&options, network, files); !made.ok()) return made;
     absl::Status status =
         options.attach_rpc == nullptr ? absl::OkStatus() : options.attach_rpc(node_.get(), listener_.get());
     if (status.ok()) status = node_->Start();
@@ -75,7 +77,7 @@ class QuorumMemberImpl final : public QuorumMember {
     return absl::OkStatus();
   }
 
-  absl::Status MakeNode(QuorumMemberOptions* options, const service::MemberNetwork& network) {
+  absl::Status MakeNode(QuorumMemberOptions* options, const service::MemberNetwork& network, FileSystem* files) {
     QuorumDependencies dependencies;
     dependencies.log = directory_->MakeLogStore();
     dependencies.election_state = directory_->MakeElectionStateStore();
@@ -86,6 +88,9 @@ class QuorumMemberImpl final : public QuorumMember {
     transport.authorize_peer = std::move(options->authorize_peer);
     dependencies.transport = network.make_transport(std::move(transport));
     dependencies.state_machine = options->state_machine;
+    dependencies.disk_state_machine = options->disk_state_machine;
+    dependencies.checkpoint_directory = options->checkpoint_directory;
+    dependencies.files = files;
     dependencies.on_fault = std::move(options->on_fault);
     dependencies.log_sink = options->log_sink;
     absl::StatusOr<std::unique_ptr<QuorumNode>> node =

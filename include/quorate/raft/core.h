@@ -68,6 +68,10 @@ struct CoreConfig {
   // Message::standing, and obey holds_proposals() and Effects::forget_applied.
   bool keeps_history = false;
   Founding founding = Founding::kMajority;
+  // The snapshots of SnapshotTaken are of no use to followers. They get the one of OfferSnapshot instead.
+  bool offers_on_demand = false;
+  // The state has data that no record contains, so an empty follower needs a snapshot even while the log is whole.
+  bool state_precedes_log = false;
 };
 
 // The state that Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.
@@ -99,6 +103,7 @@ struct RecoveredState {
   // The log ended here or later, and lost what was there (LogStore::lost_end).
   std::optional<LogPosition> lost_end = std::nullopt;
   Offset first_data = kNoOffset;  // of the log's first record that isn't the quorum's own; kNoOffset: it has none
+  LogPosition applied = {};       // a state machine on disk reflects the log up to here, which is therefore committed
 };
 
 // ---- Effects, in the order in which a driver should begin them ------------------------------------
@@ -215,6 +220,7 @@ struct Effects {
   bool history_changed = false;  // look at history()
   // The log had only the quorum's own records, and is emptied to join another history: apply from offset 0 again.
   bool forget_applied = false;
+  bool snapshot_wanted = false;  // leader: a follower needs one; see CoreConfig::offers_on_demand
 };
 
 // This replica's place in the quorum's history. The texts are as in QuorumDescription.
@@ -333,6 +339,8 @@ class Core {
   virtual int32_t agreed_host_version() const { return 0; }
   // Leader: notes `version` in the log, if it differs from the agreed one.
   virtual void AgreeOnHostVersion(int32_t /*version*/) {}
+  // With CoreConfig::offers_on_demand: the snapshot that followers get from now on; an empty one withdraws the offer.
+  virtual void OfferSnapshot(const SnapshotInfo& /*info*/) {}
 };
 
 }  // namespace quorate::raft

@@ -1,0 +1,330 @@
+#include "quorum/applier.h"
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "quorate/status.h"
+#include "raft/control_records.h"
+
+namespace quorate::quorum {
+namespace {
+
+// Each commit writes the whole note, so a snapshot takes over the results in a larger one.
+constexpr size_t kNoteBytesMax = 64u << 10;
+constexpr absl::Duration kPauseBetweenWantedSnapshots = absl::Seconds(1);
+
+// The host's source, on the snapshot thread: its calls are known as the host's code, like all others. The records of
+// the client sessions go first. `source` may be null.
+class KnownSource final : public SnapshotSource {
+ public:
+  KnownSource(HostCode* host, const std::atomic<bool>* abandoned, std::vector<std::string> sessions,
+              std::unique_ptr<SnapshotSource> source)
+      : host_(host), abandoned_(abandoned), sessions_(std::move(sessions)), source_(std::move(source)) {}
+  // The source's destructor is the host's code too, and may release the node's last owner.
+  ~KnownSource() override {
+    (void)host_->Run(Name, [this] {
+      source_.reset();
+      return absl::OkStatus();
+    });
+  }
+
+  absl::StatusOr<std::optional<std::string>> Next() override {
+    if (next_session_ < sessions_.size()) return std::make_optional(std::move(sessions_[next_session_++]));
+    absl::StatusOr<std::optional<std::string>> next = std::nullopt;
+    if (source_ == nullptr) return next;
+    const absl::Status called = host_->Run(Name, [&] {
+      next = *abandoned_ ? absl::CancelledError("the host has left") : source_->Next();
+      return absl::OkStatus();
+    });
+    if (!called.ok()) return called;
+    return next;
+  }
+
+ private:
+  static std::string Name() { return "the snapshot's source"; }
+
+  HostCode* const host_;
+  const std::atomic<bool>* const abandoned_;
+  std::vector<std::string> sessions_;
+  size_t next_session_ = 0;
+  std::unique_ptr<SnapshotSource> source_;
+};
+
+}  // namespace
+
+// ---- Applying ----
+
+absl::Status Applier::Apply(absl::Span<const CommittedChunk> chunks) {
+  absl::Status status = parts_.owner->WhyNotApplied();
+  for (const CommittedChunk& chunk : chunks) {
+    if (status.ok()) status = AddChunk(chunk);
+  }
+  if (status.ok()) status = Flush();
+  if (status.ok()) return status;
+  // These are committed, and the other members apply them. A proposal that is complete already ignores the error.
+  for (const CommittedChunk& chunk : chunks) {
+    for (const ProposalWaiterPtr& waiter : chunk.proposals) waiter->Complete(status);
+  }
+  return status;
+}
+
+absl::Status Applier::AddChunk(const CommittedChunk& chunk) {
+  absl::Span<const ProposalWaiterPtr> waiters = chunk.proposals;
+  for (const Batch& batch : chunk.batches) {
+    size_t own = 0;
+    while (own < waiters.size() && waiters[own]->base_offset < batch.end_offset()) ++own;
+    absl::Status added = is_resuming() ? Pass(batch) : Add(batch, waiters.first(own));
+    if (!added.ok()) return added;
+    waiters.remove_prefix(own);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Applier::Add(const Batch& batch, absl::Span<const ProposalWaiterPtr> waiters) {
+  if (!records_.empty() && records_.size() + batch.record_count() > records_per_call_) {
+    if (absl::Status flushed = Flush(); !flushed.ok()) return flushed;
+    parts_.owner->Progressed();
+  }
+  added_ = {batch.epoch(), batch.end_offset()};
+  added_time_ms_ = batch.header().append_time_ms;
+  WaitingBatch& waiting = batches_.emplace_back(WaitingBatch{waiters, batch.base_offset()});
+  if (raft::CarriesProposals(batch)) return AddSessionBatch(batch, &waiting);
+  if (batch.kind() != BatchKind::kData) return absl::OkStatus();
+  if (!waiters.empty()) waiting.results.resize(batch.record_count());
+  AddRecords(batch.base_offset(), batch.epoch(), batch.Records(), waiters.empty() ? nullptr : waiting.results.data());
+  return absl::OkStatus();
+}
+
+// The database has this batch already. Only the sessions follow it, with the results from the database's note.
+absl::Status Applier::Pass(const Batch& batch) {
+  const LogPosition end{batch.epoch(), batch.end_offset()};
+  absl::Status status = parts_.database->CheckFits(batch.base_offset(), end);
+  if (status.ok() && raft::CarriesProposals(batch)) status = AddSessionBatch(batch, nullptr);
+  if (!status.ok()) return status;
+  applied_ = end;
+  append_time_ms_ = batch.header().append_time_ms;
+  return absl::OkStatus();
+}
+
+// Every member asks for the results, because any of them may have to answer a repetition. A proposal counts as applied
+// before the next one is admitted, so that the sessions don't depend on how records are grouped into calls (M-30).
+absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting) {
+  const absl::StatusOr<std::vector<LoggedProposal>> proposals = DecodeSessionBatch(batch);
+  if (!proposals.ok()) return proposals.status();
+  parts_.owner->SessionsAreUsed();
+  if (waiting != nullptr) waiting->results.resize(batch.record_count());
+  for (const LoggedProposal& proposal : *proposals) {
+    if (proposal.records.empty()) {
+      sessions_.Open({batch.epoch(), proposal.offset}, proposal.sessions_max);
+      continue;
+    }
+    if (proposal.id.has_value()) {
+      if (std::optional<absl::StatusOr<Proposed>> response = sessions_.Admit(*proposal.id, proposal.offset)) {
+        if (waiting != nullptr) skipped_.emplace(proposal.offset, Skipped{*proposal.id, *std::move(response)});
+        continue;
+      }
+      sessions_.Remember(*proposal.id, {proposal.offset, batch.epoch()});
+      if (waiting == nullptr) sessions_.KeepResults(*proposal.id, parts_.database->TakeResults(proposal.offset));
+    }
+    if (waiting == nullptr) continue;
+    std::string* const results = waiting->results.data() + (proposal.offset - batch.base_offset());
+    AddRecords(proposal.offset, batch.epoch(), proposal.records, results);
+    if (proposal.id.has_value()) {
+      admitted_.push_back({*proposal.id, proposal.offset, batch.epoch(), {results, proposal.records.size()}});
+    }
+  }
+  return absl::OkStatus();
+}
+
+void Applier::AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data, std::string* results) {
+  for (size_t i = 0; i < data.size(); ++i) {
+    records_.push_back({base + static_cast<int64_t>(i), epoch, data[i], results == nullptr ? nullptr : results + i});
+  }
+}
+
+absl::Status Applier::Flush() {
+  if (batches_.empty()) return absl::OkStatus();
+  for (absl::Span<const CommittedRecord> left = records_; !left.empty();) {
+    const absl::Span<const CommittedRecord> some = left.subspan(0, records_per_call_);
+    if (absl::Status applied = CallApply(some); !applied.ok()) return applied;
+    left.remove_prefix(some.size());
+    if (!left.empty()) parts_.owner->Progressed();
+  }
+  for (const Admitted& proposal : admitted_) {
+    sessions_.KeepResults(proposal.id, {proposal.results.begin(), proposal.results.end()});
+  }
+  applied_ = added_;
+  append_time_ms_ = added_time_ms_;
+  if (parts_.database != nullptr && (!records_.empty() || parts_.database->has_old_history())) {
+    if (absl::Status committed = Commit(!records_.empty()); !committed.ok()) return committed;
+  }
+  // Repetitions copy their results before Complete moves them away.
+  for (auto& [offset, skipped] : skipped_) skipped.response = AnswerRepetition(skipped);
+  for (WaitingBatch& batch : batches_) Complete(batch);
+  batches_.clear();
+  records_.clear();
+  admitted_.clear();
+  skipped_.clear();
+  return absl::OkStatus();
+}
+
+absl::Status Applier::CallApply(absl::Span<const CommittedRecord> records) {
+  if (absl::Status stopped = parts_.owner->WhyNotApplied(); !stopped.ok()) return stopped;
+  const bool is_timed = records.size() > 1 || records_per_call_ == 1;
+  const Instant began = is_timed ? parts_.clock->Now() : Instant();
+  absl::Status applied = parts_.host->Run(
+      [&] {
+        return absl::StrCat("the state machine's Apply at offsets ", records.front().offset.value(), "..",
+                            records.back().offset.value());
+      },
+      [&] { return *parts_.abandoned ? absl::OkStatus() : parts_.machine->Apply(records); });
+  if (!is_timed || parts_.apply_stall == absl::ZeroDuration()) return applied;
+  // A state machine that is slow for each record gets smaller calls, so that merging doesn't make it look stuck.
+  const absl::Duration took = parts_.clock->Now() - began;
+  if (took > parts_.apply_stall / 4) {
+    records_per_call_ = std::max<size_t>(records.size() / 2, 1);
+  } else if (took < parts_.apply_stall / 16 && records.size() > records_per_call_ / 2) {
+    records_per_call_ = std::min(2 * records_per_call_, kRecordsPerCallMax);
+  }
+  return applied;
+}
+
+absl::Status Applier::Commit(bool has_records) {
+  absl::Status status = parts_.database->Commit(applied_, has_records, sessions_);
+  if (parts_.database->note_bytes() > kNoteBytesMax && parts_.clock->Now() >= snapshot_wanted_at_) {
+    snapshot_wanted_at_ = parts_.clock->Now() + kPauseBetweenWantedSnapshots;
+    parts_.owner->WantSnapshot();
+  }
+  return status;
+}
+
+// The table had no results yet for a proposal whose repetition waits for the same call.
+absl::StatusOr<Proposed> Applier::AnswerRepetition(Skipped& skipped) const {
+  if (ReasonOf(skipped.response.status()) != Reason::kTooLarge) return std::move(skipped.response);
+  const auto first = std::ranges::find_if(admitted_, [&](const Admitted& proposal) {
+    return proposal.id.session == skipped.id.session && proposal.id.sequence == skipped.id.sequence;
+  });
+  if (first == admitted_.end()) return std::move(skipped.response);
+  return Proposed{first->offset, first->epoch, {first->results.begin(), first->results.end()}};
+}
+
+void Applier::Complete(WaitingBatch& batch) {
+  for (const ProposalWaiterPtr& waiter : batch.waiters) {
+    if (const auto found = skipped_.find(waiter->base_offset); found != skipped_.end()) {
+      waiter->Complete(std::move(found->second.response));
+      continue;
+    }
+    const auto first = batch.results.begin() + (waiter->base_offset - batch.base);
+    const auto last = first + static_cast<int64_t>(waiter->record_count);
+    waiter->Complete(
+        Proposed{waiter->base_offset, waiter->epoch, {std::make_move_iterator(first), std::make_move_iterator(last)}});
+  }
+}
+
+// ---- Capturing ----
+
+CapturedState Applier::WithSessions(SnapshotKind kind, std::unique_ptr<SnapshotSource> source) const {
+  std::vector<std::string> sessions = sessions_.Encode();
+  CapturedState captured{applied_, append_time_ms_, nullptr, sessions.size(), kind};
+  captured.source =
+      std::make_unique<KnownSource>(parts_.host, parts_.abandoned, std::move(sessions), std::move(source));
+  return captured;
+}
+
+// Between two chunks, so the state is that of a batch boundary (M-21). A failure costs this snapshot, not the node: the
+// state itself is as good as before (F-H07).
+absl::StatusOr<CapturedState> Applier::CaptureWhole() {
+  if (absl::Status stopped = parts_.owner->WhyNotApplied(); !stopped.ok()) return stopped;
+  if (is_resuming()) return absl::UnavailableError("the log hasn't reached the database's position yet");
+  CapturedState captured{applied_, append_time_ms_, nullptr};
+  const auto call = [&]() -> absl::Status {
+    if (*parts_.abandoned) return absl::OkStatus();
+    absl::StatusOr<std::unique_ptr<SnapshotSource>> source = parts_.machine->CaptureSnapshot();
+    if (!source.ok()) return source.status();
+    if (*source != nullptr) captured = WithSessions(SnapshotKind::kWhole, *std::move(source));
+    return absl::OkStatus();
+  };
+  const absl::Status called =
+      parts_.host->Run([] { return std::string("the state machine's CaptureSnapshot"); }, call, Reason::kUnspecified);
+  if (!called.ok()) return called;
+  return captured;
+}
+
+absl::StatusOr<CapturedState> Applier::Capture() {
+  absl::StatusOr<CapturedState> whole = CaptureWhole();
+  if (!whole.ok() || whole->source != nullptr || parts_.database == nullptr) return whole;
+  // The snapshot lets the log go, so the database must not fall behind it. A failed sync may have dropped the pages
+  // that it couldn't write, so it isn't repeated (F-D09).
+  absl::Status status = parts_.database->Commit(applied_, /*has_records=*/false, sessions_);
+  if (status.ok()) status = parts_.database->Sync();
+  if (status.ok()) return WithSessions(SnapshotKind::kSmall, nullptr);
+  parts_.owner->Fail(status);
+  return status;
+}
+
+void Applier::CaptureForPeer(CaptureDone done) {
+  absl::StatusOr<CapturedState> whole = CaptureWhole();
+  if (!whole.ok() || whole->source != nullptr) return std::move(done)(std::move(whole));
+  if (absl::Status status = parts_.database->Commit(applied_, /*has_records=*/false, sessions_); !status.ok()) {
+    parts_.owner->Fail(status);
+    return std::move(done)(std::move(status));
+  }
+  parts_.database->Checkpoint([this, captured = *std::move(whole), sessions = sessions_.Encode(),
+                               done = std::move(done)](absl::StatusOr<std::unique_ptr<SnapshotSource>> files) mutable {
+    if (!files.ok()) return std::move(done)(files.status());
+    captured.kind = SnapshotKind::kCheckpoint;
+    captured.session_records = sessions.size();
+    captured.source =
+        std::make_unique<KnownSource>(parts_.host, parts_.abandoned, std::move(sessions), *std::move(files));
+    std::move(done)(std::move(captured));
+  });
+}
+
+// ---- Loading ----
+
+absl::Status Applier::Load(const SnapshotToLoad& snapshot) {
+  absl::Status status = sessions_.Load(*snapshot.records, snapshot.records->head().session_records);
+  if (sessions_.sessions() > 0) parts_.owner->SessionsAreUsed();
+  if (status.ok()) status = parts_.database == nullptr ? LoadWhole(snapshot) : LoadDatabase(snapshot);
+  if (!status.ok()) return status;
+  applied_ = snapshot.position;
+  append_time_ms_ = snapshot.append_time_ms;
+  return absl::OkStatus();
+}
+
+absl::Status Applier::LoadWhole(const SnapshotToLoad& snapshot) {
+  return parts_.host->Run(
+      [&] { return absl::StrCat("the state machine's LoadSnapshot up to offset ", snapshot.position.end.value()); },
+      [&] {
+        if (*parts_.abandoned) return absl::OkStatus();
+        const absl::Status status = parts_.machine->LoadSnapshot(*snapshot.records, snapshot.position);
+        // Half a state must not pass for a whole one, whatever the state machine made of the error.
+        return status.ok() ? snapshot.records->status() : status;
+      });
+}
+
+absl::Status Applier::LoadDatabase(const SnapshotToLoad& snapshot) {
+  Database& database = *parts_.database;
+  const SnapshotHead& head = snapshot.records->head();
+  absl::Status status = database.CheckFits(head.position.end, head.position);
+  if (!status.ok()) return status;
+  database.SetSnapshotEnd(head.position.end);
+  // A node starts only from a small snapshot that its database has reached (StoreRecovery).
+  if (head.kind == SnapshotKind::kSmall) return absl::OkStatus();
+  if (database.stored().end >= head.position.end) {
+    // The checkpoint's file is about to shrink, and the database may have come this far without a sync.
+    return head.kind == SnapshotKind::kCheckpoint ? database.Sync() : absl::OkStatus();
+  }
+  if (status = database.CheckReplaceable(head); !status.ok()) return status;
+  if (head.kind == SnapshotKind::kCheckpoint) {
+    return database.Install(*snapshot.records, head.position, [this] { parts_.owner->Progressed(); });
+  }
+  status = LoadWhole(snapshot);
+  return status.ok() ? database.Commit(head.position, /*has_records=*/true, sessions_) : status;
+}
+
+}  // namespace quorate::quorum

@@ -1,0 +1,125 @@
+// File: quorum/applier.h
+//
+// Feeds the application's state machine: applies committed batches, and captures and loads its state. It also keeps the
+// client sessions, which decide whether a proposal is applied.
+//
+// All records that wait go into one call of Apply, whatever their batches and sessions. A state machine with a high
+// cost per call, such as a database's commit, therefore gets larger calls under load instead of falling behind.
+//
+// Only the apply thread uses this class.
+#ifndef QUORATE_QUORUM_APPLIER_H_
+#define QUORATE_QUORUM_APPLIER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/types/span.h"
+#include "quorate/state_machine.h"
+#include "quorum/application_code.h"
+#include "quorum/database.h"
+#include "quorum/engine_context.h"
+#include "quorum/session_table.h"
+
+namespace quorate::quorum {
+
+class Applier {
+ public:
+  class Owner {
+   public:
+    virtual ~Owner() = default;
+    // OK while the state machine may be called.
+    [[nodiscard]] virtual absl::Status WhyNotApplied() const = 0;
+    // A long piece of work goes on, so the state machine isn't stuck.
+    virtual void Progressed() = 0;
+    virtual void SessionsAreUsed() = 0;
+    // A snapshot would shorten the database's note.
+    virtual void WantSnapshot() = 0;
+    virtual void Fail(const absl::Status& cause) = 0;
+  };
+
+  // The pointers outlive the applier.
+  struct Parts {
+    Owner* owner = nullptr;
+    StateMachine* machine = nullptr;
+    Database* database = nullptr;  // null for a plain StateMachine
+    HostCode* host = nullptr;
+    const std::atomic<bool>* abandoned = nullptr;
+    Clock* clock = nullptr;
+    absl::Duration apply_stall = {};
+  };
+
+  explicit Applier(const Parts& parts) : parts_(parts) {}
+
+  // Completes the chunks' proposals, also after an error.
+  absl::Status Apply(absl::Span<const CommittedChunk> chunks);
+  // For this node's own snapshot.
+  absl::StatusOr<CapturedState> Capture();
+  // For a peer, of a DiskStateMachine only.
+  void CaptureForPeer(CaptureDone done);
+  absl::Status Load(const SnapshotToLoad& snapshot);
+
+  void ResumeAt(LogPosition stored) { stored_ = stored; }
+  // What the state machine shows.
+  [[nodiscard]] LogPosition position() const { return is_resuming() ? stored_ : applied_; }
+
+ private:
+  // A call gets at most so many records, because the node can stop only between two calls.
+  static constexpr size_t kRecordsPerCallMax = 1024;
+
+  struct WaitingBatch {
+    absl::Span<const ProposalWaiterPtr> waiters = {};
+    Offset base = {};
+    std::vector<std::string> results = {};  // one for each record, or none if nobody needs them
+  };
+  struct Admitted {
+    ProposalId id = {};
+    Offset offset = {};
+    Epoch epoch = {};
+    absl::Span<const std::string> results = {};
+  };
+  struct Skipped {
+    ProposalId id = {};
+    absl::StatusOr<Proposed> response;
+  };
+
+  // The log hasn't reached the database's position yet.
+  [[nodiscard]] bool is_resuming() const { return applied_.end < stored_.end; }
+  absl::Status AddChunk(const CommittedChunk& chunk);
+  absl::Status Add(const Batch& batch, absl::Span<const ProposalWaiterPtr> waiters);
+  absl::Status Pass(const Batch& batch);
+  absl::Status AddSessionBatch(const Batch& batch, WaitingBatch* waiting);
+  void AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data, std::string* results);
+  absl::Status Flush();
+  absl::Status CallApply(absl::Span<const CommittedRecord> records);
+  absl::Status Commit(bool has_records);
+  void Complete(WaitingBatch& batch);
+  absl::StatusOr<Proposed> AnswerRepetition(Skipped& skipped) const;
+  absl::StatusOr<CapturedState> CaptureWhole();
+  CapturedState WithSessions(SnapshotKind kind, std::unique_ptr<SnapshotSource> source) const;
+  absl::Status LoadWhole(const SnapshotToLoad& snapshot);
+  absl::Status LoadDatabase(const SnapshotToLoad& snapshot);
+
+  const Parts parts_;
+  SessionTable sessions_;
+  LogPosition applied_;
+  int64_t append_time_ms_ = 0;  // of the last applied batch
+  LogPosition stored_;          // Database::stored() at the start, until the log has reached it
+  size_t records_per_call_ = kRecordsPerCallMax;
+  Instant snapshot_wanted_at_;
+
+  // The batches that wait for the next Flush.
+  std::vector<WaitingBatch> batches_;
+  std::vector<CommittedRecord> records_;
+  std::vector<Admitted> admitted_;
+  std::map<Offset, Skipped> skipped_;
+  LogPosition added_;
+  int64_t added_time_ms_ = 0;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_APPLIER_H_

@@ -1,0 +1,73 @@
+// File: quorum/checkpoint_offer.h
+//
+// The copy of a DiskStateMachine's state that this node offers to its peers. It is made when a peer needs one, and is
+// removed when none has for a while. Meanwhile the log after it stays, so that the peer can go on from there.
+//
+// A peer that never catches up must not make the log grow for ever. The offer therefore also ends when the log has
+// grown by a multiple of the copy's size. That multiple doubles each time, as in SnapshotSchedule.
+//
+// All calls must run on the engine's strand (its serial executor).
+#ifndef QUORATE_QUORUM_CHECKPOINT_OFFER_H_
+#define QUORATE_QUORUM_CHECKPOINT_OFFER_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "absl/status/statusor.h"
+#include "base/lasting_condition.h"
+#include "quorum/commit_feed.h"
+#include "quorum/engine_context.h"
+#include "quorum/snapshot_schedule.h"
+#include "quorum/snapshot_worker.h"
+
+namespace quorate::quorum {
+
+class CheckpointOffer {
+ public:
+  CheckpointOffer(EngineContext& context, CommitFeed& feed) : context_(context), feed_(feed) {}
+
+  // A peer needs the state now.
+  void Want();
+  // Call it after each event. `may_capture`: the state machine's state can be captured now.
+  void Advance(bool may_capture);
+  // NotFound unless `id` is offered and can be read.
+  void ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max,
+                 SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done);
+  // Verifies the file, and drops it if it is damaged.
+  void Check(LogPosition id);
+
+  // {0, 0} if nothing is offered.
+  [[nodiscard]] LogPosition id() const { return offered_.id; }
+  // Whether the log must not be trimmed to `start`.
+  [[nodiscard]] bool Pins(LogPosition start) const { return pinned_from_.has_value() && *pinned_from_ < start.end; }
+
+ private:
+  [[nodiscard]] bool is_offered() const { return offered_.id.end > Offset(0); }
+  [[nodiscard]] absl::Duration IdleMax() const;
+  void Make();
+  void OnCaptured(absl::StatusOr<CapturedState>& captured);
+  void OnWritten(const absl::StatusOr<SnapshotInfo>& written);
+  void DropIfIdle();
+  void Drop(absl::string_view why);
+
+  EngineContext& context_;
+  CommitFeed& feed_;
+
+  SnapshotInfo offered_;
+  bool wanted_ = false;
+  bool making_ = false;
+  bool checking_ = false;
+  bool watches_idleness_ = false;
+  Instant needed_at_;
+  Instant began_at_;
+  Instant retry_at_;
+  int failures_ = 0;  // in a row
+  std::optional<Offset> pinned_from_;
+  uint64_t bytes_when_pinned_ = 0;  // CommitFeed::handed_out_bytes
+  int patience_ = SnapshotSchedule::kPatience;
+  LastingCondition failing_;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_CHECKPOINT_OFFER_H_

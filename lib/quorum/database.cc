@@ -1,0 +1,260 @@
+#include "quorum/database.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/mutex.h"
+#include "quorate/status.h"
+#include "quorum/checkpoint_stream.h"
+#include "raft/quorum_notes.h"
+#include "storage/file_snapshot_store.h"
+#include "storage/layout.h"
+
+namespace quorate::quorum {
+namespace {
+
+constexpr absl::string_view kMadeFolder = "made";
+constexpr absl::string_view kSendingFolder = "sending";
+constexpr absl::string_view kReceivedFolder = "received";
+constexpr uint64_t kSendingSyncBytes = 32u << 20;
+
+template <typename... Parts>
+absl::Status RefuseDatabase(Reason reason, const Parts&... parts) {
+  return MakeError(reason, Outcome::kNotApplied,
+                   absl::StrCat(parts...,
+                                ". Use the right database, or move this one away, so that the member gets a "
+                                "new one from the log or from a peer"));
+}
+
+absl::Status OtherHistory(HistoryId stored, HistoryId own) {
+  return RefuseDatabase(Reason::kWrongCluster, "the database is from history ", stored.ToString(),
+                        ", and the quorum has history ", own.ToString());
+}
+
+bool AreDifferent(HistoryId a, HistoryId b) { return !a.is_zero() && !b.is_zero() && a != b; }
+
+}  // namespace
+
+// Lets the application end a checkpoint on any thread, even after the node is gone.
+class Database::Gate {
+ public:
+  explicit Gate(Executor* apply) : apply_(apply) {}
+
+  void Post(Task task) {
+    const MutexLock lock(mutex_);
+    if (apply_ != nullptr) apply_->Post(std::move(task));
+  }
+  void Close() {
+    const MutexLock lock(mutex_);
+    apply_ = nullptr;
+  }
+
+  // Reports a checkpoint's end once, also if the application throws, or drops its callback.
+  class Ending {
+   public:
+    Ending(std::shared_ptr<Gate> gate, DiskStateMachine::Done done) : gate_(std::move(gate)), done_(std::move(done)) {}
+    ~Ending() { End(absl::CancelledError("Checkpoint has dropped its callback")); }
+    Ending(const Ending&) = delete;
+    Ending& operator=(const Ending&) = delete;
+
+    void End(absl::Status status) {
+      if (ended_.exchange(true)) return;
+      gate_->Post([done = std::move(done_), status = std::move(status)]() mutable { std::move(done)(status); });
+    }
+
+   private:
+    const std::shared_ptr<Gate> gate_;
+    DiskStateMachine::Done done_;
+    std::atomic<bool> ended_{false};
+  };
+
+ private:
+  Mutex mutex_;
+  Executor* apply_ QUORATE_GUARDED_BY(mutex_);
+};
+
+Database::Database(const QuorumOptions& options, const QuorumDependencies& dependencies, HostCode* host,
+                   const std::atomic<bool>* abandoned, Executor* apply)
+    : machine_(dependencies.disk_state_machine),
+      host_(host),
+      abandoned_(abandoned),
+      files_(dependencies.files),
+      clock_(dependencies.clock),
+      log_sink_(dependencies.log_sink),
+      directory_(dependencies.checkpoint_directory),
+      cluster_(options.cluster_id),
+      existing_state_(options.existing_state),
+      gate_(std::make_shared<Gate>(apply)) {}
+
+void Database::Close() { gate_->Close(); }
+
+absl::Status Database::Call(absl::string_view method, absl::FunctionRef<absl::Status()> call, Reason reason) {
+  return host_->Run([&] { return absl::StrCat("the state machine's ", method); },
+                    [&] { return *abandoned_ ? absl::CancelledError("the host has left") : call(); }, reason);
+}
+
+absl::Status Database::MakeEmpty(const std::string& folder) const {
+  const absl::Status removed = RemoveTree(files_, folder);
+  return removed.ok() ? files_->CreateDirectories(folder) : removed;
+}
+
+// ---- Starting ----
+
+absl::Status Database::ReadNote() {
+  OpenedDatabase opened;
+  absl::Status called = Call("Open", [&] {
+    absl::StatusOr<OpenedDatabase> result = machine_->Open();
+    if (result.ok()) opened = *std::move(result);
+    return result.ok() ? absl::OkStatus() : result.status();
+  });
+  if (!called.ok()) return called;
+  has_foreign_data_ = opened.note.empty() && opened.has_data;
+  note_ = {.cluster = cluster_};
+  if (opened.note.empty()) return absl::OkStatus();
+  const absl::StatusOr<DatabaseNote> note = DecodeNote(opened.note, &results_);
+  if (note.ok()) note_ = *note;
+  return note.status();
+}
+
+absl::StatusOr<std::optional<Offset>> Database::Open() {
+  for (const absl::string_view folder : {kMadeFolder, kSendingFolder, kReceivedFolder}) {
+    if (absl::Status made = MakeEmpty(storage::JoinPath(directory_, folder)); !made.ok()) return made;
+  }
+  if (absl::Status read = ReadNote(); !read.ok()) return read;
+  // No checkpoint is fetched for a database that Resume may refuse.
+  if (!CheckOwn().ok()) return std::nullopt;
+  return note_.position.end;
+}
+
+absl::Status Database::CheckOwn() const {
+  if (has_foreign_data_) {
+    return RefuseDatabase(Reason::kRefused,
+                          "the database has data, but no note of quorate's. To found a new quorum with these data, set "
+                          "existing_state");
+  }
+  if (note_.cluster == cluster_) return absl::OkStatus();
+  return RefuseDatabase(Reason::kWrongCluster, "the database belongs to cluster ", note_.cluster.ToString(),
+                        ", not to ", cluster_.ToString());
+}
+
+absl::StatusOr<StartingState> Database::Resume(const RecoveredStores& stores) {
+  const raft::RecoveredState& state = stores.state;
+  absl::Status status;
+  if (existing_state_ && state.log.end.end == Offset(0)) {
+    results_.clear();
+    const DatabaseNote note{.cluster = cluster_, .has_records = true, .precedes_log = true};
+    status = Store(note, NoteEncoder(note).Finish());
+    if (status.ok()) status = Sync();
+  } else if (!has_foreign_data_ || !state.snapshot.has_value() || stores.snapshot_kind != SnapshotKind::kWhole) {
+    status = CheckOwn();
+  }
+  if (status.ok() && state.election.has_value()) status = SetHistory(state.election->standing.history);
+  if (!status.ok()) return status;
+  return StartingState{stored(), note_.precedes_log};
+}
+
+// ---- The database and the log ----
+
+// A recovered history continues its ancestors, and doesn't know them all. There, only CheckFits can tell.
+absl::Status Database::SetHistory(HistoryId history) {
+  history_ = history;
+  const bool may_continue = !note_.has_records || raft::OriginOf(history) == raft::HistoryOrigin::kRecovered;
+  return may_continue || !AreDifferent(note_.history, history) ? absl::OkStatus()
+                                                               : OtherHistory(note_.history, history);
+}
+
+// Epochs never fall along a log.
+absl::Status Database::CheckFits(Offset begin, LogPosition end) const {
+  const LogPosition own = stored();
+  bool fits = end == own;
+  if (end.end < own.end) fits = end.epoch <= own.epoch;
+  if (end.end > own.end) fits = begin >= own.end && end.epoch >= own.epoch;
+  if (fits) return absl::OkStatus();
+  return RefuseDatabase(Reason::kCorruption, "the database ends at offset ", own.end.value(), " in epoch ",
+                        own.epoch.value(), ", and the quorum's log has epoch ", end.epoch.value(), " before offset ",
+                        end.end.value(), ", so the database has records that the quorum lacks");
+}
+
+absl::Status Database::CheckReplaceable(const SnapshotHead& head) const {
+  const HistoryId history = raft::NotesIn(head.voters.removed).history;
+  if (!note_.has_records || !AreDifferent(note_.history, history)) return absl::OkStatus();
+  return OtherHistory(note_.history, history);
+}
+
+std::vector<std::string> Database::TakeResults(Offset offset) {
+  auto found = results_.extract(offset);
+  return found.empty() ? std::vector<std::string>() : std::move(found.mapped());
+}
+
+absl::Status Database::Store(const DatabaseNote& note, std::string bytes) {
+  absl::Status stored = Call("Commit", [&] { return machine_->Commit(bytes); });
+  if (!stored.ok()) return stored;
+  note_ = note;
+  note_bytes_ = bytes.size();
+  has_foreign_data_ = false;
+  results_.clear();
+  return absl::OkStatus();
+}
+
+absl::Status Database::Commit(LogPosition position, bool has_records, const SessionTable& sessions) {
+  const DatabaseNote note{cluster_, history_, position, has_records || note_.has_records, note_.precedes_log};
+  if (note == note_ && !has_records) return absl::OkStatus();
+  NoteEncoder encoder(note);
+  sessions.ForEachResult(snapshot_end_,
+                         [&](const Proposed& response) { encoder.AddResults(response.base_offset, response.results); });
+  return Store(note, std::move(encoder).Finish());
+}
+
+absl::Status Database::Sync() {
+  return Call("Sync", [&] { return machine_->Sync(); });
+}
+
+// ---- Checkpoints ----
+
+void Database::Checkpoint(CheckpointDone done) {
+  const std::string made = storage::JoinPath(directory_, kMadeFolder);
+  // The name is new each time, because the application may still fill the directory of an earlier node in this process.
+  const std::string directory = storage::JoinPath(made, absl::StrCat(absl::ToUnixNanos(clock_->WallNow())));
+  const auto ending = std::make_shared<Gate::Ending>(
+      gate_, [files = files_, directory, done = std::move(done)](absl::Status status) mutable {
+        std::unique_ptr<SnapshotSource> source = ReadCheckpoint(files, directory);
+        status.ok() ? std::move(done)(std::move(source)) : std::move(done)(std::move(status));
+      });
+  absl::Status status = MakeEmpty(made);
+  if (status.ok()) status = files_->CreateDirectories(directory);
+  const auto call = [&] {
+    machine_->Checkpoint(directory, [ending](absl::Status ended) { ending->End(std::move(ended)); });
+    return absl::OkStatus();
+  };
+  if (status.ok()) status = Call("Checkpoint", call, Reason::kUnspecified);
+  if (!status.ok()) ending->End(std::move(status));
+}
+
+absl::Status Database::Install(SnapshotRecords& records, LogPosition position, absl::FunctionRef<void()> progressed) {
+  const std::string received = storage::JoinPath(directory_, kReceivedFolder);
+  absl::Status status = MakeEmpty(received);
+  if (status.ok()) status = WriteCheckpoint(files_, received, records, progressed);
+  if (status.ok()) status = files_->SyncDirectory(directory_);
+  if (status.ok()) status = Call("Install", [&] { return machine_->Install(received); });
+  if (status.ok()) status = ReadNote();
+  RemoveTree(files_, received).IgnoreError();  // the next start tries again
+  if (!status.ok()) return status;
+  if (note_.cluster != cluster_ || note_.position != position) {
+    return MakeError(Reason::kHalted, Outcome::kUnknown,
+                     absl::StrCat("the checkpoint was made at offset ", position.end.value(),
+                                  ", but the installed database is at offset ", note_.position.end.value(),
+                                  ": Checkpoint must copy the state of the last Commit, with its note"));
+  }
+  log_sink_->Write(
+      LogLevel::kInfo, "snapshot",
+      absl::StrCat("event=checkpoint_installed end=", position.end.value(), " epoch=", position.epoch.value()));
+  return absl::OkStatus();
+}
+
+std::unique_ptr<SnapshotStore> MakeCheckpointStore(const QuorumDependencies& dependencies) {
+  return std::make_unique<storage::FileSnapshotStore>(
+      storage::SnapshotPlace{dependencies.files, storage::JoinPath(dependencies.checkpoint_directory, kSendingFolder),
+                             kSendingSyncBytes, dependencies.log_sink, nullptr});
+}
+
+}  // namespace quorate::quorum

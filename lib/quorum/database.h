@@ -1,0 +1,96 @@
+// File: quorum/database.h
+//
+// Makes all calls that only a DiskStateMachine has, and checks that the database belongs to this quorum's log
+// (docs/internals/state-on-disk.md).
+//
+// Open and Resume run while the node starts. Close runs on any thread, and all else on the apply thread.
+#ifndef QUORATE_QUORUM_DATABASE_H_
+#define QUORATE_QUORUM_DATABASE_H_
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "quorate/quorum_node.h"
+#include "quorum/application_code.h"
+#include "quorum/database_note.h"
+#include "quorum/engine_context.h"
+#include "quorum/session_table.h"
+
+namespace quorate::quorum {
+
+class Database {
+ public:
+  using CheckpointDone = absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<SnapshotSource>>) &&>;
+
+  // The pointers outlive this object.
+  Database(const QuorumOptions& options, const QuorumDependencies& dependencies, HostCode* host,
+           const std::atomic<bool>* abandoned, Executor* apply);
+
+  // See CommitSink::OpenState and CommitSink::Resume.
+  absl::StatusOr<std::optional<Offset>> Open();
+  absl::StatusOr<StartingState> Resume(const RecoveredStores& stores);
+  // A checkpoint that ends later finds nobody to tell.
+  void Close();
+
+  // The database reflects the log below this position, so the state machine must not see those records again.
+  [[nodiscard]] LogPosition stored() const { return note_.has_records ? note_.position : LogPosition(); }
+  // Fails unless a log with this batch, or this snapshot, can lead to stored(), or continue it.
+  [[nodiscard]] absl::Status CheckFits(Offset begin, LogPosition end) const;
+  // Hands out the results that the note had for a proposal below stored().
+  std::vector<std::string> TakeResults(Offset offset);
+
+  absl::Status SetHistory(HistoryId history);
+  // The sessions' results below `end` are in a durable snapshot, so notes can omit them.
+  void SetSnapshotEnd(Offset end) { snapshot_end_ = std::max(snapshot_end_, end); }
+  // Whether the note lacks a new history, although no record may have been applied since.
+  [[nodiscard]] bool has_old_history() const { return note_.has_records && note_.history != history_; }
+  [[nodiscard]] size_t note_bytes() const { return note_bytes_; }
+
+  // Does nothing if the note would stay the same. `has_records`: the state machine got records since the last commit.
+  absl::Status Commit(LogPosition position, bool has_records, const SessionTable& sessions);
+  absl::Status Sync();
+  // `done` runs later, on the apply thread.
+  void Checkpoint(CheckpointDone done);
+  // Fails if the database may have records that this snapshot lacks.
+  [[nodiscard]] absl::Status CheckReplaceable(const SnapshotHead& head) const;
+  absl::Status Install(SnapshotRecords& records, LogPosition position, absl::FunctionRef<void()> progressed);
+
+ private:
+  class Gate;
+
+  absl::Status Call(absl::string_view method, absl::FunctionRef<absl::Status()> call, Reason reason = Reason::kHalted);
+  absl::Status ReadNote();
+  absl::Status Store(const DatabaseNote& note, std::string bytes);
+  absl::Status MakeEmpty(const std::string& folder) const;
+  [[nodiscard]] absl::Status CheckOwn() const;
+
+  DiskStateMachine* const machine_;
+  HostCode* const host_;
+  const std::atomic<bool>* const abandoned_;
+  FileSystem* const files_;
+  Clock* const clock_;
+  const std::shared_ptr<LogSink> log_sink_;
+  const std::string directory_;
+  const ClusterId cluster_;
+  const bool existing_state_;
+  const std::shared_ptr<Gate> gate_;
+
+  DatabaseNote note_;  // the last one that was stored
+  size_t note_bytes_ = 0;
+  bool has_foreign_data_ = false;  // data without a note
+  SessionResults results_;
+  HistoryId history_;
+  Offset snapshot_end_;
+};
+
+// Holds the checkpoint that this node sends, as a snapshot file.
+std::unique_ptr<SnapshotStore> MakeCheckpointStore(const QuorumDependencies& dependencies);
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_DATABASE_H_

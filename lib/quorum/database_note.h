@@ -1,0 +1,48 @@
+// File: quorum/database_note.h
+//
+// The note that a DiskStateMachine stores with each commit (docs/internals/formats/note.md).
+//
+// The functions keep no state, so any thread may call them.
+#ifndef QUORATE_QUORUM_DATABASE_NOTE_H_
+#define QUORATE_QUORUM_DATABASE_NOTE_H_
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "quorate/history.h"
+#include "quorate/types.h"
+
+namespace quorate::quorum {
+
+struct DatabaseNote {
+  ClusterId cluster = {};
+  HistoryId history = {};
+  LogPosition position = {};  // the database reflects the log below it
+  // False while the state machine has seen no record. The member may then still join another history, whose log has
+  // other records at the same offsets.
+  bool has_records = false;
+  bool precedes_log = false;  // the quorum began with data that no record of its log contains
+  friend bool operator==(const DatabaseNote&, const DatabaseNote&) = default;
+};
+
+// The results of proposals in client sessions, by the offset of each proposal's first record.
+using SessionResults = std::map<Offset, std::vector<std::string>>;
+
+class NoteEncoder {
+ public:
+  explicit NoteEncoder(const DatabaseNote& note);
+  void AddResults(Offset offset, const std::vector<std::string>& results);
+  std::string Finish() &&;
+
+ private:
+  std::string bytes_;
+};
+
+absl::StatusOr<DatabaseNote> DecodeNote(absl::string_view bytes, SessionResults* results);
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_DATABASE_NOTE_H_
