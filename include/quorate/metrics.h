@@ -46,6 +46,10 @@ using Metrics = std::vector<MetricFamily>;
 // Returns the first sample of family `name` that has all of `labels`, or null.
 const MetricSample* FindSample(const Metrics& metrics, absl::string_view name, const MetricLabels& labels = {});
 
+// Renders `metrics` in Prometheus's text format, as a node's /metrics does. Serve it as "text/plain; version=0.0.4".
+// Label values and help texts are escaped. Names must be valid, and no two families may share one.
+std::string PrometheusText(const Metrics& metrics);
+
 }  // namespace quorate
 
 #endif  // QUORATE_METRICS_H_

@@ -5,9 +5,9 @@ file(READ ${page} STATUS_PAGE)
 file(CONFIGURE OUTPUT status_page.inc CONTENT "R\"page(@STATUS_PAGE@)page\"\n" @ONLY)
 
 quorate_room(http
-  SOURCES cluster_facts.cc listener.cc prometheus_text.cc routes.cc status_json.cc
+  SOURCES cluster_facts.cc listener.cc routes.cc status_json.cc
   DEPENDS quorate::metadata quorate::net
-  PRIVATE_DEPENDS PkgConfig::LIBHTTPLIB PkgConfig::LIBPROMETHEUS)
+  PRIVATE_DEPENDS PkgConfig::LIBHTTPLIB)
 target_include_directories(quorate_http PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 target_include_directories(quorate_http SYSTEM PRIVATE ${QUORATE_JSON_HEADERS})
 quorate_optimize_lightly(quorate_http)

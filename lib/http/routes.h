@@ -26,14 +26,6 @@ struct Sources {
 
 Response Route(const Sources& sources, const Request& request);
 
-// ---- Prometheus text ------------------------------------------------------------------------------------------------
-//
-// Writes metrics in Prometheus's text format, through prometheus-cpp.
-//
-// The functions keep no state, so any thread may call them.
-
-std::string PrometheusText(const Metrics& metrics);
-
 // ---- Status JSON ----------------------------------------------------------------------------------------------------
 //
 // Builds the JSON that the status page shows. The JSON's size is bounded, however large the cluster is. Topics and
