@@ -96,6 +96,7 @@ struct FetchRequest {
   uint64_t read_round = 0;              // echo of the latest read round seen from this leader
   uint8_t priority = kPriorityDefault;  // the sender's; kPriorityNever: don't name it as a successor
   bool repair = false;  // the sender knows that it has lost records that it acknowledged, and fetches them again
+  bool busy = false;    // the sender's state machine is far behind its log: prefer another successor
 };
 struct FetchResponse {
   PeerError error = PeerError::kNone;

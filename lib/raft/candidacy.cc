@@ -4,7 +4,18 @@
 
 namespace quorate::raft {
 
-uint8_t Candidacy::Priority() const { return apply_stalled_ ? kPriorityNever : state_.config.priority; }
+uint8_t Candidacy::Priority() const { return apply_stalled_ ? kPriorityNever : own_priority_; }
+
+bool Candidacy::IsBusy() const {
+  const bool loads = backlog_.Lacks(state_.log.start().end);
+  return loads || backlog_.Replays() || backlog_.Lag(state_.now) >= state_.timing.ApplyLag();
+}
+
+// A replica that knows of no committed record to apply doesn't wait. After a restart of the whole quorum, every voter
+// is in that state, and the wait would only delay the election.
+int Candidacy::ElectionRank() const {
+  return Priority() - (IsBusy() && backlog_.Lacks(state_.high_watermark) ? kPriorityMax : 0);
+}
 
 bool Candidacy::MayLead() const {
   // M-12: an observer never campaigns, even on request. A voter with priority 0 or a stuck state machine campaigns only

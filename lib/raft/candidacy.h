@@ -18,6 +18,11 @@
 // Before the transfer, a stuck leader gives the followers time to report that they are stuck too. The same record
 // probably blocks their state machines, but they reach it later than the leader. Without the wait, the successor could
 // get stuck right after the transfer.
+//
+// A replica is *busy* while its state machine works, but is far behind the log: it loads a snapshot, replays the log
+// after a start, or lags (apply_backlog.h). A new leader serves nobody until it has applied its log. So a busy voter
+// ranks after every voter that is ready, in elections and as a successor. Unlike a last resort, it campaigns as usual,
+// only a moment later.
 #ifndef QUORATE_RAFT_CANDIDACY_H_
 #define QUORATE_RAFT_CANDIDACY_H_
 
@@ -27,6 +32,7 @@
 #include "absl/time/time.h"
 #include "quorate/environment.h"
 #include "quorate/types.h"
+#include "raft/apply_backlog.h"
 #include "raft/core_state.h"
 
 namespace quorate::raft {
@@ -78,7 +84,7 @@ inline constexpr int kOthersFirst = 4;  // long enough for the other voters to r
 
 class Candidacy {
  public:
-  explicit Candidacy(CoreState& state) : state_(state) {}
+  explicit Candidacy(CoreState& state) : state_(state), own_priority_(state.config.priority) {}
 
   uint8_t Priority() const;  // the effective priority
   bool MayLead() const;      // whether this replica may become a candidate
@@ -91,6 +97,14 @@ class Candidacy {
   void CancelLastResort() { last_resort_at_ = Instant::Infinite(); }
   Instant last_resort_at() const { return last_resort_at_; }
 
+  void NoteApplied(Offset end) { backlog_.Note(state_.now, end, state_.high_watermark, state_.log.end_offset()); }
+  bool IsBusy() const;
+  // The priority by which this replica waits after its pre-vote. A busy replica's is below every ready one's.
+  int ElectionRank() const;
+  const ApplyBacklog& backlog() const { return backlog_; }
+
+  uint8_t own_priority() const { return own_priority_; }  // as the application set it
+  void set_own_priority(uint8_t priority) { own_priority_ = priority; }
   bool apply_stalled() const { return apply_stalled_; }
   void set_apply_stalled(bool stalled) { apply_stalled_ = stalled; }
   PastRounds& past_rounds() { return past_rounds_; }
@@ -101,7 +115,9 @@ class Candidacy {
 
   CoreState& state_;
 
+  uint8_t own_priority_;
   bool apply_stalled_ = false;
+  ApplyBacklog backlog_;
   PastRounds past_rounds_;
   // The time at which this replica will campaign as a last resort. The timer applies only in the Unattached and
   // Follower roles. Becoming a follower doesn't stop the timer, because a peer may have named a leader that is dead. A

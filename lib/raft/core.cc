@@ -51,6 +51,8 @@ class CoreImpl final : public Core {
   void RequestVoterChange(Instant now, uint64_t id, const VoterChange& change, Instant deadline, bool dry_run) override;
   void TransferLeadership(Instant now, uint64_t id, std::optional<NodeId> to, Instant deadline) override;
   void ApplyStalled(Instant now, bool stalled) override;
+  void NoteApplied(Offset end) override { protocol_.candidacy.NoteApplied(end); }
+  void SetPriority(Instant now, uint8_t priority) override;
   void SuspectLeader(Instant now, NodeId leader) override;
   void SnapshotTaken(Instant now, const SnapshotInfo& info, LogPosition trim_to) override;
   void SnapshotDamaged(Instant now, LogPosition id) override;
@@ -105,6 +107,7 @@ class CoreImpl final : public Core {
   void RunTimers();
   bool IsForUs(const Message& message) const;
   bool HaltIfLeftBehind(const Message& message);
+  void PriorityChanged(absl::Duration relief_in);
   void UpdatePeers();
   Peers::Addresses WantedPeers() const;
 
@@ -338,9 +341,20 @@ void CoreImpl::SuspectLeader(Instant now, NodeId leader) {
 void CoreImpl::ApplyStalled(Instant now, bool stalled) {
   if (!Begin(now) || stalled == protocol_.candidacy.apply_stalled()) return;
   protocol_.candidacy.set_apply_stalled(stalled);
+  if (protocol_.candidacy.own_priority() != kPriorityNever) PriorityChanged(state_.timing.Relief());
+}
+
+void CoreImpl::SetPriority(Instant now, uint8_t priority) {
+  const bool runs = Begin(now);
+  const uint8_t before = protocol_.candidacy.Priority();
+  protocol_.candidacy.set_own_priority(std::min(priority, kPriorityMax));
+  if (runs && protocol_.candidacy.Priority() != before) PriorityChanged(absl::ZeroDuration());
+}
+
+// `relief_in`: when a leader considers whether to hand over.
+void CoreImpl::PriorityChanged(absl::Duration relief_in) {
   if (Leader* leader = state_.As<Leader>()) {
-    if (state_.config.priority != kPriorityNever)
-      leader->relief_at = stalled ? state_.now + state_.timing.Relief() : Instant::Infinite();
+    leader->relief_at = state_.now + relief_in;
   } else if (Follower* follower = state_.As<Follower>()) {
     // The leader counts on us as a successor, or doesn't, from what our fetches say.
     protocol_.link.FetchIfOpen(*follower);
@@ -533,7 +547,7 @@ std::vector<ReplicaProgress> CoreImpl::Progress() const {
     const bool is_here =
         replica.last_fetch.has_value() && state_.now - *replica.last_fetch < ReplicaTable::kObserverExpiry;
     if (!is_here && !state_.voters_in_force().Contains(key)) continue;
-    out.push_back({key, replica.durable_end(), replica.last_fetch, replica.last_caught_up});
+    out.push_back({key, replica.durable_end(), replica.last_fetch, replica.last_caught_up, replica.busy});
   }
   return out;
 }

@@ -45,7 +45,7 @@ void Elections::CountPreVotes(Prospective& role) {
     candidacy_.past_rounds().round_trip = round_trip;
     if (candidacy_.past_rounds().futile.MustYield(state_.now, state_.high_watermark)) return PreElectionFailed();
     absl::Duration wait =
-        tally.size() == 1 ? absl::ZeroDuration() : state_.timing.PriorityStagger(candidacy_.Priority(), round_trip);
+        tally.size() == 1 ? absl::ZeroDuration() : state_.timing.PriorityStagger(candidacy_.ElectionRank(), round_trip);
     // Two stand at the same moment and both would ask for real votes: the better one goes first.
     if (role.saw_better_asker) wait = std::max(wait, state_.timing.Stagger(round_trip));
     if (wait == absl::ZeroDuration()) return roles_.BecomeCandidate();

@@ -26,7 +26,8 @@ FetchRequest LeaderLink::FetchFrom(uint64_t session) const {
           .credit_bytes = 0,
           .read_round = 0,
           .priority = candidacy_.Priority(),
-          .repair = state_.lost_records.Lacks({state_.log.end().epoch, state_.log.durable_end()})};
+          .repair = state_.lost_records.Lacks({state_.log.end().epoch, state_.log.durable_end()}),
+          .busy = candidacy_.IsBusy()};
 }
 
 void LeaderLink::SendFetch(Follower& role) {

@@ -116,6 +116,7 @@ class Progress {
   std::optional<Instant> last_fetch;
   std::optional<Instant> last_contact;  // the last fetch of a replica that hears us
   uint8_t priority = kPriorityDefault;  // as its last fetch said
+  bool busy = false;                    // likewise
   Instant measured_since;               // since when it has been present as a voter that may lead
   std::optional<Instant> last_caught_up;
   LogPosition whole_snapshot;  // the last one that it was sent to the end

@@ -121,7 +121,8 @@ void Roles::BecomeLeader(const std::vector<ReplicaKey>& granting) {
   role.since = state_.now;
   role.quorum_deadline = state_.now + state_.timing.CheckQuorum();
   // A leader that was elected as the last resort makes way as soon as another voter has the records that only it had.
-  if (protocol_.candidacy.Priority() == kPriorityNever) role.relief_at = state_.now + state_.timing.Resend();
+  // So does one that is far behind in applying.
+  role.relief_at = state_.now + state_.timing.Resend();
   for (const ReplicaKey& voter : state_.OtherVoters()) role.replicas.ForVoter(voter);
   protocol_.leading.AppendLeaderChange(role, granting);
   protocol_.leading.SendBeginEpoch(role);

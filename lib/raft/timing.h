@@ -81,9 +81,12 @@ class Timing {
   // say with their fetches whether they are stuck too. And a transfer that failed held up the log for a moment, which
   // it mustn't at once again.
   [[nodiscard]] absl::Duration Relief() const { return 2 * t_.fetch; }
+  // A replica whose committed records wait so long to be applied is busy: as a leader, it would cost more than another
+  // election does.
+  [[nodiscard]] absl::Duration ApplyLag() const { return t_.election; }
   // A voter whose priority is below the highest lets those with a higher one go first: longer than the longest Stagger,
   // and by more the lower it is. No luck in it: it is the same each time, so that the higher one always wins.
-  [[nodiscard]] absl::Duration PriorityStagger(uint8_t priority, absl::Duration round_trip) const {
+  [[nodiscard]] absl::Duration PriorityStagger(int priority, absl::Duration round_trip) const {
     if (priority >= kPriorityMax) return absl::ZeroDuration();
     return round_trip + 2 * kStaggerBase + kStaggerBase * (kPriorityMax - priority);
   }

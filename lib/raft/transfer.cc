@@ -25,8 +25,12 @@ std::vector<ReplicaKey> RankSuccessors(std::vector<Successor> successors, Handov
     }
     return kNoOffset;
   };
+  const bool one_is_ready =
+      std::any_of(successors.begin(), successors.end(), [](const Successor& s) { return !s.busy && s.sent_all; });
   const auto rank = [&](const Successor& successor) {
-    return std::tuple(successor.chosen, log(successor), successor.priority, successor.durable_end);
+    const bool yields = successor.busy && one_is_ready;
+    return std::tuple(successor.chosen, !yields, log(successor), !successor.busy, successor.priority,
+                      successor.durable_end);
   };
   std::stable_sort(successors.begin(), successors.end(),
                    [&](const Successor& a, const Successor& b) { return rank(a) > rank(b); });
@@ -101,17 +105,23 @@ void Transfers::StepTransfer() {
         Reason::kLeadershipLost, Outcome::kNotApplied,
         absl::StrCat("leadership of epoch ", transfer_->epoch.value(), " was lost before it could be handed over")));
   }
+  ReplaceBusyTarget(*role);
   const ReplicaKey target = transfer_->target;
   const auto give_up = [&](Reason reason, absl::string_view why) {
     EndTransfer(MakeError(
         reason, Outcome::kNotApplied,
         absl::StrCat("node ", target.id.value(), " ", why, "; node ", state_.config.self.id.value(), " leads on")));
   };
-  if (state_.now >= transfer_->deadline)
-    return give_up(Reason::kDeadlineExceeded, "didn't catch up before the deadline");
+  const Progress* const known = role->replicas.Find(target);
+  const bool awaits_apply = !transfer_->stands_still && known != nullptr && AwaitsApply(*known);
+  if (state_.now >= transfer_->deadline) {
+    return give_up(Reason::kDeadlineExceeded,
+                   awaits_apply ? "didn't apply its log before the deadline" : "didn't catch up before the deadline");
+  }
   if (!state_.voters_in_force().Contains(target)) return give_up(Reason::kVoterNotFound, "is no voter any more");
   if (!state_.FetchedLately(*role, target)) return give_up(Reason::kNotCaughtUp, "stopped fetching");
-  const Progress& replica = *role->replicas.Find(target);
+  if (awaits_apply) return;
+  const Progress& replica = *known;
   if (!transfer_->stands_still) {
     const CatchUp::State state =
         transfer_->catch_up.Step(state_.now, state_.log.end_offset(), replica.durable_end(), replica.last_fetch);
@@ -127,6 +137,19 @@ void Transfers::StepTransfer() {
   }
   transfer_->handed_over = true;
   roles_.BecomeResigned(*role, /*requested=*/true);
+}
+
+bool Transfers::AwaitsApply(const Progress& successor) const {
+  return successor.busy && !candidacy_.IsBusy() && !candidacy_.apply_stalled();
+}
+
+// A target that catches up by a snapshot becomes busy only when it has received it.
+void Transfers::ReplaceBusyTarget(const Leader& role) {
+  const Progress* const replica = role.replicas.Find(transfer_->target);
+  if (transfer_->named || transfer_->stands_still || replica == nullptr || !replica->busy) return;
+  const absl::StatusOr<ReplicaKey> best = BestSuccessor(role);
+  if (!best.ok() || role.replicas.Find(*best)->busy) return;
+  BeginTransfer(transfer_->id, *best, /*named=*/false, transfer_->deadline);
 }
 
 void Transfers::StepHandedOver() {
@@ -168,11 +191,23 @@ Instant Transfers::TransferDeadline() const {
 }
 
 void Transfers::SeekRelief(Leader& role) {
+  const bool willing = candidacy_.Priority() != kPriorityNever;
+  // Only records of earlier epochs count. Otherwise an application that is slow to take up each new leadership could
+  // pass it around for ever.
+  if (willing && !candidacy_.backlog().Lacks(role.epoch_start)) {
+    role.relief_at = Instant::Infinite();
+    return;
+  }
   role.relief_at = state_.now + (candidacy_.apply_stalled() ? state_.timing.Relief() : state_.timing.Resend());
   if (transfer_.has_value()) return;  // somebody asked for one
   const std::vector<ReplicaKey> targets =
       RankSuccessors(Successors(role, /*only_fetching=*/true), Handover::kOnceCommitted, state_.high_watermark);
   if (targets.empty()) return;
+  const Progress& best = *role.replicas.Find(targets.front());
+  if (AwaitsApply(best)) return;
+  // Twice the lag that makes a replica busy: followers that are slow at the same records have said so by then.
+  const bool is_late = candidacy_.backlog().Lag(state_.now) >= 2 * state_.timing.ApplyLag();
+  if (willing && (!is_late || best.busy || best.durable_end() < state_.high_watermark)) return;
   BeginTransfer(/*id=*/std::nullopt, targets.front(), /*named=*/false, state_.now + state_.timing.PeerChange());
 }
 
@@ -186,6 +221,11 @@ std::vector<Successor> Transfers::Successors(const Leader& role, bool only_fetch
     if (replica == nullptr) continue;
     successor.priority = replica->priority;
     successor.durable_end = replica->durable_end();
+    successor.busy = replica->busy;
+    successor.sent_all =
+        replica->open() && replica->send_position() >= state_.log.end_offset() && state_.FetchedLately(role, key);
+    // A shutdown doesn't wait for a busy target as the transfer does.
+    if (successor.chosen && successor.busy && !transfer_->handed_over) successor.chosen = false;
   }
   return successors;
 }

@@ -14,6 +14,10 @@
 // (raft/running_change.h). Until then, the leader accepts proposals as usual. So writes don't stop while a successor
 // loads a snapshot.
 //
+// A leader that is ready also waits while its successor is busy (candidacy.h), and takes another successor if the
+// caller named none. A busy or stuck leader doesn't wait for that, because it serves no better than its successor
+// would.
+//
 // The leader holds back proposals for at most an election timeout (thesis, 3.10). This limit keeps a transfer from
 // blocking writes for longer than a failover would.
 #ifndef QUORATE_RAFT_TRANSFER_H_
@@ -40,13 +44,16 @@ namespace quorate::raft {
 //
 // If the leader resigns at once, the longest logs rank first, because a replica that lacks records can't win. The
 // configured priority then breaks ties. In a transfer, the leader waits for its successor to catch up, so priority
-// counts for more than log length. RankSuccessors has no side effects.
+// counts for more than log length. A ready successor ranks before a busy one of any priority. It also ranks before a
+// busy one with a longer log, if the rest of the log is on its way to it. RankSuccessors has no side effects.
 
 struct Successor {
   ReplicaKey key;
   uint8_t priority = kPriorityDefault;  // kPriorityNever means not eligible
   Offset durable_end = kNoOffset;
   bool chosen = false;  // this successor is the target of the transfer in progress
+  bool busy = false;
+  bool sent_all = false;  // it fetches, and was sent the whole log
 };
 
 enum class Handover {
@@ -83,8 +90,8 @@ class Transfers {
   bool transferring() const;  // whether this leader is holding back proposals for a transfer
   void StepTransfer();
   Instant TransferDeadline() const;
-  // Starts a transfer that no caller requested. The leader does so if its priority is 0, or if its state machine is
-  // stuck (candidacy.h).
+  // Starts a transfer that no caller requested. The leader does so if its priority is 0, if its state machine is
+  // stuck, or if it was elected long before it can serve (candidacy.h).
   void SeekRelief(Leader& role);
   // Returns the other voters, as possible successors. With `only_fetching`, omits voters that haven't fetched recently.
   std::vector<Successor> Successors(const Leader& role, bool only_fetching) const;
@@ -96,6 +103,8 @@ class Transfers {
   void BeginTransfer(std::optional<uint64_t> id, const ReplicaKey& target, bool named, Instant deadline);
   absl::StatusOr<ReplicaKey> NamedSuccessor(const Leader& role, NodeId id) const;
   absl::StatusOr<ReplicaKey> BestSuccessor(const Leader& role) const;
+  bool AwaitsApply(const Progress& successor) const;
+  void ReplaceBusyTarget(const Leader& role);
   void StepHandedOver();
   void EndTransfer(absl::Status status);
 

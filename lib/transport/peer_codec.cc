@@ -147,6 +147,7 @@ struct BodyWriter {
     to->set_read_round(m.read_round);
     to->set_priority(m.priority);
     to->set_repair(m.repair);
+    to->set_busy(m.busy);
   }
   void operator()(const FetchResponse& m) const {
     v1::FetchResponse* to = out->mutable_fetch_response();
@@ -271,6 +272,7 @@ bool Get(const v1::FetchRequest& from, FetchRequest* to) {
   if (!from.has_priority() || from.priority() > kPriorityMax) return false;
   to->priority = static_cast<uint8_t>(from.priority());
   to->repair = from.repair();
+  to->busy = from.busy();
   return true;
 }
 

@@ -6,7 +6,7 @@ quorate_test(raft
           membership_moves_test.cc membership_races_test.cc membership_rules_test.cc membership_test.cc random_test.cc
           reads_test.cc referee.cc replication_rules_test.cc silence_test.cc slow_link_test.cc snapshot_fetch_rules_test.cc
           snapshot_install_rules_test.cc snapshot_parts_test.cc snapshot_rules_test.cc snapshot_test.cc transfer_test.cc
-          watermark_pace_test.cc
+          watermark_pace_test.cc busy_replica_test.cc
   DEPENDS quorate::raft)
 add_test(NAME raft_links_no_more
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/links_no_more.sh $<TARGET_FILE:quorate_raft> $<TARGET_FILE:quorate_base>)

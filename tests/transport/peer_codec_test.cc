@@ -197,9 +197,13 @@ TEST_CASE("missing fields are errors, not zeros", "[transport]") {
     fetch->set_read_round(0);
     fetch->set_priority(0);
     REQUIRE(Decode(proto.SerializeAsString()).ok());
+    CHECK_FALSE(std::get<FetchRequest>(Decode(proto.SerializeAsString())->body).busy);
+    fetch->set_busy(true);
+    CHECK(std::get<FetchRequest>(Decode(proto.SerializeAsString())->body).busy);
     const auto* descriptor = fetch->GetDescriptor();
     for (int i = 0; i < descriptor->field_count(); ++i) {
-      if (descriptor->field(i)->name() == "repair") continue;  // release 0.3 doesn't send it
+      const std::string& name = descriptor->field(i)->name();
+      if (name == "repair" || name == "busy") continue;  // release 0.3 doesn't send them
       v1::PeerMessage damaged = proto;
       v1::FetchRequest* target = damaged.mutable_fetch_request();
       target->GetReflection()->ClearField(target, descriptor->field(i));

@@ -238,6 +238,7 @@ struct ReplicaProgress {
   Offset durable_end = kNoOffset;
   std::optional<Instant> last_fetch;
   std::optional<Instant> last_caught_up;
+  bool busy = false;  // see FetchRequest
 };
 
 class Core {
@@ -341,6 +342,11 @@ class Core {
   virtual void AgreeOnHostVersion(int32_t /*version*/) {}
   // With CoreConfig::offers_on_demand: the snapshot that followers get from now on; an empty one withdraws the offer.
   virtual void OfferSnapshot(const SnapshotInfo& /*info*/) {}
+  // How far the driver's state machine has applied the log. Call it after every event or every few. A replica that is
+  // far behind lets others lead; without these calls it never counts as behind.
+  virtual void NoteApplied(Offset /*end*/) {}
+  // An event: replaces CoreConfig::priority. Values above kPriorityMax count as that.
+  virtual void SetPriority(Instant /*now*/, uint8_t /*priority*/) {}
 };
 
 }  // namespace quorate::raft

@@ -1,0 +1,145 @@
+// Replicas that are far behind in applying, and priorities that change: the rules, on bare cores.
+#include <vector>
+
+#include "quorate/status.h"
+#include "raft/apply_backlog.h"
+#include "raft/running_cluster.h"
+#include "raft/transfer.h"
+#include "support/catch.h"
+
+namespace quorate::raft {
+namespace {
+
+TEST_CASE("A backlog's lag is the time that committed records wait, however steadily others are applied") {
+  const auto at = [](int ms) { return Instant() + absl::Milliseconds(ms); };
+  ApplyBacklog backlog;
+  CHECK_FALSE(backlog.Lacks(Offset(1)));
+  backlog.Note(at(0), Offset(0), Offset(0), Offset(0));
+  CHECK_FALSE(backlog.Replays());
+  // Always one record behind, and never for long.
+  for (int i = 1; i <= 100; ++i) backlog.Note(at(10 * i), Offset(i - 1), Offset(i), Offset(i));
+  CHECK(backlog.Lag(at(1000)) == absl::Milliseconds(10));
+  backlog.Note(at(1000), Offset(100), Offset(200), Offset(200));
+  backlog.Note(at(1500), Offset(150), Offset(210), Offset(210));
+  CHECK(backlog.Lag(at(1500)) == absl::Milliseconds(500));
+  backlog.Note(at(2000), Offset(200), Offset(220), Offset(220));
+  CHECK(backlog.Lag(at(2001)) == absl::Seconds(1));
+  backlog.Note(at(2020), Offset(220), Offset(221), Offset(221));
+  CHECK(backlog.Lag(at(2020)) == absl::Milliseconds(20));
+  backlog.Note(at(2030), Offset(221), Offset(221), Offset(230));
+  CHECK(backlog.Lag(at(9000)) == absl::ZeroDuration());
+}
+
+TEST_CASE("A replay ends with the log that the replica started with, or with what is left of it") {
+  ApplyBacklog backlog;
+  backlog.Note(Instant(), Offset(0), Offset(0), Offset(50));
+  CHECK(backlog.Replays());
+  backlog.Note(Instant(), Offset(30), Offset(40), Offset(40));
+  CHECK(backlog.Replays());
+  backlog.Note(Instant(), Offset(40), Offset(60), Offset(60));
+  CHECK_FALSE(backlog.Replays());
+}
+
+TEST_CASE("successors: a busy one ranks last, unless it alone can win at once") {
+  const Successor busy{.key = {NodeId(2), {}}, .durable_end = Offset(12), .busy = true, .sent_all = true};
+  Successor ready{.key = {NodeId(3), {}}, .priority = 1, .durable_end = Offset(10)};
+  const auto first = [&](Handover handover) { return RankSuccessors({busy, ready}, handover, Offset(10)).front(); };
+  CHECK(first(Handover::kAtOnce) == busy.key);
+  CHECK(first(Handover::kOnceCommitted) == ready.key);
+  CHECK(first(Handover::kOnceCaughtUp) == ready.key);
+  ready.sent_all = true;
+  CHECK(first(Handover::kAtOnce) == ready.key);
+  ready.priority = kPriorityNever;
+  CHECK(first(Handover::kAtOnce) == busy.key);
+}
+
+// A node whose position was never noted is never busy, like one of release 0.3.
+struct BackloggedCluster : RunningCluster {
+  void MakeBusy(int id) {
+    Do(id, [](Core& core, Instant) { core.NoteApplied(Offset(0)); });
+    RunFor(absl::Milliseconds(50));
+  }
+  void Prioritize(int id, uint8_t priority) {
+    Do(id, [&](Core& core, Instant now) { core.SetPriority(now, priority); });
+    RunFor(absl::Milliseconds(10));
+  }
+  bool Elects(int id, absl::Duration within) {
+    return RunUntil([&] { return Leader() == id; }, within) && violations().empty();
+  }
+};
+
+TEST_CASE("A stuck leader hands over to a ready voter, and to a busy one if there is no other") {
+  for (const bool all_busy : {false, true}) {
+    BackloggedCluster c;
+    const int leader = c.Leader();
+    const int preferred = c.Follower();
+    const int other = c.Follower(1);
+    c.Prioritize(other, 1);
+    c.MakeBusy(preferred);
+    if (all_busy) c.MakeBusy(other);
+    c.Do(leader, [](Core& core, Instant now) { core.ApplyStalled(now, true); });
+    CHECK(c.Elects(all_busy ? preferred : other, absl::Seconds(2)));
+  }
+}
+
+TEST_CASE("A leader with priority 0 serves until a successor has applied its log") {
+  BackloggedCluster c;
+  const int leader = c.Leader();
+  const int first = c.Follower();
+  const int second = c.Follower(1);
+  c.MakeBusy(first);
+  c.MakeBusy(second);
+  c.Prioritize(leader, kPriorityNever);
+  c.RunFor(absl::Seconds(2));
+  REQUIRE(c.Leader() == leader);
+  c.Do(second, [](Core& core, Instant) { core.NoteApplied(core.high_watermark()); });
+  CHECK(c.Elects(second, absl::Milliseconds(300)));
+}
+
+TEST_CASE("A transfer leaves a target that becomes busy, unless the caller named it; a shutdown always does") {
+  for (const bool named : {false, true}) {
+    BackloggedCluster c;
+    const int leader = c.Leader();
+    const int target = c.Follower();
+    const int other = c.Follower(1);
+    c.Prioritize(other, 1);
+    c.disks().HoldDisk(target, true);
+    REQUIRE(c.Propose(leader, "x").ok());
+    c.RunFor(absl::Milliseconds(20));
+    c.Transfer(leader, named ? std::make_optional(target) : std::nullopt);
+    c.MakeBusy(target);
+    c.disks().HoldDisk(target, false);
+    c.RunFor(absl::Milliseconds(200));
+    CHECK(c.Leader() == (named ? leader : other));
+    if (!named) continue;
+    c.Do(leader, [](Core& core, Instant now) { core.Resign(now, /*shutting_down=*/true); });
+    CHECK(c.Elects(other, absl::Milliseconds(100)));
+  }
+}
+
+TEST_CASE("A busy leader transfers to a busy voter without waiting") {
+  BackloggedCluster c;
+  const int leader = c.Leader();
+  const int target = c.Follower();
+  c.MakeBusy(target);
+  c.MakeBusy(leader);
+  c.Transfer(leader, target);
+  CHECK(c.Elects(target, absl::Milliseconds(100)));
+}
+
+TEST_CASE("A voter stops campaigning when its priority becomes 0, and starts again when it rises") {
+  BackloggedCluster c;
+  const int leader = c.Leader();
+  const int left = c.Follower();
+  c.Crash(c.Follower(1));
+  c.Crash(leader);
+  const auto campaigns = [&] { return c.core(left).role() == ReplicaRole::kProspective; };
+  REQUIRE(c.RunUntil(campaigns, absl::Seconds(5)));
+  c.Prioritize(left, kPriorityNever);
+  CHECK_FALSE(c.RunUntil(campaigns, absl::Seconds(1)));
+  c.Prioritize(left, 1);
+  CHECK(c.RunUntil(campaigns, absl::Seconds(1)));
+}
+
+}  // namespace
+}  // namespace quorate::raft
