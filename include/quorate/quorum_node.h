@@ -37,6 +37,7 @@
 #include "quorate/file_system.h"
 #include "quorate/host_version.h"
 #include "quorate/log_sink.h"
+#include "quorate/member_event.h"
 #include "quorate/metrics.h"
 #include "quorate/quorum_types.h"
 #include "quorate/state_machine.h"
@@ -166,6 +167,7 @@ struct QuorumDescription {
   // Empty once this node knows a leader, has caught up after an empty start, and votes if it is meant to. Otherwise the
   // reason. Replace the next disk only when it is empty.
   std::string not_ready = {};
+  uint8_t priority = kPriorityDefault;  // from the options or SetPriority
 };
 
 class QuorumNode {
@@ -207,6 +209,9 @@ class QuorumNode {
   // stand. OK: another node is known to lead. An error: this node leads on, or kUnknown.
   virtual void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
                                   absl::AnyInvocable<void(absl::Status) &&> done) = 0;
+  // Replaces QuorumOptions::priority, until this node ends. Any node, also before Start. A leader that gets
+  // kPriorityNever hands over; no other change moves leadership. kInvalidArgument unless it is 0 to kPriorityMax.
+  virtual absl::Status SetPriority(int priority);
   // The host knows that the leader `leader` is dead: don't wait for its silence. Harmless when it isn't: the other
   // voters are asked first. No-op unless this node follows it.
   virtual void SuspectLeader(NodeId leader) = 0;
@@ -217,6 +222,8 @@ class QuorumNode {
   // delivered when several come at once. Returns an id for Unwatch; after that returned, the watcher
   // isn't running and never runs again (unless Unwatch is called from it).
   virtual uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) = 0;
+  // The same for the voter set and, on the leader, for its followers (quorate/member_event.h).
+  virtual uint64_t WatchMembers(absl::AnyInvocable<void(const MemberEvent&)> /*watcher*/) { return 0; }
   virtual void Unwatch(uint64_t id) = 0;
 
   [[nodiscard]] virtual QuorumDescription Describe() const = 0;

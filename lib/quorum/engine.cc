@@ -121,7 +121,7 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.incarnation = IncarnationId(Uuid(incarnation_high, context_.dependencies.random->Next()));
   if (link_.identity().has_value()) config.incarnation = link_.identity()->incarnation;  // a repair came first
   config.may_vote = context_.options.may_vote;
-  config.priority = context_.options.priority;
+  config.priority = priority_;
   config.advertised_endpoints = context_.options.advertised_endpoints;
   config.auto_join = context_.options.auto_join;
   config.snapshot_bytes_per_second = context_.options.snapshots.send_bytes_per_second;
@@ -309,6 +309,15 @@ void Engine::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout
   });
 }
 
+absl::Status Engine::SetPriority(int priority) {
+  if (absl::Status valid = ValidatePriority(priority); !valid.ok()) return valid;
+  context_.strand.Run([this, priority] {
+    priority_ = static_cast<uint8_t>(priority);
+    if (context_.runs()) context_.core->SetPriority(Now(), priority_);
+  });
+  return absl::OkStatus();
+}
+
 void Engine::SuspectLeader(NodeId leader) {
   context_.RunUnlessStopped([this, leader] { context_.core->SuspectLeader(Now(), leader); });
 }
@@ -334,6 +343,7 @@ QuorumDescription Engine::Describe() {
   QuorumDescription out;
   context_.strand.RunAndWait([&] {
     out = DescribeQuorum(context_, feed_);
+    out.priority = priority_;
     if (out.leader == kNoNode)
       out.not_ready = out.fault.ok() ? health_.NoLeaderText() : std::string(out.fault.message());
     if (out.not_ready.empty() && snapshot_driver_.IsStateOutsideLog())
@@ -366,8 +376,10 @@ void Engine::Flush() {
     healer_.AfterEvents();
     calls_.ExpireCalls();
     feed_.FeedSink();
+    context_.core->NoteApplied(feed_.applied_end());
     UpdateLeadership();
     health_.AfterEvents();
+    survey_.AfterEvents();
     calls_.EndCalls(feed_.applied_end());
     snapshot_driver_.AdvanceSnapshots();
     AdvanceShutdown();

@@ -35,6 +35,7 @@
 #include "quorum/health.h"
 #include "quorum/log_driver.h"
 #include "quorum/log_healer.h"
+#include "quorum/member_survey.h"
 #include "quorum/peer_links.h"
 #include "quorum/recover.h"
 #include "quorum/repair_link.h"
@@ -69,6 +70,10 @@ class Engine final {
   void ReadBarrier(absl::Duration timeout, ReadDone done);
   void ChangeVoters(VoterChange change, VoterChangeOptions options, CallDone done);
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
+  absl::Status SetPriority(int priority);
+  void SurveyMembers() {
+    context_.strand.Run([this] { survey_.Enable(); });
+  }
   void SuspectLeader(NodeId leader);
   void TakeSnapshot(SnapshotDone done);
   QuorumDescription Describe();
@@ -138,6 +143,7 @@ class Engine final {
   SnapshotSchedule snapshot_schedule_;
   PeerLinks peers_{context_};
   Health health_{context_, peers_};
+  MemberSurvey survey_{context_};
   LogDriver log_{context_};
   Calls calls_{context_, peers_, health_, log_};
   CommitFeed feed_{context_, snapshot_schedule_, calls_};
@@ -148,6 +154,7 @@ class Engine final {
   Scrubber scrubber_{context_, healer_, snapshot_driver_};
   std::unique_ptr<StartRepair> start_repair_;  // null unless the stores needed copies to open
 
+  uint8_t priority_ = context_.options.priority;
   Leadership leadership_;  // as last told to the sink
   Epoch counted_epoch_;    // the last one whose leader the metrics have counted
   Instant timer_armed_for_ = Instant::Infinite();
@@ -169,6 +176,7 @@ class Engine final {
 
 // kInvalidArgument with every problem in one message.
 absl::Status ValidateOptions(const QuorumOptions& options);
+absl::Status ValidatePriority(int priority);
 
 // The real clock, entropy and threads, and no log, for what is null.
 void FillDefaults(QuorumDependencies* dependencies);

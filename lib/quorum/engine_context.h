@@ -24,6 +24,7 @@
 #include "quorate/quorum_node.h"
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
+#include "quorum/members.h"
 #include "quorum/pending.h"
 #include "quorum/recover.h"
 #include "quorum/snapshot_file.h"
@@ -104,6 +105,8 @@ class CommitSink {
   // Reports the newest leadership. The call is ordered after all earlier Commit calls. On a new leader,
   // `leadership.is_self` stays false until the node has applied the records of earlier epochs.
   virtual void LeadershipChanged(const Leadership& leadership) = 0;
+  // Reports the newest view of the members, from Engine::SurveyMembers on.
+  virtual void MembersChanged(const Members& /*members*/) {}
   // Reports that the node's place in the quorum's history may have changed.
   virtual void HistoryChanged(const raft::HistoryStatus& /*status*/) {}
   // Reports that the node has halted itself. The sink gets no further calls.

@@ -144,16 +144,29 @@ void HostNode::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>)
       Completing("a snapshot's completion", SnapshotSchedule::kRequestTimeout, Outcome::kUnknown, std::move(done)));
 }
 
-uint64_t HostNode::WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) {
-  if (!watcher) watcher = [](const Leadership&) {};
-  const uint64_t id = watchers_.Add([this, watcher = std::move(watcher)](const Leadership& leadership) mutable {
+template <typename Value>
+absl::AnyInvocable<void(const Value&)> HostNode::Watching(absl::string_view failed,
+                                                          absl::AnyInvocable<void(const Value&)> watcher) {
+  if (!watcher) return [](const Value&) {};
+  return [this, failed, watcher = std::move(watcher)](const Value& value) mutable {
     // An exception must end here, because Deliver has to finish its round.
-    const absl::Status called = Guarded("a leadership watcher failed", [&] {
-      if (!abandoned_) watcher(leadership);
+    const absl::Status called = Guarded(failed, [&] {
+      if (!abandoned_) watcher(value);
       return absl::OkStatus();
     });
     if (!called.ok()) StopApplyingAndHalt(&halted_, engine_.get(), called);
-  });
+  };
+}
+
+uint64_t HostNode::WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) {
+  const uint64_t id = watchers_.Add(Watching("a leadership watcher failed", std::move(watcher)));
+  apply_->Post([this] { CallWatchers(); });
+  return id;
+}
+
+uint64_t HostNode::WatchMembers(absl::AnyInvocable<void(const MemberEvent&)> watcher) {
+  const uint64_t id = watchers_.AddForMembers(Watching("a member watcher failed", std::move(watcher)));
+  engine_->SurveyMembers();
   apply_->Post([this] { CallWatchers(); });
   return id;
 }
@@ -290,6 +303,10 @@ void HostNode::LeadershipChanged(const Leadership& leadership) {
   PostInOrder([this] { ReportLeadership(); });
 }
 
+void HostNode::MembersChanged(const Members& members) {
+  if (watchers_.SetMembers(members)) apply_->Post([this] { CallWatchers(); });
+}
+
 void HostNode::Halted(const absl::Status&) { halted_ = true; }
 
 // ---- On the apply thread -------------------------------------------------------------------------------
@@ -349,7 +366,7 @@ void HostNode::ReportLeadership() {
 
 // All of Deliver counts as the host's code, because Deliver destroys a watcher that has removed itself.
 void HostNode::CallWatchers() {
-  CallHost("a leadership watcher", [this] { watchers_.Deliver(); });
+  CallHost("a watcher", [this] { watchers_.Deliver(); });
 }
 
 void HostNode::CallHost(absl::string_view what, absl::FunctionRef<void()> call) {

@@ -117,9 +117,11 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void RemoveVoter(ReplicaKey key, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) override;
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
                           absl::AnyInvocable<void(absl::Status) &&> done) override;
+  absl::Status SetPriority(int priority) override { return engine_->SetPriority(priority); }
   void SuspectLeader(NodeId leader) override { engine_->SuspectLeader(leader); }
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&> done) override;
   uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override;
+  uint64_t WatchMembers(absl::AnyInvocable<void(const MemberEvent&)> watcher) override;
   void Unwatch(uint64_t id) override;
   QuorumDescription Describe() const override { return engine_->Describe(); }
   Metrics CollectMetrics() const override {
@@ -146,6 +148,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   absl::Status Load(SnapshotToLoad snapshot) override;
   void ApplyStalled(bool stalled) override { completions_.ApplyStalled(stalled); }
   void LeadershipChanged(const Leadership& leadership) override;
+  void MembersChanged(const Members& members) override;
   void Halted(const absl::Status& cause) override;
 
   // Later chunks are applied after `task`.
@@ -168,6 +171,9 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void SayWhatIsAwaited();
   void ReportLeadership();
   void CallWatchers();
+  template <typename Value>
+  absl::AnyInvocable<void(const Value&)> Watching(absl::string_view failed,
+                                                  absl::AnyInvocable<void(const Value&)> watcher);
   // What `call` throws stops this node (F-H01). `call` must also destroy a callback that has had its last run: the
   // callback may hold the node's last owner, and only IsCalling keeps the node's destructor off the node's own threads.
   void CallHost(absl::string_view what, absl::FunctionRef<void()> call);

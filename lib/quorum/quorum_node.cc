@@ -82,10 +82,8 @@ void CheckPolicy(const SnapshotPolicy& policy, std::vector<std::string>* problem
 }
 
 void CheckMembership(const QuorumOptions& options, std::vector<std::string>* problems) {
-  if (options.priority > kPriorityMax) {
-    problems->push_back(absl::StrCat("priority is ", int{options.priority}, ", allowed are ", int{kPriorityNever},
-                                     " (only as the last resort) to ", int{kPriorityMax}));
-  }
+  if (const absl::Status valid = ValidatePriority(options.priority); !valid.ok())
+    problems->emplace_back(valid.message());
   if (options.auto_join && !options.may_vote) {
     problems->push_back("auto_join is set on a node that may not vote (may_vote is false)");
   }
@@ -104,6 +102,13 @@ void CheckMembership(const QuorumOptions& options, std::vector<std::string>* pro
 }
 
 }  // namespace
+
+absl::Status ValidatePriority(int priority) {
+  if (priority >= kPriorityNever && priority <= kPriorityMax) return absl::OkStatus();
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                   absl::StrCat("priority is ", priority, ", allowed are ", int{kPriorityNever},
+                                " (only as the last resort) to ", int{kPriorityMax}));
+}
 
 absl::Status ValidateOptions(const QuorumOptions& options) {
   std::vector<std::string> problems;
@@ -214,12 +219,16 @@ class Handle final : public QuorumNode {
                           absl::AnyInvocable<void(absl::Status) &&> done) override {
     node_->TransferLeadership(to, timeout, std::move(done));
   }
+  absl::Status SetPriority(int priority) override { return node_->SetPriority(priority); }
   void SuspectLeader(NodeId leader) override { node_->SuspectLeader(leader); }
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&> done) override {
     node_->TakeSnapshot(std::move(done));
   }
   uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override {
     return node_->WatchLeadership(std::move(watcher));
+  }
+  uint64_t WatchMembers(absl::AnyInvocable<void(const MemberEvent&)> watcher) override {
+    return node_->WatchMembers(std::move(watcher));
   }
   void Unwatch(uint64_t id) override { node_->Unwatch(id); }
   [[nodiscard]] QuorumDescription Describe() const override { return node_->Describe(); }
@@ -289,6 +298,10 @@ void QuorumNode::OpenSession(absl::Duration timeout, absl::AnyInvocable<void(abs
             if (!opened.ok()) return std::move(done)(opened.status());
             std::move(done)(SessionId{opened->epoch, opened->base_offset});
           });
+}
+
+absl::Status QuorumNode::SetPriority(int /*priority*/) {
+  return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode can't change its priority");
 }
 
 absl::string_view ToString(ReplicaRole role) {
