@@ -655,6 +655,7 @@ absl::StatusOr<Message> DecodeMessage(absl::string_view bytes, const StreamEnds&
 
 std::string Flatten(const PeerFrame& frame) {
   std::string out(frame.head.data(), frame.head.size());
+  out.reserve(frame.size());
   char prefix[kBatchPrefixBytesMax];
   for (const Batch& batch : frame.batches) {
     out.append(prefix, WriteBatchPrefix(batch.size(), prefix));

@@ -71,7 +71,7 @@ absl::StatusOr<Message> DecodeMessage(const Bytes& bytes, const StreamEnds& ends
 // whole read buffer alive. A message without batches costs no allocation.
 absl::StatusOr<Message> DecodeMessage(absl::string_view bytes, const StreamEnds& ends);
 
-// The frame in one piece, as it stands on the wire. For tests and tools.
+// The frame in one piece, as it stands on the wire.
 std::string Flatten(const PeerFrame& frame);
 
 }  // namespace quorate::transport

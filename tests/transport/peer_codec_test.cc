@@ -4,6 +4,7 @@
 #include <string>
 
 #include "quorate/limits.h"
+#include "quorate/peer_codec.h"
 #include "quorate/status.h"
 #include "quorate/testing/transport_conformance.h"
 #include "quorate/v1/peer.pb.h"
@@ -42,6 +43,30 @@ TEST_CASE("each message survives the round trip", "[transport]") {
     CHECK(testing::SameMessage(message, *copied));
     // Re-encoded as if we had sent it: the same bytes.
     CHECK(Encode(*back) == bytes);
+  }
+}
+
+TEST_CASE("the public codec checks introductions, directions and addressees", "[transport]") {
+  PeerCodec opener = PeerCodec::Outgoing(Identity(1), NodeId(2)), server = PeerCodec::Incoming(Identity(2));
+  const std::string hello = opener.EncodeIntroduction();
+  const std::vector<Message> samples = testing::SampleMessages(Identity(1), Identity(2));
+  CHECK_FALSE(opener.Encode(samples[0]).ok());
+  CHECK_FALSE(server.Decode(Bytes::FromString(Encode(samples[0]))).ok());
+  CHECK(ReasonOf(PeerCodec::Incoming(Identity(3)).DecodeIntroduction(hello).status()) == Reason::kWrongReplica);
+  CHECK_FALSE(opener.DecodeIntroduction(PeerCodec::Incoming(Identity(3)).EncodeIntroduction()).ok());
+  for (size_t size = 0; size < hello.size(); ++size) CHECK_FALSE(server.DecodeIntroduction(hello.substr(0, size)).ok());
+  REQUIRE(server.DecodeIntroduction(hello).ok());
+  CHECK_FALSE(server.DecodeIntroduction(hello).ok());
+  REQUIRE(opener.DecodeIntroduction(server.EncodeIntroduction()).ok());
+  CHECK_FALSE(server.Decode(Bytes()).ok());
+  for (Message message : samples) {
+    INFO(message.TypeName());
+    const absl::StatusOr<Message> back = server.Decode(Bytes::FromString(Encode(message)));
+    CHECK(back.ok() == !message.IsResponse());
+    CHECK(opener.Encode(message).value_or("") == (back.ok() ? Encode(message) : ""));
+    if (back.ok()) CHECK(testing::SameMessage(message, *back));
+    message.to = Identity(3).self;
+    CHECK_FALSE(server.Decode(Bytes::FromString(Encode(message))).ok());
   }
 }
 
