@@ -7,7 +7,8 @@
 // Threads: Open/Load are called once, before anything else, and may block. Every other call comes
 // from one thread at a time, must not block, and completes later through its callback, which may run on
 // any thread but never inside the call. Callbacks run in the order of the calls of that object, each
-// exactly once, also when the object is closed or destroyed (then with kShuttingDown).
+// exactly once, also when the object is closed or destroyed (then with kShuttingDown). A callback may make
+// the next call, so the store holds no lock that a call needs while it runs one.
 //
 // Failure: after the first write or sync error a store is dead. Every later call completes with that
 // same error; nothing is retried. The node halts.
@@ -49,7 +50,7 @@ struct StoreOwner {
 class ElectionStateStore {
  public:
   virtual ~ElectionStateStore() = default;
-  // nullopt: it doesn't know. A node refuses to run on what is another's.
+  // nullopt: it doesn't know. A node refuses to run on what is another's. Asked before Load or Open.
   [[nodiscard]] virtual std::optional<StoreOwner> owner() const { return std::nullopt; }
   // nullopt only for a directory that was just formatted. Damage is an error, never "empty".
   virtual absl::StatusOr<std::optional<ElectionState>> Load() = 0;
@@ -168,7 +169,9 @@ class SnapshotStore {
   };
   // Once, first. Removes what a crash left of snapshots that this node wrote itself.
   virtual absl::StatusOr<Contents> Open() = 0;
-  // Begins a snapshot of this node's own. Destroyed without Finish, it leaves nothing.
+  // Begins a snapshot of this node's own. Destroyed without Finish, it leaves nothing. If `id` exists already, Finish
+  // replaces it atomically: until then the old one is there, a crash leaves one of the two whole, and a reader that is
+  // open keeps the old bytes.
   virtual absl::StatusOr<std::unique_ptr<SnapshotWriter>> Create(LogPosition id) = 0;
   // Begins one that comes from another node, or goes on with it when the partial one is exactly this; another
   // partial one is removed. Destroyed without Finish, it stays to be resumed.

@@ -2,7 +2,7 @@
 //
 // How quorum members reach each other, as an interface. quorate brings an in-process adapter and one
 // over gRPC (quorate/transport_adapters.h); a host may bring its own and run the conformance suite of
-// quorate::testing on it.
+// quorate::testing on it. quorate/peer_codec.h turns messages into bytes for it.
 //
 // A transport is a postman, not a protocol: it may lose, repeat, delay and reorder messages, but delivers
 // each one whole and unchanged, or not at all. It checks the cluster id and the addressee of each
@@ -42,7 +42,8 @@ struct PeerIntroduction {
 using PeerAuthorizer = std::function<absl::Status(const PeerIntroduction& peer)>;
 
 // Gets what a transport brings. Called from the transport's threads, possibly several at once; must
-// not block. Never called again after Transport::Stop returned.
+// not block. Never called again after Transport::Stop returned. It may call Send, SetPeer and ForgetPeer, so the
+// transport holds no lock that these need while it calls.
 class PeerHandler {
  public:
   virtual ~PeerHandler() = default;
@@ -59,7 +60,8 @@ class PeerHandler {
     (void)quorate_version;
     return absl::OkStatus();
   }
-  // The same, from a transport that knows more of it. A transport calls one of the two.
+  // The same with all that the peer said, and the one to call: through the other, every peer has host version 0. It
+  // comes on each new connection, before OnPeerConnected. Without it, no client session can be opened.
   virtual absl::Status OnIntroduction(const PeerIntroduction& introduction) {
     return OnPeerIntroduced(introduction.peer, introduction.quorate_version);
   }

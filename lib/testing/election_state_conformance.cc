@@ -62,17 +62,17 @@ absl::Status KeepsTheLatest(ElectionStateFixture& fixture) {
 }
 
 absl::Status StoresInOrder(ElectionStateFixture& fixture) {
-  std::unique_ptr<ElectionStateStore> store = fixture.Make();
-  QUORATE_EXPECT_OK(store->Load().status());
-  std::mutex callers;
+  std::recursive_mutex callers;
   std::vector<int> order;
   std::string problem;
+  std::unique_ptr<ElectionStateStore> store = fixture.Make();
+  QUORATE_EXPECT_OK(store->Load().status());
   constexpr int kCalls = 40;
   {
-    std::lock_guard<std::mutex> lock(callers);
+    std::lock_guard<std::recursive_mutex> lock(callers);
     for (int i = 0; i < kCalls; ++i) {
       store->Store(MakeState(i), [&, i](const absl::Status& status) {
-        std::lock_guard<std::mutex> inner(callers);  // hangs if it runs inside the call
+        std::lock_guard<std::recursive_mutex> inner(callers);  // holds back all but a callback inside the call
         order.push_back(i);
         if (!status.ok()) problem = status.ToString();
       });
@@ -80,10 +80,10 @@ absl::Status StoresInOrder(ElectionStateFixture& fixture) {
     QUORATE_EXPECT(order.empty(), "a callback ran inside the call");
   }
   fixture.RunUntil([&] {
-    std::lock_guard<std::mutex> lock(callers);
+    std::lock_guard<std::recursive_mutex> lock(callers);
     return order.size() == kCalls;
   });
-  std::lock_guard<std::mutex> lock(callers);
+  std::lock_guard<std::recursive_mutex> lock(callers);
   QUORATE_EXPECT(order.size() == kCalls && std::is_sorted(order.begin(), order.end()), order.size(), " callbacks");
   QUORATE_EXPECT(problem.empty(), problem);
   return absl::OkStatus();
@@ -120,6 +120,57 @@ absl::Status ElectionDestruction(ElectionStateFixture& fixture) {
   return absl::OkStatus();
 }
 
+// A node votes, learns of a leader and changes its standing without leaving its epoch.
+absl::Status KeepsEachChange(ElectionStateFixture& fixture) {
+  if (!fixture.survives_restart()) return absl::OkStatus();
+  std::unique_ptr<ElectionStateStore> store = fixture.Make();
+  const bool keeps_standing = store->keeps_standing();
+  QUORATE_EXPECT_OK(store->Load().status());
+  QUORATE_EXPECT(store->keeps_standing() == keeps_standing, "keeps_standing changed with Load");
+  const ReplicaKey voter{NodeId(0), DirectoryId(Uuid(UINT64_MAX, UINT64_MAX - 1))};
+  std::vector<ElectionState> states = {{Epoch(7)}, {Epoch(7), voter}, {Epoch(7), voter, NodeId(0)}};
+  if (keeps_standing) {
+    states.push_back({Epoch(7), voter, NodeId(0), {.founding = HistoryId(Uuid(UINT64_MAX, 1)), .blank = true}});
+    states.push_back({Epoch(7), voter, NodeId(0), {.history = HistoryId(Uuid(UINT64_MAX, 1))}});
+  }
+  states.push_back({Epoch(INT32_MAX), {NodeId(INT32_MAX)}, kNoNode, states.back().standing});
+  for (size_t i = 0; i < states.size(); ++i) {
+    QUORATE_EXPECT_OK(Store(fixture, *store, states[i]));
+    store.reset();
+    store = fixture.Make();
+    absl::StatusOr<std::optional<ElectionState>> state = store->Load();
+    QUORATE_EXPECT_OK(state.status());
+    QUORATE_EXPECT(*state == states[i], "change ", i, " was lost");
+  }
+  return absl::OkStatus();
+}
+
+// A store may merge calls that wait, but only into the newest.
+absl::Status KeepsTheLastOfMany(ElectionStateFixture& fixture) {
+  if (!fixture.survives_restart()) return absl::OkStatus();
+  std::unique_ptr<ElectionStateStore> store = fixture.Make();
+  QUORATE_EXPECT_OK(store->Load().status());
+  for (int i = 0; i < 10; ++i) store->Store(MakeState(i), [](const absl::Status&) {});
+  QUORATE_EXPECT_OK(Store(fixture, *store, MakeState(10)));
+  store.reset();
+  absl::StatusOr<std::optional<ElectionState>> state = fixture.Make()->Load();
+  QUORATE_EXPECT_OK(state.status());
+  QUORATE_EXPECT(*state == MakeState(10), "an earlier call overwrote the last");
+  return absl::OkStatus();
+}
+
+absl::Status ElectionCallbacksMayCall(ElectionStateFixture& fixture) {
+  std::unique_ptr<ElectionStateStore> store = fixture.Make();
+  QUORATE_EXPECT_OK(store->Load().status());
+  return CheckCallbacksMayCall(fixture, std::move(store), [epoch = 0](ElectionStateStore& to, auto done) mutable {
+    to.Store(MakeState(++epoch), std::move(done));
+  });
+}
+
+absl::Status ElectionOwnerStays(ElectionStateFixture& fixture) {
+  return CheckOwnerStays(fixture, [](ElectionStateStore& store) { return store.Load().status(); });
+}
+
 }  // namespace
 
 std::vector<ConformanceCase<ElectionStateFixture>> ElectionStateConformance() {
@@ -128,6 +179,10 @@ std::vector<ConformanceCase<ElectionStateFixture>> ElectionStateConformance() {
       {"the latest state is kept", KeepsTheLatest},
       {"callbacks run in order and never inside the call", StoresInOrder},
       {"destruction completes every call exactly once", ElectionDestruction},
+      {"each change within an epoch is kept", KeepsEachChange},
+      {"the last of many waiting calls is kept", KeepsTheLastOfMany},
+      {"a callback may make the next call", ElectionCallbacksMayCall},
+      {"the owner is known before Load, and stays", ElectionOwnerStays},
   };
 }
 

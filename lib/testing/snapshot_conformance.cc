@@ -293,6 +293,86 @@ absl::Status NoBytesAtAll(SnapshotStoreFixture& fixture) {
   return CheckHolds(*store, At(0, 0), "");
 }
 
+absl::Status ReplacedInPlace(SnapshotStoreFixture& fixture) {
+  std::unique_ptr<SnapshotStore> store = fixture.Make();
+  QUORATE_EXPECT_OK(store->Open().status());
+  std::string before = Text(8, 50'000);
+  QUORATE_EXPECT_OK(Put(*store, At(5), before));
+  // By a longer one, by a shorter one, and by one of the same size.
+  for (const std::string& after : {Text(9, 70'000), Text(10, 3000), Text(11, 3000)}) {
+    absl::StatusOr<std::unique_ptr<SnapshotReader>> reader = store->OpenReader(At(5));
+    QUORATE_EXPECT_OK(reader.status());
+    absl::StatusOr<std::unique_ptr<SnapshotWriter>> writer = store->Create(At(5));
+    QUORATE_EXPECT_OK(writer.status());
+    QUORATE_EXPECT_OK((*writer)->Append(after));
+    QUORATE_EXPECT_OK(CheckHolds(*store, At(5), before));
+    QUORATE_EXPECT_OK((*writer)->Finish());
+    writer->reset();
+    QUORATE_EXPECT_OK(CheckHolds(*store, At(5), after));
+    std::string out;
+    QUORATE_EXPECT_OK((*reader)->ReadAt(0, 100'000, &out));
+    QUORATE_EXPECT(out == before && (*reader)->size() == before.size(), "an open reader lost the old bytes");
+    before = after;
+  }
+  if (!fixture.survives_restart()) return absl::OkStatus();
+  store.reset();
+  store = fixture.Make();
+  absl::StatusOr<SnapshotStore::Contents> contents = store->Open();
+  QUORATE_EXPECT_OK(contents.status());
+  QUORATE_EXPECT(contents->snapshots == std::vector<LogPosition>{At(5)}, contents->snapshots.size(), " snapshots");
+  return CheckHolds(*store, At(5), before);
+}
+
+// A node calls CheckSome until it says true, and only then Finish.
+absl::Status CheckedInSteps(SnapshotStoreFixture& fixture) {
+  std::unique_ptr<SnapshotStore> store = fixture.Make();
+  QUORATE_EXPECT_OK(store->Open().status());
+  const std::string bytes = Text(12, 50'000);
+  const SnapshotInfo info = InfoOf(At(70), bytes);
+  for (const std::string& sent : {Text(13, bytes.size()), bytes}) {
+    absl::StatusOr<std::unique_ptr<SnapshotWriter>> writer = store->Receive(info);
+    QUORATE_EXPECT_OK(writer.status());
+    QUORATE_EXPECT((*writer)->size() == 0, "the damaged one is kept, and would fail for ever");
+    QUORATE_EXPECT_OK((*writer)->Append(sent));
+    absl::StatusOr<bool> checked = false;
+    for (int step = 0; checked.ok() && !*checked; ++step) {
+      QUORATE_EXPECT(step < 1000, "CheckSome never ends");
+      checked = (*writer)->CheckSome(4096);
+    }
+    QUORATE_EXPECT_OK(CheckNone(*store, info.id));
+    const absl::Status status = checked.ok() ? (*writer)->Finish() : checked.status();
+    QUORATE_EXPECT(sent == bytes ? status.ok() : ReasonOf(status) == Reason::kCorruption, status.ToString());
+  }
+  return CheckHolds(*store, info.id, bytes);
+}
+
+// A follower takes a snapshot of its own while it receives the same from its leader, and then drops the received one.
+absl::Status OwnBesideReceived(SnapshotStoreFixture& fixture) {
+  std::unique_ptr<SnapshotStore> store = fixture.Make();
+  QUORATE_EXPECT_OK(store->Open().status());
+  const std::string bytes = Text(14, 30'000);
+  absl::StatusOr<std::unique_ptr<SnapshotWriter>> received = store->Receive(InfoOf(At(70), bytes));
+  QUORATE_EXPECT_OK(received.status());
+  QUORATE_EXPECT_OK((*received)->Append(absl::string_view(bytes).substr(0, 20'000)));
+  QUORATE_EXPECT_OK(Put(*store, At(70), "own"));
+  QUORATE_EXPECT_OK((*received)->Append(absl::string_view(bytes).substr(20'000)));
+  QUORATE_EXPECT_OK(store->RemovePartial());
+  received->reset();
+  QUORATE_EXPECT_OK(store->Remove(At(70, 2)));  // of another epoch
+  QUORATE_EXPECT_OK(CheckHolds(*store, At(70), "own"));
+  if (!fixture.survives_restart()) return absl::OkStatus();
+  store.reset();
+  store = fixture.Make();
+  absl::StatusOr<SnapshotStore::Contents> contents = store->Open();
+  QUORATE_EXPECT_OK(contents.status());
+  QUORATE_EXPECT(!contents->partial.has_value(), "it was removed");
+  return CheckHolds(*store, At(70), "own");
+}
+
+absl::Status SnapshotOwnerStays(SnapshotStoreFixture& fixture) {
+  return CheckOwnerStays(fixture, [](SnapshotStore& store) { return store.Open().status(); });
+}
+
 }  // namespace
 
 std::vector<ConformanceCase<SnapshotStoreFixture>> SnapshotStoreConformance() {
@@ -307,6 +387,10 @@ std::vector<ConformanceCase<SnapshotStoreFixture>> SnapshotStoreConformance() {
       {"what can't be a snapshot is refused", Refusals},
       {"snapshots and what was received are found again", FoundAgain},
       {"a snapshot of no bytes", NoBytesAtAll},
+      {"a snapshot is replaced in place, atomically", ReplacedInPlace},
+      {"a received snapshot is checked in steps", CheckedInSteps},
+      {"an own snapshot and a received one of the same id don't mix", OwnBesideReceived},
+      {"the owner is known before Open, and stays", SnapshotOwnerStays},
   };
 }
 

@@ -92,6 +92,8 @@ inline absl::Status OpenExpecting(LogStore& log, const std::vector<Batch>& expec
                  bounds->start.epoch.value());
   const LogPosition end = expected.empty() ? start : LogPosition{expected.back().epoch(), expected.back().end_offset()};
   QUORATE_EXPECT(bounds->end == end, "it ends at ", bounds->end.end.value(), " in epoch ", bounds->end.epoch.value());
+  QUORATE_EXPECT(!log.lost_end().has_value(),
+                 "nothing was lost, and a node that believes so never stands for election");
   return absl::OkStatus();
 }
 
@@ -504,26 +506,28 @@ absl::Status CallbacksInOrder(LogStoreFixture& fixture) {
 }
 
 absl::Status NeverInsideTheCall(LogStoreFixture& fixture) {
-  std::unique_ptr<LogStore> log = fixture.Make();
-  QUORATE_EXPECT_OK(OpenExpecting(*log, {}));
-  // A callback that takes the caller's lock would hang (or find it taken) if it ran inside the call.
-  std::mutex callers;
+  // The caller's lock holds back every callback but one that runs inside the call.
+  std::recursive_mutex callers;
   std::atomic<int> count{0};
   const auto callback = [&](const auto&) {
-    std::lock_guard<std::mutex> lock(callers);
+    std::lock_guard<std::recursive_mutex> lock(callers);
     ++count;
   };
+  std::unique_ptr<LogStore> log = fixture.Make();
+  QUORATE_EXPECT_OK(OpenExpecting(*log, {}));
   {
-    std::lock_guard<std::mutex> lock(callers);
+    std::lock_guard<std::recursive_mutex> lock(callers);
     log->Append({MakeBatch(fixture, Offset(0), Epoch(0), "a")}, callback);
     log->Append({MakeBatch(fixture, Offset(9), Epoch(0), "refused")}, callback);
     log->Read(Offset(0), 1, callback);
     log->Read(Offset(100), 1, callback);
     log->TruncateSuffix(Offset(1), callback);
     log->TruncateSuffix(Offset(100), callback);
-    QUORATE_EXPECT(count == 0, "");
+    log->TrimPrefix(LogPosition(), callback);
+    log->ResetTo(LogPosition(), callback);
+    QUORATE_EXPECT(count == 0, "a callback ran inside the call");
   }
-  QUORATE_EXPECT(fixture.RunUntil([&] { return count == 6; }), count.load(), " callbacks of 6");
+  QUORATE_EXPECT(fixture.RunUntil([&] { return count == 8; }), count.load(), " callbacks of 8");
   return absl::OkStatus();
 }
 
@@ -632,6 +636,59 @@ absl::Status DestructionCompletesEverything(LogStoreFixture& fixture) {
   return absl::OkStatus();
 }
 
+// Replicas compare their batches' checksums, so a store can't rebuild a batch from its records.
+absl::Status WholeHeadersAreKept(LogStoreFixture& fixture) {
+  std::unique_ptr<LogStore> log = fixture.Make();
+  QUORATE_EXPECT_OK(OpenExpecting(*log, {}));
+  const LogPosition start{Epoch(INT32_MAX - 1), Offset((int64_t{1} << 60) + 1)};
+  QUORATE_EXPECT_OK(Reset(fixture, *log, start));
+  const absl::string_view records[] = {absl::string_view("\0\xff\n'", 4)};
+  const uint64_t cluster = fixture.cluster_hash();
+  const std::vector<Batch> batches = {
+      Batch::Make({start.end, start.epoch, BatchKind::kControl, cluster, 1'700'000'000'001}, records).value(),
+      Batch::Make({start.end + 1, start.epoch + 1, BatchKind::kData, cluster, 1'700'000'000'002}, records).value()};
+  absl::StatusOr<Offset> end = Append(fixture, *log, batches);
+  QUORATE_EXPECT(end.ok() && *end == start.end + 2, end.status().ToString());
+  absl::StatusOr<std::vector<Batch>> all = Read(fixture, *log, start.end, 1u << 20);
+  QUORATE_EXPECT_OK(all.status());
+  QUORATE_EXPECT(SameBytes(*all, batches), "a batch's kind, time, epoch or offset changed");
+  if (!fixture.survives_restart()) return absl::OkStatus();
+  log.reset();
+  log = fixture.Make();
+  return OpenExpecting(*log, batches, start);
+}
+
+// A node keeps batches in its cache and in send queues for as long as it likes.
+absl::Status ReadBatchesStay(LogStoreFixture& fixture) {
+  std::unique_ptr<LogStore> log = fixture.Make();
+  QUORATE_EXPECT_OK(OpenExpecting(*log, {}));
+  std::vector<Batch> written, read;
+  for (const char letter : {'a', 'b', 'c'}) {
+    written.push_back(MakeBatch(fixture, Offset(0), Epoch(1), std::string(1000, letter)));
+    QUORATE_EXPECT_OK(Append(fixture, *log, {written.back()}).status());
+    absl::StatusOr<std::vector<Batch>> one = Read(fixture, *log, Offset(0), 1);
+    QUORATE_EXPECT(one.ok() && one->size() == 1, one.status().ToString());
+    read.push_back(one->front());
+    QUORATE_EXPECT_OK(Truncate(fixture, *log, Offset(0)));
+  }
+  log.reset();
+  QUORATE_EXPECT(SameBytes(read, written), "a batch that was read shares memory that the store reuses");
+  return absl::OkStatus();
+}
+
+absl::Status LogCallbacksMayCall(LogStoreFixture& fixture) {
+  std::unique_ptr<LogStore> log = fixture.Make();
+  QUORATE_EXPECT_OK(OpenExpecting(*log, {}));
+  return CheckCallbacksMayCall(fixture, std::move(log), [&fixture, next = 0](LogStore& to, auto done) mutable {
+    to.Append({MakeBatch(fixture, Offset(next++), Epoch(1), "a")},
+              [done = std::move(done)](const absl::StatusOr<Offset>& end) mutable { done(end.status()); });
+  });
+}
+
+absl::Status LogOwnerStays(LogStoreFixture& fixture) {
+  return CheckOwnerStays(fixture, [](LogStore& log) { return OpenExpecting(log, {}); });
+}
+
 }  // namespace
 
 std::vector<ConformanceCase<LogStoreFixture>> LogStoreConformance() {
@@ -646,6 +703,10 @@ std::vector<ConformanceCase<LogStoreFixture>> LogStoreConformance() {
       {"a batch near the size limit", LargestBatch},
       {"an error of the visitor ends Open", VisitErrorEndsOpen},
       {"destruction completes every call exactly once", DestructionCompletesEverything},
+      {"control batches, append times and large offsets are kept", WholeHeadersAreKept},
+      {"batches that were read outlast later calls and the store", ReadBatchesStay},
+      {"a callback may make the next call", LogCallbacksMayCall},
+      {"the owner is known before Open, and stays", LogOwnerStays},
   };
   for (auto* part : {&LogTrimConformance, &LogModelConformance}) {
     for (auto& test : part()) cases.push_back(std::move(test));

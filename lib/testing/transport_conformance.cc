@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <string>
@@ -13,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
+#include "quorate/status.h"
 #include "testing/conformance_support.h"
 
 namespace quorate::testing {
@@ -210,9 +212,23 @@ TransportIdentity Identity(int32_t node, uint64_t incarnation = 1, uint64_t clus
 // Remembers what it was told. Thread-safe.
 class Recorder final : public PeerHandler {
  public:
+  // Both are set before the transport starts.
+  absl::Status verdict;
+  std::function<void(const Message&)> on_message;
+
+  absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) override {
+    return OnIntroduction({peer, {}, quorate_version});
+  }
+  absl::Status OnIntroduction(const PeerIntroduction& who) override {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    introductions_[who.peer.id] = who;
+    return verdict;
+  }
   void OnMessage(Message message) override {
+    if (on_message) on_message(message);
     const std::lock_guard<std::mutex> lock(mutex_);
     ++calls_;
+    too_early_ |= !introductions_.contains(message.from.id);
     messages_.push_back(std::move(message));
   }
   void OnPeerDisconnected(NodeId peer) override {
@@ -223,9 +239,21 @@ class Recorder final : public PeerHandler {
   void OnPeerConnected(NodeId peer) override {
     const std::lock_guard<std::mutex> lock(mutex_);
     ++calls_;
+    too_early_ |= peer > kNoNode && !introductions_.contains(peer);
     ++connects_[peer];
   }
 
+  absl::Status CheckIntroduced(const TransportIdentity& peer) const {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    QUORATE_EXPECT(introductions_.contains(peer.self.id), "OnIntroduction wasn't called, so no session can be opened");
+    QUORATE_EXPECT(!too_early_, "a message or OnPeerConnected came before the introduction");
+    const PeerIntroduction& who = introductions_.at(peer.self.id);
+    QUORATE_EXPECT(who.peer == peer.self, "the introduction names ", who.peer.ToString());
+    QUORATE_EXPECT(who.quorate_version == peer.quorate_version, "it is ", who.quorate_version);
+    QUORATE_EXPECT(who.host_version == peer.host_version, "it is ", who.host_version, "; call OnIntroduction");
+    QUORATE_EXPECT(who.incarnation.is_zero() || who.incarnation == peer.incarnation, "it is of another life");
+    return absl::OkStatus();
+  }
   [[nodiscard]] size_t count() const {
     const std::lock_guard<std::mutex> lock(mutex_);
     return messages_.size();
@@ -261,6 +289,8 @@ class Recorder final : public PeerHandler {
   std::vector<Message> messages_;
   std::map<NodeId, int> connects_;
   std::map<NodeId, int> disconnects_;
+  std::map<NodeId, PeerIntroduction> introductions_;
+  bool too_early_ = false;
   uint64_t calls_ = 0;
 };
 
@@ -417,6 +447,11 @@ absl::Status StandingArrives(TransportHarness* harness) {
     a.transport().Send(std::move(request));
     QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(i + 1); }), "a message with a standing didn't arrive");
     QUORATE_EXPECT(b.recorder.messages().back().standing == standings[i], absl::StrCat("standing ", i, " changed"));
+    Message response = MakeResponse(b.self, a.self, i + 1);
+    response.standing = standings[i];
+    b.transport().Send(std::move(response));
+    QUORATE_EXPECT(harness->WaitFor([&] { return a.recorder.Has(i + 1); }), "an answer with a standing didn't arrive");
+    QUORATE_EXPECT(a.recorder.messages().back().standing == standings[i], "standing ", i, " changed in an answer");
   }
   return absl::OkStatus();
 }
@@ -556,6 +591,8 @@ absl::Status MisuseIsSurvived(TransportHarness* harness) {
   QUORATE_EXPECT(!a.Start().ok(), "a second Start succeeded");
   a.transport().Stop();
   a.transport().Stop();
+  a.transport().SetPeer(NodeId(2), a.host->endpoint());
+  a.transport().ForgetPeer(NodeId(2));
   a.transport().Send(MakeRequest(a.self, {NodeId(2), {}}, 1));
   return absl::OkStatus();
 }
@@ -590,6 +627,122 @@ absl::Status StopUnderTraffic(TransportHarness* harness) {
   return absl::OkStatus();
 }
 
+// Only `a` opens connections. Each side in turn restarts with other versions, as in an upgrade.
+absl::Status PeersAreIntroduced(TransportHarness* harness) {
+  Node a(harness, Identity(1)), b(harness, Identity(2));
+  if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
+  int life = 1;
+  for (Node* upgraded : {&b, &a}) {
+    upgraded->host->TakeDown();
+    QUORATE_EXPECT(harness->WaitFor([&] { return a.recorder.disconnects(2) == 1; }), "the loss wasn't reported");
+    upgraded->host->BringUp();
+    upgraded->self = Identity(upgraded->self.self.id.value(), ++life);
+    upgraded->self.quorate_version = static_cast<int16_t>(INT16_MAX - life);
+    upgraded->self.host_version = INT32_MAX - life;
+    QUORATE_EXPECT_OK(upgraded->Start());
+    a.Knows(b);
+    QUORATE_EXPECT(harness->WaitFor([&] { return a.recorder.connects(2) == life; }), "not connected again");
+    QUORATE_EXPECT_OK(a.recorder.CheckIntroduced(b.self));
+    a.transport().Send(MakeRequest(a.self, b.self.self, life));
+    QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(life); }), "the request didn't arrive");
+    QUORATE_EXPECT_OK(b.recorder.CheckIntroduced(a.self));
+  }
+  return absl::OkStatus();
+}
+
+// F-P12: that is how a node keeps out a release that would halt at its records.
+absl::Status RefusedPeerStaysOut(TransportHarness* harness) {
+  for (const bool by_opener : {false, true}) {
+    Node a(harness, Identity(1)), b(harness, Identity(2));
+    (by_opener ? a : b).recorder.verdict = MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "too old");
+    QUORATE_EXPECT_OK(b.Start());
+    QUORATE_EXPECT_OK(a.Start());
+    a.Knows(b);
+    harness->WaitFor([&] {
+      a.transport().Send(MakeRequest(a.self, b.self.self, 1));
+      return a.recorder.disconnects(2) > 0 || b.recorder.count() > 0;
+    });
+    QUORATE_EXPECT(b.recorder.count() == 0, "a message passed although OnIntroduction had returned an error");
+    QUORATE_EXPECT(a.recorder.disconnects(2) > 0, "the refusal wasn't reported");
+  }
+  return absl::OkStatus();
+}
+
+// Numbers that a double or a narrower integer would change, and a whole piece of a snapshot with every byte value.
+absl::Status ExtremesArrive(TransportHarness* harness) {
+  Node a(harness, Identity(1)), b(harness, Identity(2));
+  if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
+  constexpr uint64_t kHuge = UINT64_MAX - 2;
+  const LogPosition far{Epoch(INT32_MAX), Offset(INT64_MAX - 2)};
+  Message request = MakeRequest(a.self, b.self.self, kHuge);
+  request.body = FetchRequest{far.epoch, kHuge, far.end, far.epoch, far.end, kNoOffset, 1, kHuge, kPriorityNever};
+  a.transport().Send(request);
+  QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.count() == 1; }), "the request didn't arrive");
+  QUORATE_EXPECT(SameMessage(request, b.recorder.messages()[0]), "a large number changed");
+  std::string data(limits::kSnapshotChunkBytesMax, '\0');
+  for (size_t i = 0; i < data.size(); ++i) data[i] = static_cast<char>(i);
+  Message answer = MakeResponse(b.self, a.self, kHuge);
+  const uint64_t total = limits::kSnapshotBytesMax;
+  answer.body = SnapshotResponse{PeerError::kNone,       far.epoch, {}, far, total / 2, total, kHuge, UINT32_MAX,
+                                 Bytes::FromString(data)};
+  b.transport().Send(answer);
+  QUORATE_EXPECT(harness->WaitFor([&] { return a.recorder.count() == 1; }), "the piece of a snapshot didn't arrive");
+  QUORATE_EXPECT(SameMessage(answer, a.recorder.messages()[0]), "the piece of a snapshot changed");
+  return absl::OkStatus();
+}
+
+// A node knows one address as a bootstrap server and as a voter, and forgets and sets peers after a repair.
+absl::Status ConnectionsAreIndependent(TransportHarness* harness) {
+  Node a(harness, Identity(1)), b(harness, Identity(2));
+  if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
+  b.Knows(a);
+  a.transport().SetPeer(NodeId(-2), b.host->endpoint());
+  QUORATE_EXPECT(harness->WaitFor([&] { return a.recorder.connects(-2) == 1 && b.recorder.connects(1) == 1; }),
+                 "a second connection between the same nodes wasn't reported");
+  a.transport().ForgetPeer(NodeId(2));
+  a.Knows(b);
+  QUORATE_EXPECT(harness->WaitFor([&] { return a.recorder.connects(2) == 2; }),
+                 "no report after ForgetPeer and SetPeer");
+  a.transport().ForgetPeer(NodeId(-2));
+  a.transport().Send(MakeRequest(a.self, b.self.self, 1));
+  QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(1); }), "forgetting one id cut off another");
+  QUORATE_EXPECT(b.recorder.disconnects(1) == 0, "the end of a connection that the peer had opened was reported");
+  return absl::OkStatus();
+}
+
+// An idle node does its work on the thread that brings the message.
+absl::Status HandlerMayCall(TransportHarness* harness) {
+  std::atomic<bool> blocked{false};
+  SecondThread second;
+  Node a(harness, Identity(1)), b(harness, Identity(2));
+  const auto answer = [&](uint64_t id) {
+    b.Knows(a);
+    b.transport().ForgetPeer(NodeId(1));
+    b.transport().Send(MakeResponse(b.self, a.self, id));
+  };
+  b.recorder.on_message = [&](const Message&) {
+    blocked = !second.Finishes([&] { answer(1); });
+    if (!blocked) answer(2);
+  };
+  if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
+  a.transport().Send(MakeRequest(a.self, b.self.self, 1));
+  const bool answered = harness->WaitFor([&] { return blocked || (a.recorder.Has(1) && a.recorder.Has(2)); });
+  b.transport().Stop();
+  second.Join();
+  QUORATE_EXPECT(!blocked, "the transport holds a lock while it calls the handler");
+  QUORATE_EXPECT(answered, "an answer from within the handler didn't arrive");
+  return absl::OkStatus();
+}
+
+// A node asks for the promises before it starts the transport, and stops one that it never started.
+absl::Status PromisesStay(TransportHarness* harness) {
+  Node a(harness, Identity(1)), never_started(harness, Identity(2));
+  const std::pair before(a.transport().carries_standing(), a.transport().carries_repairs());
+  QUORATE_EXPECT_OK(a.Start());
+  QUORATE_EXPECT(before == std::pair(a.transport().carries_standing(), a.transport().carries_repairs()), "");
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 std::vector<TransportCheck> TransportConformanceChecks() {
@@ -609,6 +762,12 @@ std::vector<TransportCheck> TransportConformanceChecks() {
           {"a forgotten peer is left alone", ForgottenPeerIsLeftAlone},
           {"F-N15: a peer moves to another address", PeerMoves},
           {"unknown addressees are dropped", UnknownAddresseesAreDropped},
+          {"peers are introduced on both sides of each new connection", PeersAreIntroduced},
+          {"a peer that the handler refuses stays out", RefusedPeerStaysOut},
+          {"the largest numbers and pieces of snapshots arrive", ExtremesArrive},
+          {"connections between the same nodes are independent", ConnectionsAreIndependent},
+          {"the handler may call the transport", HandlerMayCall},
+          {"what it carries is known before Start", PromisesStay},
           {"misuse is survived", MisuseIsSurvived},
           {"F-H05: nothing is called after Stop", StopUnderTraffic}};
 }

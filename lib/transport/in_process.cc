@@ -285,7 +285,12 @@ struct Member {
   int running = 0;                 // handler calls under way
   std::map<NodeId, Peer> peers;
   std::map<ReplicaKey, std::string> return_path;  // where a replica's newest request came from
+  std::set<IncarnationId> refused;                // peers whose introduction the handler refused
 };
+
+bool EitherRefuses(const Member& a, const Member& b) {
+  return a.refused.contains(b.identity.incarnation) || b.refused.contains(a.identity.incarnation);
+}
 
 class Net : public std::enable_shared_from_this<Net> {
  public:
@@ -409,6 +414,7 @@ class Net : public std::enable_shared_from_this<Net> {
     const std::string address = peer.endpoint.Address();
     auto it = members_.find(address);
     if (it == members_.end() || IsCut(member.address, address)) return false;
+    if (EitherRefuses(member, *it->second)) return false;
     return transport::CheckIntroduction(it->second->identity, member.identity, id).ok();
   }
 
@@ -430,11 +436,28 @@ class Net : public std::enable_shared_from_this<Net> {
     PostReport(member, [id](PeerHandler* handler) { handler->OnPeerDisconnected(id); });
   }
 
-  // What is in one process is of one build: nobody has a reason to refuse another one's version.
+  // A refusal lasts until one of the two restarts, because a peer's versions change only then.
   void Introduce(const std::shared_ptr<Member>& member, const std::shared_ptr<Member>& to) {
-    PostReport(to, [who = member->identity, address = member->address](PeerHandler* handler) {
-      handler->OnIntroduction({who.self, who.incarnation, who.quorate_version, who.host_version, address})
-          .IgnoreError();
+    PostReport(to, [this, to, who = member->identity, address = member->address](PeerHandler* handler) {
+      if (handler->OnIntroduction({who.self, who.incarnation, who.quorate_version, who.host_version, address}).ok()) {
+        return;
+      }
+      {
+        const std::lock_guard<std::mutex> lock(mutex_);
+        to->refused.insert(who.incarnation);
+      }
+      Refresh();
+    });
+  }
+
+  // With mutex_ held. The introductions run before the report, and either may refuse.
+  void ReportConnection(const std::shared_ptr<Member>& member, NodeId id, const std::shared_ptr<Member>& other) {
+    PostReport(member, [this, member, id, other](PeerHandler* handler) {
+      {
+        const std::lock_guard<std::mutex> lock(mutex_);
+        if (EitherRefuses(*member, *other)) return;
+      }
+      handler->OnPeerConnected(id);
     });
   }
 
@@ -451,7 +474,7 @@ class Net : public std::enable_shared_from_this<Net> {
           peer.loss_reported = false;
           Introduce(member, members_.at(peer.way));
           Introduce(members_.at(peer.way), member);
-          PostReport(member, [id = id](PeerHandler* handler) { handler->OnPeerConnected(id); });
+          ReportConnection(member, id, members_.at(peer.way));
         }
       }
     }
@@ -490,6 +513,11 @@ class Net : public std::enable_shared_from_this<Net> {
         return;
       }
       member = it->second;
+      if (const auto sender = members_.find(from);
+          sender != members_.end() && EitherRefuses(*sender->second, *member)) {
+        ++counters_.refused;
+        return;
+      }
       if (transport::CheckAddress(member->identity, message) != Refusal::kNone ||
           !transport::CheckFields(message).ok()) {
         ++counters_.refused;

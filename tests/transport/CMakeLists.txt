@@ -1,4 +1,4 @@
-set(sources admission_test.cc in_process_test.cc)
+set(sources admission_test.cc deficient_adapters_test.cc in_process_test.cc)
 set(depends quorate::transport quorate::testing)
 if(QUORATE_GRPC)
   list(APPEND sources grpc_address_test.cc grpc_measure_test.cc grpc_peer_test.cc grpc_rpc_test.cc grpc_stream_test.cc

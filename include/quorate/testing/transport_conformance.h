@@ -10,7 +10,8 @@
 //   }
 //
 // The checks wait for conditions, never for time to pass, so the harness decides what waiting means: a real
-// adapter polls with a deadline, a simulated one runs its executor. They know no test framework.
+// adapter polls with a deadline, a simulated one runs its executor. They know no test framework. Some checks call the
+// transport from a second thread, and bound their wait for that thread in real time.
 //
 // Not covered, because it can't be provoked through the interface: bounded queues towards a peer that doesn't read
 // (limits::kPeerSendQueueBytesMax), hostile bytes. An adapter with a wire of its own tests those itself.
