@@ -132,7 +132,8 @@ struct BodyComparer {
     return b != nullptr && a.repair == b->repair && a.epoch == b->epoch && a.session == b->session &&
            a.fetch_offset == b->fetch_offset && a.last_fetched_epoch == b->last_fetched_epoch &&
            a.durable_end == b->durable_end && a.high_watermark == b->high_watermark &&
-           a.credit_bytes == b->credit_bytes && a.read_round == b->read_round && a.priority == b->priority;
+           a.credit_bytes == b->credit_bytes && a.read_round == b->read_round && a.priority == b->priority &&
+           a.busy == b->busy;
   }
   bool operator()(const FetchResponse& a) const {
     const auto* b = std::get_if<FetchResponse>(&other);
@@ -676,9 +677,10 @@ absl::Status ExtremesArrive(TransportHarness* harness) {
   const LogPosition far{Epoch(INT32_MAX), Offset(INT64_MAX - 2)};
   Message request = MakeRequest(a.self, b.self.self, kHuge);
   request.body = FetchRequest{far.epoch, kHuge, far.end, far.epoch, far.end, kNoOffset, 1, kHuge, kPriorityNever};
+  std::get<FetchRequest>(request.body).busy = true;
   a.transport().Send(request);
   QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.count() == 1; }), "the request didn't arrive");
-  QUORATE_EXPECT(SameMessage(request, b.recorder.messages()[0]), "a large number changed");
+  QUORATE_EXPECT(SameMessage(request, b.recorder.messages()[0]), "a large number or FetchRequest::busy changed");
   std::string data(limits::kSnapshotChunkBytesMax, '\0');
   for (size_t i = 0; i < data.size(); ++i) data[i] = static_cast<char>(i);
   Message answer = MakeResponse(b.self, a.self, kHuge);
