@@ -39,3 +39,11 @@ quorate_label(TESTS operations_keepsake operations_keepsake_0_3 LABELS release)
 if(lacks_client AND NOT DEFINED ENV{QUORATE_NO_SKIPS})
   set_tests_properties(${tests} PROPERTIES DISABLED ON)
 endif()
+
+find_package(SQLite3)
+if(QUORATE_BUILD_EXAMPLES AND SQLite3_FOUND)
+  add_test(NAME operations_rounds_sqlite
+    COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/sqlite_rounds.py $<TARGET_FILE:replicated_sqlite>)
+  set_tests_properties(operations_rounds_sqlite PROPERTIES LABELS cluster)
+  quorate_timeout(operations_rounds_sqlite 600)
+endif()

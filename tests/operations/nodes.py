@@ -11,6 +11,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import cached_property
 from pathlib import Path
 from typing import TypeVar
 
@@ -71,7 +72,10 @@ class Nodes:
         self.broker_ports = dict(zip(IDS, ports[::2], strict=True))
         self.controller_ports = dict(zip(IDS, ports[1::2], strict=True))
         self.servers = ",".join(f"127.0.0.1:{port}" for port in self.broker_ports.values())
-        self.cluster_id = self.run(program, "storage", "random-uuid").strip()
+
+    @cached_property
+    def cluster_id(self) -> str:
+        return self.run(self.program, "storage", "random-uuid").strip()
 
     @staticmethod
     def run(*command: object) -> str:

@@ -113,7 +113,7 @@ std::vector<Ban> Bans() {
        // These commands poll a remote cluster.
        {"lib/base/", "lib/net/", "lib/transport/", "lib/cli/admin/replica_moves.cc",
         "lib/cli/migrate/target_cluster.cc", "lib/cli/server/health_command.cc", "tests/support/wait.cc",
-        "tests/transport/", "tests/tidy/"},
+        "tests/transport/", "tests/tidy/", "examples/replicated_sqlite/client.cc"},
        "wait for a condition with a deadline (tests/support/wait.h), or use virtual time"},
   };
 }
