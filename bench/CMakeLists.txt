@@ -1,6 +1,7 @@
 add_subdirectory(support)
 add_subdirectory(report)
 if(QUORATE_TCP)
+  add_subdirectory(disk)
   add_subdirectory(election)
 endif()
 if(QUORATE_GRPC)

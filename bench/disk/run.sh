@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# Measures a database as the state machine, with members that are processes on this machine.
+#
+#   bench/disk/run.sh                       both parts, with 0.5 GB of state in RocksDB
+#   bench/disk/run.sh --rocksdb --gb 5      restarts, memory, checkpoints and a new member's catch-up; needs 30 GB of disk
+#   bench/disk/run.sh --sqlite              three replicated SQLite databases beside three unreplicated ones
+#
+# All flags go to the program `disk`, whose --help lists more.
+#
+# On a fresh Debian 12 the first run installs packages through apt (as root or with sudo), and builds for some minutes.
+# QUORATE_BENCH_FOLDER says where the data goes (default: the temporary folder); it must be on a disk.
+set -euo pipefail
+# shellcheck source=/dev/null
+source "$(dirname "${BASH_SOURCE[0]}")/../../cmake/setup.sh"
+
+if [[ ${1:-} == -h || ${1:-} == --help ]]; then
+  sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"
+  exit 0
+fi
+
+setup_packages build rocksdb
+(setup_build disk) # it changes the directory, and paths in the flags are relative to the caller's
+
+setup_say "Measuring"
+program=$SETUP_BUILD/bench/disk/disk
+"$program" "$@" || setup_fail "The benchmark failed, for the reason above." "$program --help lists its flags."
