@@ -10,7 +10,8 @@ quorate_room(testing
           simulator/failure_report.cc simulator/judge.cc
           simulator/nemesis.cc simulator/plan_draw.cc
           simulator/plan_text.cc simulator/quorum_faults.cc
-          simulator/run_simulation.cc simulator/shrink.cc snapshot_conformance.cc storage_conformance.cc
+          simulator/run_simulation.cc simulator/shrink.cc simulator/simulated_database.cc
+          snapshot_conformance.cc storage_conformance.cc
           transport_conformance.cc
   DEPENDS quorate::quorum absl::flat_hash_map)
 # An object by itself: tests/simulator links the same archive behind hooks of its own.

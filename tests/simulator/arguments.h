@@ -32,6 +32,7 @@ struct Arguments {
   bool canary = false;
   bool lasting = false;
   bool sessions = false;
+  bool database = false;
   bool static_voters = false;
   bool disasters = false;
   uint64_t failures_max = 5;

@@ -52,6 +52,7 @@ class Batch {
       if (arguments_.static_voters) DrawStaticVoters(&plan);
       if (arguments_.lasting) DrawLasting(&plan);
       if (arguments_.sessions) DrawSessions(&plan);
+      if (arguments_.database) DrawDatabase(&plan);
       if (arguments_.trace) std::puts(PrintPlan(plan).c_str());
       Note(plan, RunOwn(plan, OptionsOf(arguments_)));
     }

@@ -69,6 +69,9 @@ const std::vector<Mutant>& Mutants() {
       {"S-01", "a repeated proposal is applied again", "I-21"},
       {"S-02", "a snapshot lacks the proposals that its sessions have applied", ""},
       {"S-03", "a proposal of an expired session is applied", ""},
+      {"D-01", "the log is trimmed before the database is synced", ""},
+      {"D-02", "a restart applies records that the database has", "I-23"},
+      {"D-03", "a database's note lacks the results of the sessions", ""},
       {"F-D09", "a failed sync is taken for a success", ""},
       {"F-D09b", "a failed write counts as one that is on the disk", ""},
   };
@@ -84,6 +87,7 @@ Hunt HuntFor(const Mutant& mutant, uint64_t first, uint64_t seeds_max) {
     ++hunt.seeds;
     SimulationPlan plan = DrawPlan(seed);
     if (absl::StartsWith(mutant.id, "S-")) DrawSessions(&plan);
+    if (absl::StartsWith(mutant.id, "D-")) DrawDatabase(&plan);
     const RunResult result = mutant.id == "H-02" ? RunDisasters(seed, options) : RunOwn(plan, options);
     hunt.reached = hunt.reached || result.mutant_was_reached;
     if (!result.violation.has_value()) continue;

@@ -14,7 +14,7 @@ std::string ReplayCommand(const Arguments& arguments, uint64_t seed) {
                       arguments.mutant.empty() ? "" : absl::StrCat(" --mutant ", arguments.mutant),
                       arguments.canary ? " --canary" : "", arguments.lasting ? " --lasting" : "",
                       arguments.sessions ? " --sessions" : "", arguments.disasters ? " --disasters" : "",
-                      arguments.static_voters ? " --static" : "", " --trace");
+                      arguments.static_voters ? " --static" : "", arguments.database ? " --database" : "", " --trace");
 }
 
 void PrintFailure(const SimulationPlan& plan, const RunResult& failed, const Arguments& arguments,

@@ -82,6 +82,22 @@ class TraceSink final : public LogSink {
   const std::function<void(const std::string&)> trace_;
 };
 
+// Tells when a node begins to download a snapshot.
+class DownloadWatch final : public LogSink {
+ public:
+  DownloadWatch(std::shared_ptr<LogSink> next, std::function<void()> on_download)
+      : next_(std::move(next)), on_download_(std::move(on_download)) {}
+  [[nodiscard]] bool Enabled(LogLevel /*level*/) const override { return true; }
+  void Write(LogLevel level, absl::string_view component, absl::string_view line) override {
+    if (absl::StartsWith(line, "event=snapshot_progress")) on_download_();
+    if (next_ != nullptr) next_->Write(level, component, line);
+  }
+
+ private:
+  const std::shared_ptr<LogSink> next_;
+  const std::function<void()> on_download_;
+};
+
 }  // namespace
 
 Cluster::Cluster(Scheduler* scheduler, const SimulationPlan& plan, Subject subject, Referee* referee)
@@ -244,11 +260,30 @@ absl::Status Cluster::Launch(Node* node) {
   dependencies.executors = node->machine.executors();
   dependencies.observer = node->observer.get();
   if (trace_) dependencies.log_sink = std::make_shared<TraceSink>(scheduler_, index, trace_);
+  if (config_.database != 0) OpenDatabase(node, &dependencies);
   dependencies.on_fault = [this, index, life](absl::Status cause) { Halted(index, life, cause); };
   absl::StatusOr<std::unique_ptr<QuorumNode>> made = QuorumNode::Create(OptionsOf(*node), std::move(dependencies));
   if (!made.ok()) return made.status();
   node->process = *std::move(made);
   return node->process->Start();
+}
+
+void Cluster::OpenDatabase(Node* node, QuorumDependencies* dependencies) {
+  referee_->AllowDifferentSnapshots();
+  // Few crashes would otherwise fall into an installation, which is short.
+  const auto may_crash = [this, node] {
+    if (healing_ || !node->up || random_.Below(4) != 0) return;
+    node->survival = Survival::kRandom;
+    node->files.CrashAtCall(1 + random_.Below(40), random_.Below(2) == 0 ? CrashMoment::kBefore : CrashMoment::kAfter);
+  };
+  dependencies->log_sink = std::make_shared<DownloadWatch>(std::move(dependencies->log_sink), may_crash);
+  node->database = std::make_unique<SimulatedDatabase>(node->state.get(), &node->files, "/database",
+                                                       [node] { return node->state->end(); });
+  node->database->before_install = may_crash;
+  dependencies->state_machine = nullptr;
+  dependencies->disk_state_machine = node->database.get();
+  dependencies->checkpoint_directory = "/checkpoints";
+  dependencies->files = &node->files;
 }
 
 // ---- Roles ---------------------------------------------------------------------------------------------
@@ -359,6 +394,7 @@ void Cluster::Bury(Node* node) {
   node->files.SetHook(nullptr);
   node->process.reset();
   node->storage.reset();
+  node->database.reset();
   node->state.reset();
   node->observer.reset();
   node->files.Restart(node->survival);

@@ -25,6 +25,7 @@
 #include "testing/simulator/network.h"
 #include "testing/simulator/plan.h"
 #include "testing/simulator/referee.h"
+#include "testing/simulator/simulated_database.h"
 
 namespace quorate::testing::simulator {
 
@@ -55,6 +56,7 @@ class Cluster {
     uint64_t life = 0;
     std::unique_ptr<raft::Observer> observer;
     std::unique_ptr<MachineWatch> state;
+    std::unique_ptr<SimulatedDatabase> database;  // around `state`; null unless the plan has one
     std::shared_ptr<void> storage;
     std::unique_ptr<QuorumNode> process;
     bool up = false;     // a process runs, and nobody has killed it
@@ -124,6 +126,7 @@ class Cluster {
  private:
   void Format(Node* node);
   absl::Status Launch(Node* node);
+  void OpenDatabase(Node* node, QuorumDependencies* dependencies);
   [[nodiscard]] bool IsFounder(const Node& node) const;
   [[nodiscard]] LifeFacts FactsOf(const Node& node) const;
   QuorumOptions OptionsOf(const Node& node) const;

@@ -71,6 +71,7 @@ struct SimulationConfig {
   int64_t stale_permille = 50;
   int64_t call_timeout = 2'000;
   int64_t sessions = 0;  // above 0: clients repeat their proposals in sessions, of which the quorum keeps this many
+  int64_t database = 0;  // 1: the state machine is a DiskStateMachine (simulated_database.h)
   // Choices in the library that are unusual and legal (QUORATE_BUGGIFY).
   int64_t buggify = 0;
 
@@ -174,6 +175,8 @@ void DrawLasting(SimulationPlan* plan);
 void DrawRot(SimulationPlan* plan);
 // Gives the clients sessions; in half of the plans so few that they expire.
 void DrawSessions(SimulationPlan* plan);
+// Puts the state on disk, with sessions, and with so many snapshots that followers need checkpoints.
+void DrawDatabase(SimulationPlan* plan);
 // Makes the quorum static, and replaces many of its disks.
 void DrawStaticVoters(SimulationPlan* plan);
 

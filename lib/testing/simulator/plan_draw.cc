@@ -228,6 +228,13 @@ void DrawSessions(SimulationPlan* plan) {
   plan->config.sessions = lots.Half() ? lots.Between(1, plan->config.clients) : 64;
 }
 
+void DrawDatabase(SimulationPlan* plan) {
+  Lots lots(plan->seed * 0x9e3779b97f4a7c15 + 0xda7a);
+  DrawSessions(plan);
+  plan->config.database = 1;
+  if (plan->config.snapshot_log_bytes == 0) plan->config.snapshot_log_bytes = lots.Magnitude(1'000, 20'000);
+}
+
 void DrawStaticVoters(SimulationPlan* plan) {
   Lots lots(plan->seed * 0x9e3779b97f4a7c15 + 0x57a7);
   SimulationConfig& config = plan->config;

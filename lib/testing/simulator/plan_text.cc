@@ -57,6 +57,7 @@ constexpr ConfigField kFields[] = {
     {"stale_permille", &C::stale_permille, 0},
     {"call_timeout", &C::call_timeout, 2'000},
     {"sessions", &C::sessions, 0},
+    {"database", &C::database, 0},
     {"buggify", &C::buggify, 0},
 };
 

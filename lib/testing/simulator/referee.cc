@@ -117,7 +117,7 @@ void Referee::SnapshotFinished(int node, const LogPosition& id, uint64_t digest)
                                      ", which is no boundary of what was committed"));
   }
   const auto [known, fresh] = snapshots_.try_emplace({id.end, id.epoch}, digest);
-  if (!fresh && known->second != digest) {
+  if (!fresh && known->second != digest && snapshots_are_equal_) {
     Fail("I-17", absl::StrCat("the snapshot of offset ", id.end.value(), " on node ", node,
                               " has other bytes than that of another node"));
   }
