@@ -34,6 +34,7 @@ class TestLog final : public LogSink {
 }  // namespace
 
 absl::Status Adder::Apply(absl::Span<const CommittedRecord> records) {
+  if (on_apply) on_apply(records.size());
   for (const CommittedRecord& record : records) {
     if (fails_at.has_value() && record.data == *fails_at) return absl::InternalError("asked to fail");
     if (throws_at.has_value() && record.data == *throws_at) throw std::runtime_error("asked to throw");
@@ -242,6 +243,7 @@ absl::Status QuorumCluster::Start(int id) {
   dependencies.executors = &member.threads;
   dependencies.log_sink = std::make_shared<TestLog>(id, &clock_, &member.log);
   dependencies.on_fault = [&member](absl::Status cause) { member.fault = std::move(cause); };
+  if (adjust_dependencies) adjust_dependencies(member, dependencies);
   absl::StatusOr<std::unique_ptr<QuorumNode>> node = QuorumNode::Create(std::move(options), std::move(dependencies));
   if (!node.ok()) return node.status();
   member.node = *std::move(node);

@@ -17,6 +17,7 @@
 #include "quorate/testing/manual_executor.h"
 #include "quorate/transport_adapters.h"
 #include "testing/sim_file_system.h"
+#include "testing/simulator/simulated_database.h"
 
 namespace quorate::quorum {
 
@@ -33,6 +34,8 @@ class Adder final : public StateMachine {
   std::vector<Leadership> leaderships;
   std::optional<std::string> fails_at;   // returns an error at this record
   std::optional<std::string> throws_at;  // throws at this record
+
+  std::function<void(size_t records)> on_apply;
 
   bool takes_snapshots = true;
   // What its snapshots do wrong: while positive, each capture, read or load counts it down.
@@ -81,6 +84,7 @@ class QuorumCluster {
     testing::SimFileSystem files;
     ThreadGate threads;  // let them go before the node ends
     std::unique_ptr<Adder> machine;
+    std::unique_ptr<testing::simulator::SimulatedDatabase> database;  // around `machine`, if a test wants one
     std::unique_ptr<DataDirectory> directory;
     std::unique_ptr<QuorumNode> node;
     std::vector<Voter> initial_voters;  // empty: it joins later
@@ -96,6 +100,7 @@ class QuorumCluster {
   // Changes the options of nodes that are started from now on.
   std::function<void(QuorumOptions&)> adjust;
   std::function<std::unique_ptr<Transport>(std::unique_ptr<Transport>)> wrap_transport;
+  std::function<void(Member&, QuorumDependencies&)> adjust_dependencies;
   uint64_t segment_bytes = 1u << 20;
 
   // The lines that `id` wrote with this in them.
@@ -133,6 +138,7 @@ class QuorumCluster {
 
   Member& At(int id) { return *members_[static_cast<size_t>(id) - 1]; }
   testing::ManualExecutor& executor() { return executor_; }
+  testing::ManualClock& clock() { return clock_; }
   [[nodiscard]] int size() const { return static_cast<int>(members_.size()); }
 
  private:

@@ -7,28 +7,13 @@
 
 #include "quorate/status.h"
 #include "quorum/quorum_cluster.h"
+#include "quorum/session_support.h"
 #include "quorum/session_table.h"
 #include "raft/control_records.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {
 namespace {
-
-absl::StatusOr<Proposed> ProposeWithId(QuorumCluster& cluster, int at, std::vector<std::string> records,
-                                       ProposalId id) {
-  std::optional<absl::StatusOr<Proposed>> response;
-  cluster.At(at).node->Propose({.records = std::move(records), .id = id},
-                               [&](absl::StatusOr<Proposed> result) { response = std::move(result); });
-  REQUIRE(cluster.Await([&] { return response.has_value(); }));
-  return *response;
-}
-
-absl::StatusOr<SessionId> OpenSessionAt(QuorumCluster& cluster, int at) {
-  std::optional<absl::StatusOr<SessionId>> response;
-  cluster.At(at).node->OpenSession(absl::Seconds(5), [&](const absl::StatusOr<SessionId>& id) { response = id; });
-  REQUIRE(cluster.Await([&] { return response.has_value(); }));
-  return *response;
-}
 
 TEST_CASE("M-30: any later leader returns the original response to a repeated proposal", "[quorum]") {
   QuorumCluster cluster(3);

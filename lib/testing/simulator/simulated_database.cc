@@ -105,8 +105,12 @@ void SimulatedDatabase::Checkpoint(const std::string& directory, Done done) {
 
 absl::Status SimulatedDatabase::Install(const std::string& directory) {
   if (before_install) before_install();
-  const absl::Status moved = files_->Rename(directory + kCheckpointFolder + kCommitsName, directory_ + kCommitsName);
-  return moved.ok() ? files_->SyncDirectory(directory_) : moved;
+  if (!files_->Exists(directory + "/empty").value_or(false)) return absl::DataLossError("a file is missing");
+  const auto file = files_->Open(directory + kCheckpointFolder + kCommitsName, OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  const absl::StatusOr<uint64_t> size = (*file)->Size();
+  const absl::Status read = size.ok() ? (*file)->ReadAt(0, *size, &last_frame_) : size.status();
+  return read.ok() ? Rewrite() : read;
 }
 
 }  // namespace quorate::testing::simulator
