@@ -71,14 +71,21 @@ absl::Status HostNode::Start() { return engine_->Start(); }
 
 absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
   if (database_ == nullptr) return std::nullopt;
-  return database_->Open();
+  absl::StatusOr<std::optional<Offset>> end = database_->Open();
+  // Stale reads see the database already, and a repair may delay Resume for long.
+  ShowDatabase();
+  return end;
 }
 
 absl::StatusOr<StartingState> HostNode::Resume(const RecoveredStores& stores) {
   if (database_ == nullptr) return StartingState();
   absl::StatusOr<StartingState> state = database_->Resume(stores);
-  if (state.ok()) apply_->Post([this, stored = state->position] { applier_.ResumeAt(stored); });
+  ShowDatabase();
   return state;
+}
+
+void HostNode::ShowDatabase() {
+  apply_->Post([this, stored = database_->stored()] { applier_.ResumeAt(stored); });
 }
 
 template <typename Result>

@@ -151,6 +151,8 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void MembersChanged(const Members& members) override;
   void Halted(const absl::Status& cause) override;
 
+  // Tells the applier where the database stands.
+  void ShowDatabase();
   // Later chunks are applied after `task`.
   void PostInOrder(Task task);
 

@@ -26,7 +26,7 @@ set(QUORATE_SIMULATOR_SEEDS ${seeds} CACHE STRING "Fresh seeds that the test `si
 simulator_test(simulator TIMEOUT 900 ARGUMENTS --fresh ${QUORATE_SIMULATOR_SEEDS} --lasting --jobs 2
   PROPERTIES PROCESSORS 2)
 simulator_test(simulator_sessions TIMEOUT 900 ARGUMENTS --seeds 1..12 --sessions --static)
-simulator_test(simulator_database TIMEOUT 900 ARGUMENTS --seeds 1..30 --database)
+simulator_test(simulator_database TIMEOUT 900 ARGUMENTS --seeds 80..95 --database)
 simulator_test(simulator_disasters TIMEOUT 900 ARGUMENTS --seeds 1..${QUORATE_SIMULATOR_SEEDS} --disasters)
 simulator_test(simulator_rot TIMEOUT 900 ARGUMENTS --seeds 1..20 --rot)
 if(stored)

@@ -70,7 +70,7 @@ const std::vector<Mutant>& Mutants() {
       {"S-02", "a snapshot lacks the proposals that its sessions have applied", ""},
       {"S-03", "a proposal of an expired session is applied", ""},
       {"D-01", "the log is trimmed before the database is synced", ""},
-      {"D-02", "a restart applies records that the database has", "I-23"},
+      {"D-02", "a restart applies records that the database has", "I-20 I-23"},
       {"D-03", "a database's note lacks the results of the sessions", ""},
       {"F-D09", "a failed sync is taken for a success", ""},
       {"F-D09b", "a failed write counts as one that is on the disk", ""},
