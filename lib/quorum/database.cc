@@ -104,8 +104,9 @@ absl::Status Database::ReadNote() {
   OpenedDatabase opened;
   absl::Status called = Call("Open", [&] {
     absl::StatusOr<OpenedDatabase> result = machine_->Open();
-    if (result.ok()) opened = *std::move(result);
-    return result.ok() ? absl::OkStatus() : result.status();
+    if (!result.ok()) return result.status();
+    opened = *std::move(result);
+    return absl::OkStatus();
   });
   if (!called.ok()) return called;
   has_foreign_data_ = opened.note.empty() && opened.has_data;

@@ -150,7 +150,7 @@ TEST_CASE("A member behind the log gets a checkpoint, which is then removed on b
   SECTION("after failed attempts") {
     const int how = GENERATE(0, 1, 2, 3);
     database.instead_of_checkpoint = [how](const std::string& /*directory*/, DiskStateMachine::Done done) {
-      if (how == 0) std::move(done)(absl::InternalError("asked to fail"));
+      if (how == 0) return std::move(done)(absl::InternalError("asked to fail"));
       if (how == 1) throw std::runtime_error("asked to throw");
       if (how == 2) std::move(done)(absl::OkStatus());  // and has no files
     };

@@ -274,7 +274,8 @@ void Cluster::OpenDatabase(Node* node, QuorumDependencies* dependencies) {
   const auto may_crash = [this, node] {
     if (healing_ || !node->up || random_.Below(4) != 0) return;
     node->survival = Survival::kRandom;
-    node->files.CrashAtCall(1 + random_.Below(40), random_.Below(2) == 0 ? CrashMoment::kBefore : CrashMoment::kAfter);
+    const CrashMoment moment = random_.Below(2) == 0 ? CrashMoment::kBefore : CrashMoment::kAfter;
+    node->files.CrashAtCall(1 + random_.Below(40), moment);
   };
   dependencies->log_sink = std::make_shared<DownloadWatch>(std::move(dependencies->log_sink), may_crash);
   node->database = std::make_unique<SimulatedDatabase>(node->state.get(), &node->files, "/database",
