@@ -225,6 +225,7 @@ void NodeImpl::MakeEngine(NodeNetwork* network) {
   auto engine = std::make_unique<quorum::Engine>(std::move(options), std::move(quorum), &applier_);
   applier_.Attach(engine.get(), active_controller_.decided());
   engine->versions().set_own(kQuorateVersionMax);
+  engine->versions().KeepToLevel();
   // A bound that somebody chose is kept to the letter.
   if (options_.snapshots.log_bytes == SnapshotPolicy().log_bytes) engine->ScaleSnapshotsWithState();
   active_controller_.Attach(engine.get());

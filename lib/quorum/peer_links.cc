@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -83,7 +84,11 @@ void PeerLinks::Send(raft::Effects& effects) {
       context_.dependencies.transport->ForgetPeer(peer.id);
     }
   }
-  for (Message& message : effects.send) context_.dependencies.transport->Send(std::move(message));
+  for (Message& message : effects.send) {
+    auto* const fetch = std::get_if<FetchRequest>(&message.body);
+    if (fetch != nullptr && versions_.IsHeldAtLevelZero()) fetch->busy = false;
+    context_.dependencies.transport->Send(std::move(message));
+  }
 }
 
 HostVersion PeerLinks::FindLowestHostVersion() const {

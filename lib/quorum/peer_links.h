@@ -42,6 +42,9 @@ class PeerVersions {
   // Sets the cluster's level. Introduce() refuses a peer that supports only lower levels.
   void Require(int16_t level) { required_.store(level, std::memory_order_relaxed); }
   [[nodiscard]] int16_t required() const { return required_.load(std::memory_order_relaxed); }
+  // For a host whose level is a promise: at level 0, it sends only what release 0.1 knows. Call it before the start.
+  void KeepToLevel() { keeps_to_level_ = true; }
+  [[nodiscard]] bool IsHeldAtLevelZero() const { return keeps_to_level_ && required() == 0; }
 
   // Records the peer's versions. Fails if the peer is too old to be a member of this cluster.
   absl::Status Introduce(const PeerIntroduction& who);
@@ -57,6 +60,7 @@ class PeerVersions {
   };
 
   int16_t own_ = 0;
+  bool keeps_to_level_ = false;
   std::atomic<int16_t> required_{0};
   mutable std::mutex mutex_;
   absl::flat_hash_map<NodeId, Known> known_;  // guarded by mutex_
