@@ -265,17 +265,16 @@ void HostNode::Abandon() {
 
 void HostNode::Commit(CommittedChunk chunk) {
   std::unique_lock<std::mutex> lock(group_mutex_);
-  if (open_group_ != nullptr) return open_group_->push_back(std::move(chunk));
-  const std::shared_ptr<ChunkGroup> group = open_group_ = std::make_shared<ChunkGroup>();
-  group->push_back(std::move(chunk));
+  if (std::exchange(last_group_is_open_, true)) return groups_.back().push_back(std::move(chunk));
+  groups_.emplace_back().push_back(std::move(chunk));
   lock.unlock();
-  apply_->Post([this, group] { ApplyGroup(group); });
+  apply_->Post([this] { ApplyNextGroup(); });
 }
 
 void HostNode::PostInOrder(Task task) {
   {
     const std::lock_guard<std::mutex> lock(group_mutex_);
-    open_group_.reset();
+    last_group_is_open_ = false;
   }
   apply_->Post(std::move(task));
 }
@@ -328,18 +327,17 @@ absl::Status HostNode::WhyNotApplied() const {
                    "this node was shut down before it applied the proposal, which is committed");
 }
 
-void HostNode::ApplyGroup(const std::shared_ptr<ChunkGroup>& group) {
-  {
-    const std::lock_guard<std::mutex> lock(group_mutex_);
-    if (open_group_ == group) open_group_.reset();
-  }
-  if (const absl::Status applied = applier_.Apply(*group); !applied.ok()) {
+void HostNode::ApplyNextGroup() {
+  std::unique_lock<std::mutex> lock(group_mutex_);
+  const ChunkGroup group = std::move(groups_.front());
+  groups_.pop_front();
+  if (groups_.empty()) last_group_is_open_ = false;
+  lock.unlock();
+  if (const absl::Status applied = applier_.Apply(group); !applied.ok()) {
     if (ReasonOf(applied) != Reason::kShuttingDown) Fail(applied);
     return;
   }
-  engine_->RunOnStrand([this, group] {
-    for (const CommittedChunk& chunk : *group) engine_->Applied(chunk.end());
-  });
+  for (const CommittedChunk& chunk : group) engine_->RunOnStrand([this, end = chunk.end()] { engine_->Applied(end); });
 }
 
 void HostNode::LoadNow(const SnapshotToLoad& snapshot) {

@@ -164,7 +164,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void Fail(const absl::Status& cause) override;
 
   // On the apply thread.
-  void ApplyGroup(const std::shared_ptr<ChunkGroup>& group);
+  void ApplyNextGroup();
   void LoadNow(const SnapshotToLoad& snapshot);
   void StopApplyingAt(Instant when);
   // Returns when all that was posted to the threads of the host's code has run. Says in the log what it waits for once
@@ -201,8 +201,9 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   Completions completions_;
   const std::unique_ptr<Database> database_;  // null for a plain StateMachine
   Applier applier_;
-  std::mutex group_mutex_;
-  std::shared_ptr<ChunkGroup> open_group_;  // guarded by group_mutex_; takes further chunks until its turn begins
+  std::mutex group_mutex_;           // guards the next two
+  std::deque<ChunkGroup> groups_;    // each has a task on the apply thread
+  bool last_group_is_open_ = false;  // it takes further chunks
   std::unique_ptr<Engine> engine_;
 };
 

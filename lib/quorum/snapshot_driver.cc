@@ -24,6 +24,8 @@ namespace {
 constexpr int kServingFetches = 5;
 constexpr absl::Duration kProgressInterval = absl::Seconds(10);
 
+absl::Status NoStore() { return absl::NotFoundError("this node has no store for snapshots"); }
+
 }  // namespace
 
 // ---- Taking a snapshot -------------------------------------------------------------------------------
@@ -58,7 +60,7 @@ void SnapshotDriver::AdvanceSnapshots() {
                               ? *asked_at + kServingFetches * context_.options.timeouts.fetch
                               : Instant();
   snapshot_schedule_.ServingUntil(context_.Now(), std::max(serving, context_.sink->busy_until()));
-  if (!MayCapture() || !snapshot_schedule_.IsDue(context_.Now())) return;
+  if (!snapshot_schedule_.IsDue(context_.Now()) || !MayCapture()) return;
   snapshot_schedule_.Begin();
   capture_end_ = Offset(INT64_MAX);
   context_.sink->Capture(context_.OnStrand([this](absl::StatusOr<CapturedState>& captured) { OnCaptured(captured); }));
@@ -125,20 +127,18 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
 void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   if (effects.overtaken_download.has_value()) LogOvertaken(*effects.overtaken_download);
   if (context_.snapshots == nullptr) {
-    const absl::Status none = absl::NotFoundError("this node has no store for snapshots");
     for (const raft::ReadSnapshotChunk& read : effects.read_snapshot) {
       context_.RunUnlessStopped(
-          [this, id = read.id, none] { context_.core->SnapshotChunkRead(context_.Now(), id, none); });
+          [this, id = read.id] { context_.core->SnapshotChunkRead(context_.Now(), id, NoStore()); });
     }
     if (effects.write_snapshot.has_value()) {
-      context_.RunUnlessStopped([this, id = effects.write_snapshot->id, none] {
-        context_.core->SnapshotChunkWritten(context_.Now(), id, none);
+      context_.RunUnlessStopped([this, id = effects.write_snapshot->id] {
+        context_.core->SnapshotChunkWritten(context_.Now(), id, NoStore());
       });
     }
     if (effects.verify_snapshot.has_value()) {
-      context_.RunUnlessStopped([this, id = effects.verify_snapshot->id, none] {
-        context_.core->SnapshotVerified(context_.Now(), id, none);
-      });
+      context_.RunUnlessStopped(
+          [this, id = effects.verify_snapshot->id] { context_.core->SnapshotVerified(context_.Now(), id, NoStore()); });
     }
     return;
   }
