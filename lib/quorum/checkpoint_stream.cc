@@ -132,6 +132,7 @@ class CheckpointWriter {
  private:
   absl::Status Append(absl::string_view bytes) {
     if (absl::Status written = file_->WriteAt(size_, {bytes}); !written.ok()) return written;
+    if (absl::Status begun = file_->StartWriteOut(size_, bytes.size()); !begun.ok()) return begun;
     size_ += bytes.size();
     return size_ - synced_ < kUnsyncedBytesMax ? absl::OkStatus() : SyncFile();
   }

@@ -54,6 +54,7 @@ class SnapshotFile {
 
  private:
   void ForgetDigest();
+  absl::Status Distrust(const absl::Status& failure);
 
   std::string path_;
   std::unique_ptr<File> file_;
@@ -67,6 +68,7 @@ class SnapshotFile {
 namespace {
 
 constexpr uint64_t kReadBackBytes = 1u << 20;
+constexpr size_t kWriteOutBytesMin = 256u << 10;
 
 }  // namespace
 
@@ -85,19 +87,25 @@ absl::Status SnapshotFile::Append(absl::string_view bytes) {
     }
     const absl::string_view piece = bytes.substr(0, synced_ + sync_bytes_ - size_);
     if (absl::Status status = file_->WriteAt(size_, {piece}); !status.ok()) return status;
+    // The disk writes while the next piece is made or received, so that the step's sync finds little to do.
+    if (piece.size() >= kWriteOutBytesMin) {
+      if (absl::Status status = file_->StartWriteOut(size_, piece.size()); !status.ok()) return Distrust(status);
+    }
     size_ += piece.size();
     bytes.remove_prefix(piece.size());
   }
   return absl::OkStatus();
 }
 
+absl::Status SnapshotFile::Distrust(const absl::Status& failure) {
+  ForgetDigest();
+  size_ = synced_;  // nothing behind it can be trusted any more (F-D09)
+  return failure;
+}
+
 absl::Status SnapshotFile::Sync() {
   absl::Status status = file_->Sync();
-  if (!status.ok()) {
-    ForgetDigest();
-    size_ = synced_;  // nothing behind it can be trusted any more (F-D09)
-    return status;
-  }
+  if (!status.ok()) return Distrust(status);
   // Only whole steps count: what the size says after a crash must not be more than what was synced before.
   synced_ = size_ / sync_bytes_ * sync_bytes_;
   return status;
