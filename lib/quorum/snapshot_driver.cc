@@ -35,10 +35,14 @@ bool SnapshotDriver::MayTakeSnapshot() const {
   return !feed_.loading() && !context_.stopping && context_.fault.ok();
 }
 
+bool SnapshotDriver::HasStateToCapture() const {
+  return MayTakeSnapshot() && feed_.applied_end() >= context_.starting_state.position.end;
+}
+
 // A state machine that keeps its own state on disk may be ahead of a replay, and its snapshot would then get too low an
 // offset. A repair can't wait, because the replay may depend on it.
 bool SnapshotDriver::MayCapture() const {
-  if (!MayTakeSnapshot() || feed_.applied_end() < context_.starting_state.position.end) return false;
+  if (!HasStateToCapture()) return false;
   const bool has_nothing_new = feed_.applied_end() == context_.core->snapshot().end && !feed_.Applying();
   return feed_.applied_end() >= replay_end_ || has_nothing_new || requested_for_repair_;
 }
@@ -52,7 +56,8 @@ void SnapshotDriver::AdvanceSnapshots() {
   if (damaged_end_ > Offset(0)) ReplaceDamaged();
   // Once the log begins after a snapshot, no member can miss the existing state.
   if (IsStateOutsideLog() && feed_.applied_end() > Offset(0)) Cover(Offset(0));
-  if (context_.checkpoints != nullptr) offer_.Advance(MayCapture());
+  // A checkpoint doesn't wait for the replay, which may need the vote of the peer that asks for it.
+  if (context_.checkpoints != nullptr) offer_.Advance(HasStateToCapture());
   // Postpone the next scheduled snapshot while a follower downloads a snapshot from this node. The download counts as
   // active for a while after each request, because the follower's disk may be slow to write the chunk.
   const std::optional<Instant> asked_at = context_.core->snapshot_asked_at();

@@ -53,6 +53,7 @@ class SnapshotDriver {
 
  private:
   [[nodiscard]] bool MayTakeSnapshot() const;
+  [[nodiscard]] bool HasStateToCapture() const;
   void OnCaptured(absl::StatusOr<CapturedState>& captured);
   void OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written);
   void RequestForRepair();
