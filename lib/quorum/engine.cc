@@ -207,6 +207,8 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
   }
   // This node speaks when its log says what its snapshot says, and not before: what it would acknowledge meanwhile
   // would rest on the snapshot alone. Not waited for here: under virtual time the log's thread is this one.
+  // Start has returned by then, so calls must hear that they may be repeated.
+  context_.strand.RunAndWait([this] { context_.damage = "the log is being reset to its snapshot"; });
   context_.dependencies.log->ResetTo(
       *recovered->reset_log_to, [this, state = std::move(state)](absl::Status reset) mutable {
         context_.strand.Run([this, reset = std::move(reset), state = std::move(state)]() mutable {
