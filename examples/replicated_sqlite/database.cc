@@ -57,8 +57,11 @@ void MakeDeterministic(sqlite3* db) {
   };
   for (const char* name :
        {"random", "randomblob", "date", "time", "datetime", "julianday", "unixepoch", "strftime", "timediff",
-        "current_date", "current_time", "current_timestamp", "changes", "total_changes", "last_insert_rowid"}) {
-    sqlite3_create_function(db, name, -1, SQLITE_UTF8, nullptr, refuse, nullptr, nullptr);
+        "current_date", "current_time", "current_timestamp", "changes", "total_changes", "last_insert_rowid",
+        // These two use the modules that are dropped below.
+        "fts3_tokenizer", "fts5"}) {
+    for (const int arguments : {-1, 1, 2})
+      sqlite3_create_function(db, name, arguments, SQLITE_UTF8, nullptr, refuse, nullptr, nullptr);
   }
   sqlite3_drop_modules(db, nullptr);
   // An endless statement would stop every member for good. The limit counts steps, because times differ.
@@ -68,10 +71,11 @@ void MakeDeterministic(sqlite3* db) {
 
 int MayWrite(void*, int action, const char* first, const char* second, const char* schema, const char*) {
   const auto is = [](const char* text, const char* name) { return sqlite3_stricmp(text, name) == 0; };
-  const bool refused = action == SQLITE_TRANSACTION || action == SQLITE_SAVEPOINT || action == SQLITE_PRAGMA ||
-                       action == SQLITE_ATTACH || action == SQLITE_ANALYZE ||
-                       (action == SQLITE_INSERT && is(schema, "temp")) || is(first, "quorate_note") ||
-                       is(second, "quorate_note");
+  const bool refused =
+      action == SQLITE_TRANSACTION || action == SQLITE_SAVEPOINT || action == SQLITE_PRAGMA ||
+      action == SQLITE_ATTACH || action == SQLITE_ANALYZE || (action == SQLITE_INSERT && is(schema, "temp")) ||
+      is(first, "quorate_note") || is(second, "quorate_note") ||
+      (is(first, "sqlite_sequence") && (action == SQLITE_INSERT || (action == SQLITE_UPDATE && is(second, "seq"))));
   return refused ? SQLITE_DENY : SQLITE_OK;
 }
 
@@ -94,10 +98,18 @@ absl::StatusOr<Answer> RunForClient(sqlite3* db, const std::string& text, declty
     }
     return 0;
   };
+  // After the largest rowid, SQLite picks new ones at random, or reports a full disk.
+  const auto watch_rowid = [](void* is_exhausted, int, const char*, const char*, sqlite3_int64 rowid) {
+    if (rowid == INT64_MAX) *static_cast<bool*>(is_exhausted) = true;
+  };
   std::string rows;
+  bool is_exhausted = false;
+  sqlite3_update_hook(db, watch_rowid, &is_exhausted);
   sqlite3_set_authorizer(db, authorizer, nullptr);
   const int code = sqlite3_exec(db, text.c_str(), add_row, &rows, nullptr);
   sqlite3_set_authorizer(db, nullptr, nullptr);
+  sqlite3_update_hook(db, nullptr, nullptr);
+  if (is_exhausted) return Answer{false, "error: the largest rowid is reserved"};
   if (code == SQLITE_OK) return Answer{true, rows + "ok"};
   for (int fault : {SQLITE_ERROR, SQLITE_CONSTRAINT, SQLITE_MISMATCH, SQLITE_AUTH, SQLITE_TOOBIG, SQLITE_INTERRUPT}) {
     if (code == fault) return Answer{false, absl::StrCat("error: ", sqlite3_errmsg(db))};
