@@ -77,6 +77,7 @@ absl::Status Applier::AddChunk(const CommittedChunk& chunk) {
   for (const Batch& batch : chunk.batches) {
     size_t own = 0;
     while (own < waiters.size() && waiters[own]->base_offset < batch.end_offset()) ++own;
+    if (is_resuming() && own > 0) return parts_.database->Misfit("a new proposal before that");
     absl::Status added = is_resuming() ? Pass(batch) : Add(batch, waiters.first(own));
     if (!added.ok()) return added;
     waiters.remove_prefix(own);
@@ -102,7 +103,7 @@ absl::Status Applier::Add(const Batch& batch, absl::Span<const ProposalWaiterPtr
 // The database has this batch already. Only the sessions follow it, with the results from the database's note.
 absl::Status Applier::Pass(const Batch& batch) {
   const LogPosition end{batch.epoch(), batch.end_offset()};
-  absl::Status status = parts_.database->CheckFits(batch.base_offset(), end);
+  absl::Status status = parts_.database->CheckFits(batch.base_offset(), end, batch.header().append_time_ms);
   if (status.ok() && raft::CarriesProposals(batch)) status = AddSessionBatch(batch, nullptr);
   if (!status.ok()) return status;
   applied_ = end;
@@ -194,7 +195,7 @@ absl::Status Applier::CallApply(absl::Span<const CommittedRecord> records) {
 }
 
 absl::Status Applier::Commit(bool has_records) {
-  absl::Status status = parts_.database->Commit(applied_, has_records, sessions_);
+  absl::Status status = parts_.database->Commit(applied_, append_time_ms_, has_records, sessions_);
   if (parts_.database->note_bytes() > kNoteBytesMax && parts_.clock->Now() >= snapshot_wanted_at_) {
     snapshot_wanted_at_ = parts_.clock->Now() + kPauseBetweenWantedSnapshots;
     parts_.owner->WantSnapshot();
@@ -259,7 +260,7 @@ absl::StatusOr<CapturedState> Applier::Capture() {
   if (!whole.ok() || whole->source != nullptr || parts_.database == nullptr) return whole;
   // The snapshot lets the log go, so the database must not fall behind it. A failed sync may have dropped the pages
   // that it couldn't write, so it isn't repeated (F-D09).
-  absl::Status status = parts_.database->Commit(applied_, /*has_records=*/false, sessions_);
+  absl::Status status = parts_.database->Commit(applied_, append_time_ms_, /*has_records=*/false, sessions_);
   if (status.ok()) status = parts_.database->Sync();
   if (status.ok()) return WithSessions(SnapshotKind::kSmall, nullptr);
   parts_.owner->Fail(status);
@@ -269,7 +270,8 @@ absl::StatusOr<CapturedState> Applier::Capture() {
 void Applier::CaptureForPeer(CaptureDone done) {
   absl::StatusOr<CapturedState> whole = CaptureWhole();
   if (!whole.ok() || whole->source != nullptr) return std::move(done)(std::move(whole));
-  if (absl::Status status = parts_.database->Commit(applied_, /*has_records=*/false, sessions_); !status.ok()) {
+  if (absl::Status status = parts_.database->Commit(applied_, append_time_ms_, /*has_records=*/false, sessions_);
+      !status.ok()) {
     parts_.owner->Fail(status);
     return std::move(done)(std::move(status));
   }
@@ -310,7 +312,7 @@ absl::Status Applier::LoadWhole(const SnapshotToLoad& snapshot) {
 absl::Status Applier::LoadDatabase(const SnapshotToLoad& snapshot) {
   Database& database = *parts_.database;
   const SnapshotHead& head = snapshot.records->head();
-  absl::Status status = database.CheckFits(head.position.end, head.position);
+  absl::Status status = database.CheckFits(head.position.end, head.position, snapshot.append_time_ms);
   if (!status.ok()) return status;
   database.SetSnapshotEnd(head.position.end);
   // A node starts only from a small snapshot that its database has reached (StoreRecovery).
@@ -324,7 +326,8 @@ absl::Status Applier::LoadDatabase(const SnapshotToLoad& snapshot) {
     return database.Install(*snapshot.records, head.position, [this] { parts_.owner->Progressed(); });
   }
   status = LoadWhole(snapshot);
-  return status.ok() ? database.Commit(head.position, /*has_records=*/true, sessions_) : status;
+  return status.ok() ? database.Commit(head.position, snapshot.append_time_ms, /*has_records=*/true, sessions_)
+                     : status;
 }
 
 }  // namespace quorate::quorum

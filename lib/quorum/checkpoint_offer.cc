@@ -39,6 +39,7 @@ void CheckpointOffer::Advance(bool may_capture) {
 void CheckpointOffer::Make() {
   making_ = true;
   began_at_ = context_.Now();
+  if (failures_ == 0) context_.Log(LogLevel::kInfo, "snapshot", "event=checkpoint_begun");
   pinned_from_ = feed_.applied_end();
   bytes_when_pinned_ = feed_.handed_out_bytes();
   context_.sink->CaptureForPeer(

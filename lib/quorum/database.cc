@@ -20,10 +20,12 @@ constexpr uint64_t kSendingSyncBytes = 32u << 20;
 
 template <typename... Parts>
 absl::Status RefuseDatabase(Reason reason, const Parts&... parts) {
-  return MakeError(reason, Outcome::kNotApplied,
-                   absl::StrCat(parts...,
-                                ". Use the right database, or move this one away, so that the member gets a "
-                                "new one from the log or from a peer"));
+  return MakeError(
+      reason, Outcome::kNotApplied,
+      absl::StrCat(parts...,
+                   ". Use the right database, or move this one away, so that the member gets a "
+                   "new one from the log or from a peer. If it is the only copy of your data, keep it, and "
+                   "found a new quorum with existing_state, in an empty quorum directory"));
 }
 
 absl::Status OtherHistory(HistoryId stored, HistoryId own) {
@@ -129,9 +131,7 @@ absl::StatusOr<std::optional<Offset>> Database::Open() {
 
 absl::Status Database::CheckOwn() const {
   if (has_foreign_data_) {
-    return RefuseDatabase(Reason::kRefused,
-                          "the database has data, but no note of quorate's. To found a new quorum with these data, set "
-                          "existing_state");
+    return RefuseDatabase(Reason::kRefused, "the database has data, but no note of quorate's");
   }
   if (note_.cluster == cluster_) return absl::OkStatus();
   return RefuseDatabase(Reason::kWrongCluster, "the database belongs to cluster ", note_.cluster.ToString(),
@@ -165,15 +165,19 @@ absl::Status Database::SetHistory(HistoryId history) {
 }
 
 // Epochs never fall along a log.
-absl::Status Database::CheckFits(Offset begin, LogPosition end) const {
+absl::Status Database::CheckFits(Offset begin, LogPosition end, int64_t append_time_ms) const {
   const LogPosition own = stored();
-  bool fits = end == own;
+  bool fits = end == own && (own.end == Offset(0) || append_time_ms == note_.append_time_ms);
   if (end.end < own.end) fits = end.epoch <= own.epoch;
   if (end.end > own.end) fits = begin >= own.end && end.epoch >= own.epoch;
   if (fits) return absl::OkStatus();
-  return RefuseDatabase(Reason::kCorruption, "the database ends at offset ", own.end.value(), " in epoch ",
-                        own.epoch.value(), ", and the quorum's log has epoch ", end.epoch.value(), " before offset ",
-                        end.end.value(), ", so the database has records that the quorum lacks");
+  return Misfit(absl::StrCat("another batch, of epoch ", end.epoch.value(), ", before offset ", end.end.value()));
+}
+
+absl::Status Database::Misfit(absl::string_view evidence) const {
+  return RefuseDatabase(Reason::kCorruption, "the database ends at offset ", stored().end.value(), " in epoch ",
+                        stored().epoch.value(), ", and the quorum's log has ", evidence,
+                        ", so the database has records that the quorum lacks");
 }
 
 absl::Status Database::CheckReplaceable(const SnapshotHead& head) const {
@@ -197,8 +201,10 @@ absl::Status Database::Store(const DatabaseNote& note, std::string bytes) {
   return absl::OkStatus();
 }
 
-absl::Status Database::Commit(LogPosition position, bool has_records, const SessionTable& sessions) {
-  const DatabaseNote note{cluster_, history_, position, has_records || note_.has_records, note_.precedes_log};
+absl::Status Database::Commit(LogPosition position, int64_t append_time_ms, bool has_records,
+                              const SessionTable& sessions) {
+  const DatabaseNote note{cluster_,           history_,      position, has_records || note_.has_records,
+                          note_.precedes_log, append_time_ms};
   if (note == note_ && !has_records) return absl::OkStatus();
   NoteEncoder encoder(note);
   sessions.ForEachResult(snapshot_end_,
@@ -223,6 +229,8 @@ void Database::Checkpoint(CheckpointDone done) {
       });
   absl::Status status = MakeEmpty(made);
   if (status.ok()) status = files_->CreateDirectories(directory);
+  // Somebody may have cleaned up since the start.
+  if (status.ok()) status = files_->CreateDirectories(storage::JoinPath(directory_, kSendingFolder));
   const auto call = [&] {
     machine_->Checkpoint(directory, [ending](absl::Status ended) { ending->End(std::move(ended)); });
     return absl::OkStatus();

@@ -40,7 +40,9 @@ class Database {
   // The database reflects the log below this position, so the state machine must not see those records again.
   [[nodiscard]] LogPosition stored() const { return note_.has_records ? note_.position : LogPosition(); }
   // Fails unless a log with this batch, or this snapshot, can lead to stored(), or continue it.
-  [[nodiscard]] absl::Status CheckFits(Offset begin, LogPosition end) const;
+  [[nodiscard]] absl::Status CheckFits(Offset begin, LogPosition end, int64_t append_time_ms) const;
+  // The error for a log that has other records than the database, as `evidence` shows.
+  [[nodiscard]] absl::Status Misfit(absl::string_view evidence) const;
   // Hands out the results that the note had for a proposal below stored().
   std::vector<std::string> TakeResults(Offset offset);
 
@@ -52,7 +54,7 @@ class Database {
   [[nodiscard]] size_t note_bytes() const { return note_bytes_; }
 
   // Does nothing if the note would stay the same. `has_records`: the state machine got records since the last commit.
-  absl::Status Commit(LogPosition position, bool has_records, const SessionTable& sessions);
+  absl::Status Commit(LogPosition position, int64_t append_time_ms, bool has_records, const SessionTable& sessions);
   absl::Status Sync();
   // `done` runs later, on the apply thread.
   void Checkpoint(CheckpointDone done);

@@ -41,6 +41,7 @@ NoteEncoder::NoteEncoder(const DatabaseNote& note) {
   PutUuid(note.history.value(), &bytes_);
   AppendLittleEndian(note.position.epoch.value(), &bytes_);
   AppendLittleEndian(note.position.end.value(), &bytes_);
+  AppendLittleEndian(note.append_time_ms, &bytes_);
 }
 
 void NoteEncoder::AddResults(Offset offset, const std::vector<std::string>& results) {
@@ -74,6 +75,7 @@ absl::StatusOr<DatabaseNote> DecodeNote(absl::string_view bytes, SessionResults*
   note.history = HistoryId(TakeUuid(&in));
   note.position.epoch = Epoch(in.Take<int32_t>());
   note.position.end = Offset(in.Take<int64_t>());
+  note.append_time_ms = in.Take<int64_t>();
   results->clear();
   while (in.ok() && !in.AtEnd()) {
     std::vector<std::string>& own = (*results)[Offset(in.Take<int64_t>())];

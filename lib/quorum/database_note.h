@@ -25,6 +25,8 @@ struct DatabaseNote {
   // other records at the same offsets.
   bool has_records = false;
   bool precedes_log = false;  // the quorum began with data that no record of its log contains
+  // Of the batch that ends at `position`. A log that was restored from a backup can repeat an epoch, but not this time.
+  int64_t append_time_ms = 0;
   friend bool operator==(const DatabaseNote&, const DatabaseNote&) = default;
 };
 

@@ -204,6 +204,7 @@ TEST_CASE("A power failure at any step of an installation loses nothing", "[quor
     cluster.At(2).files.SetCrashListener(nullptr);
     cluster.Crash(2);
     REQUIRE(cluster.Start(2).ok());
+    CHECK(ReasonOf(cluster.Read(2).status()) != Reason::kShuttingDown);
     ProposeOnes(cluster, 1, 1);
     REQUIRE(cluster.Reaches(2, 7));
   }
@@ -307,7 +308,7 @@ TEST_CASE("Data without a note are refused", "[quorum][database]") {
   REQUIRE(before.Open().ok());
   SECTION("no note") {
     REQUIRE(before.Commit("").ok());
-    CHECK(absl::StrContains(cluster.Start(1).message(), "set existing_state"));
+    CHECK(absl::StrContains(cluster.Start(1).message(), "no note"));
   }
   SECTION("a damaged note") {
     REQUIRE(before.Commit("some text").ok());
@@ -339,6 +340,31 @@ TEST_CASE("After a recovery, a database with lost records halts its member", "[q
   } else {
     CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).value().results.at(0) == "3");
   }
+}
+
+TEST_CASE("A database halts its member if the log was restored and repeats an epoch", "[quorum][database]") {
+  DatabaseCluster cluster(1);
+  cluster.StartAll();
+  ProposeOnes(cluster, cluster.AwaitLeader(), 2);
+  cluster.Kill(1);
+  const testing::SimDisk backup = cluster.At(1).files.SaveDisk();
+  REQUIRE(cluster.Start(1).ok());
+  ProposeOnes(cluster, cluster.AwaitLeader(), 5);
+  cluster.Kill(1);
+  const std::string newer = cluster.At(1).files.Contents(kCommitsPath);
+  cluster.At(1).files.LoadDisk(backup);
+  const bool has_grown_again = GENERATE(false, true);
+  if (has_grown_again) {
+    REQUIRE(cluster.Start(1).ok());
+    REQUIRE(cluster.AwaitLeader() == 1);
+    cluster.executor().RunFor(absl::Seconds(1));
+    ProposeOnes(cluster, 1, 8);
+    cluster.Kill(1);
+  }
+  cluster.PutDatabase(1, newer);
+  REQUIRE(cluster.Start(1).ok());
+  if (!has_grown_again) CHECK_FALSE(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
+  CHECK(absl::StrContains(cluster.AwaitFault(1), "records that the quorum lacks"));
 }
 
 TEST_CASE("A quorum is converted member by member", "[quorum][database]") {
@@ -382,7 +408,7 @@ TEST_CASE("A DiskStateMachine in the place of a plain one is refused", "[quorum]
 }
 
 TEST_CASE("A note has fixed bytes, and any change of them is noticed", "[quorum][database]") {
-  const DatabaseNote note{ClusterId(Uuid(1, 2)), HistoryId(Uuid(3, 4)), {Epoch(5), Offset(6)}, true, true};
+  const DatabaseNote note{ClusterId(Uuid(1, 2)), HistoryId(Uuid(3, 4)), {Epoch(5), Offset(6)}, true, true, 7};
   NoteEncoder encoder(note);
   encoder.AddResults(Offset(4), {"ok"});
   const std::string bytes = std::move(encoder).Finish();
@@ -391,6 +417,7 @@ TEST_CASE("A note has fixed bytes, and any change of them is noticed", "[quorum]
         "01000000000000000200000000000000"
         "03000000000000000400000000000000"
         "050000000600000000000000"
+        "0700000000000000"
         "040000000000000001000000020000006f6b");
   SessionResults results;
   CHECK(DecodeNote(bytes, &results).value() == note);
