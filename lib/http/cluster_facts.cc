@@ -121,8 +121,8 @@ void CheckCertificates(const ClusterFacts& facts, std::vector<HealthProblem>* pr
     if (left > std::min(kNoticeMax, (certificate.not_after - certificate.not_before) / 5)) continue;
     problems->push_back(
         {"certificate_expiring",
-         absl::StrCat(certificate.is_trust_store ? "the longest-lived CA certificate" : "the certificate",
-                      " of listener ", certificate.listener, " on node ", certificate.node.value(),
+         absl::StrCat(certificate.is_trust_store ? "the CA certificate" : "the certificate", " of listener ",
+                      certificate.listener, " on node ", certificate.node.value(),
                       left > absl::ZeroDuration() ? " expires at " : " expired at ",
                       absl::FormatTime("%Y-%m-%d %H:%M UTC", certificate.not_after, absl::UTCTimeZone())),
          "Replace the key store or trust store file; the node loads the new file within seconds, or logs why it "

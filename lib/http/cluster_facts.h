@@ -88,7 +88,7 @@ struct DiskFacts {
 
 // The validity period of a TLS listener's certificate chain or trust store. The dates come from a single certificate:
 // * For a chain, they come from the first certificate to expire, because one expired certificate breaks the chain.
-// * For a trust store, they come from the last certificate to expire, because the store is usable until then.
+// * For a trust store, they come from the authority of the listener's chain, or else from the last to expire.
 struct CertificateFacts {
   NodeId node = kNoNode;
   std::string listener = {};

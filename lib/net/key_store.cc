@@ -22,6 +22,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
+#include "net/certificate_facts.h"
 #include "net/jks.h"
 #include "net/openssl.h"
 #include "quorate/security.h"
@@ -43,6 +44,8 @@ struct StoreRequest {
 struct StoreContents {
   std::vector<KeyPtr> keys;
   std::vector<CertificatePtr> certificates;
+  // The certificates that a key store holds under aliases of their own. They only fill gaps in a key's chain.
+  std::vector<CertificatePtr> spare;
 };
 
 absl::Status BadStore(absl::string_view problem) { return absl::InvalidArgumentError(problem); }
@@ -79,11 +82,11 @@ absl::StatusOr<std::string> ReadStoreFile(const std::string& path) {
   return bytes;
 }
 
-absl::Status AddDerCertificate(absl::string_view der, StoreContents* contents) {
+absl::Status AddDerCertificate(absl::string_view der, std::vector<CertificatePtr>* certificates) {
   const unsigned char* cursor = BytesOf(der);
   CertificatePtr certificate(d2i_X509(nullptr, &cursor, static_cast<int>(der.size())));
   if (certificate == nullptr) return BadStore("has a damaged certificate");
-  contents->certificates.push_back(std::move(certificate));
+  certificates->push_back(std::move(certificate));
   return absl::OkStatus();
 }
 
@@ -154,7 +157,7 @@ absl::Status AddPemBlock(absl::string_view label, const std::string& body, const
   std::string der;
   if (label == "CERTIFICATE" || label == "X509 CERTIFICATE") {
     if (!absl::Base64Unescape(body, &der)) return BadStore("has a certificate that isn't valid base64");
-    return AddDerCertificate(der, contents);
+    return AddDerCertificate(der, &contents->certificates);
   }
   if (!request.wants_keys || !absl::EndsWith(label, "PRIVATE KEY")) return absl::OkStatus();
   if (label == "ENCRYPTED PRIVATE KEY") {
@@ -211,8 +214,9 @@ absl::Status ReadJks(absl::string_view bytes, const StoreRequest& request, Store
       if (absl::Status added = AddJksKey(entry.protected_key, request.key_password, contents); !added.ok())
         return added;
     }
+    auto* const into = request.wants_keys && entry.protected_key.empty() ? &contents->spare : &contents->certificates;
     for (const absl::string_view der : entry.certificates) {
-      if (absl::Status added = AddDerCertificate(der, contents); !added.ok()) return added;
+      if (absl::Status added = AddDerCertificate(der, into); !added.ok()) return added;
       // If a trust store has a key entry, Java trusts the key's own certificate, but not the rest of the chain.
       if (!request.wants_keys) break;
     }
@@ -245,10 +249,11 @@ bool IsMarkedTrusted(const PKCS12_SAFEBAG* bag) {
 }
 
 // Adds the key or certificate of one PKCS12 bag to `contents`. A certificate that only completes a key's chain goes to
-// `issuers` instead. Sets `has_marks` if keytool marked the certificate as trusted.
+// `issuers` instead. Sets `has_entries` if Java takes the bag for an entry: a key, or a certificate marked as trusted.
 absl::Status AddBag(PKCS12_SAFEBAG* bag, const StoreRequest& request, StoreContents* contents,
-                    std::vector<CertificatePtr>* issuers, bool* has_marks) {
+                    std::vector<CertificatePtr>* issuers, bool* has_entries) {
   const int type = PKCS12_SAFEBAG_get_nid(bag);
+  if (type == NID_keyBag || type == NID_pkcs8ShroudedKeyBag) *has_entries = true;
   if (type == NID_keyBag && request.wants_keys) return AddKey(PKCS12_SAFEBAG_get0_p8inf(bag), contents);
   if (type == NID_pkcs8ShroudedKeyBag && request.wants_keys) {
     return AddEncryptedKey(PKCS12_SAFEBAG_get0_pkcs8(bag), request.key_password, contents);
@@ -256,10 +261,14 @@ absl::Status AddBag(PKCS12_SAFEBAG* bag, const StoreRequest& request, StoreConte
   if (type != NID_certBag) return absl::OkStatus();
   CertificatePtr certificate(PKCS12_SAFEBAG_get1_cert(bag));
   if (certificate == nullptr) return BadStore("has a damaged certificate");
-  const bool is_marked = IsMarkedTrusted(bag);
-  *has_marks = *has_marks || is_marked;
-  const bool is_entry = is_marked || PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) != nullptr;
-  (is_entry ? contents->certificates : *issuers).push_back(std::move(certificate));
+  std::vector<CertificatePtr>* into = issuers;
+  if (PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) != nullptr) {
+    into = &contents->certificates;
+  } else if (IsMarkedTrusted(bag)) {
+    *has_entries = true;
+    into = request.wants_keys ? &contents->spare : &contents->certificates;
+  }
+  into->push_back(std::move(certificate));
   return absl::OkStatus();
 }
 
@@ -278,7 +287,7 @@ absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContent
   const Owned<STACK_OF(PKCS7), FreeSafes> safes(PKCS12_unpack_authsafes(store));
   if (safes == nullptr) return BadStore("is a damaged PKCS12 file");
   std::vector<CertificatePtr> issuers;
-  bool has_marks = false;
+  bool has_entries = false;
   for (int i = 0; i < sk_PKCS7_num(safes.get()); ++i) {
     const Owned<Bags, FreeBags> bags(OpenSafe(sk_PKCS7_value(safes.get(), i), password));
     if (bags == nullptr) {
@@ -286,15 +295,16 @@ absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContent
       return BadStore("is a PKCS12 file whose encryption algorithm this OpenSSL doesn't support");
     }
     for (int j = 0; j < sk_PKCS12_SAFEBAG_num(bags.get()); ++j) {
-      absl::Status added = AddBag(sk_PKCS12_SAFEBAG_value(bags.get(), j), request, contents, &issuers, &has_marks);
+      absl::Status added = AddBag(sk_PKCS12_SAFEBAG_value(bags.get(), j), request, contents, &issuers, &has_entries);
       if (!added.ok()) return added;
     }
   }
   // `issuers` holds the certificates that only complete a key's chain. Whether to add them depends on the store:
   // * A key store always needs them.
-  // * A trust store made by Java's keytool marks its trusted certificates. Leave `issuers` out, as Java does.
-  // * A trust store made by the openssl tool has no such marks. Trust `issuers` too.
-  if (has_marks && !request.wants_keys) return absl::OkStatus();
+  // * In a trust store, Java trusts only the marked certificates and the keys' own. Trusting a key's issuer would admit
+  //   every certificate that it has signed.
+  // * A trust store made by the openssl tool has neither keys nor marks. Trust `issuers`, because it has nothing else.
+  if (has_entries && !request.wants_keys) return absl::OkStatus();
   for (CertificatePtr& issuer : issuers) contents->certificates.push_back(std::move(issuer));
   return absl::OkStatus();
 }
@@ -308,7 +318,7 @@ absl::Status ReadStore(absl::string_view bytes, const StoreRequest& request, Sto
   const Owned<PKCS12, PKCS12_free> store(d2i_PKCS12(nullptr, &cursor, static_cast<int>(bytes.size())));
   if (store != nullptr) return ReadPkcs12(store.get(), request, contents);
   if (absl::StrContains(bytes, kPemBegin)) return ReadPem(bytes, request, contents);
-  if (AddDerCertificate(bytes, contents).ok()) return absl::OkStatus();
+  if (AddDerCertificate(bytes, &contents->certificates).ok()) return absl::OkStatus();
   if (absl::StartsWith(bytes, "\xce\xce\xce\xce"))
     return BadStore("is a JCEKS file: convert it to PKCS12 with keytool");
   if (absl::StartsWith(bytes, "\xff\xfe") || absl::StartsWith(bytes, "\xfe\xff")) {
@@ -337,17 +347,26 @@ void ReadTrustDirectory(const std::string& path, StoreContents* contents) {
   }
 }
 
-// Moves the certificate of `key`, and then its chain of issuers, out of `certificates`.
-std::vector<CertificatePtr> TakeChain(const EVP_PKEY* key, std::vector<CertificatePtr>* certificates) {
+// Returns the certificate of `key`, and then its chain of issuers. If several certificates fit, a valid one wins.
+std::vector<CertificatePtr> BuildChain(const EVP_PKEY* key, const StoreContents& contents) {
   std::vector<CertificatePtr> chain;
+  const auto fits = [&](const CertificatePtr& each) {
+    if (chain.empty()) return X509_check_private_key(each.get(), key) == 1;
+    const auto is_same = [&](const CertificatePtr& link) { return X509_cmp(link.get(), each.get()) == 0; };
+    return HasIssued(each.get(), chain.back().get()) && std::none_of(chain.begin(), chain.end(), is_same);
+  };
+  const auto find = [&](const std::vector<CertificatePtr>& among, bool only_valid) -> X509* {
+    for (const CertificatePtr& each : among) {
+      if (fits(each) && (!only_valid || IsValidNow(each.get()))) return each.get();
+    }
+    return nullptr;
+  };
   while (chain.empty() || X509_self_signed(chain.back().get(), /*verify_signature=*/0) != 1) {
-    const auto next = std::find_if(certificates->begin(), certificates->end(), [&](const CertificatePtr& each) {
-      return chain.empty() ? X509_check_private_key(each.get(), key) == 1
-                           : X509_check_issued(each.get(), chain.back().get()) == X509_V_OK;
-    });
-    if (next == certificates->end()) break;
-    chain.push_back(std::move(*next));
-    certificates->erase(next);
+    X509* next = find(contents.certificates, /*only_valid=*/true);
+    if (next == nullptr) next = find(contents.spare, /*only_valid=*/true);
+    if (next == nullptr) next = find(contents.certificates, /*only_valid=*/false);
+    if (next == nullptr || X509_up_ref(next) != 1) break;
+    chain.emplace_back(next);
   }
   return chain;
 }
@@ -387,19 +406,30 @@ absl::StatusOr<std::string> ReadOwnStore(const TlsOptions& options, StoreContent
 
 }  // namespace
 
-absl::StatusOr<KeyAndChain> LoadKeyAndChain(const TlsOptions& options) {
+absl::StatusOr<std::vector<KeyAndChain>> LoadKeysAndChains(const TlsOptions& options) {
   const ClearsOpenSslErrors clears;
   StoreContents contents;
   const absl::StatusOr<std::string> name = ReadOwnStore(options, &contents);
   if (!name.ok()) return name.status();
-  if (name->empty()) return KeyAndChain{};
+  std::vector<KeyAndChain> keys;
+  if (name->empty()) return keys;
   if (contents.keys.empty()) return BadStore(absl::StrCat(*name, " has no private key"));
-  if (contents.certificates.empty()) return BadStore(absl::StrCat(*name, " has no certificate"));
-  for (KeyPtr& key : contents.keys) {
-    std::vector<CertificatePtr> chain = TakeChain(key.get(), &contents.certificates);
-    if (!chain.empty()) return KeyAndChain{std::move(key), std::move(chain)};
+  if (contents.certificates.empty() && contents.spare.empty()) {
+    return BadStore(absl::StrCat(*name, " has no certificate"));
   }
-  return BadStore(absl::StrCat(*name, " has no certificate that belongs to its key"));
+  for (KeyPtr& key : contents.keys) {
+    std::vector<CertificatePtr> chain = BuildChain(key.get(), contents);
+    if (!chain.empty()) keys.push_back({std::move(key), std::move(chain)});
+  }
+  if (keys.empty()) return BadStore(absl::StrCat(*name, " has no certificate that belongs to its key"));
+  std::stable_partition(keys.begin(), keys.end(), [](const KeyAndChain& own) { return IsValidNow(own.certificate()); });
+  return keys;
+}
+
+absl::StatusOr<KeyAndChain> LoadKeyAndChain(const TlsOptions& options) {
+  absl::StatusOr<std::vector<KeyAndChain>> keys = LoadKeysAndChains(options);
+  if (!keys.ok()) return keys.status();
+  return keys->empty() ? KeyAndChain{} : std::move(keys->front());
 }
 
 absl::StatusOr<std::vector<CertificatePtr>> LoadTrusted(const TlsOptions& options) {

@@ -18,9 +18,14 @@ namespace quorate::net {
 struct KeyAndChain {
   KeyPtr key;                         // null if no key is configured
   std::vector<CertificatePtr> chain;  // the key's certificate, then its chain of issuers
+
+  [[nodiscard]] X509* certificate() const { return chain.front().get(); }
 };
 
-// If the store has several keys, returns the first that has a certificate.
+// Returns each key that has a certificate. Keys whose certificate is valid now come first. The list is empty only if no
+// key is configured.
+absl::StatusOr<std::vector<KeyAndChain>> LoadKeysAndChains(const TlsOptions& options);
+// Returns the first of those keys.
 absl::StatusOr<KeyAndChain> LoadKeyAndChain(const TlsOptions& options);
 // Returns the trusted certificates. The list is empty only if no trust store is configured.
 absl::StatusOr<std::vector<CertificatePtr>> LoadTrusted(const TlsOptions& options);

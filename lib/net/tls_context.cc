@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <ctime>
+#include <filesystem>
 #include <set>
 #include <utility>
 
@@ -14,10 +14,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
-#include "absl/time/clock.h"
+#include "net/certificate_facts.h"
 #include "net/key_store.h"
 #include "net/monotonic.h"
 #include "net/openssl.h"
+#include "net/own_keys.h"
 #include "net/principal_mapper.h"
 #include "net/resolver.h"
 #include "net/tls_session.h"
@@ -42,35 +43,21 @@ absl::Status BadTlsOptions(absl::string_view problem) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, problem);
 }
 
-absl::Time TimeOf(const ASN1_TIME* time) {
-  std::tm parts{};
-  return ASN1_TIME_to_tm(time, &parts) == 1 ? absl::FromTM(parts, absl::UTCTimeZone()) : absl::InfinitePast();
-}
-
-std::string DayOf(absl::Time time) { return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone()); }
-
-// Returns the subject alternative names, each in DER.
-std::set<std::string> AlternativeNamesOf(const X509* certificate) {
-  const Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(
-      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
-  std::set<std::string> result;
-  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
-    unsigned char* der = nullptr;
-    const int size = i2d_GENERAL_NAME(sk_GENERAL_NAME_value(names.get(), i), &der);
-    if (size > 0) result.emplace(der, der + size);
-    OPENSSL_free(der);
-  }
-  return result;
-}
-
 // Returns a fingerprint of the key and certificate files. The fingerprint changes when a file changes or a symlink gets
 // a new target. Kubernetes updates a secret by retargeting a symlink.
 std::string StampOf(const TlsOptions& options) {
+  std::set<std::string> paths = {options.key_store_file, options.key_file, options.certificate_file,
+                                 options.trust_store_file};
+  // Rewriting a file doesn't change its directory's time.
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(options.trust_store_file, error), end; !error && at != end;
+       at.increment(error)) {
+    paths.insert(at->path().string());
+  }
   std::string stamp;
-  for (const std::string* path :
-       {&options.key_store_file, &options.key_file, &options.certificate_file, &options.trust_store_file}) {
+  for (const std::string& path : paths) {
     struct stat file = {};
-    if (path->empty() || ::stat(path->c_str(), &file) != 0) continue;
+    if (path.empty() || ::stat(path.c_str(), &file) != 0) continue;
     absl::StrAppend(&stamp, file.st_ino, " ", file.st_size, " ", file.st_ctim.tv_sec, ".", file.st_ctim.tv_nsec, ";");
   }
   return stamp;
@@ -185,19 +172,49 @@ absl::Status SetKey(SSL_CTX* context, const KeyAndChain& own) {
 
 absl::Status SetTrust(SSL_CTX* context, const std::vector<CertificatePtr>& trusted) {
   ERR_clear_error();
-  X509_STORE* const store = SSL_CTX_get_cert_store(context);
-  // As in Java, a trusted certificate needn't be a root.
-  bool ok = trusted.empty() ? SSL_CTX_set_default_verify_paths(context) == 1
-                            : X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN) == 1;
+  bool ok = FillTrustStore(SSL_CTX_get_cert_store(context), trusted);
   for (const CertificatePtr& certificate : trusted) {
-    ok = ok && X509_STORE_add_cert(store, certificate.get()) == 1;
     if (trusted.size() <= kNamedAuthoritiesMax) ok = ok && SSL_CTX_add_client_CA(context, certificate.get()) == 1;
   }
   return ok ? absl::OkStatus() : BadTlsOptions(absl::StrCat("OpenSSL refuses the trust store: ", TakeOpenSslError()));
 }
 
-TlsContext::Expiry ExpiryOf(const X509* certificate, bool is_trust_store) {
-  return {is_trust_store, TimeOf(X509_get0_notBefore(certificate)), TimeOf(X509_get0_notAfter(certificate))};
+// Replaces the server's keys, which a session inherits from its context.
+bool SetClientKey(SSL* ssl, const KeyAndChain& own) {
+  SSL_certs_clear(ssl);
+  bool ok = SSL_use_certificate(ssl, own.certificate()) == 1 && SSL_use_PrivateKey(ssl, own.key.get()) == 1;
+  for (size_t i = 1; ok && i < own.chain.size(); ++i) ok = SSL_add1_chain_cert(ssl, own.chain[i].get()) == 1;
+  return ok;
+}
+
+std::vector<TlsContext::Expiry> ExpiriesOf(const OwnKeys& own, const std::vector<CertificatePtr>& trusted) {
+  std::vector<const KeyAndChain*> used = own.server;
+  if (own.client != nullptr) used.push_back(own.client);
+  std::vector<const X509*> links;
+  std::vector<const X509*> authorities;
+  for (const KeyAndChain* const key : used) {
+    for (const CertificatePtr& link : key->chain) links.push_back(link.get());
+    if (const X509* const authority = AuthorityOf(*key, trusted)) authorities.push_back(authority);
+  }
+  if (authorities.empty() && !trusted.empty()) {
+    const auto end_of = [](const CertificatePtr& each) { return EndOf(each.get()); };
+    authorities.push_back(std::ranges::max_element(trusted, {}, end_of)->get());
+  }
+  std::vector<TlsContext::Expiry> expiries;
+  for (const bool is_trust_store : {false, true}) {
+    const std::vector<const X509*>& certificates = is_trust_store ? authorities : links;
+    if (certificates.empty()) continue;
+    const X509* const first = std::ranges::min(certificates, {}, EndOf);
+    expiries.push_back({is_trust_store, BeginOf(first), EndOf(first)});
+  }
+  return expiries;
+}
+
+const X509* ServerCertificateOf(const OwnKeys& own) {
+  return own.server.empty() ? nullptr : own.server.front()->certificate();
+}
+const X509* ClientCertificateOf(const OwnKeys& own) {
+  return own.client == nullptr ? nullptr : own.client->certificate();
 }
 
 // Checks that `next` may replace `previous` while the process runs. A null certificate means that there is no key.
@@ -205,12 +222,7 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
   if (next == nullptr) return previous == nullptr ? absl::OkStatus() : BadTlsOptions("the new settings have no key");
   if (previous != nullptr && X509_cmp(previous, next) == 0) return absl::OkStatus();
   const std::string what = absl::StrCat("the new certificate '", ShownSubject(SubjectOf(next)), "' ");
-  if (const absl::Time end = TimeOf(X509_get0_notAfter(next)); end < absl::Now()) {
-    return BadTlsOptions(absl::StrCat(what, "expired at ", DayOf(end)));
-  }
-  if (const absl::Time begin = TimeOf(X509_get0_notBefore(next)); begin > absl::Now()) {
-    return BadTlsOptions(absl::StrCat(what, "isn't valid before ", DayOf(begin)));
-  }
+  if (const std::string why = WhyNotValidNow(next); !why.empty()) return BadTlsOptions(absl::StrCat(what, why));
   if (previous == nullptr) return absl::OkStatus();
   if (!options.allow_subject_changes && SubjectOf(previous) != SubjectOf(next)) {
     return BadTlsOptions(absl::StrCat(what, "has another subject than the current certificate '",
@@ -227,17 +239,10 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
 
 // Returns true if the trust store of `context` accepts the context's own certificate as a server certificate. If client
 // authentication is on, the trust store must also accept that certificate as a client certificate.
-bool TrustsItself(SSL_CTX* context, TlsClientAuth client_auth) {
-  X509* const own = SSL_CTX_get0_certificate(context);
-  STACK_OF(X509)* chain = nullptr;
-  if (own == nullptr || SSL_CTX_get0_chain_certs(context, &chain) != 1) return false;
-  const auto verifies = [&](int purpose) {
-    const Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
-    return check != nullptr && X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context), own, chain) == 1 &&
-           X509_STORE_CTX_set_purpose(check.get(), purpose) == 1 && X509_verify_cert(check.get()) == 1;
-  };
-  return verifies(X509_PURPOSE_SSL_SERVER) &&
-         (client_auth == TlsClientAuth::kNone || verifies(X509_PURPOSE_SSL_CLIENT));
+bool TrustsItself(SSL_CTX* context, const OwnKeys& own, TlsClientAuth client_auth) {
+  X509_STORE* const store = SSL_CTX_get_cert_store(context);
+  if (own.all.empty() || VerifyOwn(store, *own.server.front(), X509_PURPOSE_SSL_SERVER) != X509_V_OK) return false;
+  return client_auth == TlsClientAuth::kNone || VerifyOwn(store, *own.client, X509_PURPOSE_SSL_CLIENT) == X509_V_OK;
 }
 
 bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
@@ -255,7 +260,7 @@ bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
 
 struct TlsContext::Loaded {
   Owned<SSL_CTX, SSL_CTX_free> context;
-  CertificatePtr certificate;  // null if there is no key
+  OwnKeys own;
   std::shared_ptr<const PrincipalMapper> mapper;
   TlsClientAuth client_auth = TlsClientAuth::kNone;
   bool verify_host_name = true;
@@ -292,42 +297,36 @@ absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Load(const
   auto mapper = PrincipalMapper::Parse(options.principal_mapping_rules);
   if (!mapper.ok()) return BadTlsOptions(mapper.status().message());
   loaded->mapper = *std::move(mapper);
-  absl::StatusOr<KeyAndChain> own = LoadKeyAndChain(options);
-  if (!own.ok()) return BadTlsOptions(own.status().message());
+  absl::StatusOr<std::vector<KeyAndChain>> keys = LoadKeysAndChains(options);
+  if (!keys.ok()) return BadTlsOptions(keys.status().message());
   const absl::StatusOr<std::vector<CertificatePtr>> trusted = LoadTrusted(options);
   if (!trusted.ok()) return BadTlsOptions(trusted.status().message());
+  loaded->own = ChooseKeys(*std::move(keys), *trusted);
+  const OwnKeys& own = loaded->own;
 
   loaded->context.reset(SSL_CTX_new(TLS_method()));
   SSL_CTX* const context = loaded->context.get();
   if (context == nullptr) return BadTlsOptions(absl::StrCat("OpenSSL can't start: ", TakeOpenSslError()));
   absl::Status set = SetProtocol(context, options);
-  if (set.ok() && own->key != nullptr) set = SetKey(context, *own);
+  for (const KeyAndChain* const key : own.server) set.Update(SetKey(context, *key));
   if (set.ok()) set = SetTrust(context, *trusted);
   if (set.ok() && previous != nullptr) {
-    set = CheckRenewal(previous->certificate.get(), own->chain.empty() ? nullptr : own->chain[0].get(), options);
+    set = CheckRenewal(ServerCertificateOf(previous->own), ServerCertificateOf(own), options);
+    set.Update(CheckRenewal(ClientCertificateOf(previous->own), ClientCertificateOf(own), options));
   }
   if (!set.ok()) return set;
   // Refuse a reload after which nodes would reject each other's certificates. Open connections would keep working, so
   // the operator wouldn't notice the problem until the next restart.
   if (previous != nullptr && (is_between_members_ || options.client_auth == TlsClientAuth::kRequired) &&
-      TrustsItself(previous->context.get(), options.client_auth) && !TrustsItself(context, options.client_auth)) {
+      TrustsItself(previous->context.get(), previous->own, options.client_auth) &&
+      !TrustsItself(context, own, options.client_auth)) {
     return BadTlsOptions(absl::StrCat(
         "with the new settings, this listener would refuse its own certificate. Add the certificate's authority to "
         "the trust store first. Also check that the certificate's extended key usage allows ",
         options.client_auth == TlsClientAuth::kNone ? "serverAuth" : "both serverAuth and clientAuth"));
   }
 
-  const auto ends_earlier = [](const CertificatePtr& a, const CertificatePtr& b) {
-    return TimeOf(X509_get0_notAfter(a.get())) < TimeOf(X509_get0_notAfter(b.get()));
-  };
-  if (own->key != nullptr) {
-    loaded->expiries.push_back(
-        ExpiryOf(std::min_element(own->chain.begin(), own->chain.end(), ends_earlier)->get(), false));
-    loaded->certificate = std::move(own->chain.front());
-  }
-  if (!trusted->empty()) {
-    loaded->expiries.push_back(ExpiryOf(std::max_element(trusted->begin(), trusted->end(), ends_earlier)->get(), true));
-  }
+  loaded->expiries = ExpiriesOf(own, *trusted);
   return std::shared_ptr<const Loaded>(std::move(loaded));
 }
 
@@ -340,7 +339,7 @@ absl::Status TlsContext::status() const { return Current().status(); }
 
 absl::Status TlsContext::CheckServer() const {
   const auto loaded = Current();
-  if (!loaded.ok() || (*loaded)->certificate != nullptr) return loaded.status();
+  if (!loaded.ok() || !(*loaded)->own.all.empty()) return loaded.status();
   return BadTlsOptions("a TLS listener needs a key and a certificate: set ssl.keystore.location");
 }
 
@@ -386,6 +385,9 @@ absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewClientSession(const s
   if (!SetHost(ssl.get(), host, (*loaded)->verify_host_name)) {
     return BadTlsOptions(absl::StrCat("'", ShownSubject(host), "' isn't a valid host name for a certificate"));
   }
+  if (const OwnKeys& own = (*loaded)->own; own.all.size() > 1 && !SetClientKey(ssl.get(), *own.client)) {
+    return BadTlsOptions(absl::StrCat("OpenSSL refuses the client's certificate: ", TakeOpenSslError()));
+  }
   if (http2) SSL_set_alpn_protos(ssl.get(), BytesOf(kAlpnHttp2), kAlpnHttp2.size());
   return TlsSession::Make(ssl.release(), (*loaded)->mapper);
 }
@@ -419,8 +421,8 @@ absl::Status TlsContext::ReloadLocked(const TlsOptions& options) {
   }
   if (!log_sink_->Enabled(LogLevel::kInfo)) return absl::OkStatus();
   std::string line = "event=tls_reloaded";
-  if ((*loaded)->certificate != nullptr) {
-    absl::StrAppend(&line, " subject=\"", ShownSubject(SubjectOf((*loaded)->certificate.get())),
+  if (const X509* const certificate = ServerCertificateOf((*loaded)->own)) {
+    absl::StrAppend(&line, " subject=\"", ShownSubject(SubjectOf(certificate)),
                     "\" expires=", DayOf((*loaded)->expiries.front().not_after));
   }
   log_sink_->Write(LogLevel::kInfo, "net", line);

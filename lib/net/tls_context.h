@@ -66,7 +66,7 @@ class TlsContext {
   };
   // Returns the validity periods of up to two certificates:
   // * from the key's certificate chain, the certificate that expires first;
-  // * from the trust store, the certificate that expires last.
+  // * from the trust store, the authority of that chain, or else the certificate that expires last.
   [[nodiscard]] std::vector<Expiry> Expiries() const;
 
  private:

@@ -1,20 +1,19 @@
 // Tests key stores in every format, and the mapping of certificate subjects to principals. The files in key_stores/
-// were written by Java 17's keytool, and hold one self-signed certificate. The expected principals come from Kafka 4's
-// SslPrincipalMapper.
+// were written by Java 17's keytool, and all but chain.jks hold one self-signed certificate. The expected principals
+// come from Kafka 4's SslPrincipalMapper.
 #include "net/key_store.h"
 
 #include <openssl/pem.h>
-#include <openssl/pkcs12.h>
 #include <sys/stat.h>
 
 #include <fstream>
-#include <functional>
 #include <iterator>
 #include <string>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
+#include "net/altered_certificates.h"
 #include "net/certificates.h"
 #include "net/jks.h"
 #include "net/principal_mapper.h"
@@ -39,14 +38,6 @@ std::string ChainOf(const TlsOptions& options) {
   std::string subjects;
   for (const CertificatePtr& each : own->chain) subjects += (subjects.empty() ? "" : " < ") + SubjectOf(each.get());
   return subjects;
-}
-
-std::string WrittenBy(const std::function<int(BIO*)>& write) {
-  const BioPtr bio(BIO_new(BIO_s_mem()));
-  REQUIRE(write(bio.get()) == 1);
-  char* bytes = nullptr;
-  const auto size = static_cast<size_t>(BIO_get_mem_data(bio.get(), &bytes));
-  return {bytes, size};
 }
 
 TEST_CASE("Stores written by keytool load, and the certificate's subject is formatted as in Java", "[net]") {
@@ -129,22 +120,25 @@ TEST_CASE("PEM blocks load in any order, with any line breaks, and with every ki
 
 TEST_CASE("A PKCS12 file from OpenSSL loads with its certificate chain, and also works as a trust store", "[net]") {
   const TestAuthority authority;
-  TlsCertificate node = authority.Issue({"node"});
-  node.certificate_pem += authority.own().certificate_pem;
-  const absl::StatusOr<KeyAndChain> own = LoadKeyAndChain(TlsOptionsOf(node, {}));
-  REQUIRE(own.ok());
   const testing::TempDir dir;
   for (const char* const password : {"store-password", ""}) {
-    STACK_OF(X509)* const issuers = sk_X509_new_null();
-    sk_X509_push(issuers, own->chain[1].get());
-    const Owned<PKCS12, PKCS12_free> store(
-        PKCS12_create(password, "node", own->key.get(), own->chain[0].get(), issuers, 0, 0, 0, 0, 0));
-    sk_X509_free(issuers);
-    const std::string path =
-        dir.Write("node.jks", WrittenBy([&](BIO* bio) { return i2d_PKCS12_bio(bio, store.get()); }));
+    const auto trusted = [&](const std::string& path) {
+      const auto certificates = LoadTrusted({.trust_store_file = path, .trust_store_password = password}).value();
+      return certificates.size() == 1 ? SubjectOf(certificates.front().get()) : "several";
+    };
+    const std::string path = dir.Write("node.jks", Pkcs12Of(authority.Issue({"node"}), authority.own(), password));
     CHECK(ChainOf({.key_store_file = path, .key_store_password = password}) == "CN=node < CN=authority");
-    CHECK(LoadTrusted({.trust_store_file = path, .trust_store_password = password})->size() == 2);
+    CHECK(trusted(path) == "CN=node");
+    CHECK(trusted(dir.Write("trust.p12", Pkcs12Of({}, authority.own(), password))) == "CN=authority");
   }
+}
+
+// The store's key has a valid chain. The alias before it holds an expired copy of the intermediate certificate.
+TEST_CASE("An expired intermediate under another alias doesn't replace a key's chain", "[net]") {
+  const TlsOptions jks{.key_store_file = SampleStore("chain.jks"), .key_store_password = "store-password"};
+  CHECK(ChainOf(jks) == "CN=node < CN=intermediate < CN=root");
+  const KeyAndChain own = LoadKeyAndChain(jks).value();
+  for (const CertificatePtr& link : own.chain) CHECK(X509_cmp_current_time(X509_get0_notAfter(link.get())) > 0);
 }
 
 TEST_CASE("The error for invalid TLS options gives the cause, and never contains the private key", "[net]") {

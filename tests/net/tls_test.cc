@@ -15,11 +15,14 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "net/accept_loop.h"
+#include "net/altered_certificates.h"
 #include "net/bytes.h"
 #include "net/certificates.h"
 #include "net/dial.h"
 #include "net/frame_stream.h"
+#include "net/member_check.h"
 #include "net/output_queue.h"
 #include "net/sniffer.h"
 #include "net/tls_context.h"
@@ -420,6 +423,94 @@ TEST_CASE("A reload is refused if the new trust store would reject the listener'
   CHECK_THAT(context->Reload(options_of(successor, old_pem)).ToString(), Contains("refuse its own certificate"));
   CHECK_THAT(context->Reload(options_of(authority, new_pem)).ToString(), Contains("refuse its own certificate"));
   CHECK(context->Reload(options_of(successor, old_pem + new_pem)) == absl::OkStatus());
+}
+
+TEST_CASE("A key store that serves as trust store admits only its own certificate", "[net]") {
+  const TestAuthority authority;
+  const TlsCertificate own = authority.Issue({"node", {"127.0.0.1"}});
+  const testing::TempDir dir;
+  const std::string store = dir.Write("node.p12", Pkcs12Of(own, authority.own(), ""));
+  const TlsOptions options{.key_store_file = store, .trust_store_file = store, .client_auth = TlsClientAuth::kRequired};
+  TlsPort port(options);
+  CHECK(port.Visit(options) == "User:CN=node");
+  CHECK_THAT(port.Visit(authority.Client("laptop")), !Contains("User:"));
+}
+
+TEST_CASE("Of several keys, each role and each client gets one that it can use", "[net]") {
+  const TestAuthority authority;
+  const auto holding = [&](const TlsCertificate& first, const TlsCertificate& second) {
+    TlsOptions options =
+        TlsOptionsOf({first.certificate_pem + second.certificate_pem, first.key_pem + second.key_pem}, authority.own());
+    options.client_auth = TlsClientAuth::kRequired;
+    return options;
+  };
+  const auto visit_itself = [](const TlsOptions& options) { return TlsPort(options).Visit(options); };
+  const TlsCertificate valid = authority.Issue({"valid", {"127.0.0.1"}});
+  CHECK(visit_itself(holding(authority.Issue({"old", {"127.0.0.1"}, -absl::Hours(1)}), valid)) == "User:CN=valid");
+  const TlsCertificate for_server = IssueOnlyFor(authority, "serverAuth");
+  const TlsCertificate for_client = IssueOnlyFor(authority, "clientAuth");
+  CHECK(visit_itself(holding(for_server, for_client)) == "User:CN=clientAuth");
+  CHECK(visit_itself(holding(for_client, for_server)) == "User:CN=clientAuth");
+
+  const TlsCertificate rsa = IssueAltered(authority, "rsa", [](X509* /*certificate*/, KeyPtr* key) {
+    key->reset(EVP_PKEY_Q_keygen(nullptr, nullptr, "RSA", size_t{2048}));
+  });
+  TlsPort port(holding(valid, rsa));
+  CHECK(port.Visit(holding(TestAuthority("another").Issue({"foreign"}), valid)) == "User:CN=valid");
+  for (const char* const suite : {"ECDHE-ECDSA-AES128-GCM-SHA256", "ECDHE-RSA-AES128-GCM-SHA256"}) {
+    TlsOptions client = authority.Client("alice");
+    client.cipher_suites = {suite};
+    CHECK(port.Visit(client) == "User:CN=alice");
+  }
+}
+
+TEST_CASE("A file that is rewritten in a trust directory is reloaded", "[net]") {
+  const TestAuthority authority;
+  const TestAuthority successor("successor");
+  const testing::TempDir dir;
+  dir.Write("ca.pem", authority.own().certificate_pem);
+  TlsOptions options = authority.Server(TlsClientAuth::kRequested);
+  options.trust_pem = "";
+  options.trust_store_file = dir / "";
+  TlsPort port(options);
+  dir.Write("ca.pem", successor.own().certificate_pem);
+  REQUIRE(port.log->Gets("event=tls_reloaded"));
+  CHECK(port.Visit(TlsOptionsOf(successor.Issue({"alice"}), authority.own())) == "User:CN=alice");
+  CHECK_THAT(port.Visit(authority.Client("alice")), !Contains("User:"));
+}
+
+TEST_CASE("A trust store expires with the authority in use, even if another lasts longer", "[net]") {
+  const TlsCertificate brief = MakeCertificateAuthority({.subject = "brief", .lifetime = absl::Hours(1)}).value();
+  const auto time_left = [&](const TlsCertificate& issuer) {
+    TlsOptions options = TlsOptionsOf(IssueCertificate(issuer, {"node"}).value(), brief);
+    options.trust_pem += TestAuthority().own().certificate_pem;
+    const TlsContext::Expiry expiry = TlsContext::Create(options).value()->Expiries().at(1);
+    CHECK(expiry.is_trust_store);
+    return expiry.not_after - absl::Now();
+  };
+  CHECK(time_left(brief) < absl::Hours(2));
+  CHECK(time_left(TestAuthority("unknown").own()) > absl::Hours(2));
+}
+
+TEST_CASE("A member's certificate must be valid now, and fit the roles that the member has", "[net]") {
+  const TestAuthority authority;
+  const auto check = [](const TlsCertificate& own, const TlsCertificate& trusted, TlsClientAuth auth, bool dials) {
+    TlsOptions options = TlsOptionsOf(own, trusted);
+    options.client_auth = auth;
+    return CheckMemberCertificate(options, dials).ToString();
+  };
+  using enum TlsClientAuth;
+  const TlsCertificate& ca = authority.own();
+  CHECK(check(authority.Issue({"node"}), ca, kRequired, true) == "OK");
+  CHECK(check(authority.Issue({"node"}), TestAuthority("of the peers").own(), kRequired, true) == "OK");
+  CHECK_THAT(check(authority.Issue({"node", {}, -absl::Hours(1)}), ca, kNone, false), Contains("expired at"));
+  const TlsCertificate old = MakeCertificateAuthority({.subject = "old", .lifetime = -absl::Hours(1)}).value();
+  CHECK_THAT(check(IssueCertificate(old, {"node"}).value(), old, kNone, false), Contains("authority that has expired"));
+  CHECK_THAT(check(IssueOnlyFor(authority, "clientAuth"), ca, kNone, false), Contains("must allow serverAuth"));
+  const TlsCertificate for_server = IssueOnlyFor(authority, "serverAuth");
+  CHECK_THAT(check(for_server, ca, kRequested, true), Contains("must also allow clientAuth"));
+  CHECK(check(for_server, ca, kNone, true) == "OK");
+  CHECK(check(for_server, ca, kRequired, false) == "OK");
 }
 
 }  // namespace

@@ -1,0 +1,53 @@
+#include "net/member_check.h"
+
+#include <openssl/x509v3.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "net/certificate_facts.h"
+#include "net/own_keys.h"
+#include "net/principal_mapper.h"
+
+namespace quorate::net {
+namespace {
+
+// Returns why a peer would refuse `own`, or an empty string.
+std::string ObjectionOfPeers(X509_STORE* store, const KeyAndChain& own, int purpose) {
+  if (std::string why = WhyNotValidNow(own.certificate()); !why.empty()) return why;
+  const int verdict = VerifyOwn(store, own, purpose);
+  if (verdict == X509_V_ERR_INVALID_PURPOSE || X509_check_purpose(own.certificate(), purpose, /*ca=*/0) != 1) {
+    return purpose == X509_PURPOSE_SSL_SERVER
+               ? "isn't meant for a server: its key usage must allow serverAuth"
+               : "isn't meant for a client: with ssl.client.auth, its key usage must also allow clientAuth";
+  }
+  if (verdict == X509_V_ERR_CERT_HAS_EXPIRED) return "depends on an authority that has expired";
+  if (verdict == X509_V_ERR_CERT_NOT_YET_VALID) return "depends on an authority that isn't valid yet";
+  return "";
+}
+
+}  // namespace
+
+absl::Status CheckMemberCertificate(const TlsOptions& options, bool dials) {
+  const ClearsOpenSslErrors clears;
+  absl::StatusOr<std::vector<KeyAndChain>> keys = LoadKeysAndChains(options);
+  if (!keys.ok() || keys->empty()) return keys.status();
+  const absl::StatusOr<std::vector<CertificatePtr>> trusted = LoadTrusted(options);
+  if (!trusted.ok()) return trusted.status();
+  const Owned<X509_STORE, X509_STORE_free> store(X509_STORE_new());
+  if (store == nullptr || !FillTrustStore(store.get(), *trusted)) return absl::InternalError(TakeOpenSslError());
+  const auto check = [&](const KeyAndChain& key, int purpose) {
+    const std::string why = ObjectionOfPeers(store.get(), key, purpose);
+    if (why.empty()) return absl::OkStatus();
+    return absl::InvalidArgumentError(absl::StrCat("the certificate '", ShownSubject(SubjectOf(key.certificate())),
+                                                   "' ", why, ". Other nodes would refuse it"));
+  };
+  const OwnKeys own = ChooseKeys(*std::move(keys), *trusted);
+  absl::Status status = check(*own.server.front(), X509_PURPOSE_SSL_SERVER);
+  if (dials && options.client_auth != TlsClientAuth::kNone) status.Update(check(*own.client, X509_PURPOSE_SSL_CLIENT));
+  return status;
+}
+
+}  // namespace quorate::net
