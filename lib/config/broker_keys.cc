@@ -54,9 +54,18 @@ constexpr KeyRow kSaslKeys[] = {
         "The largest request that a client may send before it has logged in."),
     Int("quorate.sasl.login.timeout.ms", kField<&NodeSecurity::login_timeout>, AtLeast(1),
         "How long a client has to log in."),
+    List("quorate.sasl.scram.excluded.users", kNone, kAnything,
+         "Users whose SCRAM logins this node refuses, even if the metadata has their credentials.")
+        .Note("[`--env`](#environment-variables) lists the nodes' own users here, unless they log in with SCRAM."),
     Idle(Number(KeyType::kPassword, "sasl.jaas.config", kNone, kAny,
                 "A SASL mechanism's accounts, and this node's own credentials."),
          "a node reads only listener.name.NAME.MECHANISM.sasl.jaas.config"),
+};
+
+constexpr KeyRow kStoreTypeKeys[] = {
+    Text("ssl.keystore.type", "JKS", kAnything, "JKS, PKCS12 or PEM. The key store's content decides its format.")
+        .Note("[Security](security.md#tls) lists the other TLS keys."),
+    Text("ssl.truststore.type", "JKS", kAnything, "JKS, PKCS12 or PEM. The trust store's content decides its format."),
 };
 
 constexpr KeyRow kQuorumKeys[] = {
@@ -356,6 +365,7 @@ constexpr KeyRow kTopicDefaultKeys[] = {
 constexpr KeySection kKeySections[] = {
     {"Identity and listeners", kIdentityKeys},
     {"SASL", kSaslKeys},
+    {"TLS", kStoreTypeKeys},
     {"Quorum", kQuorumKeys},
     {"Metadata log", kMetadataLogKeys},
     {"Record storage", kStorageKeys},

@@ -111,6 +111,7 @@ class Checker {
         !absl::StripAsciiWhitespace(named->second).empty()) {
       Problem("authorizer.class.name", {}, "has no effect among the properties: set security.authorizer.enabled");
     }
+    if (!authorizer.enabled) return;
     for (const std::string& user : authorizer.super_users) {
       // A distinguished name has commas, too, but no second type.
       if (!absl::StrContains(user, ':') || absl::StrContains(user, ",User:")) {

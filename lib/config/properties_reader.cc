@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "config/kafka_keys.h"
+#include "config/key_spelling.h"
 #include "config/options_check.h"
 #include "config/providers.h"
 #include "quorate/status.h"
@@ -28,6 +29,26 @@ bool LooksLikeKey(const Property& property) {
          std::ranges::count(property.key, '.') >= (property.value.empty() ? 3 : 1);
 }
 
+// Renames the keys whose listener prefix has dots in place of the name's underscores or dashes.
+void RespellListenerKeys(std::map<std::string, Property>* properties) {
+  std::set<std::string> listeners = {"sasl_plaintext", "sasl_ssl"};
+  for (const char* const key : {"listeners", "controller.listener.names", "listener.security.protocol.map"}) {
+    const auto list = properties->find(key);
+    if (list == properties->end()) continue;
+    for (const absl::string_view item : absl::StrSplit(list->second.value, ',', absl::SkipWhitespace())) {
+      listeners.insert(absl::AsciiStrToLower(absl::StripAsciiWhitespace(item.substr(0, item.find(':')))));
+    }
+  }
+  for (const auto& [key, property] : std::map<std::string, Property>(*properties)) {
+    const std::string respelt = WithListenerName(key, listeners);
+    // If both spellings are set, the exact one wins, unless the other overrides the file.
+    const auto exact = properties->find(respelt);
+    if (exact != properties->end() && (exact->second.line == 0 || property.line > 0)) continue;
+    properties->erase(key);
+    (*properties)[respelt] = {respelt, property.value, property.line};
+  }
+}
+
 }  // namespace
 
 std::string Shown(absl::string_view value) {
@@ -47,6 +68,14 @@ std::string Shown(absl::string_view value) {
 void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<std::string, std::string>>& overrides) {
   ParsedProperties parsed = ParseProperties(text);
   for (const PropertyProblem& problem : parsed.problems) AddProblem(problem.line, problem.message);
+  const auto hides_restriction = [this](const Property& property) {
+    const std::string meant = HiddenRestriction(property.key, property.value);
+    if (meant.empty()) return false;
+    AddProblem(property.line, absl::StrCat("the key '", meant,
+                                           "' restricts access, but isn't read: begin the line with exactly that key, "
+                                           "without 'export', quotes or invisible characters"));
+    return true;
+  };
   bool in_pem = false;
   bool follows_secret = false;
   bool lacks_secret = false;  // the previous key has no value, so the current line may be its missing value
@@ -58,7 +87,7 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
     const bool is_pem_line = (in_pem && !absl::StrContains(property.key, '.')) || property.key == "-----BEGIN";
     in_pem = is_pem_line ? property.key != "-----END" : HasOpenPemBlock(property.value);
     if (in_pem && !was_in_pem) Warn(property.line, "PEM text continues on the next line only after a backslash");
-    if (is_pem_line) continue;
+    if (is_pem_line || hides_restriction(property)) continue;
     const bool is_unnamed =
         follows_secret && (lacks_secret || !LooksLikeKey(property)) && Judge(property.key, property.value).foreign;
     if (is_unnamed) unnamed_keys_.insert(property.key);
@@ -71,7 +100,10 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
                       " is set a second time (first in line ", it->second.line, "): the later value is used"));
     it->second = std::move(property);
   }
-  for (const auto& [key, value] : overrides) properties_[key] = Property{key, value, 0};
+  for (const auto& [key, value] : overrides) {
+    if (!hides_restriction({key, value, 0})) properties_[key] = Property{key, value, 0};
+  }
+  RespellListenerKeys(&properties_);
   ResolveProviders();
 }
 

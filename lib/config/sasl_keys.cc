@@ -14,6 +14,7 @@
 #include "config/providers.h"
 #include "config/security_keys.h"
 #include "quorate/status.h"
+#include "quorate/system.h"
 #include "security/jaas.h"
 #include "security/sasl.h"
 
@@ -105,8 +106,8 @@ absl::Status ExpandJavaProperties(const std::map<std::string, std::string>& prop
 }
 
 // Reads the JAAS file that -Djava.security.auth.login.config names in KAFKA_OPTS. Returns no sections if that option is
-// absent.
-absl::StatusOr<security::JaasSections> ReadJaasFile() {
+// absent. If the file doesn't exist, sets `is_missing` and fails.
+absl::StatusOr<security::JaasSections> ReadJaasFile(bool* is_missing = nullptr) {
   const char* const variable = std::getenv("KAFKA_OPTS");
   std::string path;
   std::map<std::string, std::string> properties;
@@ -119,6 +120,7 @@ absl::StatusOr<security::JaasSections> ReadJaasFile() {
     path = std::string(absl::StripPrefix(absl::StripPrefix(word, "="), "file:"));
   }
   if (path.empty()) return security::JaasSections();
+  if (is_missing != nullptr) *is_missing = !PosixFileSystem()->Exists(path).value_or(true);
   const absl::StatusOr<std::string> text = ReadSecretFile(path);
   absl::StatusOr<security::JaasSections> sections = text.ok() ? security::ParseJaasFile(*text) : text.status();
   if (sections.ok()) {
@@ -203,9 +205,15 @@ class SaslReader {
       return {};
     }
     if (!file_.has_value()) {
-      const absl::StatusOr<security::JaasSections> sections = ReadJaasFile();
-      if (!sections.ok())
-        reader_.Refuse(OptionProblem{prefix + "sasl.jaas.config", std::string(sections.status().message()), {}});
+      bool is_missing = false;
+      const absl::StatusOr<security::JaasSections> sections = ReadJaasFile(&is_missing);
+      const std::string key = prefix + "sasl.jaas.config";
+      // Apache's image demands the option even of nodes that need no file. CheckLogins notices if this node needs it.
+      if (is_missing) {
+        reader_.Warn(OptionProblem{key, absl::StrCat("isn't set, and ", sections.status().message()), {}});
+      } else if (!sections.ok()) {
+        reader_.Refuse(OptionProblem{key, std::string(sections.status().message()), {}});
+      }
       file_ = sections.value_or(security::JaasSections());
     }
     auto section = file_->find(absl::StrCat(absl::AsciiStrToLower(listener), ".KafkaServer"));

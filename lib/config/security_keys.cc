@@ -6,9 +6,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "config/kafka_keys.h"
+#include "config/key_spelling.h"
 #include "config/keys.h"
 
 namespace quorate::config {
@@ -72,6 +74,13 @@ std::string ObjectionTo(const Restriction& restriction, absl::string_view value)
                       ". To run without the restriction, remove the key");
 }
 
+std::vector<absl::string_view> GuardedKeys() {
+  std::vector<absl::string_view> guarded = absl::StrSplit(kTlsAndSaslKeys, ' ');
+  for (const absl::string_view enforced : absl::StrSplit(kEnforced, ' ')) guarded.push_back(enforced);
+  for (const Restriction& restriction : kUnenforced) guarded.push_back(restriction.key);
+  return guarded;
+}
+
 }  // namespace
 
 std::string SecurityObjection(absl::string_view key, absl::string_view value) {
@@ -84,12 +93,10 @@ std::string SecurityObjection(absl::string_view key, absl::string_view value) {
         {name, name == "authorizer.class.name" ? "" : "2147483647", "the key can't be set for a single listener"},
         value);
   }
-  std::vector<absl::string_view> guarded = absl::StrSplit(kTlsAndSaslKeys, ' ');
-  for (const absl::string_view enforced : absl::StrSplit(kEnforced, ' ')) guarded.push_back(enforced);
   for (const Restriction& restriction : kUnenforced) {
     if (name == restriction.key) return ObjectionTo(restriction, value);
-    guarded.push_back(restriction.key);
   }
+  const std::vector<absl::string_view> guarded = GuardedKeys();
   const bool is_known = FindKey(Resource::kBroker, name) != nullptr || FindIdleKey(name) != nullptr;
   if (is_known || std::find(guarded.begin(), guarded.end(), name) != guarded.end()) return "";
 
@@ -105,6 +112,66 @@ std::string SecurityObjection(absl::string_view key, absl::string_view value) {
     return "";
   }
   return "is not known, and may be meant to restrict access: correct it or remove it";
+}
+
+// ---- Spelling -------------------------------------------------------------------------------------------------------
+
+namespace {
+
+bool IsGuarded(absl::string_view name) { return std::ranges::count(GuardedKeys(), name) > 0; }
+
+// Returns the first word of a line, or the second if a shell or YAML needs the first. Each invisible byte counts as
+// `filler`.
+std::string MeantKey(absl::string_view line, absl::string_view filler) {
+  std::string visible;
+  for (const char c : line) {
+    const bool is_visible = absl::ascii_isprint(static_cast<unsigned char>(c));
+    absl::StrAppend(&visible, is_visible ? absl::string_view(&c, 1) : filler);
+  }
+  for (const absl::string_view word : absl::StrSplit(visible, absl::ByAnyChar(" =:\"'"), absl::SkipEmpty())) {
+    if (word != "export" && word != "set" && word != "-") return std::string(word);
+  }
+  return "";
+}
+
+// Whether `rest` may follow "listener.name.NAME.".
+bool IsKeyOfListener(absl::string_view rest) {
+  if (absl::ConsumePrefix(&rest, "plain.") || absl::ConsumePrefix(&rest, "scram-sha-256.") ||
+      absl::ConsumePrefix(&rest, "scram-sha-512.")) {
+    return rest == "sasl.jaas.config" || rest == "connections.max.reauth.ms" || absl::EndsWith(rest, ".class");
+  }
+  return IsGuarded(rest) || FindKey(Resource::kBroker, rest) != nullptr || FindIdleKey(rest) != nullptr;
+}
+
+}  // namespace
+
+std::string HiddenRestriction(absl::string_view key, absl::string_view value) {
+  for (const absl::string_view filler : {"", " "}) {
+    std::string meant = MeantKey(absl::StrCat(key, " ", value), filler);
+    if (absl::string_view variable = meant; absl::ConsumePrefix(&variable, "KAFKA_")) {
+      meant = absl::StrReplaceAll(absl::AsciiStrToLower(absl::StripPrefix(variable, "CFG_")), {{"_", "."}});
+    }
+    const absl::string_view name = WithoutListener(meant);
+    if (meant != key && IsGuarded(name)) return std::string(name);
+  }
+  return "";
+}
+
+std::string WithListenerName(const std::string& key, const std::set<std::string>& listeners) {
+  constexpr absl::string_view kPrefix = "listener.name.";
+  if (!absl::StartsWith(key, kPrefix)) return key;
+  const std::string tail =
+      absl::StrReplaceAll(absl::string_view(key).substr(kPrefix.size()),
+                          {{".scram.sha.256.", ".scram-sha-256."}, {".scram.sha.512.", ".scram-sha-512."}});
+  // The literal reading wins, because the listeners A and A_PLAIN may both exist.
+  for (const bool is_literal : {true, false}) {
+    for (const std::string& listener : listeners) {
+      const std::string spelt = is_literal ? listener : absl::StrReplaceAll(listener, {{"_", "."}, {"-", "."}});
+      absl::string_view rest = tail;
+      if (absl::ConsumePrefix(&rest, spelt + ".") && IsKeyOfListener(rest)) return ListenerKey(listener, rest);
+    }
+  }
+  return key;
 }
 
 }  // namespace quorate::config

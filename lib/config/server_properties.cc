@@ -154,6 +154,12 @@ absl::string_view ShellSyntaxIn(absl::string_view path) {
   if (absl::StrContains(path, " #") || absl::StrContains(path, "\t#")) return "a comment needs a line of its own";
   const auto is_quote = [](char c) { return c == '"' || c == '\''; };
   if (!path.empty() && (is_quote(path.front()) || is_quote(path.back()))) return "quotes aren't removed";
+  // The format turns C:\kafka into C:kafka, and \t into a tab.
+  const bool lost_root =
+      path.size() > 2 && absl::ascii_isalpha(path[0]) && path[1] == ':' && path[2] != '/' && path[2] != '\\';
+  if (lost_root || path.find_first_of("\t\n\r\f") != absl::string_view::npos) {
+    return "a backslash begins an escape, so write / instead";
+  }
   return "";
 }
 

@@ -116,7 +116,10 @@ class JaasParser {
   bool SkipBlanksAndComments() {
     while (true) {
       rest_ = absl::StripLeadingAsciiWhitespace(rest_);
-      if (absl::StartsWith(rest_, "//")) {
+      if (rest_.size() > 1 && rest_[0] == '\\' && absl::ascii_isspace(static_cast<unsigned char>(rest_[1]))) {
+        // A value that was copied from a properties file into a variable keeps its line continuations.
+        rest_.remove_prefix(1);
+      } else if (absl::StartsWith(rest_, "//")) {
         rest_.remove_prefix(std::min(rest_.find('\n'), rest_.size()));
       } else if (absl::StartsWith(rest_, "/*")) {
         const size_t end = rest_.find("*/", 2);

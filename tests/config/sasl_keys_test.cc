@@ -127,6 +127,39 @@ TEST_CASE("Each listener uses its own section of the JAAS file named in KAFKA_OP
   CHECK(client.value_or(ClientSecurity()).sasl == SaslOptions{SaslMechanism::kScramSha256, "k", "l"});
 }
 
+TEST_CASE("A missing JAAS file stops only a node that needs it") {
+  const testing::TempDir dir;
+  const ScopedVariable variable("KAFKA_OPTS", "-Djava.security.auth.login.config=" + (dir / "none"));
+  std::vector<std::string> warnings;
+  CHECK(ParseSaslNode(SaslLogins(), &warnings).status() == absl::OkStatus());
+  CHECK(absl::StrContains(absl::StrJoin(warnings, "\n"), dir / "none"));
+  CHECK(absl::StrContains(ParseSaslNode("").status().message(), "KAFKA_OPTS"));
+  dir.Write("none", "KafkaServer {");
+  CHECK_FALSE(ParseSaslNode(SaslLogins()).ok());
+}
+
+TEST_CASE("A key applies to its listener if a variable has turned the name's underscores into dots") {
+  const std::string listeners =
+      "listeners=SASL_PLAINTEXT://:1,A://:2,A_PLAIN://:3,B-2://:4,CONTROLLER://localhost:9093\n"
+      "listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,A:SASL_PLAINTEXT,A_PLAIN:SASL_PLAINTEXT,"
+      "B-2:PLAINTEXT,CONTROLLER:PLAINTEXT\ninter.broker.listener.name=B-2\nlistener.name.b-2.max.connections=9\n";
+  const auto options =
+      ParseServerProperties(kSaslNode + listeners, "f",
+                            {{"listener.name.sasl.plaintext.sasl.enabled.mechanisms", "SCRAM-SHA-256"},
+                             {"listener.name.sasl.plaintext.scram.sha.256.connections.max.reauth.ms", "5"},
+                             {"listener.name.b.2.max.connections", "7"},
+                             {"listener.name.a.plain.sasl.jaas.config", absl::StrCat(kPlainModuleText, "user_a=b;")},
+                             {"listener.name.a.plain.sasl.enabled.mechanisms", "SCRAM-SHA-512"}},
+                            nullptr);
+  REQUIRE(options.status() == absl::OkStatus());
+  const SaslServerOptions& sasl = options->security.Of("SASL_PLAINTEXT").sasl.value();
+  CHECK(sasl.mechanisms == std::vector{SaslMechanism::kScramSha256});
+  CHECK(sasl.session_lifetimes.size() == 1);
+  CHECK(options->listener_connections_max.at("B-2") == 7);
+  CHECK(options->security.Of("A").sasl->plain_accounts.contains("a"));
+  CHECK(options->security.Of("A_PLAIN").sasl->mechanisms == std::vector{SaslMechanism::kScramSha512});
+}
+
 TEST_CASE("A JAAS file may refer to the -D options of KAFKA_OPTS") {
   const testing::TempDir dir;
   const std::string file = dir.Write(

@@ -522,6 +522,24 @@ TEST_CASE("An access restriction that is misspelled or unsupported prevents star
   }
 }
 
+TEST_CASE("An access restriction that hides behind a word or an invisible character prevents startup") {
+  for (const char* line :
+       {"export authorizer.class.name=4711", "export authorizer.class.name=4711\nexport other=1",
+        "\u200bauthorizer.class.name=4711", "\ufeffauthorizer.class.name=4711", "\u200b authorizer.class.name 4711",
+        "autho\u200brizer.class.name=4711", "export\u00a0authorizer.class.name=4711", "- authorizer.class.name: 4711",
+        "export \"authorizer.class.name=4711\"", "export KAFKA_CFG_AUTHORIZER_CLASS_NAME=4711",
+        "\u00a0\u00a0listener.name.inner.ssl.client.auth=4711"}) {
+    const std::string message(Parse(absl::StrCat(kCombined, line, "\n")).options.status().message());
+    INFO(line << ": " << message);
+    CHECK((absl::StrContains(message, ":18: the key '") && absl::StrContains(message, "restricts access")));
+    CHECK_FALSE(absl::StrContains(message, "4711"));
+  }
+  for (const char* harmless : {"export num.partitions=3", "\u200b# ssl.client.auth=required", "my.note=listeners"}) {
+    INFO(harmless);
+    CHECK(Parse(absl::StrCat(kCombined, harmless, "\n")).options.ok());
+  }
+}
+
 TEST_CASE("The authorizer's keys are read as Kafka reads them") {
   const Result result = Parse(absl::StrCat(kCombined, "authorizer.class.name=org.apache.kafka.metadata.authorizer.",
                                            "StandardAuthorizer \nsuper.users=User:CN=a,O=b; User:c;\n",
@@ -533,8 +551,13 @@ TEST_CASE("The authorizer's keys are read as Kafka reads them") {
   CHECK(options.security.authorizer.allow_everyone_if_no_acl_found);
   options.security.authorizer.enabled = false;
   CHECK_FALSE(ValidateNodeOptions(options).ok());
-  for (const char* wrong : {"super.users=admin", "super.users=User:a,User:b", "max.connection.creation.rate=0",
-                            "authorizer.class.name=kafka.security.authorizer.AclAuthorizer"}) {
+  for (const char* users : {"super.users=admin\n", "super.users=User:a,User:b\n"}) {
+    CHECK(Parse(absl::StrCat(kCombined, users)).options.ok());
+    const char* const authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
+    CHECK_FALSE(Parse(absl::StrCat(kCombined, users, authorizer)).options.ok());
+  }
+  for (const char* wrong :
+       {"max.connection.creation.rate=0", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer"}) {
     INFO(wrong);
     CHECK_FALSE(Parse(absl::StrCat(kCombined, wrong, "\n")).options.ok());
   }
@@ -557,6 +580,9 @@ TEST_CASE("Shell syntax in a directory's name is taken literally, with a warning
     }
   }
   CHECK_FALSE(absl::StrContains(Parse(With("/tmp/kraft-combined-logs", "/disk#1/a~b")).warnings, "literally"));
+  for (const char* path : {R"(C:\kafka\logs)", R"(data\records)"}) {
+    CHECK(absl::StrContains(Parse(With("/tmp/kraft-combined-logs", path)).warnings, "a backslash begins an escape"));
+  }
 }
 
 TEST_CASE("The error for a ZooKeeper-mode file lists the lines to add, and those lines make the file valid") {
