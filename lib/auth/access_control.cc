@@ -6,14 +6,18 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "auth/scram_users.h"
 #include "base/endpoint_text.h"
 #include "base/utf8.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "metadata/image_state.h"
+#include "security/scram.h"
 
 namespace quorate::node {
 namespace {
@@ -99,6 +103,16 @@ bool IsLoopbackHost(const std::string& host) {
          (absl::StartsWith(host, "127.") && IsIpv4Literal(host));
 }
 
+std::set<std::string, std::less<>> UsersExcludedFromScram(const NodeOptions& options) {
+  std::set<std::string, std::less<>> names;
+  const auto listed = options.properties.find("quorate.sasl.scram.excluded.users");
+  if (listed == options.properties.end()) return names;
+  for (const absl::string_view name : absl::StrSplit(listed->second, ',')) {
+    names.emplace(absl::StripAsciiWhitespace(name));
+  }
+  return names;
+}
+
 // Warns if a controller listener accepts SCRAM logins and there is no authorizer. As in Kafka, a SCRAM user is valid on
 // every SCRAM listener of the cluster. Without ACLs, any client with a SCRAM login can therefore act as a node.
 void WarnOfScramPeers(const NodeOptions& options, LogSink& sink) {
@@ -117,14 +131,23 @@ void WarnOfScramPeers(const NodeOptions& options, LogSink& sink) {
 }  // namespace
 
 AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
-                                const security::ScramLookup& lookup) {
+                                const std::shared_ptr<ScramUsers>& users,
+                                const std::function<MetadataImagePtr()>& image) {
+  // An unknown user gets a fake salt, so that a login attempt doesn't reveal which users exist. The fake salt is
+  // derived from the cluster id, so all nodes give the same salt. A SASL listener reveals that id only after a login.
+  // A client that knows the id from elsewhere can recognize a fake salt.
+  const std::string salt_key = cluster.ToString();
+  const security::ScramLookup lookup = [users, image, salt_key, excluded = UsersExcludedFromScram(options)](
+                                           SaslMechanism mechanism, absl::string_view user) {
+    const MetadataImagePtr newest = image();
+    const auto scram = static_cast<ScramMechanism>(mechanism);
+    ScramCredential decoy = security::MakeDecoy(salt_key, mechanism, user, users->Forms(*newest, scram));
+    return excluded.contains(user) ? decoy : users->Find(*newest, scram, user).value_or(std::move(decoy));
+  };
   AccountsByListener accounts;
   for (const auto& [name, listener] : options.security.listeners) {
     if (!listener.sasl.has_value()) continue;
-    // An unknown user gets a fake salt, so that a login attempt doesn't reveal which users exist. The fake salt is
-    // derived from the cluster id, so all nodes give the same salt. A SASL listener reveals that id only after a login.
-    // A client that knows the id from elsewhere can recognize a fake salt.
-    accounts[name] = std::make_shared<security::SaslAccounts>(*listener.sasl, lookup, cluster.ToString());
+    accounts[name] = std::make_shared<security::SaslAccounts>(*listener.sasl, lookup, salt_key);
   }
   return accounts;
 }

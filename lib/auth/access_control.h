@@ -6,6 +6,7 @@
 #ifndef QUORATE_AUTH_ACCESS_CONTROL_H_
 #define QUORATE_AUTH_ACCESS_CONTROL_H_
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -23,6 +24,8 @@
 #include "security/sasl.h"
 
 namespace quorate::node {
+
+class ScramUsers;
 
 class AccessControl {
  public:
@@ -59,8 +62,10 @@ class AccessControl {
 
 using AccountsByListener = std::map<std::string, std::shared_ptr<const security::SaslAccounts>>;
 
+// `image` returns the node's newest metadata image, and must not block.
 AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
-                                const security::ScramLookup& lookup);
+                                const std::shared_ptr<ScramUsers>& users,
+                                const std::function<MetadataImagePtr()>& image);
 
 // Logs one warning that lists the unauthenticated listeners. These are the listeners that other machines can use
 // without a login or a certificate. Also warns about each controller listener that admits every SCRAM user.

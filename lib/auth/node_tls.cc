@@ -9,13 +9,19 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/java_escapes.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "config/listener_security.h"
+#include "config/properties.h"
 #include "config/security_keys.h"
+#include "net/member_check.h"
 #include "net/tls_context.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/metadata_directory.h"
 #include "quorate/status.h"
 #include "security/scram.h"
+#include "storage/layout.h"
 
 namespace quorate::node {
 namespace {
@@ -26,13 +32,82 @@ using controller::ConfigOperation;
 
 constexpr char kKeyStoreValidityKey[] = "quorate.keystore.validity";
 constexpr char kTrustStoreValidityKey[] = "quorate.truststore.validity";
+constexpr absl::string_view kNotedStoresName = "tls-stores";
+constexpr uint64_t kNotedStoresBytesMax = 1u << 20;
 
-absl::Status LoadOneListener(const std::string& listener, bool is_bound, const std::shared_ptr<LogSink>& log_sink,
-                             std::optional<TlsOptions>* tls) {
+// Replaces the stores in `options` with those that `locations` has for the listener.
+TlsOptions WithLocations(TlsOptions options, const std::string& listener, const config::Values& locations) {
+  if (const auto set = locations.find(config::ListenerKey(listener, config::kKeyStoreLocationKey));
+      set != locations.end()) {
+    options.key_store_file = std::string(absl::StripAsciiWhitespace(set->second));
+    options.key_file = options.certificate_file = options.key_pem = options.certificate_pem = "";
+  }
+  if (const auto set = locations.find(config::ListenerKey(listener, config::kTrustStoreLocationKey));
+      set != locations.end()) {
+    options.trust_store_file = std::string(absl::StripAsciiWhitespace(set->second));
+    options.trust_pem = "";
+  }
+  return options;
+}
+
+bool HaveSameStores(const TlsOptions& a, const TlsOptions& b) {
+  return a.key_store_file == b.key_store_file && a.trust_store_file == b.trust_store_file;
+}
+
+// Returns the directory for `tls-stores`, or an empty string if the application's DataDirectory lies in memory.
+std::string DirectoryForStores(FileSystem* files, const std::string& metadata_dir) {
+  if (!files->Exists(storage::JoinPath(metadata_dir, storage::kMetaPropertiesName)).value_or(false)) return "";
+  return files->AbsolutePath(metadata_dir).value_or("");
+}
+
+// A missing or damaged file counts as empty, because the metadata has the same locations.
+config::Values ReadNotedStores(FileSystem* files, const std::string& directory) {
+  config::Values locations;
+  const std::string path = storage::JoinPath(directory, kNotedStoresName);
+  if (directory.empty() || !files->Exists(path).value_or(false)) return locations;
+  const config::ParsedProperties parsed =
+      config::ParseProperties(storage::ReadFile(files, path, kNotedStoresBytesMax).value_or(""));
+  for (const config::Property& each : parsed.properties) {
+    if (!absl::StripAsciiWhitespace(each.value).empty()) locations[each.key] = each.value;
+  }
+  return locations;
+}
+
+struct ListenerUse {
+  bool is_bound = true;
+  bool serves_nodes = false;  // other nodes connect to it
+  bool dials_nodes = false;   // this node connects to other nodes' listeners of the same name
+};
+
+ListenerUse UseOf(const NodeOptions& options, const std::string& listener) {
+  const auto is_named = [&](const Endpoint& endpoint) { return endpoint.listener == listener; };
+  if (std::none_of(options.listeners.begin(), options.listeners.end(), is_named)) return {.is_bound = false};
+  if (options.is_broker && listener == config::InterBrokerListener(options)) {
+    return {.serves_nodes = true, .dials_nodes = true};
+  }
+  if (options.controller_listener_names.empty() || listener != options.controller_listener_names.front()) return {};
+  const bool has_peers = options.static_voters.size() > 1 || options.bootstrap_servers.size() > 1 || options.auto_join;
+  return {.serves_nodes = true, .dials_nodes = has_peers};
+}
+
+absl::Status LoadOneListener(const std::string& listener, ListenerUse use, const config::Values& noted,
+                             const std::shared_ptr<LogSink>& log_sink, std::optional<TlsOptions>* tls) {
   if (!tls->has_value()) return absl::OkStatus();
-  const std::shared_ptr<net::TlsContext> context = net::TlsContext::Of(*tls, log_sink);
-  (*tls)->context = context;
-  const absl::Status loaded = is_bound ? context->CheckServer() : context->status();
+  std::shared_ptr<net::TlsContext> context;
+  const auto load = [&](const TlsOptions& options) {
+    context = net::TlsContext::Of(options, log_sink);
+    const absl::Status status = use.is_bound ? context->CheckServer() : context->status();
+    return status.ok() && use.serves_nodes ? net::CheckMemberCertificate(context->options(), use.dials_nodes) : status;
+  };
+  const TlsOptions renewed = WithLocations(**tls, listener, noted);
+  absl::Status loaded = load(renewed);
+  if (!loaded.ok() && !HaveSameStores(renewed, **tls)) {
+    log_sink->Write(LogLevel::kWarning, "net",
+                    absl::StrCat("event=tls_reload_failed listener=", listener,
+                                 " kept=configured error=", QuotedText(loaded.message())));
+    loaded = load(**tls);
+  }
+  (*tls)->context = std::move(context);
   if (loaded.ok()) return loaded;
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                    absl::StrCat("TLS of the listener ", listener, ": ", loaded.message()));
@@ -67,18 +142,25 @@ absl::Status RefusedRenewal(absl::string_view why) { return MakeKafkaError(kafka
 
 }  // namespace
 
-absl::Status LoadListenerTls(NodeOptions* options, const std::shared_ptr<LogSink>& log_sink) {
+absl::Status LoadListenerTls(NodeOptions* options, const NodeDependencies& dependencies) {
+  const std::shared_ptr<LogSink>& log_sink = dependencies.log_sink;
+  config::Values noted;
+  const auto has_tls = [](const auto& entry) { return entry.second.tls.has_value(); };
+  if (options->security.http_tls.has_value() || std::ranges::any_of(options->security.listeners, has_tls)) {
+    FileSystem* const files = dependencies.files;
+    const std::string metadata_dir = FindMetadataDirectory(*options, files).value_or(options->metadata_dir());
+    noted = ReadNotedStores(files, DirectoryForStores(files, metadata_dir));
+  }
   for (auto& [name, security] : options->security.listeners) {
-    const auto is_named = [&listener = name](const Endpoint& endpoint) { return endpoint.listener == listener; };
-    const bool is_bound = std::any_of(options->listeners.begin(), options->listeners.end(), is_named);
-    if (absl::Status loaded = LoadOneListener(name, is_bound, log_sink, &security.tls); !loaded.ok()) return loaded;
+    const ListenerUse use = UseOf(*options, name);
+    if (absl::Status loaded = LoadOneListener(name, use, noted, log_sink, &security.tls); !loaded.ok()) return loaded;
     const bool is_between_nodes = options->IsControllerListener(name) || name == config::InterBrokerListener(*options);
-    if (security.tls.has_value() && is_bound && is_between_nodes) security.tls->context->MarkAsBetweenMembers();
+    if (security.tls.has_value() && use.is_bound && is_between_nodes) security.tls->context->MarkAsBetweenMembers();
   }
   if (options->security.http_tls.has_value() && options->http_listener.empty()) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "security.http_tls is set without http_listener");
   }
-  return LoadOneListener(config::kHttpListenerName, true, log_sink, &options->security.http_tls);
+  return LoadOneListener(config::kHttpListenerName, {}, noted, log_sink, &options->security.http_tls);
 }
 
 // The state of an AlterConfigs request that changes this node's TLS settings. The request takes four steps. First, the
@@ -100,6 +182,10 @@ NodeTls::NodeTls(const NodeOptions& options, const NodeDependencies& dependencie
     : self_(options.id),
       log_sink_(dependencies.log_sink),
       listeners_(TlsListenersOf(options)),
+      files_(dependencies.files),
+      directory_(listeners_.empty() ? "" : DirectoryForStores(files_, options.metadata_dir())),
+      noted_(ReadNotedStores(files_, directory_)),
+      awaits_metadata_(!noted_.empty()),
       loader_(listeners_.empty() ? nullptr : dependencies.executors->MakeSerial("quorate-tls")) {}
 
 void NodeTls::Stop() {
@@ -120,43 +206,55 @@ void NodeTls::RunLoad(Task task) {
 
 // ---- Renewal -------------------------------------------------------------------------------------------------
 
-TlsOptions NodeTls::OptionsOf(const std::string& listener, const config::Values& locations) const {
-  TlsOptions options = listeners_.at(listener);
-  if (const auto set = locations.find(config::ListenerKey(listener, config::kKeyStoreLocationKey));
-      set != locations.end()) {
-    options.key_store_file = std::string(absl::StripAsciiWhitespace(set->second));
-    options.key_file = options.certificate_file = options.key_pem = options.certificate_pem = "";
-  }
-  if (const auto set = locations.find(config::ListenerKey(listener, config::kTrustStoreLocationKey));
-      set != locations.end()) {
-    options.trust_store_file = std::string(absl::StripAsciiWhitespace(set->second));
-    options.trust_pem = "";
-  }
-  return options;
-}
-
 void NodeTls::OnImage(const MetadataImage& image) {
   if (listeners_.empty()) return;
   config::Values locations = StoreLocationsIn(image.BrokerConfigs(self_));
   const MutexLock lock(mutex_);
   if (locations == locations_ || loader_ == nullptr) return;
   locations_ = locations;
-  loader_->Post([this, locations = std::move(locations)] { Apply(locations, {}); });
+  if (!awaits_metadata_) loader_->Post([this, locations = std::move(locations)] { Apply(locations, {}); });
+}
+
+void NodeTls::OnCaughtUp() {
+  const MutexLock lock(mutex_);
+  if (!std::exchange(awaits_metadata_, false) || loader_ == nullptr) return;
+  loader_->Post([this, locations = locations_] { Apply(locations, {}); });
 }
 
 void NodeTls::Apply(const config::Values& locations, const std::set<std::string>& even_unchanged) {
   for (const auto& [listener, from_file] : listeners_) {
-    const TlsOptions wanted = OptionsOf(listener, locations);
-    const TlsOptions present = from_file.context->options();
-    if (!even_unchanged.contains(listener) && wanted.key_store_file == present.key_store_file &&
-        wanted.trust_store_file == present.trust_store_file) {
-      continue;
-    }
+    const TlsOptions wanted = WithLocations(from_file, listener, locations);
+    if (!even_unchanged.contains(listener) && HaveSameStores(wanted, from_file.context->options())) continue;
     if (const absl::Status loaded = from_file.context->Reload(wanted); !loaded.ok()) {
       log_sink_->Write(LogLevel::kWarning, "net",
                        absl::StrCat("event=tls_reload_failed listener=", listener,
                                     " kept=previous error=", QuotedText(loaded.message())));
     }
+  }
+  NoteStoresInUse();
+}
+
+void NodeTls::NoteStoresInUse() {
+  const MutexLock lock(file_mutex_);
+  config::Values locations;
+  for (const auto& [listener, from_file] : listeners_) {
+    const TlsOptions in_use = from_file.context->options();
+    if (in_use.key_store_file != from_file.key_store_file) {
+      locations[config::ListenerKey(listener, config::kKeyStoreLocationKey)] = in_use.key_store_file;
+    }
+    if (in_use.trust_store_file != from_file.trust_store_file) {
+      locations[config::ListenerKey(listener, config::kTrustStoreLocationKey)] = in_use.trust_store_file;
+    }
+  }
+  if (directory_.empty() || locations == noted_) return;
+  std::string text;
+  for (const auto& [key, path] : locations) absl::StrAppend(&text, key, "=", EscapeJavaValue(path), "\n");
+  const absl::Status stored = storage::ReplaceFile(files_, directory_, kNotedStoresName, text);
+  if (stored.ok()) {
+    noted_ = std::move(locations);
+  } else {
+    log_sink_->Write(LogLevel::kError, "net",
+                     absl::StrCat("event=tls_stores_not_stored cause=", QuotedText(ShownStatus(stored))));
   }
 }
 
@@ -214,7 +312,8 @@ absl::Status NodeTls::Check(const Alteration& alteration, size_t resource) const
     }
   }
   for (const std::string& listener : changed) {
-    const absl::Status loads = listeners_.at(listener).context->CheckReload(OptionsOf(listener, locations));
+    const TlsOptions& from_file = listeners_.at(listener);
+    const absl::Status loads = from_file.context->CheckReload(WithLocations(from_file, listener, locations));
     if (!loads.ok()) return RefusedRenewal(absl::StrCat("TLS of the listener ", listener, ": ", loads.message()));
   }
   return absl::OkStatus();

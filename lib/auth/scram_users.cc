@@ -117,8 +117,7 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
   return users;
 }
 
-std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, ScramMechanism mechanism,
-                                                absl::string_view name) const {
+const metadata::Ref<metadata::ScramTable>& ScramUsers::CurrentUsers(const MetadataImage& image) const {
   // Look the user up in the users file while that file is newer than `image`. The file is newer if it was written at a
   // higher offset of the metadata log.
   //
@@ -126,9 +125,28 @@ std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, Scra
   // quorum can shorten the log, and `image` might then never reach the file's offset.
   const bool is_behind = stored_ != nullptr && !caught_up_.load() &&
                          (!HasFirstBatch(image) || image.provenance().end < stored_->provenance().end);
-  const MetadataImage& source = is_behind ? *stored_ : image;
-  const ScramCredential* const credential = source.state().scram().table()->Find(name, mechanism);
+  return (is_behind ? *stored_ : image).state().scram().table();
+}
+
+std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, ScramMechanism mechanism,
+                                                absl::string_view name) const {
+  const ScramCredential* const credential = CurrentUsers(image)->Find(name, mechanism);
   return credential == nullptr ? std::nullopt : std::optional(*credential);
+}
+
+std::set<security::CredentialForm> ScramUsers::Forms(const MetadataImage& image, ScramMechanism mechanism) {
+  const metadata::Ref<metadata::ScramTable>& table = CurrentUsers(image);
+  const MutexLock lock(forms_mutex_);
+  if (table.get() != surveyed_.get()) {
+    std::map<ScramMechanism, std::set<security::CredentialForm>> forms;
+    table->ForEach([&](const ScramUser& user) {
+      forms[user.mechanism].insert(security::FormOf(user.credential));
+      return true;
+    });
+    forms_ = std::move(forms);
+    surveyed_ = table;
+  }
+  return forms_[mechanism];
 }
 
 bool ScramUsers::BeginsPublishing(const MetadataImage& image) {

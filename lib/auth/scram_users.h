@@ -9,24 +9,28 @@
 //
 // The file doesn't exist if the cluster never had a SCRAM user. docs/internals/formats/records.md describes its format.
 //
-// Find is thread-safe and doesn't block. OnMetadata runs on the thread that calls all MetadataPublishers, and writes
-// the file there. A burst of changes arrives as one call, so it causes only one write.
+// Find and Forms are thread-safe and read no file. OnMetadata runs on the thread that calls all MetadataPublishers, and
+// writes the file there. A burst of changes arrives as one call, so it causes only one write.
 #ifndef QUORATE_AUTH_SCRAM_USERS_H_
 #define QUORATE_AUTH_SCRAM_USERS_H_
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "base/mutex.h"
 #include "metadata/security_sections.h"
 #include "quorate/file_system.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
 #include "quorate/scram.h"
+#include "security/scram.h"
 
 namespace quorate::node {
 
@@ -41,6 +45,8 @@ class ScramUsers final : public MetadataPublisher {
   // `image` must be the node's newest metadata image.
   [[nodiscard]] std::optional<ScramCredential> Find(const MetadataImage& image, ScramMechanism mechanism,
                                                     absl::string_view name) const;
+  // Returns the forms of the credentials that Find can return. The first call after a change visits every user.
+  [[nodiscard]] std::set<security::CredentialForm> Forms(const MetadataImage& image, ScramMechanism mechanism);
   // The users that `storage format --add-scram` wrote to the file. The list is empty if the node has since rewritten
   // the file with the users from the metadata log.
   [[nodiscard]] const std::vector<ScramUser>& formatted() const { return formatted_; }
@@ -53,6 +59,8 @@ class ScramUsers final : public MetadataPublisher {
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) override;
 
  private:
+  [[nodiscard]] const metadata::Ref<metadata::ScramTable>& CurrentUsers(const MetadataImage& image) const;
+
   FileSystem* const files_;
   const std::string directory_;
   const std::shared_ptr<LogSink> log_sink_;
@@ -60,6 +68,10 @@ class ScramUsers final : public MetadataPublisher {
   std::vector<ScramUser> formatted_;
   std::atomic<bool> caught_up_{false};
   bool is_publisher_ = false;  // used on the strand only
+
+  Mutex forms_mutex_;
+  metadata::Ref<metadata::ScramTable> surveyed_ QUORATE_GUARDED_BY(forms_mutex_);  // the table that forms_ describes
+  std::map<ScramMechanism, std::set<security::CredentialForm>> forms_ QUORATE_GUARDED_BY(forms_mutex_);
 
   // Used on the publishers' thread only.
   metadata::Ref<metadata::ScramTable> written_;

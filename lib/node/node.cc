@@ -149,7 +149,7 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
         LogLevel::kWarning, "node",
         absl::StrCat("event=property_ignored key=", ignored.key, " cause=\"", ignored.message, "\""));
   }
-  if (absl::Status loaded = node::LoadListenerTls(&options, dependencies.log_sink); !loaded.ok()) return loaded;
+  if (absl::Status loaded = node::LoadListenerTls(&options, dependencies); !loaded.ok()) return loaded;
   // The application's own DataDirectory may lie in memory.
   const bool has_files =
       dependencies.directory == nullptr ||

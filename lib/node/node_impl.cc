@@ -151,10 +151,7 @@ absl::Status NodeImpl::Start() {
 absl::Status NodeImpl::StartParts() {
   absl::StatusOr<NodePorts> ports = NodePorts::Bind(options_, dependencies_.network.get());
   if (!ports.ok()) return ports.status();
-  accounts_ =
-      MakeAccounts(options_, quorum_options_.cluster_id, [this](SaslMechanism mechanism, absl::string_view user) {
-        return scram_users_->Find(*slot_.Load(), static_cast<ScramMechanism>(mechanism), user);
-      });
+  accounts_ = MakeAccounts(options_, quorum_options_.cluster_id, scram_users_, [this] { return slot_.Load(); });
   // First, so that /health/live responds during a long recovery.
   const auto supports_kafka = [](const BoundListener& bound) { return bound.listener->SupportsKafka(); };
   const bool has_sockets = std::any_of(ports->listeners.begin(), ports->listeners.end(), supports_kafka);
@@ -397,6 +394,7 @@ void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
 void NodeImpl::AwaitPresent() {
   engine_->ReadBarrier(kCatchUpMax, [this](const absl::StatusOr<Offset>& reached) {
     if (reached.ok()) access_.OnCaughtUp();
+    if (reached.ok()) tls_.OnCaughtUp();
     if (reached.ok()) return hub_.Open();
     if (engine_->fault().ok()) engine_->ScheduleOnStrand(engine_->Now() + kCatchUpAgain, [this] { AwaitPresent(); });
   });
@@ -405,6 +403,7 @@ void NodeImpl::AwaitPresent() {
 void NodeImpl::OnLeadership(const Leadership& leadership) {
   if (leadership.leader != kNoNode && !leadership.is_self && !std::exchange(awaits_present_, true)) AwaitPresent();
   if (leadership.is_self) access_.OnCaughtUp();
+  if (leadership.is_self) tls_.OnCaughtUp();
   active_controller_.OnLeadership(leadership, slot_.Load());
   const bool active = active_controller_.active();
   requests_->OnLeadership(leadership, active);

@@ -178,8 +178,7 @@ std::vector<std::string> SaslAccounts::mechanism_names() const {
 ScramCredential SaslAccounts::CredentialOf(SaslMechanism mechanism, absl::string_view user) const {
   // An unknown user gets a fake credential. Compute the fake credential even for a known user, so that the timing
   // doesn't reveal whether the user exists.
-  ScramCredential made_up;
-  made_up.salt = DeriveSalt(salt_key_, mechanism, user);
+  ScramCredential made_up = MakeDecoy(salt_key_, mechanism, user, {});
   if (lookup_ == nullptr) return made_up;
   return lookup_(mechanism, user).value_or(std::move(made_up));
 }

@@ -31,7 +31,9 @@
 namespace quorate::security {
 namespace {
 
-constexpr size_t kSecretLetters = 25;  // 129 bits, and as long as Kafka's salts
+constexpr size_t kSecretLetters = CredentialForm().salt_bytes;
+constexpr absl::string_view kBase36Digits = "0123456789abcdefghijklmnopqrstuvwxyz";
+constexpr absl::string_view kHexDigits = kBase36Digits.substr(0, 16);
 constexpr size_t kScramMessageBytesMax = 64u << 10;
 // The highest iteration count that the client accepts. Without a limit, a server could force a long computation. The
 // limit is well above the highest count that Kafka allows for a credential.
@@ -71,15 +73,24 @@ std::string ExclusiveOr(std::string a, absl::string_view b) {
 }
 
 // Each letter is drawn from two bytes, so that the modulo bias is negligible.
-std::string LettersFrom(absl::string_view bytes) {
-  constexpr absl::string_view kAlphabet = "0123456789abcdefghijklmnopqrstuvwxyz";
-  if (bytes.size() < 2 * kSecretLetters) return "";
+std::string LettersFrom(absl::string_view bytes, absl::string_view alphabet = kBase36Digits) {
   const unsigned char* const data = UnsignedBytes(bytes);
   std::string letters;
-  for (size_t i = 0; i < kSecretLetters; ++i) {
-    letters += kAlphabet[(size_t{data[2 * i]} * 256 + data[2 * i + 1]) % kAlphabet.size()];
+  for (size_t i = 0; i + 1 < bytes.size(); i += 2) {
+    letters += alphabet[(size_t{data[i]} * 256 + data[i + 1]) % alphabet.size()];
   }
   return letters;
+}
+
+// Returns `size` bytes that depend only on `key` and `label`, or fewer if OpenSSL fails.
+std::string DeriveBytes(absl::string_view key, absl::string_view label, size_t size) {
+  std::string block = ScramHmac(EVP_sha512(), key, label);
+  std::string bytes = block;
+  while (bytes.size() < size && !block.empty()) {
+    block = ScramHmac(EVP_sha512(), key, block);
+    bytes += block;
+  }
+  return bytes.substr(0, size);
 }
 
 absl::Status ScramFailure(absl::string_view why) {
@@ -310,8 +321,42 @@ size_t ScramKeyBytes(SaslMechanism mechanism) {
   return digest == nullptr ? 0 : static_cast<size_t>(EVP_MD_get_size(digest));
 }
 
-std::string DeriveSalt(absl::string_view key, SaslMechanism mechanism, absl::string_view user) {
-  return LettersFrom(ScramHmac(EVP_sha512(), key, absl::StrCat(ToString(mechanism), ",", user)));
+CredentialForm FormOf(const ScramCredential& credential) {
+  using enum CredentialForm::Alphabet;
+  const auto is_in = [&](absl::string_view alphabet) {
+    return absl::string_view(credential.salt).find_first_not_of(alphabet) == absl::string_view::npos;
+  };
+  return {is_in(kHexDigits)      ? kHex
+          : is_in(kBase36Digits) ? kBase36
+                                 : kBytes,
+          credential.salt.size(), credential.iterations};
+}
+
+ScramCredential MakeDecoy(absl::string_view key, SaslMechanism mechanism, absl::string_view user,
+                          const std::set<CredentialForm>& forms) {
+  using enum CredentialForm::Alphabet;
+  // Each form draws a lot, and the highest wins. So a decoy changes only if its own form disappears, or a new one wins.
+  CredentialForm form;
+  std::string highest;
+  for (const CredentialForm& each : forms) {
+    std::string lot =
+        ScramHmac(EVP_sha256(), key,
+                  absl::StrCat(static_cast<int>(each.alphabet), ",", each.salt_bytes, ",", each.iterations, ",", user));
+    if (lot <= highest) continue;
+    highest = std::move(lot);
+    form = each;
+  }
+  // The default form keeps the salt that earlier releases derive, so that all nodes of a mixed cluster agree.
+  std::string label = absl::StrCat(ToString(mechanism), ",", user);
+  if (form != CredentialForm()) label = absl::StrCat(form.salt_bytes, ",", form.iterations, ",", label);
+  const std::string bytes = DeriveBytes(key, label, 2 * form.salt_bytes);
+  ScramCredential decoy;
+  decoy.iterations = form.iterations;
+  decoy.salt = form.alphabet == kBytes ? bytes.substr(0, form.salt_bytes)
+                                       : LettersFrom(bytes, form.alphabet == kHex ? kHexDigits : kBase36Digits);
+  // Kafka's salts are numbers of 130 bits. Those that need a 26th digit begin with 1.
+  if (form.alphabet == kBase36 && decoy.salt.size() == kSecretLetters + 1) decoy.salt.front() = '1';
+  return decoy;
 }
 
 bool SecretsEqual(absl::string_view a, absl::string_view b) {
@@ -377,9 +422,11 @@ absl::Status CheckScramParameters(const std::string& name, ScramMechanism mechan
       absl::StrCat("iterations must be a number from ", kScramIterationsMin, " to ", kScramIterationsMax));
 }
 
+// The salt looks like a result of RandomSecret(), so that it doesn't tell a cluster's first users from later ones.
 std::string NewSalt(Random* random) {
-  const uint64_t high = random->Next();
-  return absl::StrCat(absl::Hex(high, absl::kZeroPad16), absl::Hex(random->Next(), absl::kZeroPad16));
+  std::string salt(security::kSecretLetters, '0');
+  for (char& letter : salt) letter = security::kBase36Digits[random->Next() % security::kBase36Digits.size()];
+  return salt;
 }
 
 absl::StatusOr<ScramUser> UserWithPassword(std::string name, ScramMechanism mechanism, absl::string_view password,

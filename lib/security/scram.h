@@ -5,8 +5,11 @@
 #ifndef QUORATE_SECURITY_SCRAM_H_
 #define QUORATE_SECURITY_SCRAM_H_
 
+#include <compare>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "absl/strings/string_view.h"
@@ -23,8 +26,21 @@ std::unique_ptr<SaslClient> NewScramClient(std::shared_ptr<const SaslLogin> logi
 // all have this size.
 size_t ScramKeyBytes(SaslMechanism mechanism);
 
-// Returns a salt that depends only on the arguments, but looks like a result of RandomSecret().
-std::string DeriveSalt(absl::string_view key, SaslMechanism mechanism, absl::string_view user);
+// What a client sees of a credential before it has logged in. The form depends on the tool that made the credential.
+// The defaults are the form of quorate's own tools.
+struct CredentialForm {
+  enum class Alphabet : uint8_t { kHex, kBase36, kBytes };
+  Alphabet alphabet = Alphabet::kBase36;
+  size_t salt_bytes = 25;  // 129 bits, and as long as most of Kafka's salts
+  int32_t iterations = kScramIterationsMin;
+  friend auto operator<=>(const CredentialForm&, const CredentialForm&) = default;
+};
+CredentialForm FormOf(const ScramCredential& credential);
+
+// Returns a credential for an unknown user. No password matches it. It depends only on the arguments, and has one of
+// `forms`, or the default form if there are none.
+ScramCredential MakeDecoy(absl::string_view key, SaslMechanism mechanism, absl::string_view user,
+                          const std::set<CredentialForm>& forms);
 
 // Compares two secrets. The function compares their hashes in constant time, so the timing doesn't reveal where the
 // secrets differ.

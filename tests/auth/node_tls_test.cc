@@ -2,6 +2,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <future>
 #include <memory>
 #include <string>
@@ -147,6 +148,54 @@ TEST_CASE("Node::Create fails if a TLS listener has no key", "[node]") {
   NodeWithTls test;
   test.options.security.listeners["SSL"].tls = test.authority.Client();
   CHECK_THAT(Node::Create(test.options, {}).status().ToString(), Contains("listener SSL: a TLS listener needs a key"));
+}
+
+TEST_CASE("A node doesn't start with an expired certificate for other nodes", "[node]") {
+  NodeWithTls test;
+  test.Store("old.pem", -absl::Hours(1));
+  CHECK_THAT(Node::Create(test.options, {}).status().ToString(),
+             Contains("listener SSL: the certificate 'CN=node' expired at"));
+  // Only clients use this listener now, and health reports its certificate.
+  test.options.listeners.push_back({"PLAINTEXT", "127.0.0.1", 0});
+  test.options.inter_broker_listener = "PLAINTEXT";
+  CHECK(Node::Create(test.options, {}).status() == absl::OkStatus());
+}
+
+TEST_CASE("A node starts with its renewed key store, and falls back to the configured one", "[node]") {
+  constexpr char kLocation[] = "listener.name.ssl.ssl.keystore.location";
+  NodeWithTls test;
+  const auto restart = [&] {
+    REQUIRE(test.node->Shutdown(NodeWithTls::kTimeout) == absl::OkStatus());
+    test.Start();
+  };
+  test.Start();
+  REQUIRE(test.Set(kLocation, test.Store("new.pem", absl::Hours(24 * 90))) == absl::OkStatus());
+  test.Store("old.pem", -absl::Hours(1));
+  restart();
+  CHECK(test.Problems().empty());
+  std::filesystem::remove(test.dir / "old.pem");
+  restart();
+
+  // The metadata still decides after such a start.
+  REQUIRE(test.Set(kLocation, test.Store("brief.pem", absl::Minutes(10))) == absl::OkStatus());
+  CHECK_FALSE(test.Problems().empty());
+  test.Store("old.pem", absl::Hours(24 * 90));
+  test.Store("brief.pem", -absl::Hours(1));
+  std::filesystem::remove(test.dir / "new.pem");
+  restart();
+  CHECK(test.Problems().empty());
+}
+
+TEST_CASE("DescribeConfigs shows the types of a broker's stores", "[node]") {
+  NodeWithTls test;
+  test.options.properties["ssl.keystore.type"] = "PEM";
+  test.Start();
+  const auto described = test.admin->DescribeConfigs({{ConfigResource::Type::kBroker, "1"}}).value();
+  std::string types;
+  for (const ConfigDescription& config : described.at(0).configs) {
+    if (config.key.ends_with("store.type")) absl::StrAppend(&types, config.key, "=", config.value.value_or(""), " ");
+  }
+  CHECK(types == "ssl.keystore.type=PEM ssl.truststore.type=JKS ");
 }
 
 }  // namespace

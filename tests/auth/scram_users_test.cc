@@ -2,8 +2,11 @@
 // node. Each node also keeps the users in a file, so that logins work before the node has applied the metadata log.
 #include "auth/scram_users.h"
 
+#include <set>
 #include <string>
+#include <vector>
 
+#include "auth/access_control.h"
 #include "metadata/image_state.h"
 #include "node/node_cluster.h"
 #include "quorate/status.h"
@@ -84,6 +87,33 @@ TEST_CASE("Logins use the scram-users file while the metadata image is older tha
   CHECK_FALSE((*users)->Find(*older, kSha256, "old").has_value());
   ChangeUsersAt(cluster, 1, {{{"new", kSha256, UserCalled("new").credential}}});
   CHECK((*users)->Find(*cluster.Image(1), kSha256, "new").has_value());
+}
+
+TEST_CASE("Unknown and excluded users get decoys that look like the stored credentials") {
+  NodeCluster cluster(1);
+  NodeCluster::Member& member = cluster.At(1);
+  std::vector<ScramUser> users = {UserCalled("first"), UserCalled("quorum")};
+  users[0].credential.salt = std::string(32, 'a');
+  users[1].credential.salt = std::string(64, '\xff');
+  users[1].credential.iterations = 8192;
+  FormatWithUsers(member, users);
+  NodeOptions options;
+  options.security.listeners["CLIENT"].sasl.emplace();
+  options.properties["quorate.sasl.scram.excluded.users"] = "other, quorum";
+  const auto accounts = MakeAccounts(options, ClusterId(), *ScramUsers::Open(&member.files, member.path, NullLogSink()),
+                                     [] { return MetadataImage::Empty(); });
+  const auto credential_of = [&](const std::string& name) {
+    return accounts.at("CLIENT")->CredentialOf(SaslMechanism::kScramSha256, name);
+  };
+  CHECK(credential_of("first") == users[0].credential);
+  CHECK(credential_of("quorum").stored_key.empty());
+  std::set<security::CredentialForm> forms;
+  for (int i = 0; i < 30; ++i) {
+    const ScramCredential decoy = credential_of(std::to_string(i));
+    CHECK((decoy.stored_key.empty() && decoy == credential_of(std::to_string(i))));
+    forms.insert(security::FormOf(decoy));
+  }
+  CHECK((forms == std::set{security::FormOf(users[0].credential), security::FormOf(users[1].credential)}));
 }
 
 TEST_CASE("Startup fails with advice if the stored users are damaged or quorate.version.max is too low") {

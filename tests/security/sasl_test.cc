@@ -11,6 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
+#include "quorate/system.h"
 #include "security/jaas.h"
 #include "support/catch.h"
 
@@ -89,6 +90,7 @@ TEST_CASE("An unknown user gets a fake salt that never changes and has the lengt
   CHECK(first == OneAccount("other", "y")->CredentialOf(kScramSha512, "nobody"));
   CHECK(first.salt != OneAccount("user", "x")->CredentialOf(kScramSha512, "somebody").salt);
   CHECK(first.salt.size() == RandomSecret().size());
+  CHECK(first.salt.size() == MakeScramUser("a", ScramMechanism::kSha512, "b", SystemRandom())->credential.salt.size());
 }
 
 TEST_CASE("A SCRAM server refuses a replay, a changed message and a deleted user") {
@@ -157,6 +159,12 @@ TEST_CASE("The JAAS parser handles words, quotes, escapes and comments as Java d
   REQUIRE(file.ok());
   CHECK(file->at("KafkaServer").size() == 2);
   CHECK(file->at("x.KafkaServer").empty());
+}
+
+TEST_CASE("A JAAS value may keep the line continuations of a properties file") {
+  const absl::StatusOr<LoginModule> module = ParseJaasValue("M required \\\n  a=\"b\\\\\"\\\r\n c=d \\ ;");
+  REQUIRE(module.ok());
+  CHECK(module->options == std::map<std::string, std::string>{{"a", "b\\"}, {"c", "d"}});
 }
 
 TEST_CASE("A JAAS error gives the line and column, and quotes none of the input") {
