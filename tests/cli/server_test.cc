@@ -8,6 +8,7 @@
 #include "cli/server/container_environment.h"
 #include "cli/server/heap_trimmer.h"
 #include "cli/server/summarizing_log.h"
+#include "cli/temp_dir.h"
 #include "quorate/system.h"
 #include "support/catch.h"
 
@@ -42,6 +43,74 @@ TEST_CASE("The Kafka container images' security variables become configuration k
   properties = {{"client.users", "alice"}};
   CHECK(TranslateImageSecurity(PosixFileSystem(), &properties).status().message() ==
         "KAFKA_CLIENT_PASSWORDS must have one password for each user of KAFKA_CLIENT_USERS");
+}
+
+TEST_CASE("A node's user gets SCRAM credentials only if it logs in with SCRAM", "[cli]") {
+  const ImageUsers users{.clients = {{.username = "app", .password = "a"}},
+                         .broker = {{.username = "broker", .password = "b"}},
+                         .controller = {{.username = "quorum", .password = "c"}}};
+  // Returns the users with credentials, and then the excluded users.
+  const auto outcome = [&](NodeOptions options, SaslMechanism to_brokers, SaslMechanism to_controllers) {
+    if (options.is_broker) options.security.listeners["INNER"] = {{}, SaslServerOptions(), SaslOptions{to_brokers}};
+    options.security.listeners["CONTROLLER"] = {{}, SaslServerOptions(), SaslOptions{to_controllers}};
+    AddImageUsers(users, &options);
+    const std::vector<ScramUser> stored = ScramUsersOf(users, options, SystemRandom()).value();
+    std::string text;
+    for (const ScramUser& user : stored) {
+      if (user.mechanism == ScramMechanism::kSha512) absl::StrAppend(&text, user.name, " ");
+    }
+    return text + "/ " + options.properties["quorate.sasl.scram.excluded.users"];
+  };
+  using enum SaslMechanism;
+  NodeOptions options = SingleNodeOptions("/data");
+  CHECK(outcome(options, kPlain, kPlain) == "app / broker,quorum");
+  CHECK(outcome(options, kScramSha256, kPlain) == "app broker / quorum");
+  CHECK(outcome(options, kPlain, kScramSha512) == "app quorum / broker");
+  options.is_broker = false;
+  CHECK(outcome(options, kPlain, kPlain) == "app broker / quorum");
+  options.properties["sasl.mechanism.inter.broker.protocol"] = "PLAIN";
+  CHECK(outcome(options, kPlain, kPlain) == "app / broker,quorum");
+}
+
+TEST_CASE("Bitnami's variables demand client certificates on an SSL listener, unless they say otherwise", "[cli]") {
+  const auto client_auth = [](const std::string& protocol, Environment environment) {
+    environment.insert({{"KAFKA_CFG_LISTENERS", "PLAINTEXT://:1,OUT://:2,CONTROLLER://localhost:9093"},
+                        {"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP",
+                         "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,OUT:" + protocol}});
+    KafkaVariables variables = ReadKafkaVariables(environment);
+    CHECK(variables.is_for_bitnami);
+    REQUIRE(TranslateImageSecurity(PosixFileSystem(), &variables.properties).ok());
+    AddImageDefaults(&variables.properties);
+    AddBitnamiDefaults(PosixFileSystem(), &variables.properties);
+    return variables.properties["ssl.client.auth"];
+  };
+  CHECK(client_auth("SSL", {}) == "required");
+  CHECK(client_auth("PLAINTEXT", {}).empty());
+  CHECK(client_auth("SSL", {{"KAFKA_TLS_CLIENT_AUTH", "none"}}) == "none");
+  CHECK(client_auth("SSL", {{"KAFKA_CFG_SSL_CLIENT_AUTH", "none"}}) == "none");
+  CHECK(client_auth("SSL", {{"KAFKA_CFG_SSL_CLIENT_AUTH", "none"}, {"KAFKA_TLS_CLIENT_AUTH", "required"}}) ==
+        "required");
+  CHECK_FALSE(ReadKafkaVariables({{"KAFKA_LISTENERS", "SSL://:1"}}).is_for_bitnami);
+}
+
+TEST_CASE("A variable's value may come from a file, and its name may follow 'export' or a byte order mark", "[cli]") {
+  const TempDir dir;
+  Environment environment = {{"KAFKA_CERTIFICATE_PASSWORD", "overridden"},
+                             {"KAFKA_CERTIFICATE_PASSWORD_FILE", dir.Write("secret", "hush \r\n")},
+                             {"KAFKA_TLS_TRUSTSTORE_FILE", "/own.jks"},
+                             {"export KAFKA_AUTHORIZER_CLASS_NAME", "A"},
+                             {"\ufeffKAFKA_SSL_CLIENT_AUTH", "requested"}};
+  REQUIRE(ReadFileVariables(PosixFileSystem(), &environment).ok());
+  PropertyMap properties = ReadKafkaVariables(environment).properties;
+  REQUIRE(TranslateImageSecurity(PosixFileSystem(), &properties).ok());
+  CHECK(properties["ssl.key.password"] == "hush ");
+  CHECK(properties["ssl.truststore.location"] == "/own.jks");
+  CHECK(properties["authorizer.class.name"] == "A");
+  CHECK(properties["ssl.client.auth"] == "requested");
+
+  environment = {{"KAFKA_CLIENT_PASSWORDS_FILE", dir / "none"}};
+  CHECK_THAT(ReadFileVariables(PosixFileSystem(), &environment).ToString(),
+             Catch::Contains("KAFKA_CLIENT_PASSWORDS_FILE: the file"));
 }
 
 TEST_CASE("KAFKA_ variables become configuration keys, unless they belong to the JVM or to Kubernetes", "[cli]") {

@@ -195,6 +195,32 @@ def check_containers(folder: Path) -> None:
         await_line(node, log, READY)
 
 
+def check_replaced_password(folder: Path) -> None:
+    """The directory has a SCRAM credential for the controllers' PLAIN user, as if release 0.3 had formatted it."""
+    log, config, client = folder / "bitnami.log", folder / "bitnami.properties", folder / "client.properties"
+    outer, inner, controller = (f"127.0.0.1:{port}" for port in free_ports(3))
+    keys = {"node.id": "1", "process.roles": "broker,controller", "controller.quorum.voters": f"1@{controller}",
+            "listeners": f"CLIENT://{outer},PLAINTEXT://{inner},CONTROLLER://{controller}",
+            "listener.security.protocol.map": "CLIENT:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+            "controller.listener.names": "CONTROLLER", "sasl.mechanism.controller.protocol": "PLAIN",
+            "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512", "log.dirs": str(folder / "bitnami")}
+    config.write_text("".join(f"{key}={value}\n" for key, value in keys.items()))
+    Nodes.run(PROGRAM, "storage", "format", "-c", config, "-t", "shop",
+              *(f"--add-scram=SCRAM-SHA-512=[name={name},password=first]" for name in ("app", "quorum")))
+
+    def logs_in(name: str) -> bool:
+        client.write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n"
+                          f"sasl.username={name}\nsasl.password=first\n")
+        command = [PROGRAM, "topics", "--list", "--bootstrap-server", outer, "--command-config", str(client)]
+        return subprocess.run(command, capture_output=True, timeout=TIMEOUT_S, check=False).returncode == 0
+
+    with running(log, "server", "--env", config, KAFKA_CLIENT_USERS="app", KAFKA_CLIENT_PASSWORDS="first",
+                 KAFKA_CONTROLLER_USER="quorum", KAFKA_CONTROLLER_PASSWORD="second") as node:
+        await_line(node, log, READY)
+        require(logs_in("app"), "a client's user can't log in with SCRAM")
+        require(not logs_in("quorum"), "the controllers' replaced password logs in with SCRAM")
+
+
 def check_samples(folder: Path) -> None:
     for sample in (PACKAGING / "config").iterdir():
         copy = folder / sample.name
@@ -226,6 +252,9 @@ def check_unit(folder: Path) -> None:
                      KAFKA_NUM_PARTITIONS="5", KAFKA_OPTS="-Dx") as node:
             await_message(b"READY=1")
             require("] ready after" in log.read_text(), "the node sends READY=1 too early, before it is ready")
+            configs = Nodes.run(PROGRAM, "configs", "--bootstrap-server", f"127.0.0.1:{broker}", "--describe", "--all",
+                                "--entity-type", "brokers", "--entity-name", "1")
+            require("registration.timeout.ms=2147483647" in configs, "the node gives up sooner than its unit")
             await_message(b"WATCHDOG=1")
             await_message(b"WATCHDOG=1")
             node.terminate()
@@ -239,6 +268,6 @@ def check_unit(folder: Path) -> None:
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="quorate-start-") as directory:
-        for check in (check_dev, check_compose, check_containers, check_samples, check_unit):
+        for check in (check_dev, check_compose, check_containers, check_replaced_password, check_samples, check_unit):
             check(Path(directory))
             print(f"{check.__name__} passed")

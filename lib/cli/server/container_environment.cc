@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -39,6 +40,21 @@ bool IsFromKubernetes(absl::string_view name, absl::string_view value) {
   if (port == absl::string_view::npos) return false;
   name.remove_prefix(port + absl::string_view("_PORT_").size());
   return !name.empty() && absl::ascii_isdigit(static_cast<unsigned char>(name.front()));
+}
+
+// A file of variables may begin with a byte order mark, or be written for a shell. Not every tool that reads such a
+// file removes the mark or the word "export" from the variable's name.
+std::string MeantName(absl::string_view name) {
+  std::string visible(name);
+  std::erase_if(visible, [](unsigned char c) { return !absl::ascii_isgraph(c); });
+  return visible == name ? visible : std::string(absl::StripPrefix(visible, "export"));
+}
+
+// Drops trailing line ends, as the startup scripts of Kafka's container images do.
+absl::StatusOr<std::string> ReadValueFile(FileSystem* files, const std::string& path) {
+  absl::StatusOr<std::string> text = ReadFile(files, path);
+  if (text.ok()) text->erase(text->find_last_not_of("\r\n") + 1);
+  return text;
 }
 
 std::string KeyOfVariable(absl::string_view name) {
@@ -85,12 +101,36 @@ Environment ProcessEnvironment() {
   return environment;
 }
 
-KafkaVariables ReadKafkaVariables(const Environment& environment) {
+absl::Status ReadFileVariables(FileSystem* files, Environment* environment) {
+  // Other variables that end in _FILE, such as KAFKA_TLS_TRUSTSTORE_FILE, stand for the path itself.
+  constexpr absl::string_view kEndings[] = {
+      "_USER",        "_USERS",    "_PASSWORD",           "_PASSWORDS",  "_JAAS_CONFIG",
+      "_CLIENT_AUTH", "_TLS_TYPE", "_ENABLED_MECHANISMS", "_CLUSTER_ID", "_INITIAL_CONTROLLERS"};
+  for (const auto& [written, path] : Environment(*environment)) {
+    const std::string meant = MeantName(written);
+    absl::string_view name = meant;
+    if (!absl::StartsWith(name, "KAFKA_") || !absl::ConsumeSuffix(&name, "_FILE")) continue;
+    if (std::ranges::none_of(kEndings, [&](absl::string_view ending) { return absl::EndsWith(name, ending); }))
+      continue;
+    environment->erase(written);
+    if (path.empty()) continue;
+    absl::StatusOr<std::string> value = ReadValueFile(files, path);
+    if (!value.ok()) return Bad(absl::StrCat(meant, ": ", value.status().message()));
+    (*environment)[std::string(name)] = *std::move(value);
+  }
+  return absl::OkStatus();
+}
+
+KafkaVariables ReadKafkaVariables(const Environment& written) {
+  Environment environment = written;
+  for (const auto& [name, value] : written) environment.emplace(MeantName(name), value);
   KafkaVariables variables;
   for (const auto& [name, value] : environment) {
     absl::string_view rest = name;
     if (!absl::ConsumePrefix(&rest, "KAFKA_") || IsForScripts(name) || IsFromKubernetes(name, value)) continue;
+    if (name != MeantName(name)) continue;
     variables.names.push_back(name);
+    variables.is_for_bitnami |= name == "KAFKA_CFG_LISTENERS" || name == "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP";
     if (absl::ConsumePrefix(&rest, "CFG_")) {
       variables.properties[KeyOfVariable(rest)] = value;  // Bitnami's KAFKA_CFG_X overrides KAFKA_X
     } else {
@@ -140,13 +180,12 @@ std::string VariableOf(const std::string& key) {
   return absl::StrCat("KAFKA_", absl::StrReplaceAll(absl::AsciiStrToUpper(key), {{".", "_"}}));
 }
 
-// Sets `key` to the file's content, unless `key` is already set. Trailing line ends are dropped, as the startup scripts
-// of Kafka's container images do.
+// Sets `key` to the file's content, unless `key` is already set.
 absl::Status SetFromFile(FileSystem* files, const std::string& key, const std::string& path,
                          ImageProperties* properties) {
   if (properties->contains(key)) return absl::OkStatus();
-  const absl::StatusOr<std::string> text = ReadFile(files, path);
-  if (text.ok()) (*properties)[key] = text->substr(0, text->find_last_not_of("\r\n") + 1);
+  const absl::StatusOr<std::string> text = ReadValueFile(files, path);
+  if (text.ok()) (*properties)[key] = *text;
   return text.status();
 }
 
@@ -162,22 +201,31 @@ absl::Status TranslateSecretFiles(FileSystem* files, ImageProperties* properties
   return status;
 }
 
+// In Bitnami's image, its own variable wins over the Kafka key. Here it does so only if it demands certificates.
+void SetClientAuth(const std::string& key, const std::string& value, ImageProperties* properties) {
+  if (value.empty() || (properties->contains(key) && !absl::EqualsIgnoreCase(value, "required"))) return;
+  (*properties)[key] = value;
+}
+
 // KAFKA_TLS_NAME_CLIENT_AUTH sets ssl.client.auth for the listener NAME.
 void TranslateListenersClientAuth(ImageProperties* properties) {
   for (const auto& [key, value] : ImageProperties(*properties)) {
     absl::string_view name = key;
     if (!absl::ConsumePrefix(&name, "tls.") || !absl::ConsumeSuffix(&name, ".client.auth")) continue;
     properties->erase(key);
-    properties->emplace(absl::StrCat("listener.name.", absl::StrReplaceAll(name, {{".", "_"}}), ".ssl.client.auth"),
-                        value);
+    SetClientAuth(absl::StrCat("listener.name.", absl::StrReplaceAll(name, {{".", "_"}}), ".ssl.client.auth"), value,
+                  properties);
   }
 }
 
 absl::Status TranslateBitnamiTls(FileSystem* files, ImageProperties* properties) {
   const std::string type = TakeProperty("tls.type", properties);
   const std::string password = TakeProperty("certificate.password", properties);
-  const std::string client_auth = TakeProperty("tls.client.auth", properties);
-  if (!client_auth.empty()) properties->emplace("ssl.client.auth", client_auth);
+  SetClientAuth("ssl.client.auth", TakeProperty("tls.client.auth", properties), properties);
+  const std::string trust_store = TakeProperty("tls.truststore.file", properties);
+  if (!trust_store.empty() && !properties->contains("ssl.truststore.certificates")) {
+    properties->emplace("ssl.truststore.location", trust_store);
+  }
   if (type.empty() && password.empty()) return absl::OkStatus();
   properties->emplace("ssl.client.auth", "required");
   if (!password.empty()) properties->emplace("ssl.key.password", password);
@@ -193,6 +241,7 @@ absl::Status TranslateBitnamiTls(FileSystem* files, ImageProperties* properties)
   for (const auto& [key, file] :
        {std::pair{"ssl.keystore.key", "keystore.key"}, std::pair{"ssl.keystore.certificate.chain", "keystore.pem"},
         std::pair{"ssl.truststore.certificates", "truststore.pem"}}) {
+    if (absl::StartsWith(file, "trust") && properties->contains("ssl.truststore.location")) continue;
     status.Update(SetFromFile(files, key, absl::StrCat(kBitnamiStores, file), properties));
   }
   return status;
@@ -216,6 +265,43 @@ absl::Status TakeUsers(const std::string& names_key, const std::string& password
   return absl::OkStatus();
 }
 
+// Returns the passwords of the users that may log in with SCRAM, by name. A SCRAM credential is valid on every
+// listener, and keeps its password when the variable changes. So a node's user gets one only if it needs one.
+std::map<std::string, std::string> ScramPasswordsOf(const ImageUsers& users, const NodeOptions& options) {
+  std::map<std::string, std::string> passwords;
+  for (const std::vector<SaslOptions>* kind : {&users.controller, &users.broker}) {
+    for (const SaslOptions& user : *kind) {
+      const auto uses_scram = [&](const auto& listener) {
+        const std::optional<SaslOptions>& login = listener.second.login;
+        return login.has_value() && login->mechanism != SaslMechanism::kPlain && login->username == user.username &&
+               (kind == &users.controller) == options.IsControllerListener(listener.first);
+      };
+      bool needs_scram = std::ranges::any_of(options.security.listeners, uses_scram);
+      if (kind == &users.broker && !options.is_broker) {
+        // A dedicated controller knows the brokers' mechanism only if it has their key.
+        const auto named = options.properties.find("sasl.mechanism.inter.broker.protocol");
+        needs_scram = named == options.properties.end() ||
+                      !absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(named->second), "PLAIN");
+      }
+      if (needs_scram) passwords.emplace(user.username, user.password);
+    }
+  }
+  for (const SaslOptions& user : users.clients) passwords.emplace(user.username, user.password);
+  return passwords;
+}
+
+// Release 0.3 formatted directories with SCRAM credentials for all users, and those remain in the metadata.
+void ExcludeFromScram(const ImageUsers& users, NodeOptions* options) {
+  const std::map<std::string, std::string> allowed = ScramPasswordsOf(users, *options);
+  std::set<std::string> excluded;
+  for (const std::vector<SaslOptions>* kind : {&users.controller, &users.broker}) {
+    for (const SaslOptions& user : *kind) {
+      if (!allowed.contains(user.username)) excluded.insert(user.username);
+    }
+  }
+  if (!excluded.empty()) options->properties.emplace("quorate.sasl.scram.excluded.users", absl::StrJoin(excluded, ","));
+}
+
 }  // namespace
 
 absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, ImageProperties* properties) {
@@ -233,6 +319,19 @@ absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, ImageProper
     properties->emplace("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
   }
   return users;
+}
+
+void AddBitnamiDefaults(FileSystem* files, ImageProperties* properties) {
+  const absl::StatusOr<NodeOptions> options =
+      ParseServerProperties("", "", {properties->begin(), properties->end()}, nullptr);
+  const auto is_ssl = [](const auto& listener) { return listener.second.protocol() == SecurityProtocol::kSsl; };
+  if (!options.ok() || std::ranges::none_of(options->security.listeners, is_ssl)) return;
+  properties->emplace("ssl.client.auth", "required");
+  // Without a trust store, any certificate of a public authority would be accepted.
+  const std::string trust_store = absl::StrCat(kBitnamiStores, "truststore.jks");
+  if (!properties->contains("ssl.truststore.certificates") && files->Exists(trust_store).value_or(false)) {
+    properties->emplace("ssl.truststore.location", trust_store);
+  }
 }
 
 void AddImageUsers(const ImageUsers& users, NodeOptions* options) {
@@ -254,15 +353,13 @@ void AddImageUsers(const ImageUsers& users, NodeOptions* options) {
     if (is_controller || listener.login.has_value()) accounts.insert(accounts.end(), own.begin(), own.end());
     for (const SaslOptions& account : accounts) listener.sasl->plain_accounts[account.username] = account.password;
   }
+  ExcludeFromScram(users, options);
 }
 
-absl::StatusOr<std::vector<ScramUser>> ScramUsersOf(const ImageUsers& users, Random* random) {
-  std::map<std::string, std::string> passwords;
-  for (const std::vector<SaslOptions>* kind : {&users.controller, &users.broker, &users.clients}) {
-    for (const SaslOptions& user : *kind) passwords.emplace(user.username, user.password);
-  }
+absl::StatusOr<std::vector<ScramUser>> ScramUsersOf(const ImageUsers& users, const NodeOptions& options,
+                                                    Random* random) {
   std::vector<ScramUser> all;
-  for (const auto& [name, password] : passwords) {
+  for (const auto& [name, password] : ScramPasswordsOf(users, options)) {
     for (const ScramMechanism mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
       absl::StatusOr<ScramUser> user = MakeScramUser(name, mechanism, password, random);
       if (!user.ok()) return user.status();

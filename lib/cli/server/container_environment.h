@@ -24,6 +24,10 @@ namespace quorate::cli {
 using Environment = std::map<std::string, std::string>;
 Environment ProcessEnvironment();
 
+// Replaces each variable such as KAFKA_CLIENT_PASSWORDS_FILE with the variable KAFKA_CLIENT_PASSWORDS, whose value is
+// the file's content without final line ends.
+absl::Status ReadFileVariables(FileSystem* files, Environment* environment);
+
 struct KafkaVariables {
   // The names of the variables that set a configuration key. Variables with JVM options aren't listed, and neither are
   // the variables that Kubernetes defines for its services.
@@ -32,8 +36,9 @@ struct KafkaVariables {
   std::string cluster_id = {};           // empty if not given
   std::string initial_controllers = {};  // in the syntax of `quorate storage format --initial-controllers`
   std::optional<LogLevel> log_level = {};
+  bool is_for_bitnami = false;  // the listeners are set in Bitnami's spelling
 };
-KafkaVariables ReadKafkaVariables(const Environment& environment);
+KafkaVariables ReadKafkaVariables(const Environment& written);
 
 // Adds the container image's defaults for a node that has no configuration file. If process.roles isn't set, the
 // defaults configure a single-node cluster.
@@ -59,12 +64,18 @@ struct ImageUsers {
 // that is already set keeps its value. Returns the users that the variables define.
 absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, std::map<std::string, std::string>* properties);
 
+// Bitnami's image requires client certificates on SSL listeners by default. Adds that default, and the image's trust
+// store, to the properties of a node that has no configuration file.
+void AddBitnamiDefaults(FileSystem* files, std::map<std::string, std::string>* properties);
+
 // Adds `users` to the accounts that the SASL listeners accept. Also sets the credentials with which this node logs in
 // to other nodes. Accounts and credentials from the JAAS configuration take precedence.
 void AddImageUsers(const ImageUsers& users, NodeOptions* options);
-// Returns the SCRAM credentials of all `users`, to be stored when a new directory is formatted. A controller must store
-// the client and inter-broker users too, because a new cluster reads its initial users from a controller's directory.
-absl::StatusOr<std::vector<ScramUser>> ScramUsersOf(const ImageUsers& users, Random* random);
+// Returns the SCRAM credentials to be stored when a new directory is formatted. A controller must store the client and
+// inter-broker users too, because a new cluster reads its initial users from a controller's directory. A node's user
+// gets credentials only if it logs in with SCRAM. Call AddImageUsers on `options` first.
+absl::StatusOr<std::vector<ScramUser>> ScramUsersOf(const ImageUsers& users, const NodeOptions& options,
+                                                    Random* random);
 
 }  // namespace quorate::cli
 

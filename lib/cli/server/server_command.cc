@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <csignal>
+#include <cstdint>
 #include <cstring>
 #include <map>
 #include <memory>
@@ -335,6 +336,7 @@ absl::StatusOr<NodeOptions> ReadServerOptions(const ServerArgs& args, const Kafk
   for (const auto& [key, value] : *overrides) properties[key] = value;
   if (!args.config.empty()) return ReadNodeOptions(context, args.config, {properties.begin(), properties.end()});
   AddImageDefaults(&properties);
+  if (variables.is_for_bitnami) AddBitnamiDefaults(context.files, &properties);
   std::vector<std::string> warnings;
   auto options = ParseServerProperties("", args.source(), {properties.begin(), properties.end()}, &warnings);
   for (const std::string& warning : warnings) Warn(context, warning);
@@ -367,7 +369,7 @@ absl::Status PrepareFormat(const KafkaVariables& variables, const ImageUsers& us
   const bool is_standalone = is_dynamic_controller && NamesOnlyItself(*options);
   options->format_if_empty = NodeFormat{.cluster_id = cluster, .standalone = is_standalone};
   if (!existing.ok()) {
-    absl::StatusOr<std::vector<ScramUser>> scram = ScramUsersOf(users, context.random);
+    absl::StatusOr<std::vector<ScramUser>> scram = ScramUsersOf(users, *options, context.random);
     if (!scram.ok()) return scram.status();
     options->format_if_empty->scram_users = *std::move(scram);
   }
@@ -405,7 +407,10 @@ int RunServer(const ServerArgs& args, const Context& context) {
   // Before anything that may start a thread: the mask is inherited.
   absl::StatusOr<std::unique_ptr<Signals>> signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());
-  const Environment environment = ProcessEnvironment();
+  Environment environment = ProcessEnvironment();
+  if (args.env) {
+    if (absl::Status bad = ReadFileVariables(context.files, &environment); !bad.ok()) return Fail(context, bad);
+  }
   KafkaVariables variables = ReadKafkaVariables(environment);
   const absl::StatusOr<ImageUsers> users =
       args.env ? TranslateImageSecurity(context.files, &variables.properties) : ImageUsers();
@@ -415,6 +420,11 @@ int RunServer(const ServerArgs& args, const Context& context) {
   if (args.env) {
     AddImageUsers(*users, &*options);
     if (absl::Status bad = PrepareFormat(variables, *users, context, &*options); !bad.ok()) return Fail(context, bad);
+  }
+  // Under systemd, the unit's TimeoutStartSec limits the wait for the other nodes.
+  if (environment.contains("NOTIFY_SOCKET") &&
+      options->properties.emplace("initial.broker.registration.timeout.ms", absl::StrCat(INT32_MAX)).second) {
+    options->initial_registration_timeout = absl::Milliseconds(INT32_MAX);
   }
   const LogLevel level =
       args.log_level.value_or(args.env ? variables.log_level.value_or(LogLevel::kInfo) : LogLevel::kInfo);
