@@ -22,7 +22,9 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 install(FILES ${packaging}/quorate.service DESTINATION /lib/systemd/system COMPONENT system EXCLUDE_FROM_ALL)
-install(FILES ${packaging}/config/server.properties DESTINATION /etc/quorate COMPONENT system EXCLUDE_FROM_ALL)
+# The file may get passwords. debian/postinst gives it to the group quorate.
+install(FILES ${packaging}/config/server.properties DESTINATION /etc/quorate PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ
+  COMPONENT system EXCLUDE_FROM_ALL)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "The quorate maintainers")

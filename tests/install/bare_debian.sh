@@ -36,6 +36,8 @@ check_image() {
 
 check_unit() {
   systemd-analyze verify /lib/systemd/system/quorate.service
+  [[ $(stat -c '%a %U:%G' /etc/quorate/server.properties) == "640 root:quorate" ]] ||
+    fail "server.properties must be readable by root and the group quorate only"
   local unit_command id node pids=()
   unit_command=$(sed -n 's/^ExecStart=//p' /lib/systemd/system/quorate.service)
   id=$(quorate storage random-uuid)
