@@ -88,6 +88,8 @@ void LeaderChecks::Delivers(int node, const Message& message) {
   Replica& replica = evidence_.At(node);
   const auto* fetch = std::get_if<FetchRequest>(&message.body);
   if (fetch == nullptr || !replica.alive || replica.leads != fetch->epoch) return;
+  // A replica that admits to an empty start is readmitted, and doesn't vote until it has caught up (readmission.h).
+  if (message.standing.has_value() && message.standing->blank) replica.lost_acknowledged.erase(message.from);
   Instant& heard = replica.heard[message.from];
   heard = std::max(heard, evidence_.scheduler->now());
 }
