@@ -1,9 +1,8 @@
 // A service with a main() of its own that carries its cluster inside: controller and broker in one object.
 //
-// The service sends e-mail. Its work is split into the partitions of the topic email.send, and each instance works
-// on those partitions that it leads. Which those are, the cluster's metadata says: a publisher is told of every
-// change, and starts and stops workers accordingly. No coordination service beside it, no polling, no lock held on a
-// remote machine: when an instance dies, the controller moves its partitions, and the others are told.
+// The service sends e-mail. Its work is split into the partitions of the topic email.workers, and each instance works
+// on those partitions that it owns. The controller gives each partition to one instance at a time, and moves it when
+// that instance dies. No coordination service runs beside it. examples/partitioned_workers shows several instances.
 //
 //   embedded_service [DIRECTORY [PORT]]     data in DIRECTORY, Kafka clients on PORT
 //
@@ -20,37 +19,45 @@
 #include <utility>
 #include <vector>
 
+#include "quorate/data_plane.h"
 #include "quorate/node.h"
 #include "quorate/status.h"
 
 namespace {
 
-constexpr char kTopic[] = "email.send";
+constexpr char kTopic[] = "email.workers";
 constexpr int32_t kPartitions = 12;
 constexpr quorate::NodeId kSelf{1};
 
-// Keeps one worker for each partition of the topic that this broker leads.
-class Dispatcher : public quorate::MetadataPublisher {
+// Only watches. Metadata can be outdated, so they never entitle a node to work on a partition.
+class LeaderPrinter : public quorate::MetadataPublisher {
  public:
   // On the node's apply thread, in the order of the log. It may take its time; images in between are skipped.
   void OnMetadata(const quorate::MetadataImagePtr& image, const quorate::MetadataDelta& delta) override {
-    (void)delta;  // with millions of partitions one would look only at those that it names
-    std::set<int32_t> ours;
-    if (auto topic = image->FindTopic(kTopic)) {
-      image->ForEachLedBy(kSelf, [&](const quorate::PartitionId& id, const quorate::PartitionInfo&) {
-        if (id.topic == topic->id) ours.insert(id.partition);
-        return true;
-      });
+    for (const quorate::PartitionId& id : delta.partitions) {
+      if (const auto info = image->FindPartition(id.topic, id.partition))
+        std::printf("  the leader of partition %d is node %d\n", id.partition, info->leader.value());
     }
+  }
+};
+
+// Keeps one worker for each partition that this node owns.
+class Dispatcher : public quorate::DataPlane {
+ public:
+  void OnAcquired(const quorate::ShardPtr& shard) override {
+    std::printf("  start a worker for partition %d, with token %d\n", shard->id().partition, shard->token());
     const std::lock_guard<std::mutex> lock(mutex_);
-    for (int32_t partition : ours) {
-      if (!working_on_.contains(partition)) std::printf("  start a worker for partition %d\n", partition);
-    }
-    for (int32_t partition : working_on_) {
-      if (!ours.contains(partition)) std::printf("  stop the worker of partition %d\n", partition);
-    }
-    working_on_ = std::move(ours);
+    working_on_.insert(shard->id().partition);
     changed_.notify_all();
+  }
+  void OnHandOver(const quorate::ShardPtr& shard, quorate::Task release) override {
+    std::printf("  finish the mails of partition %d\n", shard->id().partition);
+    std::move(release)();
+  }
+  void OnLost(const quorate::ShardPtr& shard) override {
+    std::printf("  stop the worker of partition %d\n", shard->id().partition);
+    const std::lock_guard<std::mutex> lock(mutex_);
+    working_on_.erase(shard->id().partition);
   }
 
   // Waits until `count` partitions are worked on; returns how many are.
@@ -70,7 +77,11 @@ class Dispatcher : public quorate::MetadataPublisher {
 absl::Status EnsureTopic(quorate::Node& node) {
   constexpr int16_t kTopicAlreadyExists = 36;
   std::promise<absl::Status> answer;
-  node.CreateTopics({{.name = kTopic, .partitions = kPartitions, .replication_factor = 1, .assignments = {}}},
+  const quorate::NewTopic topic{.name = kTopic,
+                                .partitions = kPartitions,
+                                .replication_factor = 1,
+                                .configs = {{"quorate.data.plane", "ownership"}, {"quorate.lease.ms", "1000"}}};
+  node.CreateTopics({topic},
                     /*validate_only=*/false, absl::Seconds(10),
                     [&](absl::StatusOr<std::vector<quorate::TopicResult>> results) {
                       answer.set_value(results.ok() ? results->front().status : results.status());
@@ -82,15 +93,15 @@ absl::Status EnsureTopic(quorate::Node& node) {
 }
 
 absl::Status RunService(const std::string& directory, uint16_t port) {
-  auto node = quorate::Node::Create(quorate::SingleNodeOptions(directory, port), {});
+  Dispatcher dispatcher;  // outlives the node
+  auto node = quorate::Node::Create(quorate::SingleNodeOptions(directory, port), {.data_plane = &dispatcher});
   if (!node.ok()) return node.status();
-  auto dispatcher = std::make_shared<Dispatcher>();
-  (*node)->AddPublisher(dispatcher);
+  (*node)->AddPublisher(std::make_shared<LeaderPrinter>());
   if (absl::Status started = (*node)->Start(); !started.ok()) return started;
   if (absl::Status running = (*node)->WaitUntilBrokerRunning(absl::Seconds(30)); !running.ok()) return running;
   std::printf("broker %d is in service, cluster %s\n", kSelf.value(), (*node)->status().cluster_id.ToString().c_str());
   if (absl::Status topic = EnsureTopic(**node); !topic.ok()) return topic;
-  const size_t working = dispatcher->WaitFor(kPartitions, absl::Seconds(10));
+  const size_t working = dispatcher.WaitFor(kPartitions, absl::Seconds(10));
   std::printf("working on %zu of %d partitions\n", working, kPartitions);
   // A real service would serve here until it is told to stop.
   return (*node)->Shutdown(absl::Seconds(10));

@@ -1,6 +1,6 @@
 # Runs the example twice on one data directory, and expects of the second run that it found the topic there.
 file(REMOVE_RECURSE ${DIRECTORY})
-foreach(expected "created email.send" "found email.send")
+foreach(expected "created email.workers" "found email.workers")
   execute_process(COMMAND ${PROGRAM} ${DIRECTORY} 23191 OUTPUT_VARIABLE output ERROR_VARIABLE output
                   RESULT_VARIABLE result TIMEOUT 50)
   message("${output}")

@@ -69,20 +69,33 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 //   5: ACLs, SCRAM users and client quotas
 //   6: busy partitions are written straight to their segments
 //   7: history ids, and the record of a quorum recovery
+//   8: topics of an application's data plane
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
 inline constexpr int16_t kQuorateVersionMin = 0;
-inline constexpr int16_t kQuorateVersionMax = 7;
+inline constexpr int16_t kQuorateVersionMax = 8;
 // The first level whose records, messages and disk formats release 0.2 can't read.
 inline constexpr int16_t kQuorateVersionElr = 3;
 inline constexpr int16_t kQuorateVersionTransactions = 4;
 inline constexpr int16_t kQuorateVersionSecurity = 5;
 // The first level whose records release 0.3 can't read.
 inline constexpr int16_t kQuorateVersionRecovery = 7;
+inline constexpr int16_t kQuorateVersionDataPlanes = 8;
 
 // A quorum recovery (quorate/quorum_recovery.h) sets this feature to level 1, because the restored settings may be
 // outdated. Brokers then delete nothing by themselves, and neither should an application's own data plane. The operator
 // confirms the settings by downgrading the feature to level 0.
 inline constexpr absl::string_view kUnconfirmedRecoveryFeature = "quorate.recovery.unconfirmed";
+
+// Who serves a topic: the brokers, or an application (quorate/data_plane.h). It is fixed when the topic is created.
+enum class TopicKind : uint8_t { kRecords, kOwnership, kReplicated };
+// The topic config with the kind: kafka, ownership or replicated.
+inline constexpr absl::string_view kDataPlaneKey = "quorate.data.plane";
+// The topic config with the length of an owner's lease.
+inline constexpr absl::string_view kLeaseKey = "quorate.lease.ms";
+// The name under which a broker's endpoints list its NodeOptions::data_plane_endpoint.
+inline constexpr absl::string_view kDataPlaneListener = "QUORATE_DATA_PLANE";
+// A read-only config of each broker with a data plane: "application", or "kafka,application" if it stores records too.
+inline constexpr absl::string_view kHostedTopicsKey = "quorate.hosted.topics";
 
 struct BrokerEndpoint {
   Endpoint address;
@@ -159,6 +172,9 @@ struct PartitionId {
 
 // What was set for one resource, by key. Only what was set: a key without an entry has its default.
 using ConfigMap = std::map<std::string, std::string, std::less<>>;
+
+// The kind of a topic with these configs.
+[[nodiscard]] TopicKind KindIn(const ConfigMap& topic_configs);
 
 // Up to where an image knows the log.
 struct MetadataProvenance {
@@ -239,6 +255,8 @@ class MetadataImage {
   [[nodiscard]] const ConfigMap& TopicConfigs(const TopicId& id) const;
   [[nodiscard]] const ConfigMap& BrokerConfigs(NodeId broker) const;
   [[nodiscard]] const ConfigMap& ClusterConfigs() const;
+  // kRecords for a topic that doesn't exist.
+  [[nodiscard]] TopicKind KindOf(const TopicId& topic) const { return KindIn(TopicConfigs(topic)); }
   // All producer ids below it were given to brokers (KIP-730).
   [[nodiscard]] int64_t NextProducerId() const;
 

@@ -52,6 +52,7 @@
 #include "quorate/voter_change.h"
 
 namespace quorate {
+class DataPlane;  // quorate/data_plane.h
 namespace node {
 class ApiHook;
 class RecordAccess;
@@ -115,6 +116,8 @@ struct NodeDependencies {
   // Sees every step of the core (quorate/raft/observer.h). For the simulator; null otherwise.
   raft::Observer* observer = nullptr;
   node::ApiHook* faults = nullptr;  // for TestCluster; null otherwise
+  // Gets this broker's partitions of the application's own topics. Null: the controller places none here.
+  DataPlane* data_plane = nullptr;
 };
 
 struct NodeStatus {

@@ -135,6 +135,14 @@ struct NodeOptions {
   // quorate.quorum.founding: whether empty controllers may found the quorum while others are silent.
   Founding founding = Founding::kMajority;
 
+  // ---- The application's data plane (NodeDependencies::data_plane) --------------------------------
+  // False: the broker hosts only the application's topics. It opens no journal, and runs no coordinator.
+  bool hosts_kafka_topics = true;
+  // Where the application's own clients reach it. The node only publishes the host and the port (OwnerClient).
+  std::optional<Endpoint> data_plane_endpoint = {};
+  // The broker asks to be fenced while a call of its data plane has taken longer than this.
+  absl::Duration data_plane_stall = absl::Seconds(5);
+
   [[nodiscard]] const std::string& metadata_dir() const {
     return metadata_log_dir.empty() && !log_dirs.empty() ? log_dirs.front() : metadata_log_dir;
   }

@@ -22,6 +22,9 @@ struct TopicPartition {
   friend auto operator<=>(const TopicPartition&, const TopicPartition&) = default;
 };
 
+// The partition of a key among `partitions`, which must be positive. It is the one that Kafka's Java producer chooses.
+[[nodiscard]] int32_t PartitionOfKey(absl::string_view key, int32_t partitions);
+
 // A record may have several headers with the same key.
 struct RecordHeader {
   absl::string_view key = {};

@@ -55,6 +55,9 @@ struct TestClusterOptions {
   // certificates and the super user "admin", and stores them in `directory`. See client_security() and
   // client_properties_file().
   SecurityProtocol security_protocol = SecurityProtocol::kPlaintext;
+  // Makes the application's data plane before each start of a node; null for a node without one. The cluster destroys
+  // it after that node. Its files belong into `directory`, which exists, survives Kill, and is emptied by WipeDisk.
+  std::function<std::shared_ptr<DataPlane>(int id, const std::string& directory)> data_plane = {};
 };
 
 // The APIs whose requests can be made to fail. The values are Kafka's API keys.

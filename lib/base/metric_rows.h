@@ -96,6 +96,12 @@ inline constexpr MetricRow kMetricRows[] = {
     GaugeRow("quorate_broker_replicas", "", "Replicas on this broker."),
     GaugeRow("quorate_broker_leaders", "", "Partitions that this broker leads."),
     GaugeRow("quorate_replicas_damaged", "", "Replicas on this broker that have corrupt records."),
+    GaugeRow("quorate_shards_led", "", "Partitions that this node's data plane owns or leads."),
+    GaugeRow("quorate_shards_waiting", "", "Partitions that are assigned to this node, and wait for a lease."),
+    GaugeRow("quorate_shards_followed", "", "Partitions that this node's data plane follows."),
+    CounterRow("quorate_lease_renewals_total", "", "Renewals of this node's leases. One covers all its partitions."),
+    GaugeRow("quorate_data_plane_stuck", "",
+             "1 while a call of the data plane takes so long that the broker is fenced."),
     CounterRow("quorate_log_truncations_total", "", "Log truncations that made a replica match its leader."),
     GaugeRow("quorate_oldest_open_transaction_seconds", "", "Age of the oldest open transaction on this broker."),
 

@@ -12,7 +12,12 @@ class MonotonicClock final : public Clock {
     clock_gettime(CLOCK_MONOTONIC, &now);
     return Instant::FromNanos(int64_t{now.tv_sec} * 1'000'000'000 + now.tv_nsec);
   }
-  absl::Time WallNow() override { return absl::Now(); }
+  // absl::Now sometimes takes a lock, and Shard::HoldsLease promises none.
+  absl::Time WallNow() override {
+    timespec now{};
+    clock_gettime(CLOCK_REALTIME, &now);
+    return absl::TimeFromTimespec(now);
+  }
 };
 
 }  // namespace

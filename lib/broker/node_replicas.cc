@@ -14,6 +14,7 @@
 #include "broker/coordinator/coordinator_shards.h"
 #include "broker/coordinator/node_transactions.h"
 #include "broker/housekeeping.h"
+#include "broker/lent_executor.h"
 #include "broker/lifecycle/metadata_lease.h"
 #include "broker/lifecycle/strays.h"
 #include "broker/marker_search.h"
@@ -73,47 +74,6 @@ void LeaderCheck::Confirm(const PartitionId& id, int32_t leader_epoch, absl::Any
     std::move(done)(is_current && now.has_value() && now->leader_epoch == leader_epoch);
   });
 }
-
-// An executor that stays usable after NodeReplicas is destroyed. A Partition can outlive NodeReplicas, because a
-// pending callback from the journal (the storage layer) keeps the Partition alive. Once End has been called, Post runs
-// each task at once on the caller's thread, and timers never fire.
-//
-// Thread-safe.
-class LentExecutor final : public Executor {
- public:
-  explicit LentExecutor(std::unique_ptr<Executor> executor) : executor_(std::move(executor)) {}
-
-  void Post(Task task) override {
-    {
-      const MutexLock lock(mutex_);
-      if (executor_ != nullptr) return executor_->Post(std::move(task));
-    }
-    std::move(task)();
-  }
-  TimerId PostAt(Instant when, Task task) override {
-    const MutexLock lock(mutex_);
-    return executor_ == nullptr ? kNever : executor_->PostAt(when, std::move(task));
-  }
-  bool Cancel(TimerId id) override {
-    const MutexLock lock(mutex_);
-    return executor_ != nullptr && executor_->Cancel(id);
-  }
-
-  // Blocks until the posted tasks have run. Don't call it from a posted task.
-  void End() {
-    std::unique_ptr<Executor> ended;
-    {
-      const MutexLock lock(mutex_);
-      ended = std::move(executor_);
-    }
-  }
-
- private:
-  static constexpr TimerId kNever = 1;
-
-  Mutex mutex_;
-  std::unique_ptr<Executor> executor_ QUORATE_GUARDED_BY(mutex_);
-};
 
 std::shared_ptr<LogSink> SinkOrNone(std::shared_ptr<LogSink> sink) { return sink != nullptr ? sink : NullLogSink(); }
 

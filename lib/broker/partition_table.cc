@@ -146,6 +146,7 @@ PartitionTable::LookupResult PartitionTable::Find(absl::string_view topic, int32
   if (known != names_.end()) return FindIn(known->second, index);
   const std::optional<TopicInfo> info = image_->FindTopic(topic);
   if (!info.has_value()) return {.error = wire::kUnknownTopicOrPartition};
+  if (image_->KindOf(info->id) != TopicKind::kRecords) return {.error = wire::kInvalidTopicException};
   return FindIn(TopicOf(*info), index);
 }
 
@@ -156,6 +157,7 @@ PartitionTable::LookupResult PartitionTable::Find(const TopicId& topic, int32_t 
   if (known != topics_.end()) return FindIn(known->second, index);
   const std::optional<TopicInfo> info = image_->FindTopic(topic);
   if (!info.has_value()) return {.error = wire::kUnknownTopicId};
+  if (image_->KindOf(info->id) != TopicKind::kRecords) return {.error = wire::kInvalidTopicException};
   return FindIn(TopicOf(*info), index);
 }
 
@@ -576,6 +578,7 @@ void PartitionTable::Update(const PartitionId& id) {
   bool is_ours = false;
   {
     const MutexLock lock(mutex_);
+    if (image_->KindOf(id.topic) != TopicKind::kRecords) return;
     partition = PartitionOf(id);
     info = image_->FindPartition(id.topic, id.partition);
     is_ours = info.has_value() && info->HasReplica(context_->options.self);

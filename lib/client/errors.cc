@@ -77,6 +77,11 @@ absl::Status RecordError(wire::ErrorCode error, Outcome outcome, absl::string_vi
   return MakeError(detail, absl::StrCat(text, " (", KafkaErrorName(error), ")"));
 }
 
+absl::Status NoRecordsIn(absl::string_view topic) {
+  return RecordError(wire::kInvalidTopicException, Outcome::kNotApplied,
+                     absl::StrCat(topic, " belongs to an application's data plane, and has no records"));
+}
+
 absl::Status KafkaStatus(wire::ErrorCode error, const std::optional<std::string>& message) {
   if (error == wire::kNone) return absl::OkStatus();
   const std::string text = message.has_value() && !message->empty()

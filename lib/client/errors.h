@@ -19,6 +19,8 @@ namespace quorate::client {
 
 // Returns the status for an error from a partition or a coordinator. The message is `text` plus the error's name.
 absl::Status RecordError(wire::ErrorCode error, Outcome outcome, absl::string_view text);
+// The refusal for a topic of an application's data plane.
+absl::Status NoRecordsIn(absl::string_view topic);
 
 // Returns the status for an error code in an admin response, or OK for NONE. If `message` is missing, the status gets a
 // standard explanation of the code.

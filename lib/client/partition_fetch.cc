@@ -86,6 +86,7 @@ void PartitionFetch::Attempt(bool at_leader) {
     }
     return RetryLater(std::move(missing));
   }
+  if (view->image->KindOf(topic->id) != TopicKind::kRecords) return std::move(done_)(NoRecordsIn(wanted.topic));
   if (topic_ != TopicId() && topic_ != topic->id && offset_ != kNoOffset) {
     if (!params_.follows_new_topic) return Fail(wire::kOffsetOutOfRange, "the topic was deleted and created again");
     offset_ = Offset(0);

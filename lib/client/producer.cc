@@ -48,39 +48,6 @@ constexpr size_t kAbandonedFlushesMax = 16;
 constexpr int32_t kWholeTopic = -1;
 
 // ---- Partitioning --------------------------------------------------------------------------------------
-//
-// A key goes to the same partition as it does with Kafka's Java producer.
-
-uint32_t ByteAt(absl::string_view bytes, size_t at) { return static_cast<unsigned char>(bytes[at]); }
-
-// Kafka's variant of MurmurHash2, with Kafka's seed.
-uint32_t Murmur2(absl::string_view bytes) {
-  constexpr uint32_t kSeed = 0x9747b28c;
-  constexpr uint32_t kFactor = 0x5bd1e995;
-  constexpr int kShift = 24;
-  uint32_t hash = kSeed ^ static_cast<uint32_t>(bytes.size());
-  size_t at = 0;
-  for (; bytes.size() - at >= 4; at += 4) {
-    uint32_t word =
-        ByteAt(bytes, at) | ByteAt(bytes, at + 1) << 8 | ByteAt(bytes, at + 2) << 16 | ByteAt(bytes, at + 3) << 24;
-    word *= kFactor;
-    word ^= word >> kShift;
-    word *= kFactor;
-    hash = (hash * kFactor) ^ word;
-  }
-  const size_t left = bytes.size() - at;
-  if (left > 0) {
-    for (size_t i = left; i-- > 0;) hash ^= ByteAt(bytes, at + i) << (8 * i);
-    hash *= kFactor;
-  }
-  hash ^= hash >> 13;
-  hash *= kFactor;
-  return hash ^ hash >> 15;
-}
-
-int32_t PartitionOfKey(absl::string_view key, int32_t partitions) {
-  return static_cast<int32_t>((Murmur2(key) & 0x7fffffff) % static_cast<uint32_t>(partitions));
-}
 
 // Chooses the partition for records without a key. It keeps choosing the same partition for a while, so that the
 // records share a batch. It then switches to a random partition (KIP-794).
@@ -188,6 +155,7 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   };
   struct Topic {
     std::optional<TopicInfo> info;
+    bool is_of_application = false;
     Offset info_as_of = kNoOffset;  // the metadata offset at which `info` was looked up
     StickyPartitioner sticky;
     std::map<int32_t, BatchSender::PartitionPtr> partitions;
@@ -283,8 +251,10 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
     const MetadataImagePtr image = node_->image();
     if (std::exchange(state.info_as_of, image->provenance().end) != image->provenance().end) {
       state.info = image->FindTopic(record.topic);
+      state.is_of_application = state.info.has_value() && image->KindOf(state.info->id) != TopicKind::kRecords;
       if (state.info.has_value()) state.info->name = known->first;  // point to the map's key, which outlives `image`
     }
+    if (state.is_of_application) return NoRecordsIn(record.topic);
     const std::optional<TopicInfo>& info = state.info;
     // To keep the order, a record queues behind any held records that may go to the same partition.
     const int32_t partition = info.has_value() && !state.held.contains(kWholeTopic)

@@ -73,6 +73,8 @@ struct TopicSettings {
   // In both lists, the entry "0:1" means partition 0 on broker 1, and "*" means all replicas.
   std::vector<std::string> leader_throttled_replicas;
   std::vector<std::string> follower_throttled_replicas;
+  std::string data_plane = "kafka";  // code reads it with KindIn (quorate/metadata.h)
+  int64_t lease_ms = 5000;
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };

@@ -2,6 +2,6 @@
 quorate_room(controller
   SOURCES configs.cc draft.cc election.cc features.cc isr.cc leader_elections.cc new_partitions.cc
           partition_sweeper.cc placement.cc sessions.cc suspicions.cc topics.cc
-          imports.cc reassignments.cc recovery.cc security.cc
+          imports.cc owners.cc reassignments.cc recovery.cc security.cc
   SEEDED_SOURCES broker_gone.cc controller.cc unclean_recovery.cc partition_change.cc registry.cc
   DEPENDS quorate::config quorate::metadata quorate::wire)

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "controller/configs.h"
 #include "controller/errors.h"
+#include "controller/owners.h"
 #include "controller/registry.h"
 #include "quorate/status.h"
 
@@ -61,6 +62,11 @@ void Demote(const BrokerInfo& suspect, const ControllerConfig& config, Instant n
     return broker != nullptr && broker->active() && !suspicions.IsSuspect(*broker, now);
   };
   image.ForEachIsrOf(suspect.id, [&](const PartitionId& id, const PartitionInfo& current) {
+    if (image.KindOf(id.topic) == TopicKind::kOwnership) {
+      auto moved = BuildOwnerChange(image, id, current, {current.isr, ElectionMode::kOnline, {}}, is_healthy);
+      if (moved.has_value() && moved->leader != kNoNode) draft.Add(*std::move(moved));
+      return draft.size() < config.slice_records;
+    }
     const auto successor = std::find_if(current.isr.begin(), current.isr.end(), is_healthy);
     if (current.leader == kNoNode || successor == current.isr.end()) return true;
     metadata::PartitionChangeRecord record;

@@ -18,6 +18,7 @@
 #include "absl/strings/str_split.h"
 #include "config/keys.h"
 #include "config/security_keys.h"
+#include "config/topic_settings.h"
 #include "controller/bounds.h"
 #include "controller/errors.h"
 #include "metadata/image_state.h"
@@ -182,6 +183,20 @@ absl::Status CheckStoreLocations(const ConfigMap& values, const MetadataImage& i
   return absl::OkStatus();
 }
 
+// `present` is null for a new topic. A successor waits for its predecessor's lease, and takes that to be no longer than
+// its own. So a lease can't shrink.
+absl::Status CheckDataPlane(const ConfigMap* present, const ConfigMap& values, const MetadataImage& image) {
+  const TopicKind kind = KindIn(values);
+  if (present != nullptr && KindIn(*present) != kind)
+    return InvalidConfig(absl::StrCat(kDataPlaneKey, " is fixed when the topic is created."));
+  if (kind == TopicKind::kRecords && values.contains(kLeaseKey))
+    return InvalidConfig(absl::StrCat(kLeaseKey, " needs a topic with ", kDataPlaneKey, "=ownership or replicated."));
+  if (!values.contains(kDataPlaneKey)) return absl::OkStatus();
+  if (present != nullptr && config::Resolve({.topic = &values}).lease_ms < config::Resolve({.topic = present}).lease_ms)
+    return InvalidConfig(absl::StrCat(kLeaseKey, " can't be lowered, because an owner may still hold a longer lease."));
+  return metadata::RequireQuorateVersion(image, kQuorateVersionDataPlanes, kDataPlaneKey);
+}
+
 // If min.insync.replicas changes, empties the affected partitions' lists of eligible leader replicas (ELR). An ELR
 // member is outside the ISR but has all committed records, because the leader commits nothing while the ISR is smaller
 // than min.insync.replicas. Under the new value, the leader might commit records that the member lacks.
@@ -215,6 +230,7 @@ absl::Status AlterOne(const AlterConfigsRequest::Resource& requested, bool repla
   if (absl::Status bad = CheckReassignmentKeys(values, image); !bad.ok()) return bad;
   if (absl::Status bad = CheckStoreLocations(values, image); !bad.ok()) return bad;
   if (absl::Status unknown = CheckExists(requested.resource, image); !unknown.ok()) return unknown;
+  if (absl::Status bad = CheckDataPlane(&*present, values, image); !bad.ok()) return bad;
   if (absl::Status bad = PrepareMinIsr(requested.resource, *present, values, draft); !bad.ok()) return bad;
 
   for (const auto& [key, value] : *present) {
@@ -245,6 +261,7 @@ absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& to
         absl::StrCat("Null value not supported for topic configs: ", absl::StrJoin(without_value, ",")));
   }
   if (absl::Status bad = CheckValues({ConfigResourceType::kTopic, topic.name}, values); !bad.ok()) return bad;
+  if (absl::Status bad = CheckDataPlane(nullptr, values, image); !bad.ok()) return bad;
   return values;
 }
 

@@ -25,6 +25,7 @@
 #include "controller/sessions.h"
 #include "controller/suspicions.h"
 #include "controller/topics.h"
+#include "metadata/hosting.h"
 #include "metadata/image_builder.h"
 #include "metadata/log_doubt.h"
 #include "quorate/limits.h"
@@ -82,6 +83,7 @@ void Controller::Claim(MetadataImagePtr committed, Epoch epoch, Instant now) {
   epoch_ = epoch;
   suspicions_.Clear();
   balance_.Begin(now);
+  if (metadata::CountHosts(*uncommitted_, TopicKind::kOwnership) > 0) owners_.Restart();
   sessions_.Clear();
   uncommitted_->ForEachBroker([&](const BrokerInfo& broker) {
     sessions_.Expect(broker.id, now);
@@ -171,7 +173,7 @@ absl::StatusOr<Decision<BrokerHeartbeatResponse>> Controller::Heartbeat(const Br
     BrokerHeartbeatRequest heeded = request;
     const BrokerInfo* broker = draft.image().FindBroker(request.broker);
     if (broker != nullptr && broker->fenced && sweeper_.IsLeaving(broker->id))
-      heeded.want_fence = heeded.want_fence || metadata::DoubtOf(*broker) != metadata::LogDoubt::kNone;
+      heeded.want_fence = heeded.want_fence || metadata::HasDoubts(*broker);
     return controller::Heartbeat(heeded, config_, reports_, ctx.now, sessions_, draft);
   });
 }
@@ -279,7 +281,9 @@ absl::StatusOr<Decision<AlterClientQuotasResponse>> Controller::AlterClientQuota
 absl::StatusOr<Decision<BrokerGoneResponse>> Controller::BrokerGone(const BrokerGoneRequest& request,
                                                                     const RequestContext& ctx) {
   return Make<BrokerGoneResponse>(ctx, [&](Draft& draft) {
-    return controller::BrokerGone(request, config_, reports_, ctx.now, sessions_, suspicions_, draft);
+    auto response = controller::BrokerGone(request, config_, reports_, ctx.now, sessions_, suspicions_, draft);
+    if (draft.size() > 0 && metadata::CountHosts(draft.image(), TopicKind::kOwnership) > 0) owners_.Restart();
+    return response;
   });
 }
 
@@ -326,6 +330,7 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
         AddOffsetsReplicas(config_, draft);
         PublishMinIsr(config_, draft);
       }
+      if (draft.size() == 0) owners_.OnTime(ctx.now, suspicions_, draft);
       if (draft.size() == 0) balance_.OnTime(ctx.now, suspicions_, reports_, draft);
       return response;
     }
@@ -337,7 +342,8 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
 
 Instant Controller::NextDeadline() const {
   if (!active()) return Instant::Infinite();
-  return sweeper_.pending() || defaults_due_ ? Instant() : std::min(NextSessionEnd(), balance_.next_deadline());
+  if (sweeper_.pending() || defaults_due_) return {};
+  return std::min({NextSessionEnd(), balance_.next_deadline(), owners_.next_deadline()});
 }
 
 Instant Controller::NextSessionEnd() const { return active() ? sessions_.NextDeadline() : Instant::Infinite(); }
@@ -385,6 +391,7 @@ void Controller::Note(const metadata::Record& record) {
     reports_.ForgetTopic(deletion->id);
   } else if (const auto* setting = std::get_if<metadata::ConfigRecord>(&record)) {
     if (setting->key == kUncleanElectionKey) sweeper_.OnRulesChanged(*uncommitted_);
+    if (setting->key == kCordonKey && metadata::CountHosts(*uncommitted_, TopicKind::kOwnership) > 0) owners_.Restart();
   } else if (const auto* registration = std::get_if<metadata::RegisterBrokerRecord>(&record)) {
     NoteBroker(registration->broker.id);
   } else if (const auto* state = std::get_if<metadata::BrokerRegistrationChangeRecord>(&record)) {
@@ -410,9 +417,9 @@ void Controller::NoteBroker(NodeId id) {
   }
   sweeper_.OnBrokerChanged(*uncommitted_, id);
   // Unclean elections may have waited for this broker's reports.
-  if (broker != nullptr && !broker->active() && metadata::DoubtOf(*broker) != metadata::LogDoubt::kNone)
-    sweeper_.OnRulesChanged(*uncommitted_);
+  if (broker != nullptr && !broker->active() && metadata::HasDoubts(*broker)) sweeper_.OnRulesChanged(*uncommitted_);
   balance_.OnChanged();
+  if (broker != nullptr && metadata::CanHost(*broker, TopicKind::kOwnership)) owners_.Restart();
 }
 
 // Those that have left all their partitions by now may stop once the others know of it.

@@ -55,6 +55,7 @@
 #include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/leader_elections.h"
+#include "controller/owners.h"
 #include "controller/partition_sweeper.h"
 #include "controller/requests.h"
 #include "controller/sessions.h"
@@ -174,6 +175,7 @@ class Controller {
   Sessions sessions_;
   Suspicions suspicions_{config_.leader_balance_interval};
   LeaderBalance balance_;
+  OwnerBalance owners_{config_};
   LogReports reports_;
   PartitionSweeper sweeper_{config_, reports_};
   Epoch epoch_;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "controller/election.h"
 #include "controller/errors.h"
+#include "controller/owners.h"
 #include "controller/partition_change.h"
 #include "controller/registry.h"
 #include "quorate/status.h"
@@ -172,6 +173,19 @@ absl::Status CheckMembers(const AlterPartitionRequest::Partition& asked, const P
   return absl::OkStatus();
 }
 
+// An owner's only request is to resign.
+absl::StatusOr<PartitionInfo> ResignOwner(const PartitionId& id, const PartitionInfo& current, Instant now,
+                                          const Suspicions& suspicions, Draft& draft) {
+  const MetadataImage& image = draft.image();
+  auto record = BuildOwnerChange(image, id, current, {current.isr, ElectionMode::kOnline, std::nullopt, current.leader},
+                                 [&](NodeId broker) { return MayTakeOver(broker, image, now, suspicions); });
+  if (!record.has_value() || record->leader == kNoNode)
+    return MakeKafkaError(kIneligibleReplica, absl::StrCat("No other broker can own ", Show(id, image), "."));
+  PartitionInfo changed = metadata::Changed(current, *record);
+  draft.Add(*std::move(record));
+  return changed;
+}
+
 absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
                                        const AlterPartitionRequest::Partition& asked, Instant now,
                                        Suspicions& suspicions, Draft& draft) {
@@ -184,6 +198,8 @@ absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
   const std::optional<PartitionInfo> current = image.FindPartition(asked.id.topic, asked.id.partition);
   if (!current) return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no ", name, "."));
   if (absl::Status status = CheckVersion(request, asked, *current, name); !status.ok()) return status;
+  if (image.KindOf(asked.id.topic) == TopicKind::kOwnership)
+    return ResignOwner(asked.id, *current, now, suspicions, draft);
   if (absl::Status status = CheckMembers(asked, *current, image, now, suspicions, name); !status.ok()) return status;
 
   PartitionTarget target{{}, ElectionMode::kOnline, asked.recovery};

@@ -13,6 +13,7 @@
 #include "controller/election.h"
 #include "controller/errors.h"
 #include "controller/placement.h"
+#include "metadata/hosting.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 
@@ -24,7 +25,7 @@ absl::Status BadAssignment(int32_t partition, absl::string_view what) {
 }
 
 absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size_t replication_factor,
-                             const MetadataImage& image) {
+                             const MetadataImage& image, TopicKind kind) {
   if (brokers.empty()) return BadAssignment(partition, "has no replica");
   if (brokers.size() > limits::kReplicasMax) {
     return BadAssignment(
@@ -40,6 +41,9 @@ absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size
     const BrokerInfo* broker = image.FindBroker(id);
     if (broker == nullptr) return BadAssignment(partition, absl::StrCat("names unknown broker ", id.value()));
     if (IsCordoned(image, id)) return BadAssignment(partition, absl::StrCat("names cordoned broker ", id.value()));
+    if (!metadata::CanHost(*broker, kind))
+      return BadAssignment(partition,
+                           absl::StrCat("names broker ", id.value(), ", which ", metadata::WhyNotHosted(kind)));
     if (!seen.insert(id).second) return BadAssignment(partition, absl::StrCat("names broker ", id.value(), " twice"));
     any_active = any_active || broker->active();
   }
@@ -108,16 +112,17 @@ absl::Status AddPartitions(const RequestedGrowth& requested, Random& random, Dra
 
   const std::optional<PartitionInfo> first = image.FindPartition(topic->id, 0);
   const size_t factor = first.has_value() ? first->replicas.size() - first->removing_replicas.size() : 1;
+  const TopicKind kind = image.KindOf(topic->id);
   std::vector<ReplicaList> placed;
   if (requested.assignments.has_value()) {
     placed = *requested.assignments;
     for (size_t i = 0; i < placed.size(); ++i) {
-      const absl::Status bad = CheckAssignment(present + static_cast<int32_t>(i), placed[i], factor, image);
+      const absl::Status bad = CheckAssignment(present + static_cast<int32_t>(i), placed[i], factor, image, kind);
       if (!bad.ok()) return bad;
     }
   } else {
     absl::StatusOr<std::vector<ReplicaList>> found =
-        PlaceReplicas(UsableBrokers(image), *more, static_cast<int32_t>(factor), random);
+        PlaceTopic(image, kind, *more, static_cast<int32_t>(factor), random);
     if (!found.ok()) return found.status();
     placed = *std::move(found);
   }

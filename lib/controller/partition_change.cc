@@ -5,6 +5,7 @@
 
 #include "controller/configs.h"
 #include "controller/imports.h"
+#include "controller/owners.h"
 #include "controller/recovery.h"
 #include "metadata/log_doubt.h"
 
@@ -61,7 +62,7 @@ ReplicaList InDoubt(const PartitionInfo& current, const PartitionTarget& target,
     // An eligible replica that its leader adds to the ISR has fetched the whole log.
     const bool joins = !current.InIsr(replica) && IsAmong(target.isr, replica);
     if (joins || replica == target.distrusted || IsAmong(target.confirmed, replica)) continue;
-    if (metadata::MustReportLog(*rules.image, current, replica)) doubted.push_back(replica);
+    if (metadata::MustReportLog(*rules.image, rules.kind, current, replica)) doubted.push_back(replica);
   }
   return doubted;
 }
@@ -79,7 +80,8 @@ ElectionMode ModeInForce(const PartitionInfo& current, const PartitionTarget& ta
 }  // namespace
 
 PartitionRules RulesOf(const MetadataImage& image, const TopicId& topic) {
-  return {image.quorate_version(), MinIsrOf(image, topic), metadata::LastRecovery(image).leader_epoch, &image};
+  return {image.quorate_version(), MinIsrOf(image, topic), metadata::LastRecovery(image).leader_epoch, &image,
+          image.KindOf(topic)};
 }
 
 ReplicaList InReplicaOrder(const ReplicaList& replicas, const ReplicaList& members) {
@@ -95,6 +97,7 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
                                                                     const PartitionTarget& target,
                                                                     Acceptable acceptable,
                                                                     const PartitionRules& rules) {
+  if (rules.kind == TopicKind::kOwnership) return BuildOwnerChange(*rules.image, id, current, target, acceptable);
   if (KeepsAwaitingImport(current, target)) return std::nullopt;
   metadata::PartitionChangeRecord record{id, {}, {}, {}, {}};
   const bool has_elr = rules.level >= kQuorateVersionElr;

@@ -18,6 +18,8 @@
 //   * a reassignment completes with the change that brings its last adding replica into the ISR, unless that would
 //     leave fewer replicas in sync than before. A leader that is removed hands over in the same record.
 //
+// Ownership topics have simpler rules (owners.h).
+//
 // Pure functions.
 #ifndef QUORATE_CONTROLLER_PARTITION_CHANGE_H_
 #define QUORATE_CONTROLLER_PARTITION_CHANGE_H_
@@ -42,6 +44,7 @@ struct PartitionTarget {
   bool by_operator = false;           // an operator has asked for this election
   ReplicaList confirmed = {};         // replicas whose reports have settled their doubts
   bool is_lossy = false;              // the confirmed replicas may still lack committed records
+  NodeId owner = kNoNode;             // of an ownership topic: the broker that the balance has chosen
 };
 
 // The part of the metadata that the rules depend on.
@@ -50,6 +53,7 @@ struct PartitionRules {
   size_t min_isr = 1;
   int32_t recovery_epoch = 0;            // RecoveryRecord::leader_epoch
   const MetadataImage* image = nullptr;  // for the brokers' doubts; null: there are none
+  TopicKind kind = TopicKind::kRecords;
 };
 PartitionRules RulesOf(const MetadataImage& image, const TopicId& topic);
 

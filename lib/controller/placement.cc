@@ -8,6 +8,7 @@
 #include "base/xoshiro.h"
 #include "controller/configs.h"
 #include "controller/errors.h"
+#include "metadata/hosting.h"
 #include "quorate/status.h"
 
 namespace quorate::controller {
@@ -125,15 +126,27 @@ class StripedPlacer {
 
 }  // namespace
 
-std::vector<PlacementBroker> UsableBrokers(const MetadataImage& image) {
+std::vector<PlacementBroker> UsableBrokers(const MetadataImage& image, TopicKind kind) {
   std::vector<PlacementBroker> usable;
   image.ForEachBroker([&](const BrokerInfo& broker) {
-    if (IsCordoned(image, broker.id)) return true;
+    if (IsCordoned(image, broker.id) || !metadata::CanHost(broker, kind)) return true;
     // Release 0.2 leaves the mark on a broker that has stopped.
     if (broker.fenced || !broker.in_controlled_shutdown) usable.push_back({broker.id, broker.rack, broker.fenced});
     return true;
   });
   return usable;
+}
+
+absl::StatusOr<std::vector<ReplicaList>> PlaceTopic(const MetadataImage& image, TopicKind kind, int32_t partitions,
+                                                    int32_t replication_factor, Random& random) {
+  const size_t hosts = metadata::CountHosts(image, kind);
+  if (hosts < image.broker_count() && std::cmp_less(hosts, replication_factor)) {
+    return MakeKafkaError(
+        kInvalidReplicationFactor,
+        absl::StrCat("The target replication factor of ", replication_factor, " cannot be reached because only ", hosts,
+                     " broker(s) can host the topic; each other one ", metadata::WhyNotHosted(kind), "."));
+  }
+  return PlaceReplicas(UsableBrokers(image, kind), partitions, replication_factor, random);
 }
 
 absl::StatusOr<std::vector<ReplicaList>> PlaceReplicas(const std::vector<PlacementBroker>& brokers, int32_t partitions,

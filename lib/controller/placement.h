@@ -34,8 +34,12 @@ struct PlacementBroker {
   bool fenced = false;
 };
 
-// Registered and not in controlled shutdown.
-std::vector<PlacementBroker> UsableBrokers(const MetadataImage& image);
+// Registered, able to host that kind of topic, and not in controlled shutdown.
+std::vector<PlacementBroker> UsableBrokers(const MetadataImage& image, TopicKind kind);
+
+// PlaceReplicas on the usable brokers.
+absl::StatusOr<std::vector<ReplicaList>> PlaceTopic(const MetadataImage& image, TopicKind kind, int32_t partitions,
+                                                    int32_t replication_factor, Random& random);
 
 // One replica list for each of `partitions`. INVALID_REPLICATION_FACTOR when the brokers don't suffice.
 absl::StatusOr<std::vector<ReplicaList>> PlaceReplicas(const std::vector<PlacementBroker>& brokers, int32_t partitions,

@@ -9,6 +9,7 @@
 #include "controller/configs.h"
 #include "controller/errors.h"
 #include "controller/partition_change.h"
+#include "metadata/hosting.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/migration.h"
@@ -41,6 +42,8 @@ absl::Status CheckTarget(const ReassignedPartition& partition, const ReplicaList
     if (image.FindBroker(broker) == nullptr)
       return partition.Refuse(absl::StrCat("names unknown broker ", broker.value()));
     if (IsCordoned(image, broker)) return partition.Refuse(absl::StrCat("names cordoned broker ", broker.value()));
+    if (const TopicKind kind = image.KindOf(partition.id.topic); !metadata::CanHost(*image.FindBroker(broker), kind))
+      return partition.Refuse(absl::StrCat("names broker ", broker.value(), ", which ", metadata::WhyNotHosted(kind)));
   }
   all.insert(partition.info.replicas.begin(), partition.info.replicas.end());
   if (all.size() <= limits::kReplicasMax) return absl::OkStatus();

@@ -15,6 +15,7 @@
 #include "controller/isr.h"
 #include "controller/recovery.h"
 #include "controller/requests.h"
+#include "metadata/hosting.h"
 #include "metadata/log_doubt.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
@@ -209,6 +210,23 @@ absl::Status CheckEndpoints(const BrokerRegistrationRequest& request) {
   return absl::OkStatus();
 }
 
+// A broker must go on hosting the replicas that it has. It could otherwise be elected for partitions that it can't
+// serve.
+absl::Status CheckHosting(const BrokerRegistrationRequest& request, const MetadataImage& image) {
+  const metadata::Hosting hosting = metadata::HostingIn(request.features);
+  const BrokerInfo* former = image.FindBroker(request.broker);
+  if (former != nullptr && metadata::HostingIn(former->features) == hosting) return absl::OkStatus();
+  absl::Status status;
+  image.ForEachReplicaOf(request.broker, [&](const PartitionId& id, const PartitionInfo& /*partition*/) {
+    const TopicKind kind = image.KindOf(id.topic);
+    if (metadata::CanHost(hosting, kind)) return true;
+    status = Invalid(request, absl::StrCat("says that it ", metadata::WhyNotHosted(kind), ", but it has a replica of ",
+                                           image.FindTopic(id.topic)->name, "; first move such replicas away"));
+    return false;
+  });
+  return status;
+}
+
 // INVALID_REGISTRATION or UNSUPPORTED_VERSION.
 absl::Status CheckRegistration(const BrokerRegistrationRequest& request, const MetadataImage& image) {
   if (request.broker < NodeId(0)) return Invalid(request, "has a negative broker id");
@@ -219,6 +237,7 @@ absl::Status CheckRegistration(const BrokerRegistrationRequest& request, const M
   }
   if (absl::Status status = CheckDirectories(request, image); !status.ok()) return status;
   if (absl::Status status = CheckFeatures(request, image); !status.ok()) return status;
+  if (absl::Status status = CheckHosting(request, image); !status.ok()) return status;
   return CheckEndpoints(request);
 }
 

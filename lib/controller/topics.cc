@@ -12,6 +12,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
 #include "controller/bounds.h"
@@ -21,11 +22,13 @@
 #include "controller/new_partitions.h"
 #include "controller/partition_change.h"
 #include "controller/placement.h"
+#include "metadata/hosting.h"
 #include "metadata/image_builder.h"
 #include "metadata/image_state.h"
 #include "metadata/topics_state.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "wire/errors.h"
 
 namespace quorate::controller {
 namespace {
@@ -68,7 +71,8 @@ TopicId NewTopicId(const MetadataImage& image, Random& random) {
   }
 }
 
-absl::StatusOr<std::vector<ReplicaList>> TakeAssignments(const AskedTopic& asked, const MetadataImage& image) {
+absl::StatusOr<std::vector<ReplicaList>> TakeAssignments(const AskedTopic& asked, const MetadataImage& image,
+                                                         TopicKind kind) {
   if (asked.replication_factor != -1 || asked.partitions != -1) {
     return MakeKafkaError(kInvalidRequest, absl::StrCat("Topic '", asked.name,
                                                         "' is given assignments as well as a replication factor or "
@@ -88,14 +92,15 @@ absl::StatusOr<std::vector<ReplicaList>> TakeAssignments(const AskedTopic& asked
                                                " should be: partitions must be 0 to ", by_index.size() - 1));
     }
     const size_t factor = by_index.begin()->second->brokers.size();
-    if (absl::Status status = CheckAssignment(index, assignment->brokers, factor, image); !status.ok()) return status;
+    if (absl::Status status = CheckAssignment(index, assignment->brokers, factor, image, kind); !status.ok())
+      return status;
     replicas.push_back(assignment->brokers);
   }
   return replicas;
 }
 
 absl::StatusOr<std::vector<ReplicaList>> Place(const AskedTopic& asked, const ControllerConfig& config, Random& random,
-                                               const MetadataImage& image) {
+                                               const MetadataImage& image, TopicKind kind) {
   if (asked.replication_factor == 0 || asked.replication_factor < -1) {
     return MakeKafkaError(kInvalidReplicationFactor,
                           absl::StrCat("The replication factor of topic '", asked.name, "' is ",
@@ -114,7 +119,7 @@ absl::StatusOr<std::vector<ReplicaList>> Place(const AskedTopic& asked, const Co
                                        limits::kReplicasMax, " replicas are allowed."));
   }
   if (count >= static_cast<int32_t>(limits::kRecordsPerOperationMax)) return TooManyRecords();
-  return PlaceReplicas(UsableBrokers(image), count, factor, random);
+  return PlaceTopic(image, kind, count, factor, random);
 }
 
 absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, const ControllerConfig& config,
@@ -125,8 +130,13 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
   if (!configs.ok()) return configs.status();
   const absl::StatusOr<std::optional<int32_t>> import_epoch = ImportEpochOf(asked, image);
   if (!import_epoch.ok()) return import_epoch.status();
+  const TopicKind kind = KindIn(*configs);
+  if (kind != TopicKind::kRecords && (import_epoch->has_value() || absl::StartsWith(asked.name, "__"))) {
+    return MakeKafkaError(wire::kInvalidConfig,
+                          "An application's topic can't be imported, or begin with two underscores.");
+  }
   absl::StatusOr<std::vector<ReplicaList>> placed =
-      asked.assignments.empty() ? Place(asked, config, random, image) : TakeAssignments(asked, image);
+      asked.assignments.empty() ? Place(asked, config, random, image, kind) : TakeAssignments(asked, image, kind);
   if (!placed.ok()) return placed.status();
 
   const TopicId id = NewTopicId(image, random);
@@ -171,6 +181,7 @@ NodeId ChooseNewReplica(const MetadataImage& image, const metadata::PartitionSta
   ReplicaList in_used_rack;
   image.ForEachBroker([&](const BrokerInfo& broker) {
     if (!broker.active() || partition.HasReplica(broker.id) || IsCordoned(image, broker.id)) return true;
+    if (!metadata::CanHost(broker, TopicKind::kRecords)) return true;
     bool is_used = false;
     for (size_t i = 0; i < partition.replica_count(); ++i) {
       const BrokerInfo* replica = image.FindBroker(partition.replica(i));

@@ -115,7 +115,8 @@ std::optional<Verdict> CompareMembers(const MetadataImage& image, const LogRepor
   if (!target.confirmed.empty()) return Verdict{std::move(target), {}};
 
   bool is_compared = heard.size() > 1;
-  bool are_all_torn = true;
+  // An application's doubt comes with every start, and is no sign of a failure.
+  bool are_all_torn = image.KindOf(id.topic) == TopicKind::kRecords;
   for (const LogReports::Report* report : heard) {
     if (report->log == best->log) target.confirmed.push_back(report->broker);
     is_compared = is_compared && report->log <= best->log;

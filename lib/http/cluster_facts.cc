@@ -186,17 +186,18 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
   report("under_min_isr", partitions.under_min_isr, "below min.insync.replicas, so acks=all fails", "", "");
   report("under_replicated", partitions.under_replicated, "under-replicated", ", and wait for the replicas to catch up",
          "");
-  const size_t wanted = std::min(kInternalReplicas, facts.brokers.size());
+  const auto hosts = static_cast<size_t>(std::ranges::count_if(facts.brokers, &BrokerFacts::hosts_records));
+  const size_t wanted = std::min(kInternalReplicas, hosts);
   for (const auto& [topic, replicas] : partitions.internal_replicas) {
     if (replicas >= wanted) continue;
     absl::string_view key;
     if (topic == "__consumer_offsets") key = "offsets.topic.replication.factor";
     if (topic == "__transaction_state") key = "transaction.state.log.replication.factor";
-    problems->push_back({"internal_topic_replicas",
-                         absl::StrCat(topic, " has a replication factor of ", replicas, " in a cluster of ",
-                                      facts.brokers.size(), " brokers"),
-                         !key.empty() ? absl::StrCat("Set ", key, "=", wanted, " and restart the controllers")
-                                      : absl::StrCat("Give its partitions ", wanted, " replicas")});
+    problems->push_back(
+        {"internal_topic_replicas",
+         absl::StrCat(topic, " has a replication factor of ", replicas, " in a cluster of ", hosts, " brokers"),
+         !key.empty() ? absl::StrCat("Set ", key, "=", wanted, " and restart the controllers")
+                      : absl::StrCat("Give its partitions ", wanted, " replicas")});
   }
 }
 

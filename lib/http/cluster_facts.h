@@ -72,6 +72,7 @@ struct BrokerFacts {
   bool fenced = false;
   bool shutting_down = false;
   absl::Status reached = {};  // OK unless the broker was contacted and didn't respond
+  bool hosts_records = true;
 };
 
 struct DiskFacts {

@@ -50,6 +50,9 @@ namespace quorate::kafka {
 // Says whether a port is a broker listener, a controller listener, or both.
 enum Listeners : uint8_t { kBrokerListeners = 1, kControllerListeners = 2, kAllListeners = 3 };
 
+// The client's software, as its ApiVersions request names it.
+enum class Software : uint8_t { kOther, kJava, kQuorate };
+
 // The context of a request. It lives until the handler has returned and the reply is destroyed.
 struct Call {
   CallContext context;
@@ -59,6 +62,7 @@ struct Call {
   Listeners listener = kBrokerListeners;  // the kind of port that received the request
   size_t frame_bytes = 0;                 // the size of the header and the body together
   uint64_t connection = 0;                // a later connection has a higher number; 0 without a connection
+  Software software = Software::kOther;
 
   [[nodiscard]] int16_t version() const { return header.api_version; }
 };

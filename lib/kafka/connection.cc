@@ -11,6 +11,7 @@
 #include "kafka/bounds.h"
 #include "net/monotonic.h"
 #include "wire/frame.h"
+#include "wire/messages/quorate.h"
 
 namespace quorate::kafka {
 namespace {
@@ -218,6 +219,7 @@ bool Connection::OnFrame(net::Frame frame, net::BudgetShare share) {
     request->arrived = state_->options.clock->Now();
     call.context.deadline = request->arrived + state_->options.call_timeout;
     call.connection = number_;
+    call.software = software_;
     call.context.listener = where_.listener;
     call.context.client_address = where_.peer;
     if (login_ == nullptr) call.context.principal = where_.principal;
@@ -328,6 +330,8 @@ void Connection::HandleApiVersions(const std::shared_ptr<Request>& request) {
   wire::ApiVersionsRequest query;
   const absl::Status decoded = DecodeWithinBounds(request.get(), wire::MessageValue(query));
   if (!decoded.ok()) return request->Close(decoded.message());
+  if (query.client_software_name == "apache-kafka-java") software_ = Software::kJava;
+  if (query.client_software_name == wire::kQuorateSoftwareName) software_ = Software::kQuorate;
   request->Respond(wire::EncodeResponseFrame(
       header, DescribeApis(state_->table, where_.kind, state_->options.facts, header.api_version, query)));
 }

@@ -163,6 +163,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   const std::shared_ptr<ServerState> state_;
   const Where where_;
+  std::atomic<Software> software_{Software::kOther};
   const uint64_t number_;  // see Call::connection
   net::IoThread* const thread_;
   // Only the I/O thread uses these.

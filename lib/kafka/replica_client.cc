@@ -15,6 +15,7 @@
 #include "wire/messages/groups.h"
 #include "wire/messages/log_offsets.h"
 #include "wire/messages/produce.h"
+#include "wire/messages/quorate.h"
 #include "wire/messages/transactions.h"
 
 namespace quorate::kafka {
@@ -99,6 +100,10 @@ class ClientImpl final : public ReplicaClient {
                        absl::Duration timeout, Done<wire::WriteTxnMarkersResponse> done) override {
     Send({leader, Lane::kMarkers}, std::move(request), kMarkersOldest, timeout, std::move(done));
   }
+  void ShardMessages(NodeId to, std::shared_ptr<const wire::ShardMessagesRequest> request, absl::Duration timeout,
+                     Done<wire::ShardMessagesResponse> done) override {
+    Send({to, Lane::kShards}, std::move(request), 0, timeout, std::move(done));
+  }
   void InitProducerId(NodeId coordinator, std::shared_ptr<const wire::InitProducerIdRequest> request,
                       absl::Duration timeout, Done<wire::InitProducerIdResponse> done) override {
     Send({coordinator, Lane::kTransactions}, std::move(request), kTransactionsOldest, timeout, std::move(done));
@@ -126,7 +131,18 @@ class ClientImpl final : public ReplicaClient {
   // A lane is one connection to a broker. Each lane below kFirstRead carries a fixed kind of request. The lanes from
   // kFirstRead upward are a pool for a consumer's Fetch, JoinGroup and SyncGroup requests, which the broker may park.
   // Each lane in the pool carries one request at a time.
-  enum class Lane : uint8_t { kFetch, kOther, kProduce, kGroups, kProbe, kVerify, kMarkers, kTransactions, kFirstRead };
+  enum class Lane : uint8_t {
+    kFetch,
+    kOther,
+    kProduce,
+    kGroups,
+    kProbe,
+    kVerify,
+    kMarkers,
+    kTransactions,
+    kShards,
+    kFirstRead
+  };
   using Key = std::pair<NodeId, Lane>;
 
   // Returns null after Stop.

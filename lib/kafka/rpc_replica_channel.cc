@@ -16,6 +16,7 @@
 #include "wire/messages/groups.h"
 #include "wire/messages/log_offsets.h"
 #include "wire/messages/produce.h"
+#include "wire/messages/quorate.h"
 #include "wire/messages/transactions.h"
 
 namespace quorate::kafka {
@@ -207,6 +208,11 @@ void RpcReplicaChannel::AddPartitionsToTxn(NodeId coordinator,
 void RpcReplicaChannel::WriteTxnMarkers(NodeId leader, std::shared_ptr<const wire::WriteTxnMarkersRequest> request,
                                         absl::Duration timeout, Done<wire::WriteTxnMarkersResponse> done) {
   Send(leader, kMarkersVersion, *request, timeout, std::move(done));
+}
+
+void RpcReplicaChannel::ShardMessages(NodeId to, std::shared_ptr<const wire::ShardMessagesRequest> request,
+                                      absl::Duration timeout, Done<wire::ShardMessagesResponse> done) {
+  Send(to, 0, *request, timeout, std::move(done));
 }
 
 void RpcReplicaChannel::InitProducerId(NodeId coordinator, std::shared_ptr<const wire::InitProducerIdRequest> request,

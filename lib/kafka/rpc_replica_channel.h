@@ -59,6 +59,8 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
                           absl::Duration timeout, Done<wire::AddPartitionsToTxnResponse> done) override;
   void WriteTxnMarkers(NodeId leader, std::shared_ptr<const wire::WriteTxnMarkersRequest> request,
                        absl::Duration timeout, Done<wire::WriteTxnMarkersResponse> done) override;
+  void ShardMessages(NodeId to, std::shared_ptr<const wire::ShardMessagesRequest> request, absl::Duration timeout,
+                     Done<wire::ShardMessagesResponse> done) override;
   void InitProducerId(NodeId coordinator, std::shared_ptr<const wire::InitProducerIdRequest> request,
                       absl::Duration timeout, Done<wire::InitProducerIdResponse> done) override;
   void EndTxn(NodeId coordinator, std::shared_ptr<const wire::EndTxnRequest> request, absl::Duration timeout,

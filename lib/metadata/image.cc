@@ -1,6 +1,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "metadata/image_state.h"
 #include "quorate/metadata.h"
 
@@ -125,6 +127,14 @@ const ConfigMap& MetadataImage::TopicConfigs(absl::string_view name) const {
 const ConfigMap& MetadataImage::TopicConfigs(const TopicId& id) const { return state_->configs().OfTopic(id); }
 const ConfigMap& MetadataImage::BrokerConfigs(NodeId broker) const { return state_->configs().OfBroker(broker); }
 const ConfigMap& MetadataImage::ClusterConfigs() const { return state_->configs().OfBroker(kNoNode); }
+
+TopicKind KindIn(const ConfigMap& topic_configs) {
+  const auto found = topic_configs.find(kDataPlaneKey);
+  if (found == topic_configs.end()) return TopicKind::kRecords;
+  const absl::string_view value = absl::StripAsciiWhitespace(found->second);
+  if (absl::EqualsIgnoreCase(value, "ownership")) return TopicKind::kOwnership;
+  return absl::EqualsIgnoreCase(value, "replicated") ? TopicKind::kReplicated : TopicKind::kRecords;
+}
 
 int64_t MetadataImage::NextProducerId() const { return state_->producer_ids().next(); }
 

@@ -48,7 +48,9 @@ absl::Status CheckPartition(const MetadataImage& image, const PartitionId& id, c
     const BrokerInfo* info = image.FindBroker(broker);
     return info != nullptr && info->active();
   };
-  const auto may_lead = [&](NodeId broker) { return active(broker) && !MustReportLog(image, p, broker); };
+  const auto may_lead = [&](NodeId broker) {
+    return active(broker) && !MustReportLog(image, image.KindOf(id.topic), p, broker);
+  };
   const std::string where = absl::StrCat("partition ", Show(id), " (", Show(p), ")");
   for (NodeId member : p.elr) {
     if (p.InIsr(member)) return Broken(absl::StrCat(where, " has a replica in both its ISR and its ELR"));

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "metadata/hosting.h"
 #include "quorate/metadata.h"
 
 namespace quorate::metadata {
@@ -47,6 +48,14 @@ inline LogDoubt DoubtIn(const std::vector<FeatureRange>& features) {
 // The worst doubt with which the broker's process started.
 inline LogDoubt DoubtOf(const BrokerInfo& broker) { return DoubtIn(broker.features); }
 
+// An application's log carries no proof. After every start, it may lack any part of its end.
+inline constexpr LogDoubt kDoubtOfApplications = LogDoubt::kTorn;
+
+// Whether any log of the broker's process has been in doubt.
+inline bool HasDoubts(const BrokerInfo& broker) {
+  return DoubtOf(broker) != LogDoubt::kNone || CanHost(broker, TopicKind::kReplicated);
+}
+
 // Whether the replica has a claim to lead: a place in the ISR, or among the eligible leader replicas.
 inline bool HasClaim(const PartitionInfo& partition, NodeId replica) {
   return partition.InIsr(replica) ||
@@ -61,11 +70,11 @@ inline bool SuspendsClaim(LogDoubt doubt, const PartitionInfo& partition, NodeId
 }
 
 // Whether the replica has a claim that only a report of its log can confirm.
-inline bool MustReportLog(const MetadataImage& image, const PartitionInfo& partition, NodeId replica) {
+inline bool MustReportLog(const MetadataImage& image, TopicKind kind, const PartitionInfo& partition, NodeId replica) {
   if (!SuspendsClaim(LogDoubt::kLost, partition, replica) || !HasClaim(partition, replica)) return false;
   const BrokerInfo* broker = image.FindBroker(replica);
-  return broker != nullptr && SuspendsClaim(DoubtOf(*broker), partition, replica) &&
-         image.quorate_version() >= kQuorateVersionDoubts;
+  if (broker == nullptr || image.quorate_version() < kQuorateVersionDoubts) return false;
+  return SuspendsClaim(kind == TopicKind::kRecords ? DoubtOf(*broker) : kDoubtOfApplications, partition, replica);
 }
 
 }  // namespace quorate::metadata

@@ -141,7 +141,9 @@ absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
   if (!described.ok()) return answered;  // A controller's port doesn't serve DescribeLogDirs.
   for (const BrokerLogDirs& broker : *described) {
     for (http::BrokerFacts& known : facts->brokers) {
-      if (known.id == broker.broker) known.reached = broker.status;
+      if (known.id != broker.broker) continue;
+      known.reached = broker.status;
+      if (broker.status.ok() && broker.directories.empty()) known.hosts_records = false;
     }
     if (!broker.status.ok()) continue;
     const absl::StatusOr<int64_t> reserve = SurveyConfigs(admin, broker.broker, facts);

@@ -15,6 +15,7 @@
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "http/routes.h"
+#include "metadata/hosting.h"
 #include "net/tls_context.h"
 #include "quorate/cluster_name.h"
 #include "quorate/health.h"
@@ -43,7 +44,8 @@ constexpr size_t kLagSeriesMax = 2000;
 std::vector<http::BrokerFacts> BrokersOf(const MetadataImage& image) {
   std::vector<http::BrokerFacts> brokers;
   image.ForEachBroker([&](const BrokerInfo& broker) {
-    brokers.push_back({broker.id, broker.fenced, broker.in_controlled_shutdown});
+    brokers.push_back(
+        {broker.id, broker.fenced, broker.in_controlled_shutdown, {}, metadata::CanHost(broker, TopicKind::kRecords)});
     return true;
   });
   return brokers;

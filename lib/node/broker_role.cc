@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/hosting.h"
 #include "metadata/log_doubt.h"
 #include "metadata/records.h"
 #include "quorate/status.h"
@@ -17,21 +18,37 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
   broker.cluster_id = parts_.cluster_id;
   broker.endpoints = parts_.endpoints;
   broker.features = parts_.features;
-  broker.log_dirs = parts_.data->directory_ids();
-  const broker::LogDoubts& doubts = parts_.data->doubts();
-  broker.previous_epoch = doubts.proven_epoch();
-  if (doubts.worst() != metadata::LogDoubt::kNone) broker.features.push_back(metadata::FeatureOf(doubts.worst()));
+  if (options_.hosts_kafka_topics) {
+    broker.log_dirs = parts_.data->directory_ids();
+    const broker::LogDoubts& doubts = parts_.data->doubts();
+    broker.previous_epoch = doubts.proven_epoch();
+    if (doubts.worst() != metadata::LogDoubt::kNone) broker.features.push_back(metadata::FeatureOf(doubts.worst()));
+    log_reporters_.push_back(parts_.data->MakeLogReporter(parts_.executor));
+  } else {
+    // The broker keeps its places. The controller compares an application's logs before it uses them.
+    broker.log_dirs = {parts_.metadata_directory};
+    broker.previous_epoch = BrokerEpoch(INT64_MAX);
+  }
+  if (parts_.shards != nullptr) {
+    broker.features.push_back(
+        metadata::FeatureOf(options_.hosts_kafka_topics ? metadata::Hosting::kBoth : metadata::Hosting::kApplication));
+    log_reporters_.push_back(std::make_shared<LogReporter>(options_.id, dependencies_.clock, parts_.executor,
+                                                           parts_.requests, parts_.shards));
+  }
+  if (const std::optional<Endpoint>& own = options_.data_plane_endpoint; own.has_value())
+    broker.endpoints.push_back({{std::string(kDataPlaneListener), own->host, own->port}});
   if (!options_.rack.empty()) broker.rack = options_.rack;
   broker.heartbeat_interval = options_.broker_heartbeat_interval;
   broker.session_timeout = options_.broker_session_timeout;
   broker.initial_registration_timeout = options_.initial_registration_timeout;
-  broker.must_stay_fenced = [data = parts_.data] { return data->is_ahead_of_metadata(); };
+  broker.must_stay_fenced = [data = parts_.data, shards = parts_.shards] {
+    return data->is_ahead_of_metadata() || (shards != nullptr && shards->IsStuck());
+  };
   broker::LifecycleListener listener;
   listener.on_change = [this](const broker::LifecycleStatus& now) { OnBrokerStatus(now); };
   listener.on_failed = [this](absl::Status why) { parts_.halt(std::move(why)); };
   isr_keeper_ = broker::IsrKeeper::Make(options_.id, dependencies_.clock, parts_.executor, parts_.controller,
                                         options_.broker_heartbeat_interval, dependencies_.log_sink);
-  log_reporter_ = parts_.data->MakeLogReporter(parts_.executor);
   lifecycle_ = broker::Lifecycle::Make(std::move(broker), dependencies_.clock, dependencies_.random, parts_.executor,
                                        parts_.controller, dependencies_.log_sink, std::move(listener));
   probes_ = std::make_shared<BrokerProbes>(
@@ -48,14 +65,24 @@ void BrokerRole::Start() {
 void BrokerRole::Stop() {
   lifecycle_->Stop();
   isr_keeper_->Stop();
-  log_reporter_->Stop();
+  for (const auto& reporter : log_reporters_) reporter->Stop();
   probes_->Stop();
+  if (parts_.shards != nullptr) parts_.shards->Stop();
+}
+
+void BrokerRole::BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
+  lifecycle_->BeginControlledShutdown(timeout, [shards = parts_.shards, deadline = dependencies_.clock->Now() + timeout,
+                                                done = std::move(done)](absl::Status moved) mutable {
+    if (!moved.ok() || shards == nullptr) return std::move(done)(std::move(moved));
+    shards->AwaitHandOvers(deadline, std::move(done));
+  });
 }
 
 void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
   isr_keeper_->OnMetadata(image, delta);
   parts_.data->OnMetadata(image, delta);
-  log_reporter_->OnMetadata(image, delta);
+  if (parts_.shards != nullptr) parts_.shards->OnMetadata(image, delta);
+  for (const auto& reporter : log_reporters_) reporter->OnMetadata(image, delta);
   lifecycle_->OnMetadata(image->provenance().end, metadata::LastRecovery(*image).broker_epoch_base);
   if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
     parts_.executor->Post([this] { ChooseIsrOwner(); });
@@ -79,15 +106,17 @@ void BrokerRole::OnControllerChanged() {
   lifecycle_->OnControllerChanged();
   isr_keeper_->OnControllerChanged();
   parts_.data->OnControllerChanged();
+  if (parts_.shards != nullptr) parts_.shards->OnControllerChanged();
 }
 
 void BrokerRole::OnBrokerStatus(const broker::LifecycleStatus& now) {
-  log_reporter_->SetBrokerEpoch(now.epoch);
   const bool leads = now.state == BrokerState::kRecovery || now.state == BrokerState::kRunning;
   if (now.epoch != kNoBrokerEpoch) parts_.data->OnRegistered(now.epoch);
   if (KafkaErrorOf(now.problem) == wire::kDuplicateBrokerRegistration) parts_.data->OnDuplicateRegistration();
   if (now.state == BrokerState::kRunning) parts_.data->OnInService();
   leading_epoch_ = leads ? now.epoch : kNoBrokerEpoch;
+  if (parts_.shards != nullptr) parts_.shards->SetBrokerEpoch(now.epoch, leading_epoch_);
+  for (const auto& reporter : log_reporters_) reporter->SetBrokerEpoch(now.epoch);
   probes_->SetBrokerEpoch(leading_epoch_);
   ChooseIsrOwner();
   parts_.status->Update([&](NodeStatus& status) {
@@ -107,14 +136,14 @@ void BrokerRole::LeaveBecause(absl::Status cause) {
         absl::StrCat("event=broker_leaves broker=", options_.id.value(), " cause=\"", cause.message(), "\""));
   }
   if (!options_.controlled_shutdown) return parts_.halt(std::move(cause));
-  lifecycle_->BeginControlledShutdown(
+  BeginControlledShutdown(
       options_.broker_session_timeout,
       [this, cause = std::move(cause)](const absl::Status& /*result*/) mutable { parts_.halt(std::move(cause)); });
 }
 
-// Chooses whether IsrKeeper or DataPlane maintains the ISRs. Below quorate.version 1, some brokers may run a release
+// Chooses whether IsrKeeper or KafkaPlane maintains the ISRs. Below quorate.version 1, some brokers may run a release
 // that stores no records. IsrKeeper is in charge then, and treats every live replica as in sync. From version 1 on,
-// DataPlane is in charge, and treats a replica as in sync only if it has the leader's records.
+// KafkaPlane is in charge, and treats a replica as in sync only if it has the leader's records.
 void BrokerRole::ChooseIsrOwner() {
   const bool has_records = parts_.image->Load()->quorate_version() >= 1;
   isr_keeper_->SetBrokerEpoch(has_records ? kNoBrokerEpoch : leading_epoch_);

@@ -1,7 +1,7 @@
 // File: node/broker_role.h
 //
 // The part of a node that makes it a broker. broker::Lifecycle (broker/lifecycle/lifecycle.h) registers the broker and
-// sends heartbeats. DataPlane stores and serves records. BrokerRole connects the two, and passes metadata updates and
+// sends heartbeats. KafkaPlane stores and serves records. BrokerRole connects the two, and passes metadata updates and
 // controller changes to both. BrokerRole also shuts the broker down when the disk has failed.
 //
 // Call OnMetadata and OnControllerChanged on the Raft engine's strand (its serial executor). Call LeaveBecause on
@@ -19,11 +19,12 @@
 #include "absl/time/time.h"
 #include "broker/lifecycle/lifecycle.h"
 #include "broker/replication/isr_keeper.h"
-#include "node/data_plane.h"
+#include "node/kafka_plane.h"
 #include "node/metadata_applier.h"
 #include "node/status_board.h"
 #include "quorate/node.h"
 #include "reports/broker_probes.h"
+#include "shards/shard_table.h"
 
 namespace quorate::node {
 
@@ -36,21 +37,22 @@ class BrokerRole {
     std::vector<FeatureRange> features;
     Executor* executor;
     broker::ControllerChannel* controller;
-    DataPlane* data;
+    KafkaPlane* data;
     const ImageSlot* image;
     StatusBoard* status;
     absl::AnyInvocable<void(absl::Status)> halt;  // stops the node
     requests::Requests* requests = nullptr;
     std::function<absl::Duration()> write_age = nullptr;  // returns the age of the oldest pending log write
+    DirectoryId metadata_directory = {};
+    std::shared_ptr<shards::ShardTable> shards = nullptr;  // null without an application's data plane
   };
   BrokerRole(const NodeOptions& options, const NodeDependencies& dependencies, Parts parts);
 
   void Start();
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnControllerChanged();
-  void BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
-    lifecycle_->BeginControlledShutdown(timeout, std::move(done));
-  }
+  // Also waits for the application's data plane to release what has moved.
+  void BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   // Moves this broker's partition leaderships to other brokers, and then halts the node.
   void LeaveBecause(absl::Status cause);
   void Stop();
@@ -62,7 +64,7 @@ class BrokerRole {
   const NodeOptions& options_;
   const NodeDependencies& dependencies_;
   Parts parts_;
-  std::shared_ptr<LogReporter> log_reporter_;
+  std::vector<std::shared_ptr<LogReporter>> log_reporters_;
   std::shared_ptr<broker::Lifecycle> lifecycle_;
   std::shared_ptr<broker::IsrKeeper> isr_keeper_;
   std::shared_ptr<BrokerProbes> probes_;

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/host_handle.h"
 #include "base/threads.h"
+#include "base/voter_check.h"
 #include "config/server_properties.h"
 #include "node/first_format.h"
 #include "node/node_impl.h"
@@ -92,6 +93,22 @@ void FillDefaults(NodeDependencies* dependencies) {
   if (dependencies->network == nullptr) dependencies->network = NewGrpcNodeNetwork(dependencies->log_sink);
 }
 
+absl::Status CheckDataPlane(const NodeOptions& options, const NodeDependencies& dependencies) {
+  const std::optional<Endpoint>& endpoint = options.data_plane_endpoint;
+  std::string problem;
+  if (dependencies.data_plane == nullptr) {
+    if (!options.hosts_kafka_topics) problem = "hosts_kafka_topics=false needs NodeDependencies::data_plane";
+    if (endpoint.has_value()) problem = "data_plane_endpoint needs NodeDependencies::data_plane";
+  } else if (!options.is_broker) {
+    problem = "a data plane needs a node with the broker role";
+  } else if (options.data_plane_stall <= absl::ZeroDuration()) {
+    problem = "data_plane_stall must be positive";
+  } else if (const std::string fault = endpoint.has_value() ? FindAddressFault(*endpoint) : ""; !fault.empty()) {
+    problem = absl::StrCat("data_plane_endpoint ", fault);
+  }
+  return problem.empty() ? absl::OkStatus() : MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, problem);
+}
+
 absl::Status OpenDirectory(const NodeOptions& options, NodeDependencies* dependencies) {
   if (dependencies->directory == nullptr) {
     FileStorageOptions storage;
@@ -143,6 +160,7 @@ absl::StatusOr<QuorumOptions> MakeQuorumOptions(const NodeOptions& options, cons
 
 absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDependencies dependencies) {
   if (absl::Status bad = ValidateNodeOptions(options); !bad.ok()) return bad;
+  if (absl::Status bad = CheckDataPlane(options, dependencies); !bad.ok()) return bad;
   FillDefaults(&dependencies);
   for (const config::OptionProblem& ignored : config::IgnoredProperties(options)) {
     dependencies.log_sink->Write(

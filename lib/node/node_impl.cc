@@ -18,6 +18,7 @@
 #include "config/option_fields.h"
 #include "kafka/handlers/backend.h"
 #include "monitor/monitor.h"
+#include "node/broker_settings.h"
 #include "quorate/status.h"
 #include "requests/admin_types.h"
 
@@ -99,7 +100,8 @@ NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOpt
       quorum_options_(std::move(quorum)),
       start_backoff_(std::min(dependencies_.directory->start_backoff(), options_.start_backoff_max)),
       scram_users_(std::move(scram_users)),
-      records_(options_.is_broker ? std::make_shared<RecordAccess>(PartsForRecords()) : nullptr),
+      records_(options_.is_broker && options_.hosts_kafka_topics ? std::make_shared<RecordAccess>(PartsForRecords())
+                                                                 : nullptr),
       apply_(dependencies_.executors->MakeSerial("quorate-apply")),
       executor_(dependencies_.executors->MakeSerial("quorate-node")),
       hub_(apply_.get(), [this](absl::Status why) { HaltBecause(std::move(why)); }),
@@ -123,6 +125,14 @@ NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOpt
 }
 
 NodeImpl::~NodeImpl() { Dismantle(absl::ZeroDuration()); }
+
+void NodeImpl::Abandon() {
+  {
+    const std::lock_guard<std::mutex> lock(life_);
+    if (shards_ != nullptr) shards_->Abandon();
+  }
+  hub_.StopAndWait();
+}
 
 // ---- Start ---------------------------------------------------------------------------------------------
 
@@ -184,7 +194,7 @@ absl::Status NodeImpl::StartParts() {
     requests_ = std::move(requests);
   }
   channel_ = std::make_unique<ForwardingChannel>(requests_.get());
-  if (absl::Status opened = OpenDataPlane(); !opened.ok()) return opened;
+  if (absl::Status opened = OpenKafkaPlane(); !opened.ok()) return opened;
   MakeEngine(network->get());
   if (options_.is_broker) MakeBroker();
   if (absl::Status served = Serve(); !served.ok()) return served;
@@ -231,8 +241,8 @@ void NodeImpl::MakeEngine(NodeNetwork* network) {
   engine_ = std::move(engine);
 }
 
-absl::Status NodeImpl::OpenDataPlane() {
-  DataPlaneDependencies parts;
+absl::Status NodeImpl::OpenKafkaPlane() {
+  KafkaPlaneDependencies parts;
   parts.options = &options_;
   parts.cluster_id = quorum_options_.cluster_id;
   parts.metadata_directory = quorum_options_.self.directory;
@@ -251,9 +261,14 @@ absl::Status NodeImpl::OpenDataPlane() {
   parts.own_configs.describe = [this] { return DescribeOwnConfigs(); };
   parts.metrics = broker_metrics_;
   parts.features = SupportedFeatures();
+  if (dependencies_.data_plane != nullptr) {
+    parts.shard_messages = [this](wire::ShardMessagesRequest request, shards::ShardTable::Verdicts respond) {
+      shards_->Receive(std::move(request), std::move(respond));
+    };
+  }
   parts.on_disk_failed = [this](const absl::Status& why) { OnDiskFailed(why); };
   for (const BoundListener& bound : ports_.listeners) parts.has_sockets |= bound.listener->SupportsKafka();
-  absl::StatusOr<std::unique_ptr<DataPlane>> data = DataPlane::Open(std::move(parts));
+  absl::StatusOr<std::unique_ptr<KafkaPlane>> data = KafkaPlane::Open(std::move(parts));
   if (!data.ok()) return data.status();
   data_ = *std::move(data);
   if (records_ != nullptr) records_->Open(data_->replicas(), data_->channel(), data_->consumers());
@@ -265,6 +280,8 @@ config::Values NodeImpl::DescribeOwnConfigs() const {
   config::Values configs = tls_.DescribeCertificates();
   const NodeStatus own = status_.Get();
   if (!own.quorum_problem.empty()) configs.emplace(kQuorumProblemKey, own.quorum_problem);
+  if (dependencies_.data_plane != nullptr)
+    configs.emplace(kHostedTopicsKey, options_.hosts_kafka_topics ? "kafka,application" : "application");
   if (!own.history_conflict.empty()) configs.emplace(kHistoryConflictKey, own.history_conflict);
   const MetadataImagePtr current = image();
   const absl::Time long_ago = dependencies_.clock->WallNow() - http::kLongTransaction;
@@ -315,7 +332,7 @@ RecordAccess::Parts NodeImpl::PartsForRecords() {
   return parts;
 }
 
-// The data plane lives as long as the engine may be used.
+// The Kafka plane lives as long as the engine may be used.
 Monitor::Sources NodeImpl::SourcesForMonitor() {
   Monitor::Sources sources{.node = this};
   sources.disks = [this] {
@@ -332,12 +349,35 @@ Monitor::Sources NodeImpl::SourcesForMonitor() {
       engine.CollectMetrics(out);
       data_->CollectMetrics(out);
       access_.CollectMetrics(out);
+      if (shards_ != nullptr) shards_->CollectMetrics(out);
     });
   };
   return sources;
 }
 
+void NodeImpl::MakeShards() {
+  shards::ShardTable::Parts parts;
+  parts.options = ReplicasOptionsOf(options_, config::FileValues(options_));
+  parts.stall_max = options_.data_plane_stall;
+  parts.plane = dependencies_.data_plane;
+  parts.clock = dependencies_.clock;
+  parts.random = dependencies_.random;
+  parts.executors = dependencies_.executors;
+  parts.controller = channel_.get();
+  parts.channel = data_->channel();
+  parts.log_sink = dependencies_.log_sink;
+  parts.barrier = [this](absl::Duration timeout, broker::ChannelDone<Offset> done) {
+    MetadataBarrier(requests_.get(), dependencies_.clock->Now() + timeout, std::move(done));
+  };
+  parts.guard = [this](absl::string_view what, absl::FunctionRef<void()> call) { hub_.CallHost(what, call); };
+  parts.halt = [this](absl::Status why) { HaltBecause(std::move(why)); };
+  std::shared_ptr<shards::ShardTable> table = shards::ShardTable::Make(std::move(parts));
+  const std::lock_guard<std::mutex> lock(life_);
+  shards_ = std::move(table);
+}
+
 void NodeImpl::MakeBroker() {
+  if (dependencies_.data_plane != nullptr) MakeShards();
   BrokerRole::Parts parts{.cluster_id = quorum_options_.cluster_id,
                           .endpoints = ports_.BrokerEndpoints(options_),
                           .features = SupportedFeatures(),
@@ -347,7 +387,9 @@ void NodeImpl::MakeBroker() {
                           .image = &slot_,
                           .status = &status_,
                           .halt = [this](absl::Status why) { HaltBecause(std::move(why)); },
-                          .requests = requests_.get()};
+                          .requests = requests_.get(),
+                          .metadata_directory = quorum_options_.self.directory,
+                          .shards = shards_};
   parts.write_age = [this] {
     absl::Duration age;
     UseEngine([&](quorum::Engine& engine) { age = std::max(engine.Describe().disk_age, data_->JournalWriteAge()); });
@@ -374,7 +416,7 @@ void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
   access_.OnImage(*image, delta);
   active_controller_.SetRecoveryDue(applier_.recovery_due());
   const bool is_superseded = applier_.PredatesRecovery(*image);
-  if (is_superseded && broker_ != nullptr) data_->replicas()->AwaitRegistration();
+  if (is_superseded && records_ != nullptr) data_->replicas()->AwaitRegistration();
   if (delta.everything) {
     active_controller_.OnLoaded(image);
   } else {
@@ -437,7 +479,7 @@ void NodeImpl::OnHalted(const absl::Status& cause) {
     broker_->Stop();
     executor_->Post([this, cause] {
       data_->Stop(absl::ZeroDuration());
-      records_->Close(cause);
+      if (records_ != nullptr) records_->Close(cause);
     });
   }
   status_.Update([&](NodeStatus& status) {
@@ -711,6 +753,10 @@ void NodeImpl::Dismantle(absl::Duration grace) {
     engine_unused_.wait(lock, [this] { return engine_users_ == 0; });
   }
   if (broker_ != nullptr) broker_->Stop();
+  if (shards_ != nullptr) {
+    shards_->Stop();
+    shards_->EndTable();
+  }
   if (data_ != nullptr) data_->Stop(grace);
   if (records_ != nullptr) {
     records_->Close(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down"));
@@ -740,6 +786,7 @@ void NodeImpl::Dismantle(absl::Duration grace) {
     ports_.listeners.clear();
   }
   apply.reset();
+  if (shards_ != nullptr) shards_->EndPlane();
   dependencies_.directory.reset();
   status_.Update([&](NodeStatus& status) {
     status.running = false;

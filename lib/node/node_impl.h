@@ -24,7 +24,7 @@
 #include "broker/lifecycle/controller_channel.h"
 #include "monitor/monitor.h"
 #include "node/broker_role.h"
-#include "node/data_plane.h"
+#include "node/kafka_plane.h"
 #include "node/metadata_applier.h"
 #include "node/node_ports.h"
 #include "node/publisher_hub.h"
@@ -47,7 +47,7 @@ class NodeImpl final : public Node {
   // Whether the calling thread is inside of the host's code that this node called.
   [[nodiscard]] bool IsCalling() const { return hub_.IsCalling(); }
   // The host has let go of the node in such a call. Returns when no other runs; pending calls still end.
-  void Abandon() { hub_.StopAndWait(); }
+  void Abandon();
 
   [[nodiscard]] absl::Duration start_backoff() const override { return start_backoff_; }
   absl::Status Start() override;
@@ -83,8 +83,9 @@ class NodeImpl final : public Node {
   // ---- Start
   absl::Status StartParts();
   void MakeEngine(NodeNetwork* network);
-  absl::Status OpenDataPlane();
+  absl::Status OpenKafkaPlane();
   config::Values DescribeOwnConfigs() const;
+  void MakeShards();
   void MakeBroker();
   absl::Status Serve();
   // ---- On the strand
@@ -116,7 +117,7 @@ class NodeImpl final : public Node {
   const absl::Duration start_backoff_;
   const std::shared_ptr<ScramUsers> scram_users_;
   AccountsByListener accounts_;                  // set before any port is served
-  const std::shared_ptr<RecordAccess> records_;  // null: no broker
+  const std::shared_ptr<RecordAccess> records_;  // null: no broker with records
 
   AccessControl access_{options_, dependencies_.clock, dependencies_.log_sink};
   NodeTls tls_{options_, dependencies_};
@@ -130,8 +131,9 @@ class NodeImpl final : public Node {
   NodePorts ports_;
   std::shared_ptr<requests::Service> requests_;
   std::unique_ptr<broker::ControllerChannel> channel_;
-  std::unique_ptr<DataPlane> data_;
-  std::unique_ptr<BrokerRole> broker_;  // null: no broker
+  std::unique_ptr<KafkaPlane> data_;
+  std::shared_ptr<shards::ShardTable> shards_;  // null: no application's data plane
+  std::unique_ptr<BrokerRole> broker_;          // null: no broker
   requests::ActiveController active_controller_;
   MetadataApplier applier_;
   std::unique_ptr<quorum::Engine> engine_;

@@ -1,6 +1,6 @@
 // File: partition/settings.h
 //
-// A topic's settings for its partitions, as typed values. TopicSettingsOf (node/data_plane.cc) builds one Settings
+// A topic's settings for its partitions, as typed values. TopicSettingsOf (node/kafka_plane.cc) builds one Settings
 // for each topic from its Kafka configs, such as retention.ms. The defaults are those of the keys.
 // These types only hold data, and do no locking.
 #ifndef QUORATE_PARTITION_SETTINGS_H_

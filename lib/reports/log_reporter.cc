@@ -1,21 +1,18 @@
 #include "reports/log_reporter.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "metadata/image_state.h"
-#include "quorate/migration.h"
-#include "quorate/status.h"
 
 namespace quorate::node {
 namespace {
 
 constexpr absl::Duration kReportTimeout = absl::Seconds(5);
 
-bool NeedsLogReport(const metadata::PartitionState& partition, NodeId self, const broker::LogDoubts& doubts) {
+bool NeedsLogReport(const metadata::PartitionState& partition, NodeId self, metadata::LogDoubt worst_doubt) {
   if (partition.leader() != kNoNode) return partition.InElr(self);
   // A sole replica leads without a report, unless it waits for its import or may have lost records.
-  const bool sole_reports = partition.partition_epoch() == 0 || doubts.worst() > metadata::LogDoubt::kCrashed;
+  const bool sole_reports = partition.partition_epoch() == 0 || worst_doubt > metadata::LogDoubt::kCrashed;
   return (partition.replica_count() > 1 || sole_reports) && partition.HasReplica(self);
 }
 
@@ -25,33 +22,14 @@ bool HasRoleOrMayGetOne(const PartitionInfo& partition, NodeId self) {
 
 }  // namespace
 
-controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
-  controller::ReplicaLog log{-1, state.end.value(), state.end.value()};
-  // Report the last leader epoch that has records. A later epoch without records would make the log look newer than it
-  // is. The controller could then elect this replica although it lacks committed records.
-  for (const journal::EpochStart& epoch : state.epochs) {
-    if (epoch.start < state.end) log.last_epoch = epoch.epoch.value();
-  }
-  // If retention has emptied the log, no epoch has records. Report an epoch anyway. Otherwise the controller would
-  // prefer a stale replica that still holds the deleted records.
-  if (log.last_epoch < 0 && state.end > Offset(0) && !state.epochs.empty())
-    log.last_epoch = state.epochs.front().epoch.value();
-  if (!state.damaged.empty()) {
-    log.intact_end = std::min(state.damaged.front().begin, state.end).value();
-  } else if (!state.damage.empty()) {
-    log.intact_end = state.start.value();
-  }
-  return log;
-}
+LogReporter::LogReporter(NodeId self, Clock* clock, Executor* executor, requests::Requests* requests,
+                         std::shared_ptr<LogSource> logs)
+    : self_(self), clock_(clock), executor_(executor), requests_(requests), logs_(std::move(logs)) {}
 
-LogReporter::LogReporter(NodeId self, Clock* clock, Executor* executor, journal::Journal* journal,
-                         requests::Requests* requests, std::shared_ptr<const broker::LogDoubts> doubts)
-    : self_(self),
-      clock_(clock),
-      executor_(executor),
-      journal_(journal),
-      requests_(requests),
-      doubts_(std::move(doubts)) {}
+bool LogReporter::MustWatch(const MetadataImage& image, const metadata::PartitionState& partition) const {
+  return NeedsLogReport(partition, self_, logs_->worst_doubt()) &&
+         image.KindOf(image.state().topics().IdOf(partition).topic) == logs_->kind();
+}
 
 void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
   const metadata::TopicsState& topics = image->state().topics();
@@ -65,8 +43,7 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
     if (const metadata::Holdings* held = topics.holdings.Find(self_); held != nullptr) {
       held->replicates.ForEachFrom(0, [&](metadata::Slot slot) {
         mutex_.AssertHeld();
-        if (NeedsLogReport(topics.partitions[slot], self_, *doubts_))
-          watched_.insert(topics.IdOf(topics.partitions[slot]));
+        if (MustWatch(*image, topics.partitions[slot])) watched_.insert(topics.IdOf(topics.partitions[slot]));
         return true;
       });
     }
@@ -83,7 +60,7 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
       topic = slot.has_value() ? &topics.topics[*slot] : nullptr;
     }
     if (topic != nullptr && id.partition < topic->partition_count &&
-        NeedsLogReport(topics.partitions[topic->SlotOf(id.partition)], self_, *doubts_)) {
+        MustWatch(*image, topics.partitions[topic->SlotOf(id.partition)])) {
       watched_.insert(id);
       changed = true;
     } else {
@@ -106,13 +83,7 @@ void LogReporter::OnDirectoryFailed() {
 void LogReporter::WatchOfflineReplicas() {
   const MutexLock lock(mutex_);
   if (stopped_) return;
-  for (const journal::DirectoryState& directory : journal_->Directories()) {
-    // Skip a directory whose disk hangs but hasn't failed, because the disk may recover.
-    if (directory.status.ok() || ReasonOf(directory.status) == Reason::kDeadlineExceeded) continue;
-    for (const journal::KnownPartition& known : directory.partitions) {
-      offline_.insert({TopicId(known.key.topic), known.key.partition});
-    }
-  }
+  for (const PartitionId& id : logs_->ListOffline()) offline_.insert(id);
   watched_.insert(offline_.begin(), offline_.end());
   ReportSoonLocked();
 }
@@ -149,17 +120,15 @@ void LogReporter::ReadBatchLocked(const PartitionId& from) {
   for (size_t taken = 0; at != watched_.end() && taken < controller::kReportedLogsMax; ++at, ++taken) {
     std::optional<PartitionInfo> partition = image_->FindPartition(at->topic, at->partition);
     if (!partition.has_value()) continue;
-    const journal::PartitionKey key{at->topic.value(), at->partition};
     if (offline_.contains(*at)) {
       if (HasRoleOrMayGetOne(*partition, self_))
         batch_->request.partitions.push_back({*at, partition->leader_epoch, {}, true});
-    } else if (journal_->Has(key)) {
+    } else {
       ++batch_->unread;
-      journal_->Open(
-          key, [self = shared_from_this(), id = *at, partition = *std::move(partition)](
-                   const absl::StatusOr<journal::PartitionState>& state) { self->OnLogRead(id, partition, state); });
-    } else if (!AwaitsImport(*partition)) {
-      AddLocked(*at, *partition, {});
+      logs_->Read(*at, *partition,
+                  [self = shared_from_this(), id = *at, read = *partition](std::optional<LogSource::Reading> reading) {
+                    self->OnLogRead(id, read, reading);
+                  });
     }
   }
   if (at != watched_.end()) batch_->next = *at;
@@ -167,22 +136,17 @@ void LogReporter::ReadBatchLocked(const PartitionId& from) {
 }
 
 void LogReporter::OnLogRead(const PartitionId& id, const PartitionInfo& partition,
-                            const absl::StatusOr<journal::PartitionState>& state) {
+                            const std::optional<LogSource::Reading>& reading) {
   const MutexLock lock(mutex_);
   if (stopped_) return;
-  // Don't report a log that can't be read. If it were reported as empty, the controller could elect a worse replica.
-  // The same holds for a log that isn't imported yet. An import gives even an empty log an epoch.
-  if (state.ok() && !(AwaitsImport(partition) && state->epochs.empty() && state->end == Offset(0))) {
-    AddLocked(id, partition, DescribeLog(*state));
+  if (reading.has_value()) {
+    const bool knows_doubts = image_->quorate_version() >= metadata::kQuorateVersionDoubts;
+    const metadata::LogDoubt doubt = knows_doubts ? reading->doubt : metadata::LogDoubt::kNone;
+    const controller::ReplicaLog& log = reading->log;
+    if (partition.leader == kNoNode || log.intact_end < log.end || doubt == metadata::LogDoubt::kLost)
+      batch_->request.partitions.push_back({id, partition.leader_epoch, log, false, doubt});
   }
   FinishReadLocked();
-}
-
-void LogReporter::AddLocked(const PartitionId& id, const PartitionInfo& partition, const controller::ReplicaLog& log) {
-  const bool knows_doubts = image_->quorate_version() >= metadata::kQuorateVersionDoubts;
-  const metadata::LogDoubt doubt = knows_doubts ? doubts_->Of(id) : metadata::LogDoubt::kNone;
-  if (partition.leader == kNoNode || log.intact_end < log.end || doubt == metadata::LogDoubt::kLost)
-    batch_->request.partitions.push_back({id, partition.leader_epoch, log, false, doubt});
 }
 
 void LogReporter::FinishReadLocked() {

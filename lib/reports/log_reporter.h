@@ -5,7 +5,7 @@
 //   - Its partition has no leader.
 //   - The log is damaged or lost, and the partition lists this broker as an eligible leader replica (ELR).
 //   - The log is in a failed directory.
-// The state comes from the journal (the shared write-ahead log), so no replica has to be opened for a report.
+// A broker has one reporter for each LogSource.
 //
 // The reporter works in rounds. One round reports all these logs, in as many consecutive requests as it takes. The
 // controller keeps reports only in memory. The reporter therefore repeats the rounds, with a backoff, for as long as it
@@ -24,22 +24,20 @@
 #include "absl/time/time.h"
 #include "base/mutex.h"
 #include "base/retry.h"
-#include "broker/lifecycle/log_doubts.h"
 #include "controller/requests.h"
-#include "journal/journal.h"
+#include "metadata/partition_state.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
+#include "reports/log_source.h"
 #include "requests/requests.h"
 
 namespace quorate::node {
 
-controller::ReplicaLog DescribeLog(const journal::PartitionState& state);
-
 class LogReporter : public std::enable_shared_from_this<LogReporter> {
  public:
   // The pointers must stay valid until Stop has returned and the executor has finished its current task.
-  LogReporter(NodeId self, Clock* clock, Executor* executor, journal::Journal* journal, requests::Requests* requests,
-              std::shared_ptr<const broker::LogDoubts> doubts);
+  LogReporter(NodeId self, Clock* clock, Executor* executor, requests::Requests* requests,
+              std::shared_ptr<LogSource> logs);
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void SetBrokerEpoch(BrokerEpoch epoch);
@@ -51,17 +49,16 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   struct Batch {
     controller::ReportLogsRequest request;
     std::optional<PartitionId> next;
-    size_t unread = 0;  // logs that the journal has yet to describe
+    size_t unread = 0;  // logs that the source has yet to describe
   };
 
+  [[nodiscard]] bool MustWatch(const MetadataImage& image, const metadata::PartitionState& partition) const;
   void WatchOfflineReplicas();
   void ReportSoonLocked() QUORATE_REQUIRES(mutex_);
   void ScheduleRoundLocked(absl::Duration delay) QUORATE_REQUIRES(mutex_);
   void ReadBatchLocked(const PartitionId& from) QUORATE_REQUIRES(mutex_);
   void OnLogRead(const PartitionId& id, const PartitionInfo& partition,
-                 const absl::StatusOr<journal::PartitionState>& state);
-  void AddLocked(const PartitionId& id, const PartitionInfo& partition, const controller::ReplicaLog& log)
-      QUORATE_REQUIRES(mutex_);
+                 const std::optional<LogSource::Reading>& reading);
   void FinishReadLocked() QUORATE_REQUIRES(mutex_);
   void Send();
   void OnSent(bool ok);
@@ -69,9 +66,8 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   const NodeId self_;
   Clock* const clock_;
   Executor* const executor_;
-  journal::Journal* const journal_;
   requests::Requests* const requests_;
-  const std::shared_ptr<const broker::LogDoubts> doubts_;
+  const std::shared_ptr<LogSource> logs_;
 
   Mutex mutex_;
   MetadataImagePtr image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();

@@ -42,6 +42,8 @@ std::vector<ConfigState> OfTopic(const std::vector<std::string>& keys, const con
   std::vector<ConfigState> configs;
   for (const config::Key& key : config::Keys(config::Resource::kTopic)) {
     if (!IsWanted(keys, key.name)) continue;
+    // Tools copy a topic's configs to Apache Kafka, which refuses these keys.
+    if ((key.name == kDataPlaneKey || key.name == kLeaseKey) && KindIn(*layers.topic) == TopicKind::kRecords) continue;
     configs.push_back(StateOf(key, config::ValueOf(key.name, layers), config::SettingsOf(key.name, layers)));
   }
   return configs;

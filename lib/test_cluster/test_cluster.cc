@@ -294,16 +294,23 @@ class Cluster final : public TestCluster {
   struct Member {
     NodeOptions options;
     std::shared_ptr<HeldPorts> network;
-    std::unique_ptr<Node> node;  // guarded by mutex_
-    ClusterId cluster;           // guarded by mutex_; set at the node's first start
-    bool is_wiped = false;       // guarded by mutex_; true from WipeDisk until the node is a voter again
+    std::shared_ptr<DataPlane> plane;  // guarded by mutex_; outlives `node`
+    std::unique_ptr<Node> node;        // guarded by mutex_
+    ClusterId cluster;                 // guarded by mutex_; set at the node's first start
+    bool is_wiped = false;             // guarded by mutex_; true from WipeDisk until the node is a voter again
   };
 
   [[nodiscard]] bool IsMember(int id) const { return id >= 1 && id <= given_.nodes; }
   Member& MemberOf(int id) { return members_[static_cast<size_t>(id) - 1]; }
   absl::Status Launch(int id);
   absl::Status AwaitService(int id);
-  std::unique_ptr<Node> TakeNode(int id);
+  // The members are destroyed in reverse order, so the data plane goes after its node.
+  struct TakenNode {
+    std::shared_ptr<DataPlane> plane;
+    std::unique_ptr<Node> node;
+  };
+  TakenNode TakeNode(int id);
+  [[nodiscard]] std::string PlaneDirectory(int id) const { return absl::StrCat(directory_, "/data-plane-", id); }
   absl::Status CheckRunning(int id);
   absl::Status SetIsolated(int id, bool isolated);
   ReachableImages Reachable();
@@ -412,10 +419,17 @@ absl::Status Cluster::Launch(int id) {
   dependencies.log_sink = given_.log_sink;
   dependencies.network = faults_.Wrap(NodeId(id), member.network);
   dependencies.faults = &faults_;
+  std::shared_ptr<DataPlane> plane;
+  if (given_.data_plane) {
+    if (absl::Status made = files_.CreateDirectories(PlaneDirectory(id)); !made.ok()) return made;
+    plane = given_.data_plane(id, PlaneDirectory(id));
+    dependencies.data_plane = plane.get();
+  }
   absl::StatusOr<std::unique_ptr<Node>> node = Node::Create(std::move(options), std::move(dependencies));
   if (!node.ok()) return node.status();
   if (absl::Status started = (*node)->Start(); !started.ok()) return started;
   const std::lock_guard<std::mutex> lock(mutex_);
+  member.plane = std::move(plane);
   member.node = *std::move(node);
   member.cluster = member.node->status().cluster_id;
   return absl::OkStatus();
@@ -462,29 +476,30 @@ absl::Status Cluster::Start(int id) {
   return absl::OkStatus();
 }
 
-std::unique_ptr<Node> Cluster::TakeNode(int id) {
+Cluster::TakenNode Cluster::TakeNode(int id) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  return IsMember(id) ? std::move(MemberOf(id).node) : nullptr;
+  if (!IsMember(id)) return {};
+  return {std::move(MemberOf(id).plane), std::move(MemberOf(id).node)};
 }
 
 void Cluster::Kill(int id) {
-  std::unique_ptr<Node> killed = TakeNode(id);
-  if (killed == nullptr) return;
+  TakenNode killed = TakeNode(id);
+  if (killed.node == nullptr) return;
   // Close the ports first. Destroying a node takes a while, and its ports must already be closed when the other nodes
   // see their connections break.
   faults_.ClosePorts(NodeId(id));
   faults_.SetIsolated(NodeId(id), true);
   faults_.SetDelay(NodeId(id), absl::ZeroDuration());
-  killed.reset();
+  killed.node.reset();
   faults_.SetIsolated(NodeId(id), false);
 }
 
 absl::Status Cluster::Stop(int id) {
   if (!IsMember(id)) return BadNode(id, "doesn't exist");
-  const std::unique_ptr<Node> stopped = TakeNode(id);
-  if (stopped == nullptr) return absl::OkStatus();
+  const TakenNode stopped = TakeNode(id);
+  if (stopped.node == nullptr) return absl::OkStatus();
   faults_.SetDelay(NodeId(id), absl::ZeroDuration());
-  absl::Status status = stopped->Shutdown(given_.start_timeout);
+  absl::Status status = stopped.node->Shutdown(given_.start_timeout);
   faults_.SetIsolated(NodeId(id), false);
   return status;
 }
@@ -504,6 +519,7 @@ absl::Status Cluster::WipeDisk(int id) {
   }
   Kill(id);
   RemoveAll(&files_, options.log_dirs[0]);
+  RemoveAll(&files_, PlaneDirectory(id));
   const std::lock_guard<std::mutex> lock(mutex_);
   MemberOf(id).is_wiped = true;
   return absl::OkStatus();

@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "auth/guarded_cluster.h"
+#include "quorate/data_plane.h"
 #include "requests/broker_codec.h"
 #include "requests/request_table.h"
 #include "wire/messages/cluster.h"
@@ -38,6 +39,13 @@ std::set<int> ErrorCodesIn(const std::string& text) {
   return codes;
 }
 
+// Makes the nodes serve ShardMessages.
+struct IdlePlane : DataPlane {
+  void OnAcquired(const ShardPtr& /*shard*/) override {}
+  void OnHandOver(const ShardPtr& /*shard*/, Task /*release*/) override {}
+  void OnLost(const ShardPtr& /*shard*/) override {}
+};
+
 class Walk {
  public:
   // Sends the request in each version from `from` to `to`, and expects `error`. If `error` is 0, the response must have
@@ -54,7 +62,8 @@ class Walk {
     }
   }
 
-  GuardedCluster cluster;
+  IdlePlane plane;
+  GuardedCluster cluster{&plane};
   std::set<wire::ApiKey> walked;
 
  private:
@@ -141,6 +150,7 @@ void WalkCluster(Walk& walk) {
   WALK(UpdateFeatures, 31, q.feature_updates = {{"quorate.version", 1}});
   WALK(UnregisterBroker, 31, q.broker_id = 2);
   WALK(DescribeQuorum, 31, );
+  WALK(ShardMessages, 31, );
   WALK(AddRaftVoter, 31, q.timeout_ms = 9000);
   WALK(RemoveRaftVoter, 31, );
   WALK(DescribeAcls, 31, );

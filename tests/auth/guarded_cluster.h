@@ -24,7 +24,8 @@ namespace quorate::node {
 // as the principal "User:node", which is a super user.
 class GuardedCluster : public RecordsCluster {
  public:
-  GuardedCluster() : RecordsCluster(3) {
+  explicit GuardedCluster(DataPlane* plane = nullptr) : RecordsCluster(3) {
+    for (int id = 1; id <= 3; ++id) At(id).data_plane = plane;
     Wrap([this](const std::shared_ptr<NodeNetwork>&) { return NewInProcessNodeNetwork(&network(), "User:node"); });
     Configure([](NodeOptions& options) {
       options.security.authorizer = {.enabled = true, .super_users = {"User:node"}};

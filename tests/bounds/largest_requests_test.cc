@@ -85,8 +85,9 @@ std::vector<wire::Api> OfferedApis(const CappedNode& node) {
   for (const auto& offer : node.Ask<wire::ApiVersionsResponse>(wire::ApiVersionsRequest(), 0).api_keys) {
     apis.emplace_back(*wire::FindApi(offer.api_key)).max_version = offer.max_version;
   }
-  // A node offers its own APIs only to its own client.
+  // A node offers its own APIs only to its own client. This node has no data plane, and so takes no ShardMessages.
   for (const wire::Api& api : wire::Apis()) {
+    if (api.key == wire::ApiKey::kShardMessages) continue;
     if (wire::IsQuorateApi(static_cast<int16_t>(api.key))) apis.push_back(api);
   }
   REQUIRE(apis.size() > 50);

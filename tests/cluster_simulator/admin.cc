@@ -40,13 +40,18 @@ std::optional<Response> Admin::Call(int broker, const Request& request, int16_t 
 
 void Admin::CreateTopic(const std::string& name, int32_t partitions, int16_t replicas, Random& random,
                         const std::map<std::string, std::string>& fixed) {
-  wire::CreateTopicsRequest request;
-  request.timeout_ms = kAdminMillis;
-  request.topics = {{name, partitions, replicas, {}, {}}};
   config::Values settings = DrawTopicSettings(random);
   settings["min.insync.replicas"] = absl::StrCat(std::min<int>(replicas, Pick(random, {1, 2, 2})));
   settings["retention.ms"] = "-1";
   for (const auto& [key, value] : fixed) settings[key] = value;
+  CreateTopicWith(name, partitions, replicas, {settings.begin(), settings.end()});
+}
+
+void Admin::CreateTopicWith(const std::string& name, int32_t partitions, int16_t replicas,
+                            const std::map<std::string, std::string>& settings) {
+  wire::CreateTopicsRequest request;
+  request.timeout_ms = kAdminMillis;
+  request.topics = {{name, partitions, replicas, {}, {}}};
   for (const auto& [key, value] : settings) request.topics[0].configs.push_back({key, value});
   Call<wire::CreateTopicsResponse>(cluster_->AnyBroker(), request, 4);
 }

@@ -21,6 +21,9 @@ class Admin {
 
   void CreateTopic(const std::string& name, int32_t partitions, int16_t replicas, Random& random,
                    const std::map<std::string, std::string>& fixed = {});
+  // Draws no settings.
+  void CreateTopicWith(const std::string& name, int32_t partitions, int16_t replicas,
+                       const std::map<std::string, std::string>& settings);
   void DeleteTopic(const std::string& name);
   void Configure(const std::string& topic, const std::map<std::string, std::string>& settings);
   void Elect(PartitionHistory* partition, bool unclean);

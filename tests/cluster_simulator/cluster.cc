@@ -8,7 +8,7 @@ namespace quorate::cluster_simulator {
 Cluster::Cluster(const Plan& plan, const RunOptions& options)
     : plan_(plan), scheduler_(~plan.seed), report_(&scheduler_, options), network_(&scheduler_, plan.latency) {
   for (int id = 1; id <= plan.nodes(); ++id) {
-    machines_.push_back(std::make_unique<Machine>(id, plan, &scheduler_, &network_, &metadata_, &report_));
+    machines_.push_back(std::make_unique<Machine>(id, plan, &scheduler_, &network_, &metadata_, &shards_, &report_));
   }
   client_ = network_.Attach(kClientHost, &client_gate_)->MakeRpcClient();
 }
@@ -64,6 +64,7 @@ void Cluster::RestartHaltedNodes() {
 
 void Cluster::BeginHistory(Epoch epoch) {
   metadata_.BeginHistory();
+  shards_.OnRecovery();
   awaited_epoch_ = epoch;
 }
 

@@ -74,6 +74,7 @@ class Cluster {
   Scheduler& scheduler() { return scheduler_; }
   Network& network() { return network_; }
   Report& report() { return report_; }
+  ShardLedger& shards() { return shards_; }
 
  private:
   void RestartHaltedNodes();
@@ -83,6 +84,7 @@ class Cluster {
   Report report_;
   Network network_;
   MetadataLedger metadata_{&report_};
+  ShardLedger shards_{&scheduler_, &report_};
   std::optional<Epoch> awaited_epoch_;
   Instant supervised_at_;
   Gate client_gate_;

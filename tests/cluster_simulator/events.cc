@@ -334,10 +334,10 @@ void Events::RecycleSegments(Random& random) {
 }
 
 void Events::ForgetWrites(Machine& broker, Random& random) {
-  const Disk::Copy earlier = broker.disk().Save();
+  const Machine::Backup earlier = broker.BackUp();
   cluster_->RunFor(absl::Milliseconds(Pick(random, {50, 200, 500})));
   for (Machine* each : Shuffled(random)) CutPower(*each);
-  broker.disk().RollBackRecords(earlier);
+  broker.RollBackRecords(earlier);
   if (!cluster_->plan().syncs()) broker.copies().ForgetRecords();
   ledger_->OnDataDestroyed(broker);
   cluster_->report().Count("disks rolled back");

@@ -45,6 +45,7 @@ std::vector<PartitionHistory*> Ledger::Refresh() {
   const MetadataImage& image = cluster_->image();
   std::vector<PartitionHistory*> added;
   image.ForEachTopic([&](const TopicInfo& topic) {
+    if (image.KindOf(topic.id) != TopicKind::kRecords) return true;
     for (int32_t index = 0; index < topic.partition_count; ++index) {
       const auto [entry, is_new] = partitions_.try_emplace({topic.id, index});
       entry->second.deleted = false;  // a recovery can bring a deleted topic back

@@ -53,10 +53,11 @@ class Machine::Sink final : public LogSink {
 };
 
 Machine::Machine(int id, const Plan& plan, Scheduler* scheduler, Network* network, MetadataLedger* metadata,
-                 Report* report)
+                 ShardLedger* shards, Report* report)
     : plan_(plan),
       scheduler_(scheduler),
       network_(network),
+      shards_(shards),
       report_(report),
       options_(plan.options),
       random_(scheduler->random().Next()),
@@ -65,6 +66,7 @@ Machine::Machine(int id, const Plan& plan, Scheduler* scheduler, Network* networ
       next_data_directory_(100 * static_cast<uint64_t>(id)),
       metadata_directory_(static_cast<uint64_t>(id)),
       watch_(id, metadata, report) {
+  if (plan.shards) clock_rate_.percent = Pick(random_, {100, 100, 104, 110, 110});
   options_.id = NodeId(id);
   options_.is_broker = id <= plan.brokers();
   options_.is_controller = plan.shape != Shape::kDedicated || !options_.is_broker;
@@ -121,7 +123,8 @@ std::unique_ptr<Executor> Machine::MakeSerial(absl::string_view name) {
       name == "quorate-journal" || name == "quorate-settle" || name == "quorate-read" || name == "quorate-sync";
   const bool for_metadata = name == "quorate-log" || name == "quorate-vote" || name == "quorate-prepare";
   const bool waits_for_disk = for_data || (for_metadata && !options_.is_controller);
-  return std::make_unique<Lane>(scheduler_, waits_for_disk ? &disk_gate_ : &process_gate_);
+  const Gate* const gate = name == "quorate-plane" ? &plane_gate_ : waits_for_disk ? &disk_gate_ : &process_gate_;
+  return std::make_unique<Lane>(scheduler_, gate, clock_rate_);
 }
 
 absl::Status Machine::Start() {
@@ -148,6 +151,11 @@ absl::Status Machine::Start() {
   dependencies.log_sink = std::make_shared<Sink>(this);
   dependencies.network = network_->Attach(id(), &process_gate_);
   dependencies.observer = &watch_;
+  if (plan_.shards && is_broker()) {
+    application_ = std::make_unique<Application>(
+        Application::Parts{scheduler_, &process_gate_, &disk_gate_, clock_rate_, &shard_logs_, shards_, report_});
+    dependencies.data_plane = application_.get();
+  }
   dependencies.on_fault = [this](const absl::Status& cause) { OnHalt(cause); };
   absl::StatusOr<std::unique_ptr<Node>> node = CreateNode(options, MetadataStorage(), std::move(dependencies));
   absl::Status started = node.status();
@@ -177,9 +185,16 @@ void Machine::End(HostState state, testing::Survival survival) {
   dying_ = true;
   network_->SetHostState(id(), state);
   disk_.Freeze();
+  // The node's destructor runs queued calls, which a process that dies wouldn't.
+  const ShardLogs stored = shard_logs_;
   node_.reset();
+  application_.reset();
+  shard_logs_ = stored;
+  if (survival != testing::Survival::kAll) {
+    for (auto& [id, log] : shard_logs_) log.records.resize(log.durable);
+  }
   disk_.Thaw(survival);
-  dying_ = halted_ = drained_ = process_gate_.closed = false;
+  dying_ = halted_ = drained_ = process_gate_.closed = plane_gate_.closed = false;
 }
 
 void Machine::CutPower() {
@@ -217,6 +232,10 @@ void Machine::ReplaceDirectory(size_t index, bool keep_directory_id) {
   Heal();
   disk_.RemoveTree(kDataPaths[index]);
   copies().OnReplaced(index);
+  if (index == 0) {
+    shard_logs_.clear();
+    shards_->OnDataDestroyed();
+  }
   if (kDataPaths[index] == metadata_path()) watch_.state() = {};
   if (!keep_directory_id) data_directories_[index] = next_data_directory_++;
   Format(kDataPaths[index], data_directories_[index]);
@@ -237,6 +256,14 @@ void Machine::Restore(const Backup& backup) {
   disk_.Load(backup.disk);
   data_directories_ = backup.data_directories;
   watch_.state() = backup.metadata_log;
+  shard_logs_ = backup.shard_logs;
+  if (is_broker()) shards_->OnRestored();
+}
+
+void Machine::RollBackRecords(const Backup& earlier) {
+  disk_.RollBackRecords(earlier.disk);
+  shard_logs_ = earlier.shard_logs;
+  shards_->OnWritesForgotten();
 }
 
 void Machine::FailDisk(std::optional<size_t> directory) {
@@ -253,7 +280,7 @@ void Machine::FillDisk(std::optional<size_t> directory) {
 }
 
 void Machine::Heal() {
-  process_gate_.closed = disk_gate_.closed = disk_is_faulty_ = false;
+  process_gate_.closed = plane_gate_.closed = disk_gate_.closed = disk_is_faulty_ = false;
   disk_gate_.delay_nanos_max = kDiskDelayNanosMax;
   disk_.Heal();
   wall_leap_ = {};

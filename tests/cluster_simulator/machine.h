@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster_simulator/application.h"
 #include "cluster_simulator/disk.h"
 #include "cluster_simulator/metadata_ledger.h"
 #include "cluster_simulator/network.h"
@@ -27,9 +28,11 @@ class Machine final : private Clock, private ExecutorFactory {
     Disk::Copy disk;
     std::vector<uint64_t> data_directories;
     MetadataWatch::State metadata_log;
+    ShardLogs shard_logs;
   };
 
-  Machine(int id, const Plan& plan, Scheduler* scheduler, Network* network, MetadataLedger* metadata, Report* report);
+  Machine(int id, const Plan& plan, Scheduler* scheduler, Network* network, MetadataLedger* metadata,
+          ShardLedger* shards, Report* report);
   ~Machine() override { Kill(); }
 
   // Does nothing if the process is already running.
@@ -50,9 +53,11 @@ class Machine final : private Clock, private ExecutorFactory {
   // The same for a controller's metadata disk. It is formatted as a container with the plan's VoterSetup formats
   // itself.
   void ReplaceMetadataDisk(bool keep_directory_id);
-  Backup BackUp() { return {disk_.Save(), data_directories_, watch_.state()}; }
+  Backup BackUp() { return {disk_.Save(), data_directories_, watch_.state(), shard_logs_}; }
   // The process must not be running.
   void Restore(const Backup& backup);
+  // The disk forgets the records since the backup. The process must not be running.
+  void RollBackRecords(const Backup& earlier);
   FileStorageOptions MetadataStorage();
 
   // The settings replace the earlier ones, and take effect at the next start.
@@ -60,6 +65,7 @@ class Machine final : private Clock, private ExecutorFactory {
   [[nodiscard]] bool has_extreme_settings() const { return !extreme_settings_.empty(); }
 
   void Pause() { process_gate_.closed = true; }
+  void StarveDataPlane() { plane_gate_.closed = true; }
   void HangDisk() { disk_gate_.closed = true; }
   void SlowDisk(absl::Duration delay_max) { disk_gate_.delay_nanos_max = absl::ToInt64Nanoseconds(delay_max); }
   // These two faults hit one data directory, or all.
@@ -88,6 +94,7 @@ class Machine final : private Clock, private ExecutorFactory {
   [[nodiscard]] const std::string& metadata_path() const { return options_.metadata_dir(); }
   MetadataWatch::State& metadata_log() { return watch_.state(); }
   [[nodiscard]] Node* node() const { return node_.get(); }
+  [[nodiscard]] Application* application() const { return application_.get(); }
   [[nodiscard]] bool drained() const { return drained_; }
   [[nodiscard]] bool halted() const { return halted_; }
   [[nodiscard]] uint64_t log_lines() const { return log_lines_; }
@@ -100,7 +107,7 @@ class Machine final : private Clock, private ExecutorFactory {
  private:
   class Sink;
 
-  Instant Now() override { return scheduler_->Now(); }
+  Instant Now() override { return clock_rate_.ToOwn(scheduler_->Now()); }
   absl::Time WallNow() override { return scheduler_->WallNow() + wall_offset_ + wall_leap_; }
   std::unique_ptr<Executor> MakeSerial(absl::string_view name) override;
   void Format(const std::string& path, uint64_t directory);
@@ -110,6 +117,7 @@ class Machine final : private Clock, private ExecutorFactory {
   const Plan& plan_;
   Scheduler* const scheduler_;
   Network* const network_;
+  ShardLedger* const shards_;
   Report* const report_;
   NodeOptions options_;
   config::Values extreme_settings_;
@@ -117,6 +125,9 @@ class Machine final : private Clock, private ExecutorFactory {
   Disk disk_;
   Gate process_gate_;
   Gate disk_gate_;
+  Gate plane_gate_{.outer = &process_gate_};
+  ClockRate clock_rate_;
+  ShardLogs shard_logs_;  // in the first data directory
   absl::Duration wall_offset_;
   absl::Duration wall_leap_;
   uint64_t next_data_directory_;
@@ -131,6 +142,7 @@ class Machine final : private Clock, private ExecutorFactory {
   bool drained_ = false;
   bool halted_ = false;
   bool dying_ = false;
+  std::unique_ptr<Application> application_;
   std::unique_ptr<Node> node_;
 };
 

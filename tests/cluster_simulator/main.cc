@@ -18,6 +18,8 @@ namespace quorate::cluster_simulator {
 namespace {
 
 constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,...] [OPTION...]
+  --shards            add an application's topics of both kinds, and let the clocks drift
+  --shards-only       the same without Kafka's clients and their checks, which is quicker
   --trace             print events, client results and the nodes' log lines
   --shrink            remove the events that a failure doesn't need
   --with KIND,...     run only the seeds that have one of these events
@@ -32,6 +34,8 @@ struct Arguments {
   std::set<std::string> with;
   std::set<std::string> without;
   RunOptions run;
+  bool shards = false;
+  bool shards_only = false;
   bool shrink = false;
   bool twice = false;
   bool counts = false;
@@ -48,10 +52,9 @@ bool ParseSeeds(const std::string& text, Arguments* arguments) {
 
 std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
   Arguments arguments;
-  const std::map<std::string, bool*> switches = {{"--trace", &arguments.run.trace},
-                                                 {"--shrink", &arguments.shrink},
-                                                 {"--twice", &arguments.twice},
-                                                 {"--counts", &arguments.counts}};
+  const std::map<std::string, bool*> switches = {
+      {"--trace", &arguments.run.trace}, {"--shards", &arguments.shards}, {"--shards-only", &arguments.shards_only},
+      {"--shrink", &arguments.shrink},   {"--twice", &arguments.twice},   {"--counts", &arguments.counts}};
   const std::map<std::string, std::set<std::string>*> lists = {
       {"--with", &arguments.with}, {"--without", &arguments.without}, {"--ignore", &arguments.run.ignored}};
   for (size_t i = 0; i < words.size(); ++i) {
@@ -72,6 +75,8 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
 
 Verdict RunSeed(uint64_t seed, const Arguments& arguments) {
   Plan plan = DrawPlan(seed);
+  plan.shards = arguments.shards || arguments.shards_only;
+  if (arguments.shards_only) plan.has_kafka_clients = plan.transactions = false;
   const auto is_left_out = [&](const Event& event) {
     return arguments.without.contains(std::string(NameOf(event.kind)));
   };

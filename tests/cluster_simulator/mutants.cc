@@ -62,6 +62,10 @@ std::vector<Mutant> AllMutants() {
     focus.transactions = true;
     return focus;
   };
+  const auto sharded = [](Focus focus) {
+    focus.shards = true;
+    return focus;
+  };
   // This step injects no fault. It lets the clients run for 11 s, which is long enough for records to move from the
   // write-ahead log into segments.
   const Focus::Step traffic = {kHeal, absl::Seconds(11)};
@@ -134,6 +138,15 @@ std::vector<Mutant> AllMutants() {
       {"P-06", "a follower acknowledges records it hasn't flushed", loses, power_losses},
       {"P-09", "a follower doesn't track producer state", {"exactly-once", "in-sequence"}, leader_changes},
       {"P-11", "a follower omits LastFetchedEpoch and keeps divergent records", {"durable", "rejoins"}, failovers},
+      {"O-01",
+       "a successor waits only half a lease",
+       {"one-owner"},
+       sharded({IsReplicated, {{kHeal, lasts}, {kIsolate, settles}, {kHeal, lasts}, {kIsolate, settles}}})},
+      {"O-02",
+       "a restarted node leads with its earlier process's token",
+       {"tokens-rise"},
+       sharded({IsReplicated, {{kCrash, absl::ZeroDuration()}, {kStart, lasts}, {kPowerLossAll, settles}}})},
+      {"O-03", "an application's leader commits without its followers", {"shards-durable"}, sharded(failovers)},
       {"T-01", "a leader appends a transactional batch without verifying the transaction", splits,
        transactional({IsSingle, {traffic}})},
       {"T-02", "a new coordinator completes a prepared transaction without markers", splits, coordinator_changes},
@@ -159,6 +172,7 @@ std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
   }
   plan.lasting_fault.kind = focus.lasting_fault;
   plan.transactions = focus.transactions;
+  plan.shards = focus.shards;
   FitSettingsToEvents(&plan);
   return plan;
 }

@@ -23,6 +23,7 @@ struct Focus {
   std::vector<Step> events;
   EventKind lasting_fault = EventKind::kGracefulStop;
   bool transactions = false;
+  bool shards = false;
 };
 
 struct Mutant {

@@ -214,12 +214,13 @@ std::string Describe(const Event& event) { return absl::StrCat(NameOf(event.kind
 std::string Describe(const Plan& plan) {
   static constexpr std::array<absl::string_view, 3> kShapes = {"single", "combined", "dedicated"};
   static constexpr std::array<absl::string_view, 3> kSetups = {"", " auto-join", " static"};
-  std::string text = absl::StrCat(
-      kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
-      plan.transactions ? " transactions" : "", kSetups[static_cast<size_t>(plan.voter_setup)],
-      plan.founding_needs_all ? " founding=all" : "", plan.supervised ? " supervised" : "",
-      " directories=", plan.data_directories, " session=", absl::FormatDuration(plan.options.broker_session_timeout),
-      " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
+  std::string text =
+      absl::StrCat(kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
+                   plan.transactions ? " transactions" : "", plan.shards ? " shards" : "",
+                   kSetups[static_cast<size_t>(plan.voter_setup)], plan.founding_needs_all ? " founding=all" : "",
+                   plan.supervised ? " supervised" : "", " directories=", plan.data_directories,
+                   " session=", absl::FormatDuration(plan.options.broker_session_timeout),
+                   " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
   for (const Event& event : plan.events) absl::StrAppend(&text, " ", Describe(event));
   return absl::StrCat(text, "; lasting ", Describe(plan.lasting_fault));
 }

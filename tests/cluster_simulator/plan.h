@@ -15,6 +15,9 @@
 
 namespace quorate::cluster_simulator {
 
+inline constexpr char kOwnedTopic[] = "owned";
+inline constexpr char kReplicatedTopic[] = "replicated";
+
 enum class Shape : uint8_t {
   kSingle,     // one node with both roles
   kCombined,   // three nodes with both roles, and the metadata log on a disk of its own
@@ -109,6 +112,8 @@ struct Plan {
   // minimum.
   bool calms_down = false;
   bool transactions = false;
+  bool shards = false;  // the brokers host an application's topics too, and their clocks drift
+  bool has_kafka_clients = true;
   bool hits_metadata = false;  // the plan may have events that hit the metadata log
   bool supervised = false;     // a halted node restarts within a second, even while its fault lasts
   VoterSetup voter_setup = VoterSetup::kInitialControllers;

@@ -63,10 +63,11 @@ Lane::~Lane() {
 
 Executor::TimerId Lane::PostAt(Instant when, Task task) {
   const TimerId id = ++last_timer_;
-  timers_[id] = scheduler_->PostAt(when, [this, id, task = std::move(task)]() mutable {
-    timers_.erase(id);
-    Enqueue(id, std::move(task));
-  });
+  timers_[id] = scheduler_->PostAt(rate_.percent == 100 ? when : rate_.ToTrue(when),
+                                   [this, id, task = std::move(task)]() mutable {
+                                     timers_.erase(id);
+                                     Enqueue(id, std::move(task));
+                                   });
   return id;
 }
 

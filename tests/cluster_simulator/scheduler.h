@@ -64,10 +64,22 @@ struct Gate {
   [[nodiscard]] bool IsClosed() const { return closed || (outer != nullptr && outer->closed); }
 };
 
+// How fast a machine's monotonic clock runs, compared to the scheduler's.
+struct ClockRate {
+  int64_t percent = 100;
+
+  [[nodiscard]] Instant ToOwn(Instant time) const { return Instant::FromNanos(time.nanos() * percent / 100); }
+  // Rounds up, so that no timer fires early.
+  [[nodiscard]] Instant ToTrue(Instant own) const {
+    return Instant::FromNanos(own.nanos() / percent * 100 + (own.nanos() % percent * 100 + percent - 1) / percent);
+  }
+  [[nodiscard]] absl::Duration ToTrue(absl::Duration own) const { return own * 100 / percent; }
+};
+
 // A serial executor. The scheduler and the gate must outlive it.
 class Lane final : public Executor {
  public:
-  Lane(Scheduler* scheduler, const Gate* gate) : scheduler_(scheduler), gate_(gate) {}
+  Lane(Scheduler* scheduler, const Gate* gate, ClockRate rate = {}) : scheduler_(scheduler), gate_(gate), rate_(rate) {}
   ~Lane() override;
 
   void Post(Task task) override { Enqueue(kNoTimer, std::move(task)); }
@@ -81,6 +93,7 @@ class Lane final : public Executor {
 
   Scheduler* const scheduler_;
   const Gate* const gate_;
+  const ClockRate rate_;
   std::deque<std::pair<TimerId, Task>> ready_;
   std::map<TimerId, TimerId> timers_;  // maps this lane's timer ids to the scheduler's
   TimerId last_timer_ = kNoTimer;

@@ -12,6 +12,7 @@
 #include "cluster_simulator/fencing.h"
 #include "cluster_simulator/health.h"
 #include "cluster_simulator/repairs.h"
+#include "cluster_simulator/shard_topics.h"
 #include "reports/broker_probes.h"
 #include "wire/errors.h"
 
@@ -38,16 +39,16 @@ class Simulation {
         events_(&cluster_, &ledger_, &workload_),
         volumes_(&cluster_, &ledger_, &events_),
         disasters_(&cluster_, &ledger_, &workload_, &events_, &volumes_),
+        shards_(&cluster_, &ledger_),
         report_(cluster_.report()) {}
   ~Simulation() { cluster_.Stop(); }
 
   Verdict Run() {
     current_report = &report_;
-    for (const auto phase :
-         {&Simulation::Begin, &Simulation::RunEvents, &Simulation::Recover, &Simulation::CheckVolumes,
-          &Simulation::CheckProgress, &Simulation::CheckLastingFault, &Simulation::CheckDeleteRecords,
-          &Simulation::ReadEveryReplica, &Simulation::CheckOfflineCause}) {
-      if (!report_.failed()) (this->*phase)();
+    RunPhases({&Simulation::Begin, &Simulation::RunEvents, &Simulation::Recover, &Simulation::CheckShards});
+    if (cluster_.plan().has_kafka_clients) {
+      RunPhases({&Simulation::CheckVolumes, &Simulation::CheckProgress, &Simulation::CheckLastingFault,
+                 &Simulation::CheckDeleteRecords, &Simulation::ReadEveryReplica, &Simulation::CheckOfflineCause});
     }
     current_report = nullptr;
     report_.Count("requests delivered late", cluster_.network().late_requests());
@@ -60,6 +61,12 @@ class Simulation {
   }
 
  private:
+  void RunPhases(std::initializer_list<void (Simulation::*)()> phases) {
+    for (const auto phase : phases) {
+      if (!report_.failed()) (this->*phase)();
+    }
+  }
+
   // Runs the cluster until `problem` returns an empty string. Reports a violation of `property` if `limit` passes
   // first.
   bool Require(const std::string& property, absl::Duration limit, absl::FunctionRef<std::string()> problem) {
@@ -79,13 +86,14 @@ class Simulation {
     report_.Trace("SETTINGS " + absl::StrJoin(cluster_.plan().options.properties, " ", absl::PairFormatter("=")));
     Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); });
     events_.CreateTopics();
+    shards_.Create();
     workload_.set_traffic(true);
     cluster_.RunFor(absl::Seconds(1.5));
     if (cluster_.plan().transactions) {
       workload_.transactions().Start();
       cluster_.RunFor(absl::Seconds(1));
     }
-    if (cluster_.plan().seed % 2 == 1) return;
+    if (cluster_.plan().seed % 2 == 1 || !cluster_.plan().has_kafka_clients) return;
     // Most disk faults target segments, so the records should be in segments first. A node moves records there from its
     // journal (the write-ahead log) after ten seconds.
     workload_.set_traffic(false);
@@ -97,6 +105,7 @@ class Simulation {
     for (const Event& event : cluster_.plan().events) {
       if (report_.failed()) return;
       report_.Count(absl::StrCat("event ", NameOf(event.kind)));
+      shards_.Accompany(event);
       Apply(event);
       cluster_.RunFor(event.after);
     }
@@ -242,6 +251,16 @@ class Simulation {
     for (Workload::Clients& clients : workload_.clients()) {
       if (MustBeWritable(*clients.partition)) clients.producer.Produce();
     }
+  }
+
+  void CheckShards() {
+    if (!cluster_.plan().shards) return;
+    report_.Trace("PHASE shards");
+    shards_.ExpectWrites();
+    Require("shards-serve", kRecoveryLimit, [this] {
+      workload_.WorkOnShards();
+      return shards_.MissingService();
+    });
   }
 
   void CheckProgress() {
@@ -459,6 +478,7 @@ class Simulation {
   Events events_;
   VolumeFaults volumes_;
   Disasters disasters_;
+  ShardTopics shards_;
   Report& report_;
   MetadataImagePtr image_before_fault_;  // the faulty node's metadata just before its fault began
   // The id of the node that CheckLastingFault keeps faulty, or that ReadEveryReplica shut down last. 0 means no node.

@@ -16,10 +16,18 @@ Workload::Workload(Cluster* cluster, Ledger* ledger)
   Tick();
 }
 
+void Workload::WorkOnShards() {
+  for (const auto& machine : cluster_->machines()) {
+    if (machine->application() != nullptr) machine->application()->Work();
+  }
+}
+
 void Workload::Tick() {
   cluster_->scheduler().After(absl::Milliseconds(50), [this] { Tick(); });
   if (++ticks_ % 5 == 0) ledger_->NoteRepairs();
   if (!traffic_) return;
+  WorkOnShards();
+  if (!cluster_->plan().has_kafka_clients) return;
   Random& random = cluster_->scheduler().random();
   // Use an index: a client's request may cause `clients_` to grow, which would invalidate an iterator.
   for (size_t i = 0; i < clients_.size(); ++i) {  // NOLINT(modernize-loop-convert)

@@ -27,6 +27,8 @@ class Workload {
   std::deque<Clients>& clients() { return clients_; }
   std::deque<GroupMember>& members() { return members_; }
   TransactionLoops& transactions() { return transactions_; }
+  // One round of the applications' work, which is part of the traffic too.
+  void WorkOnShards();
 
  private:
   void Tick();

@@ -91,6 +91,7 @@ absl::Status NodeCluster::Start(int id) {
   dependencies.executors = member.executors != nullptr ? member.executors.get() : &executors_;
   dependencies.network = node_network_;
   dependencies.log_sink = member.log_sink;
+  dependencies.data_plane = member.data_plane;
   FileStorageOptions storage;
   storage.path = member.path;
   storage.segment_bytes = 1u << 20;

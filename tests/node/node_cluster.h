@@ -29,6 +29,7 @@ class NodeCluster {
     testing::SimFileSystem files;
     std::unique_ptr<ExecutorFactory> executors;  // null: the cluster's
     std::shared_ptr<LogSink> log_sink;           // null: no log
+    DataPlane* data_plane = nullptr;
     std::unique_ptr<Node> node;
     absl::Status fault;
   };

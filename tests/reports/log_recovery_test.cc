@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "node/records_fixture.h"
-#include "reports/log_reporter.h"
+#include "reports/journal_logs.h"
 
 namespace quorate::node {
 namespace {

@@ -23,7 +23,7 @@ const std::vector<std::string> kRooms = {
     // The broker layer.
     "journal", "partition", "groups", "transactions", "broker", "client", "kafka",
     // The whole node.
-    "http", "auth", "reports", "monitor", "node", "transfer", "test_cluster", "cli"};
+    "http", "auth", "reports", "shards", "monitor", "node", "transfer", "test_cluster", "cli"};
 
 // What a room may not know although it lies below it.
 const std::map<std::string, std::set<std::string>> kStrangers = {
@@ -59,6 +59,7 @@ const std::map<std::string, std::set<std::string>> kStrangers = {
       "journal", "partition", "groups", "transactions", "broker", "requests", "client", "kafka"}},
     {"auth", {"raft", "journal", "partition", "groups", "transactions", "broker", "client", "kafka"}},
     {"reports", {"raft", "storage", "quorum", "auth"}},
+    {"shards", {"raft", "storage", "quorum", "journal", "groups", "transactions", "client", "kafka", "auth"}},
     {"monitor", {"raft", "storage", "quorum", "journal", "partition", "groups", "transactions", "broker", "kafka"}},
     {"test_cluster", {"transfer"}},
 };

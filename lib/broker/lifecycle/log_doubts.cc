@@ -111,6 +111,7 @@ void LogDoubts::ListOpenDoubts() {
     mutex_.AssertHeld();
     const LogDoubt doubt = AtStart(id);
     if (doubt == LogDoubt::kNone || !metadata::HasClaim(partition, self_)) return true;
+    if (image_->KindOf(id.topic) != TopicKind::kRecords) return true;
     // A sole replica keeps its place while its directory is offline. That directory gets no new proof anyway.
     if (partition.replicas.size() > 1 || !journal_->IsOffline({id.topic.value(), id.partition}))
       open_[doubt].insert(id);

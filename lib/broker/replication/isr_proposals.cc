@@ -55,11 +55,35 @@ void AddChange(const PartitionId& id, const partition::IsrProposal& proposal, Al
   }
 }
 
+class PartitionIsrSource final : public IsrSource {
+ public:
+  PartitionIsrSource(std::shared_ptr<Partition> partition, Clock* clock)
+      : partition_(std::move(partition)), clock_(clock) {}
+
+  [[nodiscard]] const PartitionId& id() const override { return partition_->id(); }
+  void Poll(Polled done) override {
+    partition_->Notify([clock = clock_, done = std::move(done)](Replica& replica, Effects* out) mutable {
+      std::optional<partition::IsrProposal> proposal = replica.ProposeIsr(clock->Now(), out);
+      const bool leads = proposal.has_value() ||  // a replica that has stopped leading may propose to leave the ISR
+                         (replica.role() == Replica::Role::kLeader && replica.assignment().replicas.size() > 1);
+      std::move(done)(std::move(proposal), leads);
+    });
+  }
+  void OnResponse(Instant now, const partition::IsrProposal& proposal, wire::ErrorCode error) override {
+    partition_->Notify(
+        [now, proposal, error](Replica& replica, Effects* out) { replica.OnIsrResponse(now, proposal, error, out); });
+  }
+
+ private:
+  const std::shared_ptr<Partition> partition_;
+  Clock* const clock_;
+};
+
 }  // namespace
 
 struct IsrProposals::Round {
   struct Entry {
-    std::shared_ptr<Partition> partition;
+    std::shared_ptr<IsrSource> partition;
     bool leads = false;  // true if the replica has a proposal, or is a leader with followers
     std::optional<Proposal> proposal;
   };
@@ -85,11 +109,15 @@ IsrProposals::IsrProposals(std::shared_ptr<BrokerContext> context, ControllerCha
       request_timeout_(std::min(context_->options.request_timeout, kRequestTimeoutMax)) {}
 
 void IsrProposals::OnChange(const std::shared_ptr<Partition>& partition) {
+  OnSourceChange(std::make_shared<PartitionIsrSource>(partition, context_->clock));
+}
+
+void IsrProposals::OnSourceChange(const std::shared_ptr<IsrSource>& source) {
   {
     const MutexLock lock(mutex_);
     if (stopped_) return;
-    leaders_[partition->id()].partition = partition;
-    due_.insert(partition->id());
+    leaders_[source->id()].partition = source;
+    due_.insert(source->id());
   }
   SendDue();
 }
@@ -185,10 +213,9 @@ void IsrProposals::SendDue() {
     return context_->executor->Post([self = shared_from_this(), round] { self->Send(round); });
   round->pending = round->entries.size();
   for (Round::Entry& entry : round->entries) {
-    entry.partition->Notify([self = shared_from_this(), round, &entry](Replica& replica, Effects* out) {
-      entry.proposal = replica.ProposeIsr(self->context_->clock->Now(), out);
-      entry.leads = entry.proposal.has_value() ||  // a replica that has stopped leading may propose to leave the ISR
-                    (replica.role() == Replica::Role::kLeader && replica.assignment().replicas.size() > 1);
+    entry.partition->Poll([self = shared_from_this(), round, &entry](std::optional<Proposal> proposal, bool leads) {
+      entry.proposal = std::move(proposal);
+      entry.leads = leads;
       if (--round->pending == 0) self->context_->executor->Post([self, round] { self->Send(round); });
     });
   }
@@ -277,9 +304,7 @@ void IsrProposals::OnResponse(const std::shared_ptr<Round>& round, absl::StatusO
   for (size_t i = 0; i < round->entries.size(); ++i) {
     if (!notifies[i]) continue;
     const Round::Entry& entry = round->entries[i];
-    entry.partition->Notify(
-        [now, proposal = *entry.proposal, error = wire::ErrorCode{ErrorCodeOf(reply->partitions[i])}](
-            Replica& replica, Effects* out) { replica.OnIsrResponse(now, proposal, error, out); });
+    entry.partition->OnResponse(now, *entry.proposal, wire::ErrorCode{ErrorCodeOf(reply->partitions[i])});
   }
   SendDue();
 }

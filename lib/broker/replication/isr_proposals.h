@@ -37,6 +37,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -51,6 +52,19 @@
 
 namespace quorate::broker {
 
+// A leader that makes proposals: a Partition, or a shard of an application. Thread-safe.
+class IsrSource {
+ public:
+  // `leads_on`: the source must be polled again later, even without a call of OnSourceChange.
+  using Polled = absl::AnyInvocable<void(std::optional<partition::IsrProposal> proposal, bool leads_on) &&>;
+
+  virtual ~IsrSource() = default;
+  [[nodiscard]] virtual const PartitionId& id() const = 0;
+  // `done` runs once, on any thread, possibly before the call returns.
+  virtual void Poll(Polled done) = 0;
+  virtual void OnResponse(Instant now, const partition::IsrProposal& proposal, wire::ErrorCode error) = 0;
+};
+
 class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
  public:
   using Proposal = partition::IsrProposal;
@@ -63,6 +77,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
 
   // Call it, from any thread, when a leader may have an ISR change to propose.
   void OnChange(const std::shared_ptr<Partition>& partition);
+  void OnSourceChange(const std::shared_ptr<IsrSource>& source);
   // Call it when the table's dormant partitions may have ISR changes to propose.
   void OnDormantIsrs() { SendDue(); }
   // Sets this broker's epoch. Pass kNoBrokerEpoch while the broker is unregistered or shutting down. This class then
@@ -73,7 +88,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
 
  private:
   struct Leader {
-    std::shared_ptr<Partition> partition;
+    std::shared_ptr<IsrSource> partition;
     // The epochs of the last proposal that got a response. That proposal isn't repeated before `again_at`.
     int32_t leader_epoch = -1;
     int32_t partition_epoch = -1;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/hosting.h"
 #include "wire/messages/log_offsets.h"
 
 namespace quorate::broker {
@@ -42,7 +43,7 @@ void PeerPolls::BeginRound() {
   has_unfenced_peer_ = false;
   awaited_ = 1;  // the controller
   image->ForEachBroker([this](const BrokerInfo& broker) {
-    if (broker.id == context_->options.self) return true;
+    if (broker.id == context_->options.self || !metadata::CanHost(broker, TopicKind::kRecords)) return true;
     has_unfenced_peer_ = has_unfenced_peer_ || !broker.fenced;
     ++awaited_;
     AskBroker(broker.id);

@@ -31,6 +31,8 @@ struct AddPartitionsToTxnRequest;
 struct AddPartitionsToTxnResponse;
 struct WriteTxnMarkersRequest;
 struct WriteTxnMarkersResponse;
+struct ShardMessagesRequest;
+struct ShardMessagesResponse;
 struct HeartbeatRequest;
 struct HeartbeatResponse;
 struct JoinGroupRequest;
@@ -96,6 +98,11 @@ class ReplicaChannel {
   virtual void Produce(NodeId /*leader*/, std::shared_ptr<const wire::ProduceRequest> /*request*/,
                        absl::Duration /*timeout*/, Done<wire::ProduceResponse> done) {
     std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "records can't be sent to other brokers"));
+  }
+  // For applications' data planes. The receiver responds at once.
+  virtual void ShardMessages(NodeId /*to*/, std::shared_ptr<const wire::ShardMessagesRequest> /*request*/,
+                             absl::Duration /*timeout*/, Done<wire::ShardMessagesResponse> done) {
+    std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "this channel carries no shards' messages"));
   }
 };
 

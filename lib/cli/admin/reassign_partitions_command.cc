@@ -166,7 +166,11 @@ void WarnOfStoppedTargets(const ReplicaAssignments& targets, const ClusterPlacem
 absl::Status GenerateReassignments(const ReassignArgs& args, AdminClient& admin, const Context& context) {
   const absl::StatusOr<Json> entries = ReadEntries(context, args.topics_file, "topics", /*may_be_empty=*/false);
   if (!entries.ok()) return entries.status();
-  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(admin, Cordons::kSkip);
+  absl::StatusOr<ClusterPlacement> placement = ReadPlacement(admin, Cordons::kSkip);
+  // The brokers' configurations also say which kinds of topics they host.
+  const auto is_applications = [](const Layout::Partition& one) { return one.kind != TopicKind::kRecords; };
+  if (placement.ok() && std::ranges::any_of(placement->layout.partitions, is_applications))
+    placement = ReadPlacement(admin, Cordons::kRead);
   if (!placement.ok()) return placement.status();
   std::set<std::string> topics;
   for (const Json& entry : *entries) {

@@ -10,6 +10,7 @@
 #include "cli/common/batches.h"
 #include "cli/common/context.h"
 #include "cli/common/hidden_topics.h"
+#include "cli/common/topic_kind.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -57,20 +58,28 @@ absl::Status ReadBrokers(AdminClient& admin, Cordons cordons, ClusterPlacement* 
   for (Layout::Broker& broker : placement->layout.brokers) {
     const auto found = std::ranges::find(*configs, ResourceOfBroker(broker.id), &ResourceDescription::resource);
     broker.accepts = found != configs->end() && AcceptsReplicas(*found);
+    if (found == configs->end()) continue;
+    const auto hosted = std::ranges::find(found->configs, kHostedTopicsKey, &ConfigDescription::key);
+    broker.hosts_applications = hosted != found->configs.end();
+    broker.hosts_records = !broker.hosts_applications || hosted->value != "application";
   }
   return absl::OkStatus();
 }
 
-using PartitionsByName = std::map<PartitionName, PartitionDescription>;
+struct DescribedPartition : PartitionDescription {
+  TopicKind kind = TopicKind::kRecords;
+};
+using PartitionsByName = std::map<PartitionName, DescribedPartition>;
 
 absl::StatusOr<PartitionsByName> ReadAllPartitions(AdminClient& admin) {
   absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
   if (!topics.ok()) return OfRead(topics.status());
   PartitionsByName partitions;
   for (TopicDescription& topic : *topics) {
+    const TopicKind kind = KindOf(topic);
     for (PartitionDescription& partition : topic.partitions) {
       const PartitionName name{topic.name, partition.partition};
-      partitions.emplace(name, std::move(partition));
+      partitions.emplace(name, DescribedPartition{std::move(partition), kind});
     }
   }
   return partitions;
@@ -104,7 +113,8 @@ absl::Status ReadPartitionPlacement(AdminClient& admin, ClusterPlacement* placem
       }
       const ReassignmentDescription state =
           is_moving ? found->second : ReassignmentDescription{name, partition.replicas};
-      placement->layout.partitions.push_back({name, WithoutReplicas(state.replicas, state.removing), partition.isr});
+      placement->layout.partitions.push_back(
+          {name, WithoutReplicas(state.replicas, state.removing), partition.isr, partition.kind});
       placement->present.emplace(name, WithoutReplicas(state.replicas, state.adding));
     }
     if (changed.empty()) return absl::OkStatus();

@@ -25,6 +25,7 @@ class CountedLayout {
     for (const Layout::Broker& broker : layout->brokers) {
       racks_[broker.id] = racks.try_emplace(broker.rack, static_cast<int>(racks.size())).first->second;
       if (broker.accepts) accepting_.push_back(broker.id);
+      hosts_[broker.id] = {broker.hosts_records, broker.hosts_applications};
     }
     std::sort(accepting_.begin(), accepting_.end());
     absl::flat_hash_map<absl::string_view, size_t> topics;
@@ -39,6 +40,11 @@ class CountedLayout {
   [[nodiscard]] const std::vector<NodeId>& replicas(size_t p) const { return partitions_[p].replicas; }
   [[nodiscard]] bool Accepts(NodeId broker) const { return std::ranges::binary_search(accepting_, broker); }
   [[nodiscard]] bool Holds(size_t p, NodeId broker) const { return std::ranges::count(replicas(p), broker) > 0; }
+  // `broker` must be registered.
+  [[nodiscard]] bool MayGain(size_t p, NodeId broker) const {
+    const auto [records, applications] = hosts_.at(broker);
+    return !Holds(p, broker) && (partitions_[p].kind == TopicKind::kRecords ? records : applications);
+  }
   [[nodiscard]] int Load(NodeId broker) const { return ValueOr(loads_, broker, 0); }
   [[nodiscard]] int TopicLoad(size_t p, NodeId broker) const {
     return ValueOr(topic_loads_, std::pair(topics_[p], broker), 0);
@@ -58,7 +64,7 @@ class CountedLayout {
     NodeId best = kNoNode;
     std::tuple<int, int, int> best_rank;
     for (const NodeId broker : accepting_) {
-      if (Holds(p, broker)) continue;
+      if (!MayGain(p, broker)) continue;
       const std::tuple rank(RackMates(p, broker, replaced), Load(broker), TopicLoad(p, broker));
       if (best != kNoNode && rank >= best_rank) continue;
       best = broker;
@@ -96,6 +102,7 @@ class CountedLayout {
   std::vector<NodeId> accepting_;  // sorted
   std::vector<size_t> topics_;     // for each partition, a number that identifies its topic
   absl::flat_hash_map<NodeId, int> racks_;
+  absl::flat_hash_map<NodeId, std::pair<bool, bool>> hosts_;  // records, and applications' topics
   absl::flat_hash_map<NodeId, int> loads_;
   absl::flat_hash_map<std::pair<size_t, NodeId>, int> topic_loads_;
 };
@@ -166,7 +173,7 @@ class BalancingPass {
     for (size_t tier = 0; tier < cursors.size(); ++tier) {
       for (size_t& at = cursors[tier]; at < held.size(); ++at) {
         const size_t p = held[at];
-        if (counted_.Holds(p, from) && !counted_.Holds(p, to) &&
+        if (counted_.Holds(p, from) && counted_.MayGain(p, to) &&
             counted_.TopicLoad(p, from) - counted_.TopicLoad(p, to) >= kTopicSurpluses[tier] &&
             counted_.RackMates(p, to, from) <= counted_.RackMates(p, from, from)) {
           return p;
@@ -279,7 +286,9 @@ absl::Status PlanReplicationFactor(const std::set<std::string>& topics, size_t f
   return absl::OkStatus();
 }
 
-void PlanRebalance(Layout* layout) {
+namespace {
+
+void Rebalance(Layout* layout) {
   CountedLayout counted(layout);
   for (size_t p = 0; p < counted.size(); ++p) {
     while (SpreadOverRacks(counted, p)) {
@@ -291,6 +300,26 @@ void PlanRebalance(Layout* layout) {
     for (BalancingPass pass(&counted); pass.MoveOne();) moved = true;
   }
   BalancePreferredLeaders(counted, layout->partitions);
+}
+
+}  // namespace
+
+// The kinds may have different brokers, so each is balanced by itself.
+void PlanRebalance(Layout* layout) {
+  for (const TopicKind kind : {TopicKind::kRecords, TopicKind::kReplicated}) {
+    Layout part{layout->brokers, {}};
+    for (Layout::Broker& broker : part.brokers)
+      broker.accepts =
+          broker.accepts && (kind == TopicKind::kRecords ? broker.hosts_records : broker.hosts_applications);
+    for (const Layout::Partition& partition : layout->partitions) {
+      if (partition.kind == kind) part.partitions.push_back(partition);
+    }
+    Rebalance(&part);
+    auto planned = part.partitions.begin();
+    for (Layout::Partition& partition : layout->partitions) {
+      if (partition.kind == kind) partition = std::move(*planned++);
+    }
+  }
 }
 
 }  // namespace quorate::cli

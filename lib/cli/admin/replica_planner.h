@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "quorate/admin_client.h"
+#include "quorate/metadata.h"
 #include "quorate/types.h"
 
 namespace quorate::cli {
@@ -23,12 +24,16 @@ struct Layout {
     std::string rack = {};  // all brokers without a rack count as one rack
     // Whether the broker can take new replicas. It can if it is running and is not cordoned (by cordoned.log.dirs).
     bool accepts = true;
+    // Both are assumed where the configuration is not read. The controller refuses a wrong target.
+    bool hosts_records = true;
+    bool hosts_applications = true;
   };
   struct Partition {
     PartitionName name = {};
     // The replicas, which may include unregistered brokers. During a reassignment, this is the target replica list.
     std::vector<NodeId> replicas = {};
     std::vector<NodeId> isr = {};
+    TopicKind kind = TopicKind::kRecords;
   };
   std::vector<Broker> brokers;
   std::vector<Partition> partitions;
@@ -52,7 +57,7 @@ absl::Status PlanReplicationFactor(const std::set<std::string>& topics, size_t f
 
 // First spreads each partition's replicas over the racks. Then evens out the number of replicas and of preferred
 // leaders among the brokers that accept replicas. The planner prefers to move replicas of the topics that are spread
-// most unevenly.
+// most unevenly. It leaves out ownership topics, which the controller balances.
 void PlanRebalance(Layout* layout);
 
 }  // namespace quorate::cli

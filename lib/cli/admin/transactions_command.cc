@@ -19,6 +19,7 @@
 #include "cli/common/hidden_topics.h"
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
+#include "cli/common/topic_kind.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -159,6 +160,7 @@ absl::StatusOr<std::vector<TopicPartition>> PartitionsToSearch(AdminClient& admi
   std::vector<TopicPartition> partitions;
   for (const TopicDescription& topic : *topics) {
     if (!topic.status.ok()) return topic.status;
+    if (KindOf(topic) != TopicKind::kRecords) continue;
     for (size_t index = 0; index < topic.partitions.size(); ++index) {
       const std::vector<NodeId>& replicas = topic.partitions[index].replicas;
       if (args.broker.has_value() && std::ranges::find(replicas, NodeId(*args.broker)) == replicas.end()) continue;

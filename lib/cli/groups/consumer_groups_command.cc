@@ -20,6 +20,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/hidden_topics.h"
 #include "cli/common/json_output.h"
+#include "cli/common/topic_kind.h"
 #include "cli/groups/consumer_groups.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -316,6 +317,8 @@ absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<s
     if (!found->empty() && IsAccessDenied(found->front().status)) return HiddenTopicError(name);
     const auto count = static_cast<int32_t>(found->empty() ? 0 : found->front().partitions.size());
     if (count == 0) return bad(absl::StrCat("Topic '", name, "' does not exist"));
+    if (KindOf(found->front()) != TopicKind::kRecords)
+      return bad(absl::StrCat("Topic '", name, "' belongs to an application's data plane, and has no records"));
     if (colon == std::string::npos) {
       for (int32_t partition = 0; partition < count; ++partition) selected.insert({name, partition});
       continue;

@@ -21,6 +21,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/common/partition_selection.h"
+#include "cli/common/topic_kind.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -77,7 +78,7 @@ absl::StatusOr<std::vector<TopicPartition>> Select(const std::vector<PartitionRa
     const auto topics = admin.DescribeTopics(range.topics.empty() ? std::nullopt : std::optional(matched->names));
     if (!topics.ok()) return OfRead(topics.status());
     for (const TopicDescription& topic : *topics) {
-      if (exclude_internal && IsInternalTopic(topic.name)) continue;
+      if ((exclude_internal && IsInternalTopic(topic.name)) || KindOf(topic) != TopicKind::kRecords) continue;
       const int32_t end = std::min(range.end, static_cast<int32_t>(topic.partitions.size()));
       for (int32_t partition = range.first; partition < end; ++partition) selected.insert({topic.name, partition});
     }

@@ -172,6 +172,7 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
   std::vector<std::string> behind;
   size_t intact = 0;
   (*image)->ForEachTopic([&](const TopicInfo& topic) {
+    if ((*image)->KindOf(topic.id) == TopicKind::kOwnership) return true;
     (*image)->ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {
       const auto has_replica = [&](NodeId broker) { return holds(broker, id); };
       const auto is_complete = [&](NodeId broker) { return has_replica(broker) && is_current(broker); };

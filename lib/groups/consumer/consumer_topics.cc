@@ -71,7 +71,8 @@ bool TopicSearch::Continue() {
       finished = false;
       return false;
     }
-    if (RE2::FullMatch(re2::StringPiece(topic.name.data(), topic.name.size()), pattern_->compiled)) {
+    if (RE2::FullMatch(re2::StringPiece(topic.name.data(), topic.name.size()), pattern_->compiled) &&
+        image_->KindOf(topic.id) == TopicKind::kRecords) {
       found_.emplace_back(topic.name);
     }
     return true;

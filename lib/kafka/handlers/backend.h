@@ -37,6 +37,11 @@ class Replicas;
 class TransactionCoordinators;
 }  // namespace quorate::broker
 
+namespace quorate::wire {
+struct ShardMessagesRequest;
+struct ShardMessagesResponse;
+}  // namespace quorate::wire
+
 namespace quorate::kafka {
 
 // The contents of one of this node's data directories.
@@ -67,6 +72,9 @@ struct OwnConfigs {
   std::function<config::Values()> describe = nullptr;
 };
 
+using ShardMessagesHandler =
+    std::function<void(wire::ShardMessagesRequest, absl::AnyInvocable<void(wire::ShardMessagesResponse) &&>)>;
+
 // The objects that these pointers refer to must outlive the ApiTable.
 struct Backend {
   ClusterId cluster_id;
@@ -87,6 +95,10 @@ struct Backend {
   std::function<bool()> redirects_clients = [] { return false; };
   std::shared_ptr<LogSink> log_sink = NullLogSink();
   std::shared_ptr<net::LogThrottle> log_throttle = std::make_shared<net::LogThrottle>(absl::Seconds(10));
+  ShardMessagesHandler shard_messages = nullptr;  // null if this node has no application's data plane
+  // The node is a broker without replicas and coordinators. It responds to probes, and to the requests that admin
+  // clients send to every broker.
+  bool hosts_only_shards = false;
 };
 
 // The logged reason for closing a connection while Backend::redirects_clients returns true. An error response isn't

@@ -63,7 +63,7 @@ DescribeClusterResponse DescribeBrokers(const Backend& backend, const Call& call
                                         const DescribeClusterRequest& request) {
   DescribeClusterResponse response;
   const MetadataImagePtr image = backend.requests->Image();
-  const ListenerView view(*image, call.context.listener);
+  const ListenerView view(*image, call);
   response.cluster_id = ClusterText(backend);
   response.controller_id = view.ControllerId(backend.self);
   AddBrokers(*image, view, call.context.listener, request.include_fenced_brokers, &response);

@@ -1,5 +1,5 @@
 // DescribeLogDirs: the disk usage of this broker's partitions, for kafka-log-dirs. The figures come from
-// Backend::log_dirs, which node/data_plane.cc supplies.
+// Backend::log_dirs, which node/kafka_plane.cc supplies.
 #include <cstddef>
 #include <map>
 #include <optional>

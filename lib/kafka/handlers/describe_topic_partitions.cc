@@ -23,8 +23,8 @@ constexpr int32_t kPartitionsPerPageMax = 2000;  // Kafka's max.request.partitio
 // Builds one page of the response. The caller adds topics in name order until the page is full.
 class Page {
  public:
-  Page(const MetadataImage& image, const CallContext& context, const Request& request)
-      : image_(image), context_(context), view_(image, context.listener), cursor_(request.cursor) {
+  Page(const MetadataImage& image, const Call& call, const Request& request)
+      : image_(image), context_(call.context), view_(image, call), cursor_(request.cursor) {
     // A page holds at least one partition, even if the client's limit is zero or negative. Otherwise every page would
     // be empty, and the client would request the next page for ever (K-M10).
     left_ = std::clamp(request.response_partition_limit, 1, kPartitionsPerPageMax);
@@ -112,14 +112,14 @@ Response Refuse(const std::vector<std::string>& names) {
   return response;
 }
 
-Response MakeResponse(const MetadataImage& image, const CallContext& context, const Request& request) {
+Response MakeResponse(const MetadataImage& image, const Call& call, const Request& request) {
   std::vector<std::string> names;
   for (const Request::TopicRequest& topic : request.topics) names.push_back(topic.name);
   std::sort(names.begin(), names.end());
   names.erase(std::unique(names.begin(), names.end()), names.end());
   if (IsBadCursor(request, names)) return Refuse(names);
 
-  Page page(image, context, request);
+  Page page(image, call, request);
   const std::string first = request.cursor.has_value() ? request.cursor->topic_name : "";
   if (names.empty()) {
     image.ForEachTopicFrom(first, [&](const TopicInfo& topic) { return page.Add(topic.name, false); });
@@ -141,7 +141,7 @@ void Authorize(Ruling<wire::DescribeTopicPartitionsRequest>& r) {
 void ServeDescribeTopicPartitions(const Backend& backend, ApiTable* table) {
   table->Serve<Request>({.needs = Authorize},
                         [backend](const Call& call, const Request& request, Reply<Response> reply) {
-                          std::move(reply)(MakeResponse(*backend.requests->Image(), call.context, request));
+                          std::move(reply)(MakeResponse(*backend.requests->Image(), call, request));
                         });
 }
 

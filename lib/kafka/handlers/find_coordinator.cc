@@ -16,6 +16,7 @@
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
 #include "kafka/ruling.h"
+#include "metadata/hosting.h"
 #include "metadata/version_gate.h"
 #include "wire/coordinator_key.h"
 #include "wire/errors.h"
@@ -81,7 +82,7 @@ bool Names(const FindCoordinatorResponse& response, NodeId broker) {
 
 FindCoordinatorResponse MakeResponse(const MetadataImage& image, const Call& call,
                                      const FindCoordinatorRequest& request) {
-  const ListenerView view(image, call.context.listener);
+  const ListenerView view(image, call);
   FindCoordinatorResponse response;
   if (call.version() >= kVersionWithSeveralKeys) {
     for (const std::string& key : request.coordinator_keys) {
@@ -112,7 +113,8 @@ controller::CreateTopicsRequest InternalTopic(absl::string_view name, absl::stri
   // The default replication factor is three. Lower the default if the cluster has fewer brokers, because a small
   // cluster could otherwise never create the topic. An explicitly configured factor is never lowered.
   if (!properties.contains(absl::StrCat(prefix, "replication.factor"))) {
-    topic.replication_factor = std::min(topic.replication_factor, static_cast<int32_t>(image.broker_count()));
+    topic.replication_factor =
+        std::min(topic.replication_factor, static_cast<int32_t>(metadata::CountHosts(image, TopicKind::kRecords)));
   }
   // The topic config segment.bytes has a minimum. If the broker's configuration asks for a smaller segment size, use
   // that minimum, because creating the topic would otherwise fail.

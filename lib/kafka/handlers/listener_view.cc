@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "metadata/hosting.h"
+
 namespace quorate::kafka {
 namespace {
 
@@ -14,7 +16,8 @@ std::vector<int32_t> Numbers(const ReplicaList& brokers) {
 
 }  // namespace
 
-ListenerView::ListenerView(const MetadataImage& image, absl::string_view listener) : image_(image) {
+ListenerView::ListenerView(const MetadataImage& image, const Call& call) : image_(image) {
+  const absl::string_view listener = call.context.listener;
   image.ForEachBroker([&](const BrokerInfo& broker) {
     if (broker.fenced) return true;
     const auto endpoint = std::find_if(broker.endpoints.begin(), broker.endpoints.end(),
@@ -22,6 +25,8 @@ ListenerView::ListenerView(const MetadataImage& image, absl::string_view listene
     if (endpoint != broker.endpoints.end()) reachable_.push_back({&broker, &endpoint->address});
     return true;
   });
+  if (call.software == Software::kQuorate || metadata::CountHosts(image, TopicKind::kRecords) == 0) return;
+  std::erase_if(reachable_, [](const Broker& broker) { return !metadata::CanHost(*broker.info, TopicKind::kRecords); });
 }
 
 const ListenerView::Broker* ListenerView::Find(NodeId id) const {

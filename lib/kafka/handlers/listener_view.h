@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "kafka/api_table.h"
 #include "quorate/metadata.h"
 #include "wire/errors.h"
 
@@ -24,7 +25,9 @@ class ListenerView {
     const Endpoint* address = nullptr;
   };
 
-  ListenerView(const MetadataImage& image, absl::string_view listener);
+  // Kafka's clients take every broker for a possible coordinator. So they don't see one that stores no records, unless
+  // the cluster has no other.
+  ListenerView(const MetadataImage& image, const Call& call);
 
   // Returns the reachable brokers, sorted by id.
   [[nodiscard]] const std::vector<Broker>& reachable() const { return reachable_; }

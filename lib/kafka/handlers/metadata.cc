@@ -36,7 +36,7 @@ MetadataResponse::Topic ShowTopic(const MetadataImage& image, const ListenerView
   MetadataResponse::Topic shown;
   shown.name = std::string(topic.name);
   shown.topic_id = topic.id.value();
-  shown.is_internal = IsInternalTopic(topic.name);
+  shown.is_internal = IsInternalTopic(topic.name) || image.KindOf(topic.id) != TopicKind::kRecords;
   shown.partitions.reserve(static_cast<size_t>(topic.partition_count));
   image.ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& info) {
     ListenerView::Partition partition = view.Show(info);
@@ -71,6 +71,9 @@ MetadataResponse::Topic ShowRequested(const MetadataImage& image, const Listener
   } else if (by_id ? topic.has_value() && !Allows(call.context.topic_filter, topic->name)
                    : !Allows(call.context.topic_filter, *requested.name)) {
     missing.error_code = wire::kTopicAuthorizationFailed;
+  } else if (topic.has_value() && call.software != Software::kQuorate &&
+             image.KindOf(topic->id) != TopicKind::kRecords) {
+    missing.error_code = wire::kInvalidTopicException;  // producers and consumers fail at once, instead of retrying
   } else if (topic.has_value()) {
     return ShowTopic(image, view, *topic, version);
   } else if (by_id) {
@@ -88,7 +91,7 @@ bool IsForAllTopics(const MetadataRequest& request, int16_t version) {
 
 MetadataResponse MakeResponse(const Backend& backend, const MetadataImage& image, const Call& call,
                               const MetadataRequest& request) {
-  const ListenerView view(image, call.context.listener);
+  const ListenerView view(image, call);
   MetadataResponse response;
   for (const ListenerView::Broker& broker : view.reachable()) {
     MetadataResponse::Broker& shown = response.brokers.emplace_back();
@@ -103,7 +106,9 @@ MetadataResponse MakeResponse(const Backend& backend, const MetadataImage& image
 
   if (IsForAllTopics(request, call.version())) {
     image.ForEachTopic([&](const TopicInfo& topic) {
-      if (Allows(call.context.topic_filter, topic.name)) {
+      // An application's topic is listed as internal, which keeps only Java's patterns away from it.
+      const bool is_listed = call.software != Software::kOther || image.KindOf(topic.id) == TopicKind::kRecords;
+      if (is_listed && Allows(call.context.topic_filter, topic.name)) {
         response.topics.push_back(ShowTopic(image, view, topic, call.version()));
       }
       return true;

@@ -1,4 +1,4 @@
-#include "node/data_plane.h"
+#include "node/kafka_plane.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -29,11 +29,12 @@
 #include "quorate/broker_options.h"
 #include "quorate/cluster_name.h"
 #include "quorate/storage_adapters.h"
+#include "reports/journal_logs.h"
 
 namespace quorate::node {
 namespace {
 
-// DataPlane::Stop waits in this many steps, and each gets an equal share of the time limit.
+// KafkaPlane::Stop waits in this many steps, and each gets an equal share of the time limit.
 constexpr int kSteps = 3;
 
 // Calls `begin` with a completion callback, and waits at most `limit` for that callback.
@@ -49,7 +50,7 @@ void WaitFor(absl::Duration limit, Begin begin) {
 }  // namespace
 
 // Producer ids come from the active controller, in blocks.
-class DataPlane::ProducerIds final : public broker::ProducerIdSource {
+class KafkaPlane::ProducerIds final : public broker::ProducerIdSource {
  public:
   ProducerIds(requests::Requests* requests, Clock* clock) : requests_(requests), clock_(clock) {}
 
@@ -90,7 +91,7 @@ void ReadControllerClock(requests::Requests* service, Clock* clock, absl::Durati
 }
 
 // The node's static configuration, plus its cluster's name.
-config::Values PropertiesOf(const DataPlaneDependencies& given) {
+config::Values PropertiesOf(const KafkaPlaneDependencies& given) {
   config::Values properties = config::FileValues(*given.options);
   if (!IsMadeFromText(given.cluster_id)) return properties;
   const absl::StatusOr<std::string> name = ReadClusterName(given.files, given.options->metadata_dir());
@@ -106,26 +107,40 @@ uint64_t ResponseBytesMax(const config::Values& properties) {
 
 }  // namespace
 
-DataPlane::DataPlane(DataPlaneDependencies dependencies)
+void MetadataBarrier(requests::Requests* service, Instant deadline, broker::ChannelDone<Offset> done) {
+  CallContext context;
+  context.deadline = deadline;
+  service->FreshImage(context, [done = std::move(done)](absl::StatusOr<requests::FreshImage> fresh) mutable {
+    if (!fresh.ok()) return std::move(done)(fresh.status());
+    if (fresh->stale)
+      return std::move(done)(
+          absl::UnavailableError("the quorum didn't confirm in time that this node's metadata is current"));
+    std::move(done)(fresh->image->provenance().end);
+  });
+}
+
+KafkaPlane::KafkaPlane(KafkaPlaneDependencies dependencies)
     : given_(std::move(dependencies)),
       properties_(PropertiesOf(given_)),
       response_budget_(std::make_shared<ResponseBudget>(ResponseBytesMax(properties_),
                                                         net::DescriptorBudget::OfProcess().response_files())) {}
 
-DataPlane::~DataPlane() { Stop(absl::ZeroDuration()); }
+KafkaPlane::~KafkaPlane() { Stop(absl::ZeroDuration()); }
 
-absl::StatusOr<std::unique_ptr<DataPlane>> DataPlane::Open(DataPlaneDependencies dependencies) {
-  std::unique_ptr<DataPlane> plane(new DataPlane(std::move(dependencies)));
+absl::StatusOr<std::unique_ptr<KafkaPlane>> KafkaPlane::Open(KafkaPlaneDependencies dependencies) {
+  std::unique_ptr<KafkaPlane> plane(new KafkaPlane(std::move(dependencies)));
   if (!plane->given_.options->is_broker) return plane;
-  if (absl::Status opened = plane->OpenJournal(); !opened.ok()) return opened;
+  const bool has_records = plane->given_.options->hosts_kafka_topics;
+  if (absl::Status opened = has_records ? plane->OpenJournal() : absl::OkStatus(); !opened.ok()) return opened;
   if (plane->given_.has_sockets) {
     if (absl::Status started = plane->StartThreads(); !started.ok()) return started;
   }
-  plane->MakeReplicas();
+  plane->MakeChannel();
+  if (has_records) plane->MakeReplicas();
   return plane;
 }
 
-void DataPlane::Fail(absl::Status why) {
+void KafkaPlane::Fail(absl::Status why) {
   if (!failed_.exchange(true) && given_.on_disk_failed) given_.on_disk_failed(std::move(why));
 }
 
@@ -133,7 +148,7 @@ void DataPlane::Fail(absl::Status why) {
 // versions, a broker can't report a failed directory to the controller. If the broker kept running, a lost replica
 // would leave the ISR only by falling behind, which never happens on an idle partition. A reassignment could then count
 // the lost replica as a good copy.
-void DataPlane::OnDirectoryFailed(absl::Status why) {
+void KafkaPlane::OnDirectoryFailed(absl::Status why) {
   // A journal can fail while OpenJournal is still running, so `directories_` may not be read here.
   if (++failed_directories_ >= given_.options->log_dirs.size()) return Fail(std::move(why));
   if (!caught_up_) return;  // the cluster's version is still unknown, so ListenIfCaughtUp decides
@@ -141,11 +156,11 @@ void DataPlane::OnDirectoryFailed(absl::Status why) {
   ReportFailedDirectories();
 }
 
-void DataPlane::ReportFailedDirectories() {
+void KafkaPlane::ReportFailedDirectories() {
   if (const std::shared_ptr<LogReporter> reporter = log_reporter_.lock()) reporter->OnDirectoryFailed();
 }
 
-absl::Status DataPlane::OpenJournal() {
+absl::Status KafkaPlane::OpenJournal() {
   const auto fail = [this](absl::Status why) { OnDirectoryFailed(std::move(why)); };
   damage_ = std::make_shared<broker::DamageRelay>();
   const auto on_damage = [damage = damage_](journal::PartitionKey key) { damage->Report(key); };
@@ -166,7 +181,7 @@ absl::Status DataPlane::OpenJournal() {
   return absl::OkStatus();
 }
 
-absl::Status DataPlane::StartThreads() {
+absl::Status KafkaPlane::StartThreads() {
   if (threads_ != nullptr) return absl::OkStatus();
   absl::StatusOr<std::unique_ptr<net::IoThreads>> threads =
       net::IoThreads::Start(given_.options->broker.network_threads);
@@ -175,13 +190,13 @@ absl::Status DataPlane::StartThreads() {
   return absl::OkStatus();
 }
 
-broker::ReplicaChannel* DataPlane::MakeChannel() {
+void KafkaPlane::MakeChannel() {
   std::string listener = config::InterBrokerListener(*given_.options);
   const auto image = [requests = given_.requests] { return requests->Image(); };
   if (!given_.has_sockets) {
     rpc_channel_ =
         std::make_unique<kafka::RpcReplicaChannel>(given_.client, given_.cluster_id, std::move(listener), image);
-    return rpc_channel_.get();
+    return;
   }
   kafka::ReplicaClientOptions client;
   client.self = given_.options->id;
@@ -193,10 +208,9 @@ broker::ReplicaChannel* DataPlane::MakeChannel() {
   client.on_broker_gone = [watch = watch_](NodeId broker) { watch->OnGone(broker); };
   replica_client_ = kafka::ReplicaClient::Make(threads_.get(), std::move(client));
   watch_->SetClient(replica_client_.get());
-  return replica_client_.get();
 }
 
-void DataPlane::MakeReplicas() {
+void KafkaPlane::MakeReplicas() {
   const NodeOptions& options = *given_.options;
   producer_ids_ = std::make_unique<ProducerIds>(given_.requests, given_.clock);
   broker::ReplicasOptions replicas = ReplicasOptionsOf(options, properties_);
@@ -211,7 +225,7 @@ void DataPlane::MakeReplicas() {
   dependencies.metrics = metrics_;
   dependencies.controller = given_.controller;
   dependencies.producer_ids = producer_ids_.get();
-  dependencies.channel = MakeChannel();
+  dependencies.channel = channel();
   dependencies.log_sink = given_.log_sink;
   dependencies.settings = [this](const MetadataImage& image, const TopicInfo& topic) {
     return TopicSettingsOf(image, topic, given_.options->id, properties_);
@@ -219,24 +233,16 @@ void DataPlane::MakeReplicas() {
   dependencies.make_coordinator = [groups = GroupOptionsOf(options.broker, properties_), random = given_.random] {
     return groups::Coordinator::Make(groups, random);
   };
-  dependencies.metadata_barrier = [requests = given_.requests](broker::ChannelDone<Offset> done) {
-    requests->FreshImage(CallContext(), [done = std::move(done)](absl::StatusOr<requests::FreshImage> fresh) mutable {
-      if (!fresh.ok()) return std::move(done)(fresh.status());
-      if (fresh->stale)
-        return std::move(done)(
-            absl::UnavailableError("the quorum didn't confirm in time that this node's metadata is current"));
-      std::move(done)(fresh->image->provenance().end);
-    });
-  };
+  dependencies.metadata_barrier = std::bind_front(&MetadataBarrier, given_.requests, Instant::Infinite());
   dependencies.controller_clock = std::bind_front(&ReadControllerClock, given_.requests, given_.clock);
   dependencies.on_broken = [this](absl::Status why) { Fail(std::move(why)); };
   replicas_ = broker::Replicas::Make(replicas, std::move(dependencies));
 }
 
-absl::Status DataPlane::Serve(NodeListener* listener, const std::string& name, bool is_controller) {
+absl::Status KafkaPlane::Serve(NodeListener* listener, const std::string& name, bool is_controller) {
   if (!listener->SupportsKafka()) {
-    if (replicas_ == nullptr || is_controller) return absl::OkStatus();
-    kafka::ServeReplicas(listener->server(), replicas_.get(), given_.access->authorizer());
+    if (!given_.options->is_broker || is_controller) return absl::OkStatus();
+    if (replicas_ != nullptr) kafka::ServeReplicas(listener->server(), replicas_.get(), given_.access->authorizer());
     if (rpc_table_ == nullptr) rpc_table_ = std::make_shared<const kafka::ApiTable>(MakeTable());
     kafka::ServeKafkaCalls(listener->server(), rpc_table_, given_.cluster_id, given_.options->id, name, given_.clock,
                            [this] { return stopped_.load(); });
@@ -250,7 +256,7 @@ absl::Status DataPlane::Serve(NodeListener* listener, const std::string& name, b
   return absl::OkStatus();
 }
 
-kafka::ApiTable DataPlane::MakeTable() const {
+kafka::ApiTable KafkaPlane::MakeTable() const {
   const NodeOptions& options = *given_.options;
   kafka::Backend backend;
   backend.cluster_id = given_.cluster_id;
@@ -270,6 +276,9 @@ kafka::ApiTable DataPlane::MakeTable() const {
   if (journal_ != nullptr) {
     backend.log_dirs = [this] { return disk_report().DescribeLogDirs(*given_.requests->Image()); };
   }
+  backend.shard_messages = given_.shard_messages;
+  backend.hosts_only_shards = options.is_broker && !options.hosts_kafka_topics;
+  if (backend.hosts_only_shards) backend.log_dirs = [] { return std::vector<kafka::LogDir>(); };
   kafka::ApiTable table({.authorizer = given_.access->authorizer(),
                          .quotas = given_.access->quotas(),
                          .image = [requests = given_.requests] { return requests->Image(); },
@@ -282,7 +291,7 @@ kafka::ApiTable DataPlane::MakeTable() const {
   return table;
 }
 
-void DataPlane::MakeServer() {
+void KafkaPlane::MakeServer() {
   const NodeOptions& options = *given_.options;
   kafka::ServerOptions server;
   server.facts = {.cluster_id = given_.cluster_id,
@@ -312,14 +321,14 @@ void DataPlane::MakeServer() {
   server_ = kafka::Server::Make(threads_.get(), MakeTable(), std::move(server));
 }
 
-DiskReport DataPlane::disk_report() const {
+DiskReport KafkaPlane::disk_report() const {
   std::vector<std::string> paths;
   paths.reserve(directories_.size());
   for (const LogDirs::Directory& directory : directories_) paths.push_back(directory.path);
   return {given_.options, given_.files, journal_.get(), std::move(paths)};
 }
 
-void DataPlane::CollectMetrics(MetricsBuilder* out) const {
+void KafkaPlane::CollectMetrics(MetricsBuilder* out) const {
   out->Gauge("quorate_memory_limit_bytes", MemoryBudget::OfProcess().limit());
   if (server_ != nullptr) server_->CollectMetrics(out);
   if (journal_ == nullptr) return;
@@ -334,32 +343,37 @@ void DataPlane::CollectMetrics(MetricsBuilder* out) const {
   out->Gauge("quorate_replicas_damaged", damaged);
 }
 
-absl::Duration DataPlane::JournalWriteAge() const {
+absl::Duration KafkaPlane::JournalWriteAge() const {
   return journal_ == nullptr ? absl::ZeroDuration() : journal_->WriteAge();
 }
 
-std::vector<DirectoryId> DataPlane::directory_ids() const {
+std::vector<DirectoryId> KafkaPlane::directory_ids() const {
   std::vector<DirectoryId> ids;
   ids.reserve(directories_.size());
   for (const LogDirs::Directory& directory : directories_) ids.push_back(directory.id);
   return ids;
 }
 
-std::shared_ptr<LogReporter> DataPlane::MakeLogReporter(Executor* executor) {
-  auto reporter = std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, journal_.get(),
-                                                given_.requests, doubts_);
+std::shared_ptr<LogReporter> KafkaPlane::MakeLogReporter(Executor* executor) {
+  auto reporter = std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, given_.requests,
+                                                std::make_shared<JournalLogs>(journal_.get(), doubts_, executor));
   log_reporter_ = reporter;
   if (failed_directories_ > 0) reporter->OnDirectoryFailed();
   return reporter;
 }
 
-broker::ConsumerChannel* DataPlane::consumers() {
+broker::ConsumerChannel* KafkaPlane::consumers() {
   if (replica_client_ != nullptr) return replica_client_.get();
   return rpc_channel_.get();
 }
 
-void DataPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
-  if (replicas_ == nullptr || refuses_directories_) return;
+void KafkaPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
+  if (replicas_ == nullptr) {
+    ListenIfCaughtUp(*image);
+    if (watch_ != nullptr) watch_->OnMetadata(image, delta);
+    return;
+  }
+  if (refuses_directories_) return;
   if (absl::Status status = CheckUnlisted(unlisted_, *image); !status.ok()) {
     refuses_directories_ = true;
     return Fail(std::move(status));
@@ -375,26 +389,26 @@ void DataPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& d
     replicas_->OnSettingsChanged();
 }
 
-void DataPlane::OnRegistered(BrokerEpoch epoch) {
-  if (journal_ == nullptr || epoch_.exchange(epoch.value()) == epoch.value()) return;
+void KafkaPlane::OnRegistered(BrokerEpoch epoch) {
+  if (epoch_.exchange(epoch.value()) == epoch.value()) return;
   ListenIfCaughtUp(*given_.requests->Image());
   if (watch_ != nullptr) watch_->SetBrokerEpoch(epoch);
-  doubts_->OnRegistered(epoch);
+  if (doubts_ != nullptr) doubts_->OnRegistered(epoch);
 }
 
-void DataPlane::SetLeadingEpoch(BrokerEpoch epoch) {
+void KafkaPlane::SetLeadingEpoch(BrokerEpoch epoch) {
   if (replicas_ != nullptr) replicas_->SetBrokerEpoch(epoch);
 }
 
 // Starts listening once this broker has replayed its own registration. The controller unfences the broker soon
 // afterwards, and the port must be open by then. If an unfenced broker refuses a connection, the other brokers report
 // it as dead.
-void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
+void KafkaPlane::ListenIfCaughtUp(const MetadataImage& image) {
   if (listening_) return;
   const BrokerInfo* self = image.FindBroker(given_.options->id);
   if (self == nullptr || self->epoch.value() != epoch_) return;
   if (is_ahead_of_metadata_) return;
-  if (!caught_up_) {
+  if (!caught_up_ && journal_ != nullptr) {
     const std::vector<journal::KnownPartition> stored = journal_->Partitions();
     absl::Status ahead = CheckLeaderEpochs(given_.options->id, stored, *given_.requests->Image());
     is_ahead_of_metadata_ = !ahead.ok();
@@ -413,23 +427,23 @@ void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   Listen();
 }
 
-void DataPlane::Listen() {
+void KafkaPlane::Listen() {
   if (server_ == nullptr) return;
   if (absl::Status status = server_->Listen(); !status.ok()) Fail(std::move(status));
   listening_ = true;
 }
 
-void DataPlane::OnInService() {
+void KafkaPlane::OnInService() {
   given_.access->OnCaughtUp();  // This broker has applied its own registration, so its ACLs are current.
   Listen();
   if (server_ != nullptr) server_->Open();
 }
 
-void DataPlane::OnControllerChanged() {
+void KafkaPlane::OnControllerChanged() {
   if (replicas_ != nullptr) replicas_->OnControllerChanged();
 }
 
-void DataPlane::Stop(absl::Duration limit) {
+void KafkaPlane::Stop(absl::Duration limit) {
   const std::lock_guard<std::mutex> one_at_a_time(stop_);
   if (stopped_.exchange(true)) return;
   const bool is_graceful = limit > absl::ZeroDuration();

@@ -1,21 +1,22 @@
-// File: node/data_plane.h
+// File: node/kafka_plane.h
 //
-// The data plane is the part of a node that handles records and Kafka clients. On a broker it consists of:
+// The Kafka plane is the part of a node that handles records and Kafka clients. On a broker it consists of:
 //   - the journal, a write-ahead log that all partitions of a data directory share;
 //   - the replicas;
 //   - the Kafka server;
 //   - the channel, through which the follower replicas on this broker reach their leaders.
-// If a node is only a controller, its data plane has just the Kafka server.
+// If a node is only a controller, its Kafka plane has just the Kafka server. A broker that hosts only an application's
+// topics has the server and the channel.
 //
-// NodeImpl owns the DataPlane, and uses it in this order:
+// NodeImpl owns the KafkaPlane, and uses it in this order:
 //   1. It calls Open, which reads the journal. Clients can't reach the node yet.
 //   2. It calls Serve once for each port, before it starts that port.
 //   3. It calls the On… methods whenever the metadata, the registration or the controller changes.
 //   4. It calls Stop after the controller has moved the leaderships to other brokers.
 //
 // Threads: Open and then Serve must finish before any other call. The other methods may be called from any thread.
-#ifndef QUORATE_NODE_DATA_PLANE_H_
-#define QUORATE_NODE_DATA_PLANE_H_
+#ifndef QUORATE_NODE_KAFKA_PLANE_H_
+#define QUORATE_NODE_KAFKA_PLANE_H_
 
 #include <atomic>
 #include <functional>
@@ -47,8 +48,8 @@
 
 namespace quorate::node {
 
-// The raw pointers must stay valid until the DataPlane is destroyed.
-struct DataPlaneDependencies {
+// The raw pointers must stay valid until the KafkaPlane is destroyed.
+struct KafkaPlaneDependencies {
   const NodeOptions* options = nullptr;
   ClusterId cluster_id;
   DirectoryId metadata_directory;
@@ -70,22 +71,26 @@ struct DataPlaneDependencies {
   // Called when the last working disk fails or an invariant is broken. The broker then accepts no records until it
   // restarts. The callback runs at most once, on any thread, and must not block.
   std::function<void(absl::Status)> on_disk_failed;
+  kafka::ShardMessagesHandler shard_messages;  // null without an application's data plane
 };
 
-class DataPlane {
+// A read barrier, as ReplicasDependencies::metadata_barrier describes it.
+void MetadataBarrier(requests::Requests* service, Instant deadline, broker::ChannelDone<Offset> done);
+
+class KafkaPlane {
  public:
   // Blocks while the journal is read.
-  static absl::StatusOr<std::unique_ptr<DataPlane>> Open(DataPlaneDependencies dependencies);
-  ~DataPlane();  // Stops at once. For a graceful shutdown, call Stop first.
+  static absl::StatusOr<std::unique_ptr<KafkaPlane>> Open(KafkaPlaneDependencies dependencies);
+  ~KafkaPlane();  // Stops at once. For a graceful shutdown, call Stop first.
 
   // Serves Kafka's protocol on `listener`. If the listener has no sockets, Kafka requests are carried inside RPCs.
   absl::Status Serve(NodeListener* listener, const std::string& name, bool is_controller);
 
   // The ids of the directories that hold the records (log.dirs).
   [[nodiscard]] std::vector<DirectoryId> directory_ids() const;
-  // What this broker can prove about its logs. Only a broker may call this method.
+  // What this broker can prove about its logs. Only a broker with records may call this method.
   [[nodiscard]] const broker::LogDoubts& doubts() const { return *doubts_; }
-  // Only a broker may call this method. The caller must stop the reporter before the DataPlane is destroyed.
+  // Likewise. The caller must stop the reporter before the KafkaPlane is destroyed.
   std::shared_ptr<LogReporter> MakeLogReporter(Executor* executor);
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
@@ -109,7 +114,7 @@ class DataPlane {
   [[nodiscard]] DiskReport disk_report() const;
   void CollectMetrics(MetricsBuilder* out) const;
 
-  // Null if this node isn't a broker.
+  // Null if this node stores no records.
   [[nodiscard]] broker::Replicas* replicas() { return replicas_.get(); }
   // The channel to other brokers; null if this node isn't a broker.
   [[nodiscard]] broker::ReplicaChannel* channel() {
@@ -120,32 +125,32 @@ class DataPlane {
   [[nodiscard]] broker::ConsumerChannel* consumers();
   [[nodiscard]] const std::shared_ptr<broker::PeerContact>& contact() const { return contact_; }
   [[nodiscard]] absl::Duration JournalWriteAge() const;
-  // Whether a stored log has a later leader epoch than the metadata. The data plane has then failed.
+  // Whether a stored log has a later leader epoch than the metadata. The plane has then failed.
   [[nodiscard]] bool is_ahead_of_metadata() const { return is_ahead_of_metadata_; }
 
  private:
   class ProducerIds;
 
-  explicit DataPlane(DataPlaneDependencies dependencies);
+  explicit KafkaPlane(KafkaPlaneDependencies dependencies);
   void Fail(absl::Status why);
   void OnDirectoryFailed(absl::Status why);
   void ReportFailedDirectories();
   absl::Status OpenJournal();
   absl::Status StartThreads();
-  broker::ReplicaChannel* MakeChannel();
+  void MakeChannel();
   void MakeReplicas();
   [[nodiscard]] kafka::ApiTable MakeTable() const;
   void MakeServer();
   void ListenIfCaughtUp(const MetadataImage& image);
   void Listen();
 
-  const DataPlaneDependencies given_;
+  const KafkaPlaneDependencies given_;
   const config::Values properties_;
   const std::shared_ptr<ResponseBudget> response_budget_;  // limits the memory and open files of unsent responses
   std::vector<LogDirs::Directory> directories_;            // the data directories, including offline ones
   std::vector<journal::UnlistedPartition> unlisted_;       // partitions found on disk that the journal doesn't list
   // True if a partition in `unlisted_` belongs to an existing topic. The broker would treat that partition as empty and
-  // overwrite its records. To prevent that, OnMetadata fails the data plane and ignores further metadata.
+  // overwrite its records. To prevent that, OnMetadata fails the plane and ignores further metadata.
   bool refuses_directories_ = false;
   std::shared_ptr<broker::LogDoubts> doubts_;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // the epoch of this broker's registration
@@ -175,4 +180,4 @@ class DataPlane {
 
 }  // namespace quorate::node
 
-#endif  // QUORATE_NODE_DATA_PLANE_H_
+#endif  // QUORATE_NODE_KAFKA_PLANE_H_

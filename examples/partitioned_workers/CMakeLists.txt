@@ -1,0 +1,10 @@
+# To build this example against an installed quorate: cmake -S . -B build -DCMAKE_PREFIX_PATH=/opt/quorate
+if(NOT PROJECT_NAME STREQUAL "quorate")
+  cmake_minimum_required(VERSION 3.25)
+  project(partitioned_workers LANGUAGES CXX)
+  find_package(quorate REQUIRED COMPONENTS node)
+elseif(NOT TARGET quorate_node)
+  return()
+endif()
+add_executable(partitioned_workers partitioned_workers.cc)
+target_link_libraries(partitioned_workers PRIVATE quorate::node $<TARGET_NAME_IF_EXISTS:quorate_build_flags>)

@@ -1,0 +1,10 @@
+# To build this example against an installed quorate: cmake -S . -B build -DCMAKE_PREFIX_PATH=/opt/quorate
+if(NOT PROJECT_NAME STREQUAL "quorate")
+  cmake_minimum_required(VERSION 3.25)
+  project(sharded_kv LANGUAGES CXX)
+  find_package(quorate REQUIRED COMPONENTS node)
+elseif(NOT TARGET quorate_node)
+  return()
+endif()
+add_executable(sharded_kv client.cc server.cc shard_log.cc sharded_kv.cc store.cc)
+target_link_libraries(sharded_kv PRIVATE quorate::node $<TARGET_NAME_IF_EXISTS:quorate_build_flags>)

@@ -1,0 +1,159 @@
+// File: quorate/data_plane.h
+//
+// Lets the controller manage the partitions of your own service (docs/manual/data-plane.md).
+//
+//   class Workers : public quorate::DataPlane {
+//     void OnAcquired(const quorate::ShardPtr& shard) override { Start(shard); }
+//     void OnHandOver(const quorate::ShardPtr& shard, quorate::Task go) override { Drain(shard, std::move(go)); }
+//     void OnLost(const quorate::ShardPtr& shard) override { Abort(shard); }
+//   };
+//   auto node = quorate::Node::Create(options, {.data_plane = &workers});
+//
+// The topic config quorate.data.plane selects one of two kinds of topics:
+// * `ownership`: each partition has one owner, and no data. Any running node with a data plane can take it over.
+// * `replicated`: each replica keeps a log, and you move its bytes. quorate runs the ISR, the high watermark and the
+//   elections, so that only a replica with all committed records leads.
+//
+// A node calls its DataPlane, and all completions of its shards, on one thread ("quorate-plane") with no lock held. A
+// call that takes longer than NodeOptions::data_plane_stall gets the node fenced until it returns. An exception halts
+// the node. In both cases, other nodes take its partitions over.
+#ifndef QUORATE_DATA_PLANE_H_
+#define QUORATE_DATA_PLANE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "quorate/environment.h"
+#include "quorate/metadata.h"
+#include "quorate/types.h"
+
+namespace quorate {
+
+// Of one message or reply between replicas.
+inline constexpr size_t kShardMessageBytesMax = 1u << 20;
+
+// The outline of a replica's log. A record's epoch is the token of the leader that first wrote it. For each epoch with
+// records, in ascending order, the list has the offset at which they end. So the last entry is the log's end, and an
+// empty log has none. Offsets may count records or bytes. Of the epochs in a snapshot of yours, keep at least the last.
+using EpochEnds = std::vector<LogPosition>;
+
+// What a leader learns from a follower's acknowledgement.
+struct FollowerProgress {
+  NodeId replica = kNoNode;
+  LogPosition end = {};
+  // Set if the follower's log isn't a prefix of the leader's. The acknowledgement then doesn't count. Pass this value
+  // to the follower, which cuts its log at TruncationPoint and acknowledges again.
+  std::optional<LogPosition> diverging = std::nullopt;
+};
+
+// Where a follower with the log `own` must cut it.
+[[nodiscard]] Offset TruncationPoint(const EpochEnds& own, LogPosition diverging);
+
+// This node's part in one partition, for one leader epoch. Thread-safe; it may outlive the node.
+//
+// A method that takes `done` either returns an error and drops `done`, or returns OK and runs it exactly once. Timeouts
+// must be positive and finite. Once the shard is superseded, calls fail with Reason::kLeadershipLost.
+class Shard {
+ public:
+  using Done = absl::AnyInvocable<void(absl::Status) &&>;
+  using Reply = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
+
+  virtual ~Shard() = default;
+
+  [[nodiscard]] virtual const PartitionId& id() const = 0;
+  [[nodiscard]] virtual const std::string& topic() const = 0;
+  // The fencing token, which is the leader epoch. Within id().topic, each later owner has a higher one.
+  [[nodiscard]] virtual int32_t token() const = 0;
+  [[nodiscard]] virtual NodeId leader() const = 0;
+  [[nodiscard]] virtual bool leads() const = 0;
+  // False from the moment at which the node knows that this shard is over. The callback that says so comes later.
+  [[nodiscard]] virtual bool is_current() const = 0;
+  // The replicas and the ISR, as of now or of the shard's end.
+  [[nodiscard]] virtual PartitionInfo info() const = 0;
+
+  // True if no other node will acquire the partition within `at_least` from now, unless you release it first. Always
+  // false on a follower, and with quorate.lease.ms=0. Takes no lock. The process may be paused right after the call, so
+  // a store outside it must still check the token.
+  [[nodiscard]] virtual bool HoldsLease(absl::Duration at_least = absl::ZeroDuration()) const = 0;
+
+  // Asks for another leader, because this one can't serve. The shard ends as usual once another node can take over.
+  virtual absl::Status Resign() = 0;
+
+  // ---- For replicated topics: on the leader ----
+
+  // Fails while too few replicas are in sync to commit anything (min.insync.replicas).
+  [[nodiscard]] virtual absl::Status CheckWritable() const = 0;
+  // The leader's own log is durable up to `end`.
+  virtual absl::Status ReportDurable(Offset end) = 0;
+  // Counts a follower's Acknowledge. Report each follower's in their order: a lower position means lost records. Fails
+  // if the sender has restarted since, belongs to another leader epoch, or is no replica any more.
+  virtual absl::StatusOr<FollowerProgress> Report(absl::string_view acknowledgement) = 0;
+  // Completes with OK when every in-sync replica has the log up to `end` on disk. After an error, the next leader may
+  // still commit those records.
+  virtual absl::Status AwaitCommitted(Offset end, absl::Duration timeout, Done done) = 0;
+  // The high watermark. It begins at 0 in each epoch, until the followers have reported.
+  [[nodiscard]] virtual Offset committed() const = 0;
+
+  // ---- For replicated topics: on a follower ----
+
+  // Returns the bytes that tell the leader that this replica's log is durable, and ends at `end`. A replica that
+  // doesn't acknowledge is not ready, and stays out of the ISR.
+  [[nodiscard]] virtual absl::StatusOr<std::string> Acknowledge(LogPosition end) const = 0;
+
+  // ---- For replicated topics: on any replica ----
+
+  // Calls OnMessage of the shard with the same token on `to`, over the nodes' own connections, and completes with its
+  // reply. Waits for that node and its shard until the timeout. A message arrives at most once, possibly after its
+  // timeout, and may overtake another that has no reply yet. kOverloaded: 64 MiB already wait for that node.
+  virtual absl::Status Send(NodeId to, std::string message, absl::Duration timeout, Reply done) = 0;
+};
+
+using ShardPtr = std::shared_ptr<Shard>;
+
+// A partition has one shard at a time: OnAcquired or OnFollow begins it, and OnLost ends it.
+class DataPlane {
+ public:
+  virtual ~DataPlane() = default;
+
+  // This node owns, or leads, the partition. No earlier owner holds a lease any more.
+  virtual void OnAcquired(const ShardPtr& shard) = 0;
+  // The partition moves, and the lease still holds. Finish the work that relies on it, then call `release`, on any
+  // thread. That ends the lease, and the successor starts at once. Otherwise it starts when the lease has run out.
+  virtual void OnHandOver(const ShardPtr& shard, Task release) = 0;
+  // The shard is over, and another node may own the partition already. From the return on, change nothing on its
+  // behalf.
+  virtual void OnLost(const ShardPtr& shard) = 0;
+
+  // ---- For replicated topics ----
+
+  // Syncs and describes the partition's log, while it has no shard. nullopt: this node has nothing of it, not even an
+  // empty log.
+  virtual std::optional<EpochEnds> DescribeLog(const PartitionId& /*id*/) { return std::nullopt; }
+  // This node is a follower. Tell the leader where the log ends, with Shard::Acknowledge.
+  virtual void OnFollow(const ShardPtr& /*shard*/) {}
+  // A message from Shard::Send. Call `reply` once, on any thread.
+  virtual void OnMessage(const ShardPtr& /*shard*/, NodeId /*from*/, const std::string& /*message*/,
+                         Shard::Reply reply) {
+    std::move(reply)(absl::UnimplementedError("this data plane takes no messages"));
+  }
+  // The replica has moved to another node, or its topic was deleted. Delete its log.
+  virtual void OnRemoved(const PartitionId& /*id*/) {}
+  // The partitions that have a log here. Asked after each registration of the node.
+  virtual std::vector<PartitionId> ListLogs() { return {}; }
+  // A listed log that the metadata don't assign to this node. It was probably removed while the node was down. But the
+  // metadata may have been lost too, and the log may be the last copy. So set it aside instead of deleting it.
+  virtual void OnStray(const PartitionId& /*id*/) {}
+};
+
+}  // namespace quorate
+
+#endif  // QUORATE_DATA_PLANE_H_

@@ -1,0 +1,81 @@
+// The data plane of a simulated process. It relies on its leases, and replicates logs as the manual describes: each
+// follower sends its acknowledgement, and the leader replies with the records after it.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_APPLICATION_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_APPLICATION_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster_simulator/shard_ledger.h"
+
+namespace quorate::cluster_simulator {
+
+struct ShardLog {
+  std::vector<ShardRecord> records;
+  size_t durable = 0;  // the records that survive a power loss
+};
+using ShardLogs = std::map<PartitionId, ShardLog>;
+
+class Application final : public DataPlane {
+ public:
+  // The pointers must outlive the application.
+  struct Parts {
+    Scheduler* scheduler = nullptr;
+    const Gate* process = nullptr;
+    const Gate* disk = nullptr;
+    ClockRate clock_rate;
+    ShardLogs* logs = nullptr;
+    ShardLedger* ledger = nullptr;
+    Report* report = nullptr;
+  };
+
+  explicit Application(const Parts& parts);
+
+  // Checks each lease, and begins some writes. Does nothing while the process is paused.
+  void Work();
+  void ResignOne(Random& random);
+
+  void OnAcquired(const ShardPtr& shard) override;
+  void OnHandOver(const ShardPtr& shard, Task release) override;
+  void OnLost(const ShardPtr& shard) override;
+  std::optional<EpochEnds> DescribeLog(const PartitionId& id) override;
+  void OnFollow(const ShardPtr& shard) override;
+  void OnMessage(const ShardPtr& shard, NodeId from, const std::string& message, Shard::Reply reply) override;
+  void OnRemoved(const PartitionId& id) override;
+  std::vector<PartitionId> ListLogs() override;
+  void OnStray(const PartitionId& id) override { OnRemoved(id); }
+
+ private:
+  struct Hosted {
+    ShardPtr shard;
+    bool is_replicated = false;
+    bool has_timer = false;
+    std::map<NodeId, std::pair<size_t, Shard::Reply>> waiting = {};  // followers at the log's end, with that offset
+  };
+
+  void Begin(const ShardPtr& shard, bool is_replicated);
+  // Null once the shard is lost.
+  Hosted* Find(const ShardPtr& shard);
+  void After(absl::Duration delay, const ShardPtr& shard, Task task);
+  void Sync(const ShardPtr& shard, Task done);
+  void Write(Hosted& hosted);
+  void AnswerFollowers(Hosted& hosted);
+  void Fetch(const ShardPtr& shard);
+  void OnFetched(const ShardPtr& shard, const std::string& reply);
+
+  const Parts parts_;
+  const uint32_t process_;
+  std::map<PartitionId, Hosted> hosted_;
+  Lane thread_;
+  Lane disk_;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_APPLICATION_H_

@@ -1,0 +1,76 @@
+// The safety checker for the application's topics (quorate/data_plane.h). It hears only what applications hear.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_SHARD_LEDGER_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_SHARD_LEDGER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "cluster_simulator/report.h"
+#include "quorate/data_plane.h"
+
+namespace quorate::cluster_simulator {
+
+struct ShardRecord {
+  int32_t epoch = 0;
+  uint32_t id = 0;
+  friend bool operator==(const ShardRecord&, const ShardRecord&) = default;
+};
+
+class ShardLedger {
+ public:
+  ShardLedger(Scheduler* scheduler, Report* report) : scheduler_(scheduler), report_(report) {}
+
+  uint32_t NewId() { return ++last_id_; }
+
+  void OnAcquired(const ShardPtr& shard, uint32_t process, const std::vector<ShardRecord>& log);
+  // HoldsLease has been true for `span` of the simulator's own time.
+  void OnPromise(const Shard& shard, absl::Duration span);
+  void OnReleased(const Shard& shard);
+  void OnAcknowledged(const Shard& shard, size_t offset, ShardRecord record);
+
+  // Without a lost disk, even an election that is marked as lossy must keep all records.
+  void OnDataDestroyed() { has_destruction_ = true; }
+  // Nothing can expose a sole replica whose disk has forgotten synced writes.
+  void OnWritesForgotten() { has_destruction_ = has_forgetting_ = true; }
+  // A backup may lack an earlier recovery. The next one then draws its epochs from the same range.
+  void OnRestored();
+  // Excuses the loss of all records so far.
+  void OnRecovery();
+
+  [[nodiscard]] bool HasLeaseHolder(const PartitionId& id) const;
+  [[nodiscard]] uint64_t AcknowledgedIn(const PartitionId& id) const;
+
+ private:
+  struct Term {
+    ShardPtr shard;
+    uint32_t process = 0;
+    Instant promised_until = {};
+    std::vector<ShardRecord> first_log = {};
+    PartitionInfo info = {};
+  };
+  struct Write {
+    size_t offset = 0;
+    ShardRecord record;
+  };
+  struct History {
+    std::map<int32_t, Term> terms;  // by their tokens
+    std::vector<Write> writes;      // acknowledged, and not excused
+    uint64_t acknowledged = 0;
+  };
+
+  // Returns false if the write is lost, with or without an excuse.
+  bool CheckKept(const Write& write, const Term& later);
+
+  Scheduler* const scheduler_;
+  Report* const report_;
+  std::map<PartitionId, History> histories_;
+  uint32_t last_id_ = 0;
+  bool has_destruction_ = false;
+  bool has_forgetting_ = false;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_SHARD_LEDGER_H_

@@ -1,0 +1,39 @@
+// What the operator does with the application's topics, and what a healed cluster owes them.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_SHARD_TOPICS_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_SHARD_TOPICS_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster_simulator/admin.h"
+
+namespace quorate::cluster_simulator {
+
+// All methods do nothing unless Plan::shards is set.
+class ShardTopics {
+ public:
+  ShardTopics(Cluster* cluster, Ledger* ledger) : cluster_(cluster), admin_(cluster, ledger) {}
+
+  void Create();
+  // Sometimes adds a step of the operator's or the application's to the event.
+  void Accompany(const Event& event);
+
+  // From now on, MissingService also waits for a new write in each partition.
+  void ExpectWrites();
+  // Describes a partition without an owner, a full ISR or an expected write, or returns "".
+  std::string MissingService();
+
+ private:
+  void CreateTopic(const std::string& name, Random& random);
+  std::vector<PartitionHistory> Partitions();
+
+  Cluster* const cluster_;
+  Admin admin_;
+  std::map<PartitionId, uint64_t> acknowledged_before_;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_SHARD_TOPICS_H_
