@@ -1,0 +1,8 @@
+add_executable(shards etcd_locks.cc main.cc)
+target_link_libraries(shards PRIVATE quorate::node quorate_compare quorate_flags quorate_build_flags)
+quorate_optimize_lightly(shards)
+if(QUORATE_BUILD_TESTS)
+  add_test(NAME bench_shards COMMAND shards --partitions 300 --seconds 1 --trials 1)
+  set_tests_properties(bench_shards PROPERTIES LABELS bench)
+  quorate_timeout(bench_shards 240)
+endif()
