@@ -1,5 +1,7 @@
 #include "config/security_keys.h"
 
+#include <re2/re2.h>
+
 #include <algorithm>
 #include <vector>
 
@@ -77,6 +79,13 @@ std::string ObjectionTo(const Restriction& restriction, absl::string_view value)
                       ". To run without the restriction, remove the key");
 }
 
+// Whether `text` names an OAuth option of Kafka's or Strimzi's that narrows which tokens count, or whose they are.
+bool NamesTokenCheck(absl::string_view text) {
+  static const RE2* const kCheck =
+      new RE2(R"((?i)\boauth(bearer)?\.[a-z.]*(audience|check|claim|expected|issuer|jwks|valid))");
+  return RE2::PartialMatch(std::string(text), *kCheck);
+}
+
 std::vector<absl::string_view> GuardedKeys() {
   std::vector<absl::string_view> guarded = absl::StrSplit(kTlsAndSaslKeys, ' ');
   for (const absl::string_view enforced : absl::StrSplit(kEnforced, ' ')) guarded.push_back(enforced);
@@ -100,6 +109,10 @@ std::string SecurityObjection(absl::string_view key, absl::string_view value) {
   for (const Restriction& restriction : kUnenforced) {
     if (name == restriction.key) return ObjectionTo(restriction, value);
   }
+  if (name == "sasl.jaas.config" && !absl::EndsWith(key, ".oauthbearer.sasl.jaas.config") && NamesTokenCheck(value)) {
+    return "restricts OAuth logins, but a node reads such options only from "
+           "listener.name.NAME.oauthbearer.sasl.jaas.config: move them there";
+  }
   const std::vector<absl::string_view> guarded = GuardedKeys();
   const bool is_known = FindKey(Resource::kBroker, name) != nullptr || FindIdleKey(name) != nullptr;
   if (is_known || std::find(guarded.begin(), guarded.end(), name) != guarded.end()) return "";
@@ -112,7 +125,7 @@ std::string SecurityObjection(absl::string_view key, absl::string_view value) {
   const bool has_wrong_listener_prefix =
       absl::StartsWith(lower, "listener") && (absl::StrContains(lower, ".ssl.") || absl::StrContains(lower, ".sasl."));
   if (!has_wrong_listener_prefix && !absl::StartsWith(lower, "ssl.") && !absl::StartsWith(lower, "sasl.") &&
-      !absl::StartsWith(lower, "authorizer.class")) {
+      !absl::StartsWith(lower, "authorizer.class") && !NamesTokenCheck(name)) {
     return "";
   }
   return "is not known, and may be meant to restrict access: correct it or remove it";

@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/crc32c.h"
 #include "base/invariant.h"
 #include "base/memory_budget.h"
 #include "base/send_scope.h"
@@ -190,8 +191,13 @@ void Connection::OnClosed(absl::Status why) {
 
 void Connection::Log(const wire::RequestHeader* header, absl::string_view why) {
   LogSink& sink = *state_->options.log_sink;
-  const std::string address = where_.peer.substr(0, where_.peer.rfind(':'));
-  if (!sink.Enabled(LogLevel::kWarning) || !state_->throttle.Allow(address, net::MonotonicNow())) return;
+  std::string subject = where_.peer.substr(0, where_.peer.rfind(':'));
+  // A refused client isn't told the cause, so one cause must not hide another. But a client can vary the text, and
+  // therefore gets only a few lines for all its causes.
+  constexpr uint32_t kLoginLinesMax = 16;
+  if (header != nullptr && header->api->key == wire::ApiKey::kSaslAuthenticate)
+    absl::StrAppend(&subject, " ", Crc32c(why) % kLoginLinesMax);
+  if (!sink.Enabled(LogLevel::kWarning) || !state_->throttle.Allow(subject, net::MonotonicNow())) return;
   std::string line = absl::StrCat("event=connection_closed listener=", where_.listener, " peer=", where_.peer);
   if (header != nullptr) absl::StrAppend(&line, " api=", header->api->name, " version=", header->api_version);
   absl::StrAppend(&line, " reason=", QuotedText(why));

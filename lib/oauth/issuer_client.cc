@@ -5,6 +5,7 @@
 #include <httplib.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -147,6 +148,9 @@ absl::StatusOr<IssuerClient::Document> RoundTrip(const security::IssuerUrl& url,
 }
 
 absl::StatusOr<IssuerClient::Document> ReadDocument(const std::string& path) {
+  // Opening a pipe would wait for its writer.
+  if (struct stat info = {}; ::stat(path.c_str(), &info) == 0 && S_ISFIFO(info.st_mode))
+    return absl::InvalidArgumentError("it is a pipe, not a file");
   const absl::StatusOr<std::unique_ptr<File>> file = PosixFileSystem()->Open(path, OpenMode::kRead);
   if (!file.ok()) return file.status();
   IssuerClient::Document document{200};

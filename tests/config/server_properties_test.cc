@@ -505,6 +505,11 @@ TEST_CASE("An access restriction that is misspelled or unsupported prevents star
       {"authorizer.class", "may be meant to restrict access"},
       {"listeners.name.inner.ssl.client.auth", "may be meant to restrict access"},
       {"listener.inner.ssl.client.auth", "may be meant to restrict access"},
+      {"listener.name.inner.oauthbearer.expected.audience", "restrict"},
+      {"listener.name.inner.oauthbearer.oauth.custom.claim.check", "may be meant to restrict access"},
+      {"oauth.check.audience", "may be meant to restrict access"},
+      {"oauth.valid.issuer.uri", "may be meant to restrict access"},
+      {"oauthbearer.sub.claim.name", "restrict"},
   };
   for (const auto& [key, cause] : refused) {
     const Result result = Parse(absl::StrCat(kCombined, key, "=4711\n"));
@@ -515,8 +520,13 @@ TEST_CASE("An access restriction that is misspelled or unsupported prevents star
     CHECK_FALSE(absl::StrContains(message, "4711"));  // the value may be a secret
   }
   CHECK_FALSE(ParseServerProperties(kCombined, "f", {{"authorizer.class.name", "A"}}, nullptr).ok());
-  for (const char* harmless : {"authorizer.class.name= ", "max.connection.creation.rate=2147483647",
-                               "listener.name.inner.scram-sha-512.sasl.jaas.config=x", "super.users=User:a"}) {
+  for (const char* key : {"sasl.jaas.config", "listener.name.inner.sasl.jaas.config"}) {
+    const Result result = Parse(absl::StrCat(kCombined, key, "=Module required oauth.custom.claim.check=\"@.a\";\n"));
+    CHECK(absl::StrContains(result.options.status().message(), "restricts OAuth logins"));
+  }
+  for (const char* harmless :
+       {"authorizer.class.name= ", "max.connection.creation.rate=2147483647",
+        "listener.name.inner.scram-sha-512.sasl.jaas.config=x", "super.users=User:a", "oauth.client.id=tool"}) {
     INFO(harmless);
     CHECK(Parse(absl::StrCat(kCombined, harmless, "\n")).options.ok());
   }

@@ -1,5 +1,6 @@
 // Tests logins with tokens on a Kafka port, and the fetches of keys and tokens from a scripted issuer on loopback.
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -313,7 +314,8 @@ TEST_CASE("Without any keys, a login ends without a verdict, so that the client 
 
   const quorate::testing::TempDir dir;
   OAuthServerOptions options;
-  for (const std::string& path : {dir / "missing", dir.Write("empty", KeySetOf("")), dir.path()}) {
+  REQUIRE(mkfifo((dir / "pipe").c_str(), 0600) == 0);
+  for (const std::string& path : {dir / "missing", dir.Write("empty", KeySetOf("")), dir.path(), dir / "pipe"}) {
     options.key_set.url = "file:" + path;
     CHECK_FALSE(StartKeyRing(options, SystemClock(), NullLogSink()).ok());
   }
