@@ -36,6 +36,8 @@ class ExpiryClock {
     // middle clocks.
     std::ranges::sort(origins);
     origin_ = origins.empty() ? kAlone : origins[origins.size() / 2];
+    // Likewise for a clock below the median, with the higher of the two middle clocks.
+    stamp_origin_ = origins.empty() ? kUnknown : origins[(origins.size() - 1) / 2];
   }
 
   // Returns how far `wall_ms` is ahead of the median; 0 if it isn't, or if there is no median.
@@ -51,11 +53,20 @@ class ExpiryClock {
     return ahead_ms > kAheadMaxMs ? kPaused : wall_ms - ahead_ms;
   }
 
+  // Returns the time to store with something that expires: `wall_ms`, or the median if that is much later. A stamp
+  // that is too early would expire it as soon as a right clock looks at it.
+  [[nodiscard]] int64_t Stamp(int64_t wall_ms, Instant now) const {
+    const int64_t origin = stamp_origin_;
+    const int64_t behind_ms = origin == kUnknown ? 0 : origin - OriginOf(wall_ms, now);
+    return behind_ms > kAheadMaxMs ? wall_ms + behind_ms : wall_ms;
+  }
+
  private:
   static constexpr int64_t kAlone = INT64_MAX;
   static constexpr int64_t kUnknown = INT64_MIN;
 
   std::atomic<int64_t> origin_{kAlone};
+  std::atomic<int64_t> stamp_origin_{kUnknown};
 };
 
 }  // namespace quorate::broker

@@ -201,6 +201,37 @@ struct SecondBroker final : ReplicaChannel {
   bool is_reachable = true;
 };
 
+groups::Response AskGroup(OneBroker& one, groups::Request request) {
+  const auto later = one.Ask<groups::Response>([&](auto done) {
+    one.replicas->groups()->Handle(0, {7, "", ""}, std::move(request), std::move(done));
+  });
+  one.machine.Run();
+  return later->value();
+}
+
+wire::ErrorCode AskTransactions(OneBroker& one, transactions::Request request) {
+  const auto later = one.Ask<transactions::Response>(
+      [&](auto done) { one.replicas->transactions()->Handle({4}, std::move(request), std::move(done)); });
+  one.machine.Run();
+  return transactions::ErrorOf(later->value());
+}
+
+// Commits offset 1 of orders-0.
+void CommitOffset(OneBroker& one) {
+  wire::OffsetCommitRequest commit;
+  commit.group_id = "group";
+  commit.topics.emplace_back().name = "orders";
+  commit.topics[0].partitions.emplace_back().committed_offset = 1;
+  AskGroup(one, commit);
+}
+
+int64_t CommittedOffset(OneBroker& one) {
+  wire::OffsetFetchRequest fetch;
+  fetch.group_id = "group";
+  fetch.topics = std::vector<wire::OffsetFetchRequest::Topic>{{"orders", {0}}};
+  return std::get<wire::OffsetFetchResponse>(AskGroup(one, fetch)).topics.at(0).partitions.at(0).committed_offset;
+}
+
 TEST_CASE("A broker that starts days ahead keeps records, producers, offsets and transactional ids", "[deletion]") {
   const int16_t level = GENERATE(int16_t{6}, int16_t{7});
   SecondBroker second;
@@ -211,34 +242,13 @@ TEST_CASE("A broker that starts days ahead keeps records, producers, offsets and
     one.settings[topic].delete_old = topic == "orders";
     one.CreateTopic(topic);
   }
-  const auto ask_group = [&](groups::Request request) {
-    const auto later = one.Ask<groups::Response>([&](auto done) {
-      one.replicas->groups()->Handle(0, {7, "", ""}, std::move(request), std::move(done));
-    });
-    one.machine.Run();
-    return later->value();
-  };
-  const auto ask_transactions = [&](transactions::Request request) {
-    const auto later = one.Ask<transactions::Response>(
-        [&](auto done) { one.replicas->transactions()->Handle({4}, std::move(request), std::move(done)); });
-    one.machine.Run();
-    return transactions::ErrorOf(later->value());
-  };
   REQUIRE(one.SendNow("orders", Sent{.producer = 7}.Build()).error_code == wire::kNone);
-  REQUIRE(ask_transactions(wire::InitProducerIdRequest{"t", 5000}) == wire::kNone);
-  wire::OffsetCommitRequest commit;
-  commit.group_id = "group";
-  commit.topics.emplace_back().name = "orders";
-  commit.topics[0].partitions.emplace_back().committed_offset = 1;
-  ask_group(commit);
+  REQUIRE(AskTransactions(one, wire::InitProducerIdRequest{"t", 5000}) == wire::kNone);
+  CommitOffset(one);
   const auto check_kept = [&](bool kept) {
     one.machine.RunFor(absl::Minutes(11));
-    wire::OffsetFetchRequest fetch;
-    fetch.group_id = "group";
-    fetch.topics = std::vector<wire::OffsetFetchRequest::Topic>{{"orders", {0}}};
-    CHECK(std::get<wire::OffsetFetchResponse>(ask_group(fetch)).topics.at(0).partitions.at(0).committed_offset ==
-          (kept ? 1 : -1));
-    CHECK((ask_transactions(transactions::DescribeRequest{"t"}) == wire::kNone) == kept);
+    CHECK(CommittedOffset(one) == (kept ? 1 : -1));
+    CHECK((AskTransactions(one, transactions::DescribeRequest{"t"}) == wire::kNone) == kept);
     CHECK(one.OffsetNow("orders", wire::kEarliestTimestamp).offset == (kept ? 0 : 1));
     CHECK(one.SendNow("orders", Sent{.producer = 7}.Build()).base_offset == (kept ? 0 : 1));
   };
@@ -253,6 +263,28 @@ TEST_CASE("A broker that starts days ahead keeps records, producers, offsets and
   second.is_reachable = true;
   second.broker.machine.clock.JumpWall(kEightDays);
   check_kept(false);
+}
+
+TEST_CASE("Offsets and transactional ids of a broker that is days behind outlast the correction", "[deletion]") {
+  SecondBroker second;
+  second.broker.machine.clock.JumpWall(kEightDays);
+  Xoshiro random(1);
+  OneBroker one({}, 7, [&] { return groups::Coordinator::Make({}, &random); });
+  for (const std::string topic : {"__consumer_offsets", "__transaction_state", "orders"}) {
+    one.settings[topic].delete_old = false;
+    one.CreateTopic(topic);
+  }
+  one.Stop();
+  one.channel = &second;
+  one.Start();
+  one.machine.RunFor(absl::Minutes(1));
+  REQUIRE(AskTransactions(one, wire::InitProducerIdRequest{"t", 5000}) == wire::kNone);
+  CommitOffset(one);
+
+  one.machine.clock.JumpWall(kEightDays);
+  one.machine.RunFor(absl::Minutes(11));
+  CHECK(CommittedOffset(one) == 1);
+  CHECK(AskTransactions(one, transactions::DescribeRequest{"t"}) == wire::kNone);
 }
 
 }  // namespace

@@ -176,7 +176,9 @@ CoordinatorShard<Kind>::CoordinatorShard(std::shared_ptr<const ShardContext<Kind
 
 template <typename Kind>
 auto CoordinatorShard<Kind>::Now() const -> typename Kind::Now {
-  return {context_->broker->clock->Now(), context_->broker->WallMs(), context_->broker->ExpiryMs()};
+  const BrokerContext& broker = *context_->broker;
+  const Instant now = broker.clock->Now();
+  return {now, broker.expiry_clock.Stamp(broker.WallMs(), now), broker.ExpiryMs()};
 }
 
 // ---- Metadata changes ----
