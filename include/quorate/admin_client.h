@@ -224,6 +224,13 @@ struct ReplicaOnDisk {
   bool is_future = false;  // it is being moved here from another directory
 };
 
+// The data directory that a broker's replica should be in.
+struct ReplicaLogDir {
+  PartitionName partition = {};
+  NodeId broker = kNoNode;
+  std::string path = {};  // one of the broker's log.dirs
+};
+
 struct LogDirDescription {
   std::string path;
   absl::Status status;       // why it is offline
@@ -549,6 +556,14 @@ class AdminClient {
   }
   virtual absl::StatusOr<std::vector<PartitionOffset>> AlterGroupOffsetsWithMetadata(
       const std::string& /*group*/, const std::vector<OffsetWithMetadata>& /*offsets*/) {
+    return Unsupported();
+  }
+
+  // Begins to move replicas between their brokers' directories, from quorate.version 9 on, and has a result for each.
+  // DescribeLogDirs shows the progress. A replica's own directory cancels its move. REPLICA_NOT_AVAILABLE: the broker
+  // doesn't have the replica, and will create it in that directory if it gets it before its next restart.
+  virtual absl::StatusOr<std::vector<absl::Status>> AlterReplicaLogDirs(
+      const std::vector<ReplicaLogDir>& /*replicas*/) {
     return Unsupported();
   }
 

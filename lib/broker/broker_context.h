@@ -20,11 +20,11 @@
 #include "base/invariant.h"
 #include "base/mutex.h"
 #include "base/retry.h"
+#include "base/throttle.h"
 #include "broker/broker_metrics.h"
 #include "broker/expiry_clock.h"
 #include "broker/producer_budget.h"
 #include "broker/replicas.h"
-#include "broker/replication/throttle.h"
 #include "journal/journal.h"
 #include "partition/replica.h"
 #include "quorate/environment.h"
@@ -154,9 +154,9 @@ struct BrokerContext {
   // Whether the metadata identifies lossy leader elections: those that may have lost committed records, such as unclean
   // elections. True once the feature quorate.version has reached the level kQuorateVersionElr.
   std::atomic<bool> knows_lossy_elections{false};
-  std::atomic<int32_t> recovery_epoch{0};            // see ReplicaOptions::recovery_epoch
-  std::atomic<bool> saw_superseded_metadata{false};  // see Replicas::AwaitRegistration
-  std::atomic<uint64_t> coordinator_bytes{0};        // the used part of ReplicasOptions::coordinator_state_bytes
+  std::atomic<int32_t> recovery_epoch{0};        // see ReplicaOptions::recovery_epoch
+  std::atomic<bool> awaits_registration{false};  // see Replicas::AwaitRegistration
+  std::atomic<uint64_t> coordinator_bytes{0};    // the used part of ReplicasOptions::coordinator_state_bytes
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
   // The time for every decision to delete something because of its age.

@@ -31,6 +31,7 @@
 #include "broker/share/node_shares.h"
 #include "broker/share/share_offsets.h"
 #include "metadata/records.h"
+#include "metadata/version_gate.h"
 #include "quorate/environment.h"
 #include "wire/errors.h"
 #include "wire/messages/log_offsets.h"
@@ -175,6 +176,7 @@ class NodeReplicas final : public Replicas {
                      ResponseCallback<wire::DeleteRecordsResponse> respond) override;
   void InitProducerId(const CallContext& context, int16_t version, wire::InitProducerIdRequest request,
                       ResponseCallback<wire::InitProducerIdResponse> respond) override;
+  wire::ErrorCode MoveReplica(absl::string_view topic, int32_t partition, absl::string_view path) override;
 
   GroupCoordinators* groups() override { return groups_ == nullptr ? nullptr : &group_coordinators_; }
   TransactionCoordinators* transactions() override { return &transactions_; }
@@ -182,7 +184,7 @@ class NodeReplicas final : public Replicas {
 
   void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) override;
   void OnSettingsChanged() override;
-  void AwaitRegistration() override { context_->saw_superseded_metadata = true; }
+  void AwaitRegistration() override { context_->awaits_registration = true; }
   void SetBrokerEpoch(BrokerEpoch epoch) override;
   void OnControllerChanged() override;
   void Stop(absl::AnyInvocable<void()> done) override;
@@ -383,6 +385,23 @@ void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t versio
     response.producer_epoch = error == wire::kNone ? 0 : -1;
     std::move(respond)(std::move(response));
   });
+}
+
+wire::ErrorCode NodeReplicas::MoveReplica(absl::string_view topic, int32_t partition, absl::string_view path) {
+  const MetadataImagePtr image = table_->image();
+  if (image->quorate_version() < metadata::kQuorateVersionDirectoryMoves) return wire::kUnsupportedVersion;
+  const std::optional<TopicInfo> info = image->FindTopic(topic);
+  if (!info.has_value() || !image->FindPartition(info->id, partition).has_value())
+    return wire::kUnknownTopicOrPartition;
+  if (image->KindOf(info->id) != TopicKind::kRecords) return wire::kInvalidTopicException;
+  const absl::Status begun = dependencies_.journal->Move({info->id.value(), partition}, path);
+  if (!begun.ok()) return static_cast<wire::ErrorCode>(KafkaErrorOf(begun));
+  const PartitionTable::LookupResult found = table_->Find(info->id, partition);
+  if (found.partition == nullptr) return wire::kReplicaNotAvailable;
+  // A dormant partition has no log to move. Waking it creates one in the right place, which outlasts a restart.
+  if (!dependencies_.journal->Has(found.partition->key()))
+    found.partition->Do([](partition::Replica& /*replica*/, partition::Effects* /*out*/) {});
+  return wire::kNone;
 }
 
 void NodeReplicas::OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) {

@@ -335,11 +335,11 @@ bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& in
 // the partition was open, and the partition may have been dormant in the newer epochs.
 //
 // A partition with only one replica normally needn't wait, because it can't have another leader. It waits only if it
-// may have been reassigned while this broker was down.
+// may have been reassigned while this broker was down, or after Replicas::AwaitRegistration.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
   const bool may_have_moved = level_ >= metadata::kQuorateVersionReassignments && image_->broker_count() > 1;
   const bool may_be_outdated =
-      context_->saw_superseded_metadata || (level_ >= kDormancyLevel && (info.replicas.size() > 1 || may_have_moved));
+      context_->awaits_registration || (level_ >= kDormancyLevel && (info.replicas.size() > 1 || may_have_moved));
   const bool waits = !registered_ && info.leader == context_->options.self && may_be_outdated;
   waited_to_lead_ = waited_to_lead_ || waits;
   return waits;

@@ -46,6 +46,7 @@
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
+#include "wire/errors.h"
 
 namespace quorate {
 class ResponseBudget;
@@ -190,6 +191,8 @@ class Replicas {
   // a transactional id, the transaction coordinator handles the request.
   virtual void InitProducerId(const CallContext& context, int16_t version, wire::InitProducerIdRequest request,
                               ResponseCallback<wire::InitProducerIdResponse> respond) = 0;
+  // Begins to move the replica's log to the data directory `path` (Journal::Move). Returns AlterReplicaLogDirs' result.
+  virtual wire::ErrorCode MoveReplica(absl::string_view topic, int32_t partition, absl::string_view path) = 0;
   // The group coordinators; null if this node coordinates no groups. Stop shuts them down.
   [[nodiscard]] virtual GroupCoordinators* groups() { return nullptr; }
   // The transaction coordinators, or null. Stop shuts them down, too.
@@ -204,8 +207,8 @@ class Replicas {
   virtual void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) = 0;
   // Call it when topic settings have changed. The replicas then read them again.
   virtual void OnSettingsChanged() = 0;
-  // Call it before passing metadata that a quorum recovery has superseded. Even a sole broker then leads nothing until
-  // it has registered.
+  // Call it before passing metadata that a quorum recovery has superseded, or any metadata if a log may have lost its
+  // end. Even a sole broker then leads nothing until it has registered, and so never reuses an epoch's offsets.
   virtual void AwaitRegistration() = 0;
   // Sets this broker's epoch. Pass kNoBrokerEpoch while the broker is unregistered or shutting down. The broker then
   // proposes no ISR changes.

@@ -31,7 +31,7 @@ add_library(quorate_cli STATIC
   admin/configs_text.cc admin/leader_election_command.cc admin/log_dirs_command.cc admin/metadata_quorum_command.cc
   admin/quorum_text.cc admin/topics_command.cc admin/topics_text.cc
   admin/transactions_command.cc admin/acls_command.cc admin/client_configs.cc
-  admin/features_command.cc admin/move_meter.cc server/grpc_log.cc
+  admin/directory_moves.cc admin/features_command.cc admin/move_meter.cc server/grpc_log.cc
   admin/reassign_partitions_command.cc admin/reassignments.cc admin/replica_moves.cc admin/replica_planner.cc
   common/arguments.cc common/client_properties.cc common/connection.cc common/context.cc common/hidden_topics.cc
   common/output.cc common/partition_selection.cc common/signals.cc common/text_input.cc

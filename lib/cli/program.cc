@@ -36,7 +36,6 @@ constexpr MissingOptions kMissingOptions[] = {
     {"quorate consumer-groups", "--type --validate-regex"},
     {"quorate transactions describe-producers", "--broker-id"},
     {"quorate console-consumer", "--enable-systest-events"},
-    {"quorate reassign-partitions", "--replica-alter-log-dirs-throttle"},
 };
 
 constexpr absl::string_view kMissingTools =

@@ -276,8 +276,10 @@ constexpr KeyRow kReplicationKeys[] = {
         .Note("Only followers outside the ISR are throttled."),
     ClusterWide(Long("follower.replication.throttled.rate", "9223372036854775807", AtLeast(0),
                      "The bytes per second that a broker fetches for its throttled replicas.")),
-    PerBroker(
-        List("cordoned.log.dirs", "", kAnything, "If this is set to * at run time, the broker gets no new replicas.")),
+    ClusterWide(Long("replica.alter.log.dirs.io.max.bytes.per.second", "9223372036854775807", AtLeast(0),
+                     "The bytes per second that a broker moves between its directories.")),
+    PerBroker(List("cordoned.log.dirs", "", kAnything,
+                   "Set at run time: the directories that get no new replicas, or * for the whole broker.")),
 };
 
 constexpr KeyRow kGroupKeys[] = {

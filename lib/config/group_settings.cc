@@ -2,6 +2,7 @@
 
 #include <re2/re2.h>
 
+#include <algorithm>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -118,7 +119,9 @@ GroupSettings GroupDefaults(const Values& file) {
     const auto set = key == nullptr ? file.end() : file.find(key->name);
     if (set != file.end()) values.emplace(group.row.key.name, set->second);
   }
-  return ResolveGroup({}, values);
+  GroupSettings defaults = ResolveGroup({}, values);
+  defaults.file = std::make_shared<const Values>(file);
+  return defaults;
 }
 
 GroupSettings ResolveGroup(GroupSettings defaults, const Values& group) {
@@ -126,7 +129,13 @@ GroupSettings ResolveGroup(GroupSettings defaults, const Values& group) {
   for (const GroupRow& each : kGroupRows) {
     const Key& key = each.row.key;
     const auto set = group.find(key.name);
-    if (set != group.end() && CheckValue(key, set->second).ok()) each.set(key, set->second, &defaults);
+    if (set == group.end() || !CheckValue(key, set->second).ok()) continue;
+    std::string value = set->second;
+    if (key.type == KeyType::kInt && defaults.file != nullptr) {
+      const int64_t raised = std::max(NumberIn(key, value), BoundOf(key.name, "min", *defaults.file));
+      value = absl::StrCat(std::min(raised, BoundOf(key.name, "max", *defaults.file)));
+    }
+    each.set(key, value, &defaults);
   }
   return defaults;
 }

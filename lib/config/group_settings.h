@@ -10,6 +10,7 @@
 #define QUORATE_CONFIG_GROUP_SETTINGS_H_
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "absl/status/status.h"
@@ -36,11 +37,13 @@ struct GroupSettings {
   absl::Duration lock_duration = defaults::kShareLockDuration;
   int32_t delivery_count_limit = defaults::kShareDeliveryCountLimit;
   int32_t record_locks_max = defaults::kShareRecordLocksMax;
+  std::shared_ptr<const Values> file = nullptr;  // the broker's static configuration, which has the bounds; may be null
 };
 
 // `file` holds a broker's static configuration.
 GroupSettings GroupDefaults(const Values& file);
-// Ignores an unknown key or an invalid value, which another release may have accepted.
+// Ignores an unknown key or an invalid value, which another release may have accepted. As in Kafka, a number is
+// capped by the bounds in `defaults.file`, which may have narrowed since it was set.
 GroupSettings ResolveGroup(GroupSettings defaults, const Values& group);
 
 // Returns the broker key that supplies the group key's default, or null.

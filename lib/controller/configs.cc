@@ -77,14 +77,6 @@ absl::Status CheckExists(const ConfigResource& resource, const MetadataImage& im
   return MakeKafkaError(kBrokerIdNotRegistered, absl::StrCat("No node with id ", broker.value(), " found."));
 }
 
-std::vector<std::string> SplitList(absl::string_view list) {
-  std::vector<std::string> items;
-  for (absl::string_view item : absl::StrSplit(list, ',', absl::SkipWhitespace())) {
-    items.emplace_back(absl::StripAsciiWhitespace(item));
-  }
-  return items;
-}
-
 // Appends each item that the list doesn't have yet. A request can hold very many items, so a hash set finds them.
 std::vector<std::string> ListWith(std::vector<std::string> items, const std::vector<std::string>& added) {
   absl::flat_hash_set<std::string> known(items.begin(), items.end());
@@ -161,17 +153,19 @@ absl::Status CheckValues(const ConfigResource& resource, const ConfigMap& values
                                                      : config::CheckBrokerConfigs(values, resource.name.empty());
 }
 
-// Refuses the replication throttle keys and cordoned.log.dirs while quorate.version is too low, because the cluster may
+// Refuses the throttle keys and cordoned.log.dirs while quorate.version is too low, because the cluster may
 // still have nodes of an older release. An older broker would ignore these keys. An older controller would refuse every
 // further change to the resource.
 absl::Status CheckReassignmentKeys(const ConfigMap& values, const MetadataImage& image) {
   for (const auto& [key, value] : values) {
-    if (key != kCordonKey && !absl::EndsWith(key, ".replication.throttled.rate")) continue;
-    absl::Status old = metadata::RequireQuorateVersion(image, metadata::kQuorateVersionReassignments, key);
-    if (!old.ok()) return old;
+    if (key != kCordonKey && key != kMoveRateKey && !absl::EndsWith(key, ".replication.throttled.rate")) continue;
     const absl::string_view text = absl::StripAsciiWhitespace(value);
-    if (key == kCordonKey && !text.empty() && text != "*")
-      return InvalidConfig("cordoned.log.dirs must be * or empty: only whole brokers can be cordoned.");
+    const bool names_directories = key == kCordonKey && !text.empty() && text != "*";
+    const int16_t level = names_directories || key == kMoveRateKey ? metadata::kQuorateVersionDirectoryMoves
+                                                                   : metadata::kQuorateVersionReassignments;
+    if (absl::Status old = metadata::RequireQuorateVersion(image, level, key); !old.ok()) return old;
+    if (names_directories && std::ranges::count(SplitList(text), "*") > 0)
+      return InvalidConfig("cordoned.log.dirs must be either * or a list of directories.");
   }
   return absl::OkStatus();
 }
@@ -323,6 +317,14 @@ absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& req
     if (draft.size() > limits::kRecordsPerOperationMax) return TooManyRecords();
   }
   return response;
+}
+
+std::vector<std::string> SplitList(absl::string_view list) {
+  std::vector<std::string> items;
+  for (absl::string_view item : absl::StrSplit(list, ',', absl::SkipWhitespace())) {
+    items.emplace_back(absl::StripAsciiWhitespace(item));
+  }
+  return items;
 }
 
 bool IsCordoned(const MetadataImage& image, NodeId broker) {

@@ -8,6 +8,7 @@
 #define QUORATE_CONTROLLER_CONFIGS_H_
 
 #include <cstddef>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -32,6 +33,10 @@ absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& req
 // A cordoned broker keeps its replicas, and gets no new ones (KIP-1066).
 inline constexpr absl::string_view kCordonKey = "cordoned.log.dirs";
 bool IsCordoned(const MetadataImage& image, NodeId broker);
+inline constexpr absl::string_view kMoveRateKey = "replica.alter.log.dirs.io.max.bytes.per.second";
+
+// Returns the items of a config value that is a list.
+std::vector<std::string> SplitList(absl::string_view list);
 
 // The functions below handle min.insync.replicas. While the ISR is smaller than this value, the leader doesn't advance
 // the high watermark. Suppose that a replica leaves the ISR, and the remaining ISR is smaller than this value. No

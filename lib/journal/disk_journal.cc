@@ -16,7 +16,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "base/paths.h"
 #include "journal/errors.h"
+#include "journal/file_names.h"
 #include "journal/import/log_copy.h"
 #include "journal/segments/partition_directories.h"
 #include "quorate/status.h"
@@ -268,6 +270,12 @@ void DiskJournal::Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone
 
 absl::StatusOr<std::vector<BufferSlice>> DiskJournal::ReadAnywhere(size_t lane, const PartitionKey& key, Offset from,
                                                                    size_t max_bytes) {
+  // A reader that a move has kept from the tail may want batches that aren't on disk yet.
+  const bool is_past_disk = catalog_.With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    return log != nullptr && from > log->end;
+  });
+  if (auto newest = is_past_disk ? queue_.ReadTail(key, from, max_bytes) : std::nullopt) return *std::move(newest);
   std::optional<Offset> in_memory_from;
   while (true) {
     absl::StatusOr<std::vector<BufferSlice>> slices = reader_.Read(lane, key, from, max_bytes);
@@ -408,6 +416,54 @@ void DiskJournal::SweepStrays(StrayVisitor is_due, Done done) {
   if (!is_posted) queue_.Push(ChangeCall{PartitionKey(), std::nullopt, std::move(done), ClosingError()});
 }
 
+// ---- Moves ----
+
+absl::Status DiskJournal::Move(PartitionKey /*key*/, absl::string_view path) {
+  if (!IsSameDirectory(path, options_.path)) return UnknownDirectoryError();
+  return is_offline() ? MakeKafkaError(kafka_errors::kKafkaStorageError, "the directory is offline") : absl::OkStatus();
+}
+
+void DiskJournal::ReadExcerpt(PartitionKey key, Offset from, size_t max_bytes,
+                              absl::AnyInvocable<void(absl::StatusOr<LogExcerpt>) &&> done) {
+  const size_t lane = reader_.LaneOf(key, from);
+  RunOnReader(lane, std::move(done), [this, lane, key, from, max_bytes] {
+    return ReadLogExcerpt(catalog_, reader_, lane, key, from, max_bytes);
+  });
+}
+
+void DiskJournal::ReadFinalState(PartitionKey key, Offset copied_to,
+                                 absl::AnyInvocable<void(absl::StatusOr<FinalState>) &&> done) {
+  RunOnReader(kNearLane, std::move(done), [this, key, copied_to] {
+    absl::StatusOr<FinalState> state = ReadFinalLogState(catalog_, reader_, key, copied_to);
+    if (state.ok()) state->high_watermark = std::max(state->high_watermark, queue_.HighWatermarkOf(key));
+    return state;
+  });
+}
+
+absl::Status DiskJournal::TakeSpace(uint64_t bytes, uint64_t needed) {
+  if (absl::Status status = CheckWriter(); !status.ok()) return status;
+  if (!space_->HasFreeSpaceFor(std::max(bytes, needed))) return FullError(options_.path);
+  space_->Take(bytes);
+  return absl::OkStatus();
+}
+
+std::string DiskJournal::TopicOf(const PartitionKey& key) const {
+  return catalog_.With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    return log == nullptr ? std::string() : log->topic;
+  });
+}
+
+void DiskJournal::GoOffline(const absl::Status& cause) {
+  queue_.RunUnlessStopping([&] { loop_.SettlerHooks().failed(cause); });
+  queue_.Fail(cause);
+}
+
+void DiskJournal::RevokeProof() {
+  last_broker_epoch_.reset();
+  WriteBrokerEpoch(kNoEpoch, [](const absl::Status& /*status*/) {});
+}
+
 // ---- A partition's segments ----
 
 std::vector<KnownPartition> DiskJournal::Partitions() const {
@@ -504,7 +560,10 @@ void DiskJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
   // list, so a move on another thread could race with the deletion.
   settle_executor_->Post([this, key, log, done = std::move(done)]() mutable {
     const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
-    absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, key, log, now_ms);
+    // An earlier log of this name may still await the removal of its directory, which must not hit the imported one.
+    const absl::Status cleared = settler_->RemoveEarlierDirectories(key);
+    absl::StatusOr<Change> change =
+        cleared.ok() ? PlaceCopy(options_.files, options_.path, &catalog_, key, log, now_ms) : cleared;
     ChangeCall call{key, std::nullopt, std::move(done), change.status(), /*imports=*/true};
     if (change.ok()) call.change = *std::move(change);
     queue_.Push(std::move(call));

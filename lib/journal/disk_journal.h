@@ -26,6 +26,7 @@
 #include "journal/compaction/compactor.h"
 #include "journal/free_space.h"
 #include "journal/journal.h"
+#include "journal/move/source_log.h"
 #include "journal/segments/damage_tracker.h"
 #include "journal/segments/log_reader.h"
 #include "journal/segments/repairer.h"
@@ -91,8 +92,25 @@ class DiskJournal final : public Journal {
   void CopyAside(PartitionKey key, std::string topic, OffsetRange range, PathDone done) override;
   void SetAside(std::vector<PartitionKey> keys, Done done) override;
   void SweepStrays(StrayVisitor is_due, Done done) override;
+  absl::Status Move(PartitionKey key, absl::string_view path) override;
+  void SetDirectoryPolicy(DirectoryPolicy /*policy*/) override {}  // a sole directory leaves nothing to choose
   void Settle(absl::Duration limit, Done done) override;
 
+  // ---- For RoutingJournal and its moves ----
+  // These two run the functions of move/source_log.h on a read lane.
+  void ReadExcerpt(PartitionKey key, Offset from, size_t max_bytes,
+                   absl::AnyInvocable<void(absl::StatusOr<LogExcerpt>) &&> done);
+  void ReadFinalState(PartitionKey key, Offset copied_to, absl::AnyInvocable<void(absl::StatusOr<FinalState>) &&> done);
+  // Accounts for `bytes` that a move is about to write. Fails unless `needed` bytes fit beside the reserve. May block.
+  absl::Status TakeSpace(uint64_t bytes, uint64_t needed);
+  [[nodiscard]] std::string TopicOf(const PartitionKey& key) const;  // empty until the partition is on disk
+  [[nodiscard]] SegmentLimits SegmentLimitsOf(const PartitionKey& key) const { return settler_->LimitsOf(key); }
+  // Takes the directory offline, as a failed write does. All later calls fail.
+  void GoOffline(const absl::Status& cause);
+  // Erases the stored broker epoch, because a log may be outdated. Call it before any other thread uses the journal.
+  void RevokeProof();
+
+  [[nodiscard]] DirectoryId directory_id() const { return options_.directory_id; }
   [[nodiscard]] const std::string& path() const { return options_.path; }
   [[nodiscard]] bool is_offline() const { return loop_.is_offline(); }
   // Returns true if the partition exists, or if its removal isn't on disk yet.
@@ -137,7 +155,7 @@ class DiskJournal final : public Journal {
   absl::Status CopySome(size_t lane, StrayCopy& copy);
 
   const JournalOptions options_;
-  const std::optional<int64_t> last_broker_epoch_;  // a packed Proof
+  std::optional<int64_t> last_broker_epoch_;  // a packed Proof
   std::atomic<int16_t> quorate_version_;
   std::unique_ptr<JournalSegments> segments_;
   SharedCatalog catalog_;

@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "journal/journal.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "quorate/types.h"
 
@@ -57,6 +58,10 @@ inline absl::Status InvalidError(absl::string_view message) {
 
 inline absl::Status UnknownPartitionError(const PartitionKey& key) {
   return InvalidError(absl::StrCat("the journal has no partition ", key.topic.ToString(), "-", key.partition));
+}
+
+inline absl::Status UnknownDirectoryError() {
+  return MakeKafkaError(kafka_errors::kLogDirNotFound, "the path isn't one of log.dirs");
 }
 
 // Turns a "not found" error into OK. Use it when deleting a file, which may already have been deleted before a crash.

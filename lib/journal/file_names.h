@@ -5,6 +5,8 @@
 //   quorate-journal.POSITION         POSITION has 20 digits; see docs/internals/formats/journal.md
 //   quorate-catalog.POSITION         see docs/internals/formats/catalog.md
 //   quorate-scrub                    how far the scrubber's pass has come
+//   quorate-move.ID.PARTITION.incoming, .outgoing            the marks of a move between data directories
+//   quorate-move.tmp/                                        the copy that a move is writing
 //   TOPIC-PARTITION/BASE.log, .index, .timeindex, partition.metadata       the same files as in Kafka
 //   TOPIC-PARTITION/OFFSET.note                              a producer snapshot
 //   TOPIC-PARTITION/BASE.log.deleted                         an expired segment that waits to be overwritten
@@ -29,6 +31,8 @@ inline constexpr absl::string_view kTemporaryCatalogName = "quorate-catalog.tmp"
 inline constexpr absl::string_view kPartitionMetadataName = "partition.metadata";
 inline constexpr absl::string_view kEpochCheckpointName = "leader-epoch-checkpoint";
 inline constexpr absl::string_view kScrubPositionName = "quorate-scrub";
+inline constexpr absl::string_view kMovePrefix = "quorate-move.";
+inline constexpr absl::string_view kMoveDraftName = "quorate-move.tmp";
 
 inline constexpr absl::string_view kLogSuffix = ".log";
 inline constexpr absl::string_view kIndexSuffix = ".index";

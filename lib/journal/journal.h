@@ -142,11 +142,28 @@ struct UnlistedPartition {
   PartitionKey key;  // the topic id is zero if the directory doesn't record one
 };
 
+// A partition that is being moved into a directory, or waits for its turn.
+struct Arrival {
+  std::string topic;
+  int32_t partition = 0;
+  uint64_t bytes = 0;  // copied so far
+  int64_t lag = 0;     // the offsets that are still to be copied
+};
+
 struct DirectoryState {
   std::string path;
   absl::Status status = absl::OkStatus();  // why the directory is offline; OK if it is online
   std::vector<KnownPartition> partitions = {};
   Proof proof = {};  // as Open found it
+  std::vector<Arrival> arrivals = {};
+  bool is_cordoned = false;
+};
+
+// The broker's settings for its data directories as a whole.
+struct DirectoryPolicy {
+  int64_t move_bytes_per_second = INT64_MAX;  // replica.alter.log.dirs.io.max.bytes.per.second
+  // cordoned.log.dirs: paths, or "*". These directories take no moves, and new partitions only as a last resort.
+  std::vector<std::string> cordoned = {};
 };
 
 // The topic configuration that decides when a partition's segment is rolled.
@@ -428,6 +445,13 @@ class Journal {
   // true.
   using StrayVisitor = std::function<bool(const PartitionKey& key, const std::string& path)>;
   virtual void SweepStrays(StrayVisitor is_due, Done done) = 0;
+
+  // ---- Moves between data directories ----
+  // Begins to move the partition's log to the directory `path`, and returns at once. Directories() shows the progress,
+  // and a failure is logged. The log's own directory as `path` cancels its move. A partition without a log will be
+  // created in `path`. Errors carry Kafka's codes for AlterReplicaLogDirs.
+  virtual absl::Status Move(PartitionKey key, absl::string_view path) = 0;
+  virtual void SetDirectoryPolicy(DirectoryPolicy policy) = 0;
 
   // ---- Graceful shutdown ----
   // Copies as many batches to the segments as it can within `limit`. The next start then has little to replay, and

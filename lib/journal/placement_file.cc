@@ -26,6 +26,11 @@ std::string PartitionLine(const PartitionKey& key, const Placement::Partition& p
                                     partition.directory.ToString(), " ", partition.topic));
 }
 
+std::string MoveLine(const PartitionKey& key, const std::optional<DirectoryId>& target) {
+  return PlacementLine(absl::StrCat("move ", key.topic.ToString(), " ", key.partition,
+                                    target.has_value() ? " " + target->ToString() : ""));
+}
+
 std::string BrokerEpochLine(int64_t broker_epoch) { return PlacementLine(absl::StrCat("epoch ", broker_epoch)); }
 
 std::string EncodePlacement(const Placement& placement) {
@@ -34,6 +39,7 @@ std::string EncodePlacement(const Placement& placement) {
     text += PlacementLine(absl::StrCat("directory ", id.ToString(), " ", absl::CEscape(path)));
   }
   for (const auto& [key, partition] : placement.partitions) text += PartitionLine(key, partition);
+  for (const auto& [key, target] : placement.moves) text += MoveLine(key, target);
   return text + BrokerEpochLine(placement.broker_epoch);
 }
 
@@ -50,6 +56,13 @@ bool ApplyPlacementLine(absl::string_view line, Placement* placement) {
   }
   PartitionKey key{*id};
   if (!absl::SimpleAtoi(words[2], &key.partition)) return false;
+  if (words[0] == "move") {
+    placement->moves.erase(key);
+    if (words.size() == 3) return true;
+    const absl::StatusOr<DirectoryId> target = DirectoryId::Parse(words[3]);
+    if (target.ok()) placement->moves[key] = *target;
+    return target.ok();
+  }
   placement->partitions.erase(key);
   if (words[0] != "partition" || words.size() != 5) return words[0] == "removed";
   const absl::StatusOr<DirectoryId> directory = DirectoryId::Parse(words[3]);
@@ -106,6 +119,13 @@ void PlacementFile::Remove(const PartitionKey& key) {
   const MutexLock lock(mutex_);
   placement_.partitions.erase(key);
   AppendLocked(PlacementLine(absl::StrCat("removed ", key.topic.ToString(), " ", key.partition)));
+}
+
+void PlacementFile::SetMove(const PartitionKey& key, std::optional<DirectoryId> target) {
+  const MutexLock lock(mutex_);
+  placement_.moves.erase(key);
+  if (target.has_value()) placement_.moves[key] = *target;
+  AppendLocked(MoveLine(key, target));
 }
 
 void PlacementFile::SetBrokerEpoch(int64_t broker_epoch) {

@@ -1,10 +1,10 @@
 // File: journal/placement_file.h
 //
 // The placement file records which data directory holds each partition. It is stored in the metadata directory
-// (docs/internals/formats/journal.md). A starting node reads the file only if a data directory is unavailable. The file
-// tells the node which partitions are in the unavailable directory. The node must know this, or it would create those
-// partitions again in another directory, as empty logs. Each start rewrites the file from the contents of the data
-// directories.
+// (docs/internals/formats/journal.md). If a data directory is unavailable at startup, the file tells the node which
+// partitions are in it. The node must know this, or it would create those partitions again in another directory, as
+// empty logs. Each start rewrites the file from the contents of the data directories. The file also lists the moves
+// between directories that a start must resume.
 //
 // If a write to the file fails, the file is deleted, because an outdated file may lack a partition. A missing file is
 // safe: without the file, the node starts only if all its directories are available.
@@ -34,6 +34,7 @@ struct Placement {
   };
   std::map<std::string, DirectoryId> directories = {};  // the id of each data directory, keyed by path
   std::map<PartitionKey, Partition> partitions = {};
+  std::map<PartitionKey, DirectoryId> moves = {};  // the target of each unfinished move
   // The broker's epoch when this file was written. Each data directory stores the epoch too. If a data directory has a
   // later epoch, the node has since run a release that doesn't maintain this file. The file is then stale.
   int64_t broker_epoch = -1;
@@ -51,6 +52,7 @@ class PlacementFile {
 
   void Add(const PartitionKey& key, DirectoryId directory, const std::string& topic);
   void Remove(const PartitionKey& key);
+  void SetMove(const PartitionKey& key, std::optional<DirectoryId> target);
   void SetBrokerEpoch(int64_t broker_epoch);
   // Calls `done` once the partition's Add is durable. If it is durable already, `done` runs inside this call.
   void WhenStored(const PartitionKey& key, Journal::Done done);

@@ -12,11 +12,15 @@
 #include <functional>
 #include <iterator>
 #include <map>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
+#include "base/paths.h"
 #include "journal/errors.h"
 #include "journal/file_names.h"
+#include "journal/import/log_copy.h"
+#include "journal/stored_routes.h"
 #include "quorate/system.h"
 
 namespace quorate::journal {
@@ -42,6 +46,26 @@ std::function<void(absl::Status)> AfterAll(size_t count, Journal::Done done) {
     lock.Unlock();
     std::move(results->done)(std::move(status));
   };
+}
+
+// Returns a callback that gives the ticket up once `done` has run.
+template <typename Callback>
+auto Keeping(CallGate::Ticket ticket, Callback done) {
+  return [ticket = std::move(ticket), done = std::move(done)](auto result) mutable {
+    const CallGate::Ticket ending = std::move(ticket);
+    std::move(done)(std::move(result));
+  };
+}
+
+// Nothing removes the preference of a partition that never comes to this broker, so their number needs a limit.
+constexpr size_t kPreferencesMax = 100'000;
+
+absl::Status OfflineError(absl::string_view path) {
+  return MakeKafkaError(kafka_errors::kKafkaStorageError, absl::StrCat("the directory ", path, " is offline"));
+}
+
+absl::Status MovingError() {
+  return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "a partition is being moved to another directory");
 }
 
 void MergeByKey(std::vector<KnownPartition> some, std::vector<KnownPartition>* all) {
@@ -79,7 +103,8 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
   if (common.files == nullptr) common.files = PosixFileSystem();
   if (common.executors == nullptr) common.executors = ThreadExecutorFactory();
   if (common.log_sink == nullptr) common.log_sink = NullLogSink();
-  std::unique_ptr<RoutingJournal> routing(new RoutingJournal(common.quorate_version, common.tail_bytes));
+  if (common.clock == nullptr) common.clock = SystemClock();
+  std::unique_ptr<RoutingJournal> routing(new RoutingJournal(common));
   routing->unavailable_ = std::move(options.unavailable);
   for (const JournalOptions& directory : directories) {
     absl::StatusOr<std::unique_ptr<DiskJournal>> opened = DiskJournal::Open(directory);
@@ -97,62 +122,52 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
   // directories to the front.
   std::stable_partition(routing->journals_.begin(), routing->journals_.end(),
                         [](const auto& journal) { return !journal->Partitions().empty(); });
-  if (absl::Status status = routing->FindRoutes(); !status.ok()) return status;
+  const std::optional<Placement> stored =
+      options.placement_path.empty() ? std::nullopt : ReadPlacement(common.files, options.placement_path);
   if (!routing->unavailable_.empty()) {
     const bool may_start = options.required.has_value() && !routing->journals_.empty();
-    const absl::Status found =
-        routing->FindAbsent(may_start ? ReadPlacement(common.files, options.placement_path) : std::nullopt);
-    if (!found.ok()) return found;
+    if (absl::Status found = routing->FindAbsent(may_start ? stored : std::nullopt); !found.ok()) return found;
   }
+  std::deque<Mover::Cleanup> cleanups;
+  if (absl::Status status = routing->FindRoutes(common.files, &cleanups); !status.ok()) return status;
   for (const UnavailableDirectory& directory : routing->unavailable_) {
     common.log_sink->Write(LogLevel::kError, "journal",
                            absl::StrCat("event=directory_out_of_service path=", directory.path, " error=\"",
                                         directory.cause.message(), "\" effect=\"its replicas are offline\""));
   }
-  if (options.placement_path.empty()) return routing;
-  absl::StatusOr<std::unique_ptr<PlacementFile>> placement =
-      PlacementFile::Create(common, options.placement_path, routing->CurrentPlacement());
-  if (!placement.ok()) return placement.status();
-  routing->placement_ = *std::move(placement);
+  if (!options.placement_path.empty()) {
+    absl::StatusOr<std::unique_ptr<PlacementFile>> placement =
+        PlacementFile::Create(common, options.placement_path, routing->CurrentPlacement());
+    if (!placement.ok()) return placement.status();
+    routing->placement_ = *std::move(placement);
+  }
+  routing->StartMover(common, stored.value_or(Placement()), std::move(cleanups));
   return routing;
 }
 
 // Closes all journals before destroying any of them, because a callback from one journal may call another journal.
 RoutingJournal::~RoutingJournal() {
+  if (mover_ != nullptr) mover_->Stop();
   if (placement_ != nullptr) placement_->Close();
   for (const auto& journal : journals_) journal->Close();
+  gate_.Release();  // the held calls fail, because their move may have begun to commit
   for (bool has_calls = true; has_calls;) {
     has_calls = false;
     for (const auto& journal : journals_) has_calls = journal->Close() || has_calls;
   }
 }
 
-absl::Status RoutingJournal::FindRoutes() {
+absl::Status RoutingJournal::FindRoutes(FileSystem* files, std::deque<Mover::Cleanup>* cleanups) {
+  const auto is_absent = [this](const PartitionKey& key) { return absent_.contains(key); };
+  absl::StatusOr<StoredRoutes> found = FindStoredRoutes(journals_, is_absent, files, log_sink_.get());
+  if (!found.ok()) return found.status();
+  *cleanups = std::move(found->cleanups);
   const MutexLock lock(mutex_);
-  std::vector<std::pair<PartitionKey, size_t>> unused;  // logs that never had a record
-  for (size_t i = 0; i < journals_.size(); ++i) {
-    const std::vector<KnownPartition> partitions = journals_[i]->Partitions();
-    counts_.push_back(partitions.size());
-    debts_.push_back(0);
-    for (const KnownPartition& known : partitions) {
-      if (known.end == Offset(0)) {
-        unused.emplace_back(known.key, i);
-        continue;
-      }
-      const auto [route, is_new] = routes_.emplace(known.key, i);
-      if (is_new) continue;
-      return InvalidError(absl::StrCat("the partition ", PartitionDirectoryName(known.topic, known.key.partition),
-                                       " is both in ", journals_[route->second]->path(), " and in ",
-                                       journals_[i]->path(), ": take the outdated directory out of log.dirs"));
-    }
-  }
-  // Remove an empty log if another directory has the same partition. A crash can cause such a duplicate. If the node
-  // crashes before the placement file lists a new log, a later start may create the log again in another directory.
-  for (const auto& [key, index] : unused) {
-    if (routes_.emplace(key, index).second) continue;
-    --counts_[index];
-    journals_[index]->Remove(key, [](const absl::Status& /*status*/) {});
-  }
+  routes_ = std::move(found->routes);
+  leftovers_ = std::move(found->leftovers);
+  counts_.resize(journals_.size());
+  debts_.resize(journals_.size());
+  for (const auto& [key, index] : routes_) ++counts_[index];
   return absl::OkStatus();
 }
 
@@ -208,18 +223,134 @@ void RoutingJournal::Refuse(absl::Status error, Done done) {
   });
 }
 
+template <typename Callback, typename Call>
+void RoutingJournal::Forward(const PartitionKey& key, uint64_t bytes, Callback done, Call call) {
+  gate_.Pass(key, bytes, [this, key, done = std::move(done), call = std::move(call)](CallGate::Ticket ticket) mutable {
+    std::move(call)(*Of(key), Callback(Keeping(std::move(ticket), std::move(done))));
+  });
+}
+
+void RoutingJournal::StartEpoch(PartitionKey key, Epoch epoch, Done done) {
+  Forward(key, 0, std::move(done), [=](DiskJournal& home, Done then) { home.StartEpoch(key, epoch, std::move(then)); });
+}
+
+void RoutingJournal::AdvanceLogStart(PartitionKey key, Offset start, Done done) {
+  Forward(key, 0, std::move(done),
+          [=](DiskJournal& home, Done then) { home.AdvanceLogStart(key, start, std::move(then)); });
+}
+
+void RoutingJournal::Truncate(PartitionKey key, Offset offset, OffsetDone done) {
+  Forward(key, 0, std::move(done),
+          [=](DiskJournal& home, OffsetDone then) { home.Truncate(key, offset, std::move(then)); });
+}
+
+void RoutingJournal::Reset(PartitionKey key, Offset offset, Done done) {
+  Forward(key, 0, std::move(done), [=](DiskJournal& home, Done then) { home.Reset(key, offset, std::move(then)); });
+}
+
+void RoutingJournal::SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) {
+  const uint64_t bytes = snapshot.size();
+  Forward(key, bytes, std::move(done),
+          [key, offset, snapshot = std::move(snapshot)](DiskJournal& home, Done then) mutable {
+            home.SaveProducerSnapshot(key, offset, std::move(snapshot), std::move(then));
+          });
+}
+
+void RoutingJournal::RaisePurged(PartitionKey key, Offset offset, Done done) {
+  Forward(key, 0, std::move(done),
+          [=](DiskJournal& home, Done then) { home.RaisePurged(key, offset, std::move(then)); });
+}
+
+void RoutingJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
+  Forward(key, 0, std::move(done), [=](DiskJournal& home, Done then) { home.Import(key, log, std::move(then)); });
+}
+
+void RoutingJournal::Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) {
+  const uint64_t bytes = SizeOf(batches);
+  Forward(key, bytes, std::move(done),
+          [key, range, batches = std::move(batches)](DiskJournal& home, OffsetDone then) mutable {
+            home.Repair(key, range, std::move(batches), std::move(then));
+          });
+}
+
+void RoutingJournal::Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) {
+  Forward(key, 0, std::move(done),
+          [=](DiskJournal& home, ReadDone then) { home.Read(key, from, max_bytes, std::move(then)); });
+}
+
+void RoutingJournal::SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) {
+  Forward(key, 0, std::move(done),
+          [=](DiskJournal& home, OffsetDone then) { home.SeekTime(key, from, timestamp, std::move(then)); });
+}
+
+void RoutingJournal::CopyAside(PartitionKey key, std::string topic, OffsetRange range, PathDone done) {
+  Forward(key, 0, std::move(done), [key, topic = std::move(topic), range](DiskJournal& home, PathDone then) mutable {
+    home.CopyAside(key, std::move(topic), range, std::move(then));
+  });
+}
+
+void RoutingJournal::RaiseWatermark(PartitionKey key, Offset high_watermark) {
+  gate_.Pass(key, 0, [this, key, high_watermark](const CallGate::Ticket& /*ticket*/) {
+    Of(key)->RaiseWatermark(key, high_watermark);
+  });
+}
+
+// A move doesn't wait for the callback, which never comes while the disk is full.
+void RoutingJournal::Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) {
+  gate_.Pass(key, 0, [this, key, limits, done = std::move(done)](const CallGate::Ticket& /*ticket*/) mutable {
+    Of(key)->Retain(key, limits, std::move(done));
+  });
+}
+
+// A move suspends compaction, because it would have to copy the rewritten segments again.
+void RoutingJournal::Compact(PartitionKey key, CompactionLimits limits, Done done) {
+  DiskJournal* home = Of(key);
+  limits.permitted = [this, key, home, permitted = std::move(limits.permitted)] {
+    return !mover_->IsMoving(key) && Of(key) == home && (permitted == nullptr || permitted());
+  };
+  home->Compact(key, std::move(limits), std::move(done));
+}
+
+// The tail lacks the appends that are held, so the reader must queue behind them.
+std::optional<std::vector<BufferSlice>> RoutingJournal::ReadTail(PartitionKey key, Offset from, size_t max_bytes) {
+  return gate_.IsHeld(key) ? std::nullopt : Of(key)->ReadTail(key, from, max_bytes);
+}
+
+// These four queries keep the lock, so that no move removes the log from the journal that they ask.
+bool RoutingJournal::Has(PartitionKey key) {
+  const MutexLock lock(mutex_);
+  return absent_.contains(key) || (routes_.contains(key) && OfLocked(key)->Has(key));
+}
+
+CompactionState RoutingJournal::CompactionOf(PartitionKey key) const {
+  const MutexLock lock(mutex_);
+  return OfLocked(key)->CompactionOf(key);
+}
+
+std::vector<OffsetRange> RoutingJournal::DamagedRanges(PartitionKey key) const {
+  const MutexLock lock(mutex_);
+  return OfLocked(key)->DamagedRanges(key);
+}
+
+std::vector<LogPart> RoutingJournal::Parts(PartitionKey key) const {
+  const MutexLock lock(mutex_);
+  return OfLocked(key)->Parts(key);
+}
+
 void RoutingJournal::Open(PartitionKey key, StateDone done) {
   if (absl::Status absent = CheckPresent(key); !absent.ok()) {
     return Refuse(std::move(absent),
                   [done = std::move(done)](absl::Status error) mutable { std::move(done)(std::move(error)); });
   }
-  if (placement_ == nullptr) return Of(key)->Open(key, std::move(done));
-  Of(key)->Open(key, [this, key, done = std::move(done)](absl::StatusOr<PartitionState> state) mutable {
+  const auto open = [key](DiskJournal& home, StateDone then) { home.Open(key, std::move(then)); };
+  if (placement_ == nullptr) return Forward(key, 0, std::move(done), open);
+  StateDone opened = [this, key, done = std::move(done)](absl::StatusOr<PartitionState> state) mutable {
     placement_->WhenStored(key, [state = std::move(state), done = std::move(done)](const absl::Status& stored) mutable {
       if (!stored.ok()) state = stored;
       std::move(done)(std::move(state));
     });
-  });
+  };
+  Forward(key, 0, std::move(opened), open);
 }
 
 std::optional<size_t> RoutingJournal::RouteOf(const PartitionKey& key) const {
@@ -229,7 +360,12 @@ std::optional<size_t> RoutingJournal::RouteOf(const PartitionKey& key) const {
 }
 
 DiskJournal* RoutingJournal::Of(const PartitionKey& key) const {
-  if (const std::optional<size_t> route = RouteOf(key)) return journals_[*route].get();
+  const MutexLock lock(mutex_);
+  return OfLocked(key);
+}
+
+DiskJournal* RoutingJournal::OfLocked(const PartitionKey& key) const {
+  if (const auto route = routes_.find(key); route != routes_.end()) return journals_[route->second].get();
   const auto online =
       std::find_if(journals_.begin(), journals_.end(), [](const auto& journal) { return !journal->is_offline(); });
   return (online == journals_.end() ? journals_.front() : *online).get();
@@ -250,6 +386,19 @@ void RoutingJournal::Append(std::vector<PartitionAppend> appends, Done done) {
   const PartitionKey key = appends.empty() ? PartitionKey() : appends.front().key;
   uint64_t bytes = 0;
   for (const PartitionAppend& append : appends) bytes += SizeOf(append.batches);
+  for (size_t i = 1; i < appends.size(); ++i) {
+    std::optional<CallGate::Ticket> ticket = gate_.TryPass(appends[i].key);
+    if (!ticket.has_value()) return Refuse(MovingError(), std::move(done));
+    done = Keeping(*std::move(ticket), std::move(done));
+  }
+  gate_.Pass(key, bytes,
+             [this, bytes, appends = std::move(appends), done = std::move(done)](CallGate::Ticket ticket) mutable {
+               AppendNow(std::move(appends), bytes, Keeping(std::move(ticket), std::move(done)));
+             });
+}
+
+void RoutingJournal::AppendNow(std::vector<PartitionAppend> appends, uint64_t bytes, Done done) {
+  const PartitionKey key = appends.empty() ? PartitionKey() : appends.front().key;
   RelockableLock lock(mutex_);
   const auto route = routes_.find(key);
   DiskJournal* journal = route == routes_.end() ? nullptr : journals_[route->second].get();
@@ -277,21 +426,38 @@ absl::Status RoutingJournal::CheckAppendTo(PartitionKey key) const {
   return status;
 }
 
+bool RoutingJournal::HasQueueSpaceFor(PartitionKey key) const {
+  return Of(key)->HasQueueSpace() && !(gate_.is_full() && gate_.IsHeld(key));
+}
+
 // ---- Routes ----
 
 void RoutingJournal::CreateIn(absl::string_view path, PartitionKey key, std::string topic, Done done) {
   if (absl::Status absent = CheckPresent(key); !absent.ok()) return Refuse(std::move(absent), std::move(done));
-  std::vector<int> obstacles;  // per directory: 0 usable, 1 refuses appends, 2 hung or offline
+  Forward(key, 0, std::move(done),
+          [this, path = std::string(path), key, topic = std::move(topic)](DiskJournal& /*home*/, Done then) mutable {
+            CreateNow(path, key, std::move(topic), std::move(then));
+          });
+}
+
+void RoutingJournal::CreateNow(absl::string_view path, const PartitionKey& key, std::string topic, Done done) {
+  enum class Obstacle : uint8_t { kNone, kCordoned, kRefusesAppends, kUnusable, kHasLeftover };
+  std::vector<Obstacle> obstacles;
   for (size_t i = 0, places = CountPlaces(); i < places; ++i) {
     const bool is_unusable = journals_[i]->is_offline() || journals_[i]->WriteAge() > kHungAfter;
-    obstacles.push_back(is_unusable ? 2 : static_cast<int>(!journals_[i]->CheckAppendTo(key).ok()));
+    const bool refuses = !is_unusable && !journals_[i]->CheckAppendTo(key).ok();
+    obstacles.push_back(is_unusable ? Obstacle::kUnusable : refuses ? Obstacle::kRefusesAppends : Obstacle::kNone);
   }
   const MutexLock lock(mutex_);
-  size_t best = 0;
-  for (size_t i = 1; i < obstacles.size() && journals_[best]->path() != path; ++i) {
-    if (journals_[i]->path() == path || std::pair(obstacles[i], counts_[i]) < std::pair(obstacles[best], counts_[best]))
-      best = i;
+  const auto preferred = preferred_.extract(key);
+  std::vector<std::tuple<bool, Obstacle, bool, size_t>> ranks;  // the lowest wins
+  for (size_t i = 0; i < obstacles.size(); ++i) {
+    if (IsCordoned(journals_[i]->path())) obstacles[i] = std::max(obstacles[i], Obstacle::kCordoned);
+    if (leftovers_.contains({key, i})) obstacles[i] = Obstacle::kHasLeftover;
+    const bool is_named = journals_[i]->path() == path && obstacles[i] != Obstacle::kHasLeftover;
+    ranks.emplace_back(!is_named, obstacles[i], preferred.empty() || preferred.mapped() != i, counts_[i]);
   }
+  const auto best = static_cast<size_t>(std::ranges::min_element(ranks) - ranks.begin());
   const auto [route, is_new] = routes_.emplace(key, best);
   if (is_new) ++counts_[best];
   DiskJournal& journal = *journals_[route->second];
@@ -316,17 +482,24 @@ void RoutingJournal::ForgetIfRemoved(const PartitionKey& key) {
 
 void RoutingJournal::Remove(PartitionKey key, Done done) {
   if (absl::Status absent = CheckPresent(key); !absent.ok()) return Refuse(std::move(absent), std::move(done));
-  DiskJournal* home = Of(key);
-  for (const auto& journal : journals_) {
-    if (journal.get() != home) journal->SetSegmentLimits(key, SegmentLimits());
-  }
-  home->Remove(key, [this, key, done = std::move(done)](absl::Status status) mutable {
+  mover_->Cancel(key);
+  Done removed = [this, key, done = std::move(done)](absl::Status status) mutable {
     if (status.ok()) ForgetIfRemoved(key);
     std::move(done)(std::move(status));
+  };
+  Forward(key, 0, std::move(removed), [this, key](DiskJournal& home, Done then) {
+    for (const auto& journal : journals_) {
+      if (journal.get() != &home) journal->SetSegmentLimits(key, SegmentLimits());
+    }
+    home.Remove(key, std::move(then));
   });
 }
 
 void RoutingJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
+  // A move that a start has resumed may concern a stray. The caller tries again once that move has ended.
+  for (const PartitionKey& key : keys) mover_->Cancel(key);
+  if (std::ranges::any_of(keys, [this](const PartitionKey& key) { return mover_->IsMoving(key); }))
+    return Refuse(MovingError(), std::move(done));
   std::map<size_t, std::vector<PartitionKey>> by_directory;
   for (const PartitionKey& key : keys) {
     // Skip a partition whose directory is offline. The partition is set aside after the next start.
@@ -342,19 +515,151 @@ void RoutingJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
   for (auto& [index, strays] : by_directory) journals_[index]->SetAside(std::move(strays), joined);
 }
 
+// ---- Moves ----
+
+void RoutingJournal::StartMover(const JournalOptions& options, const Placement& stored,
+                                std::deque<Mover::Cleanup> cleanups) {
+  mover_ =
+      std::make_unique<Mover>(options, &gate_, placement_.get(), MoverHooks(options.on_damage), std::move(cleanups));
+  for (const auto& [key, directory] : stored.moves) {
+    const auto target = std::ranges::find(journals_, directory, &DiskJournal::directory_id);
+    const auto partition = stored.partitions.find(key);
+    if (target != journals_.end() && !absent_.contains(key)) {
+      mover_->Request(key, target->get());
+    } else if (partition != stored.partitions.end() && partition->second.directory != directory) {
+      log_sink_->Write(LogLevel::kWarning, "journal",
+                       absl::StrCat("event=replica_move_failed topic=", partition->second.topic,
+                                    " partition=", key.partition, " topic_id=", key.topic.ToString(),
+                                    " cause=\"one of its directories is offline or gone\" effect=\"the replica stays "
+                                    "where it is\""));
+    }
+  }
+  // Until it sets the segment limits, the broker may not know its throttle either.
+  if (!options.waits_for_segment_limits) mover_->SetEnabled(true);
+}
+
+Mover::Hooks RoutingJournal::MoverHooks(std::function<void(PartitionKey)> on_damage) {
+  Mover::Hooks hooks;
+  hooks.home = [this](const PartitionKey& key) -> DiskJournal* {
+    const std::optional<size_t> route = absent_.contains(key) ? std::nullopt : RouteOf(key);
+    return route.has_value() ? journals_[*route].get() : nullptr;
+  };
+  hooks.claim = [this](const PartitionKey& key, const DiskJournal* source, const DiskJournal* target) {
+    const MutexLock lock(mutex_);
+    return routes_.contains(key) && OfLocked(key) == source && leftovers_.emplace(key, IndexOf(target)).second;
+  };
+  hooks.reroute = [this, on_damage = std::move(on_damage)](const PartitionKey& key, const DiskJournal* source,
+                                                           DiskJournal* target) {
+    {
+      const MutexLock lock(mutex_);
+      // A directory forgets a partition's limits when the log leaves it.
+      target->SetSegmentLimits(key, source->SegmentLimitsOf(key));
+      routes_[key] = IndexOf(target);
+      ++counts_[IndexOf(target)];
+      --counts_[IndexOf(source)];
+      leftovers_.erase({key, IndexOf(target)});
+      leftovers_.emplace(key, IndexOf(source));
+    }
+    // The scrubber may just have found damage in the source, behind the verified copy.
+    if (on_damage != nullptr && !source->DamagedRanges(key).empty()) on_damage(key);
+  };
+  hooks.on_leftover_gone = [this](const PartitionKey& key, const DiskJournal* journal) {
+    const MutexLock lock(mutex_);
+    leftovers_.erase({key, IndexOf(journal)});
+  };
+  return hooks;
+}
+
+size_t RoutingJournal::IndexOf(const DiskJournal* journal) const {
+  return static_cast<size_t>(std::ranges::find(journals_, journal, &std::unique_ptr<DiskJournal>::get) -
+                             journals_.begin());
+}
+
+absl::Status RoutingJournal::Move(PartitionKey key, absl::string_view path) {
+  const auto target =
+      std::ranges::find_if(journals_, [&](const auto& journal) { return IsSameDirectory(journal->path(), path); });
+  if (target == journals_.end()) {
+    const auto is_named = [&](const UnavailableDirectory& directory) { return IsSameDirectory(directory.path, path); };
+    return std::ranges::any_of(unavailable_, is_named) ? OfflineError(path) : UnknownDirectoryError();
+  }
+  if ((*target)->is_offline()) return OfflineError(path);
+  if (const auto absent = absent_.find(key); absent != absent_.end())
+    return OfflineError(unavailable_[absent->second.directory].path);
+  {
+    const MutexLock lock(mutex_);
+    const DiskJournal* home = routes_.contains(key) ? OfLocked(key) : nullptr;
+    if (home != target->get() && IsCordoned((*target)->path()))
+      return MakeKafkaError(kafka_errors::kInvalidReplicaAssignment, "the directory is cordoned");
+    if (home == nullptr) {
+      if (preferred_.size() >= kPreferencesMax) preferred_.erase(preferred_.begin());
+      preferred_[key] = IndexOf(target->get());
+      return absl::OkStatus();
+    }
+    if (home->is_offline()) return OfflineError(home->path());
+    if (home != target->get() && !home->DamagedRanges(key).empty())
+      return MakeKafkaError(kafka_errors::kKafkaStorageError, "the replica's log is damaged");
+  }
+  mover_->Request(key, target->get());
+  return absl::OkStatus();
+}
+
+void RoutingJournal::SetDirectoryPolicy(DirectoryPolicy policy) {
+  mover_->SetRate(policy.move_bytes_per_second);
+  const MutexLock lock(mutex_);
+  cordoned_ = std::move(policy.cordoned);
+}
+
+bool RoutingJournal::IsCordoned(const std::string& path) const {
+  return std::ranges::any_of(cordoned_,
+                             [&](const std::string& one) { return one == "*" || IsSameDirectory(one, path); });
+}
+
+void RoutingJournal::DropLeftovers(const DiskJournal* journal, std::vector<KnownPartition>* partitions) const {
+  for (const auto& [key, index] : leftovers_) {
+    const auto found = std::ranges::lower_bound(*partitions, key, {}, &KnownPartition::key);
+    if (journals_[index].get() == journal && found != partitions->end() && found->key == key) partitions->erase(found);
+  }
+}
+
+void RoutingJournal::AddArrivals(const std::vector<Mover::Progress>& requests,
+                                 std::vector<DirectoryState>* directories) const {
+  for (const Mover::Progress& request : requests) {
+    const auto route = routes_.find(request.key);
+    const size_t target = IndexOf(request.target);
+    if (route == routes_.end() || route->second == target) continue;
+    const std::vector<KnownPartition>& logs = (*directories)[route->second].partitions;
+    const auto log = std::ranges::lower_bound(logs, request.key, {}, &KnownPartition::key);
+    if (log == logs.end() || log->key != request.key) continue;
+    const int64_t lag = log->end - std::clamp(request.copied_to, log->start, log->end);
+    (*directories)[target].arrivals.push_back({log->topic, log->key.partition, request.bytes, lag});
+  }
+}
+
 // ---- All directories ----
 
 std::vector<KnownPartition> RoutingJournal::Partitions() const {
   std::vector<KnownPartition> all;
   for (const auto& [key, absent] : absent_) all.push_back(DescribeAbsent(key, absent.topic));
-  for (const auto& journal : journals_) MergeByKey(journal->Partitions(), &all);
+  const MutexLock lock(mutex_);  // a partition that moves meanwhile is listed exactly once
+  for (const auto& journal : journals_) {
+    std::vector<KnownPartition> some = journal->Partitions();
+    DropLeftovers(journal.get(), &some);
+    MergeByKey(std::move(some), &all);
+  }
   return all;
 }
 
 std::vector<DirectoryState> RoutingJournal::Directories() const {
   std::vector<DirectoryState> all;
   all.reserve(journals_.size() + unavailable_.size());
-  for (const auto& journal : journals_) all.push_back(std::move(journal->Directories().front()));
+  const std::vector<Mover::Progress> requests = mover_->Requests();
+  const MutexLock lock(mutex_);
+  for (const auto& journal : journals_) {
+    all.push_back(std::move(journal->Directories().front()));
+    all.back().is_cordoned = IsCordoned(journal->path());
+    DropLeftovers(journal.get(), &all.back().partitions);
+  }
+  AddArrivals(requests, &all);
   for (const UnavailableDirectory& directory : unavailable_) all.push_back({directory.path, directory.cause});
   for (const auto& [key, absent] : absent_) {
     all[journals_.size() + absent.directory].partitions.push_back(DescribeAbsent(key, absent.topic));
@@ -386,17 +691,23 @@ void RoutingJournal::SetQuorateVersion(int16_t level) {
 }
 
 void RoutingJournal::Flush(Done done) {
+  gate_.AfterHeldCalls([this, done = std::move(done)]() mutable { FlushNow(std::move(done)); });
+}
+
+void RoutingJournal::FlushNow(Done done) {
   const auto joined = AfterAll(journals_.size(), std::move(done));
   for (const auto& journal : journals_) journal->Flush(joined);
 }
 
 void RoutingJournal::SetSegmentLimits(PartitionKey key, SegmentLimits limits) {
   // Every journal gets the limits, because the partition may not be assigned to a directory yet.
+  const MutexLock lock(mutex_);  // a move copies the limits, too
   for (const auto& journal : journals_) journal->SetSegmentLimits(key, limits);
 }
 
 void RoutingJournal::OnSegmentLimitsSet() {
   for (const auto& journal : journals_) journal->OnSegmentLimitsSet();
+  mover_->SetEnabled(true);
 }
 
 void RoutingJournal::AllowReserve(PartitionKey key) {
@@ -404,10 +715,15 @@ void RoutingJournal::AllowReserve(PartitionKey key) {
 }
 
 bool RoutingJournal::HasQueueSpace() const {
-  return std::all_of(journals_.begin(), journals_.end(), [](const auto& journal) { return journal->HasQueueSpace(); });
+  return !gate_.is_full() &&
+         std::all_of(journals_.begin(), journals_.end(), [](const auto& journal) { return journal->HasQueueSpace(); });
 }
 
 void RoutingJournal::WhenQueueSpace(Task ready) {
+  if (gate_.is_full()) {
+    return gate_.AfterHeldCalls(
+        [this, ready = std::move(ready)]() mutable { Of(PartitionKey())->WhenQueueSpace(std::move(ready)); });
+  }
   const auto full =
       std::find_if(journals_.begin(), journals_.end(), [](const auto& journal) { return !journal->HasQueueSpace(); });
   (full == journals_.end() ? journals_.front() : *full)->WhenQueueSpace(std::move(ready));
@@ -416,7 +732,7 @@ void RoutingJournal::WhenQueueSpace(Task ready) {
 absl::Status RoutingJournal::CheckAppend() const { return CheckAppendTo(PartitionKey()); }
 
 absl::Duration RoutingJournal::WriteAge() const {
-  absl::Duration age;
+  absl::Duration age = gate_.Age();
   for (const auto& journal : journals_) age = std::max(age, journal->WriteAge());
   return age;
 }
@@ -433,8 +749,11 @@ void RoutingJournal::SweepFrom(size_t index, const StrayVisitor& is_due, absl::S
 }
 
 void RoutingJournal::Settle(absl::Duration limit, Done done) {
-  const auto joined = AfterAll(journals_.size(), std::move(done));
-  for (const auto& journal : journals_) journal->Settle(limit, joined);
+  mover_->SetEnabled(false);
+  gate_.AfterHeldCalls([this, limit, done = std::move(done)]() mutable {
+    const auto joined = AfterAll(journals_.size(), std::move(done));
+    for (const auto& journal : journals_) journal->Settle(limit, joined);
+  });
 }
 
 }  // namespace quorate::journal

@@ -8,17 +8,23 @@
 // startup. Its partitions stay offline, and are called absent. To learn which partitions are absent, this class reads
 // the placement file, which lists the directory of every partition (placement_file.h).
 //
-// A new partition goes to the directory with the fewest partitions. A directory that refuses appends is chosen only if
-// no directory accepts them. Create(key) and Open(key) complete only when the placement file lists the partition.
-// Because of that wait, their callbacks may run after the callbacks of later calls.
+// A new partition goes to the directory with the fewest partitions. A directory that is cordoned or refuses appends is
+// chosen only if there is no other. Create(key) and Open(key) complete only when the placement file lists the
+// partition. Because of that wait, their callbacks may run after the callbacks of later calls.
+//
+// A move (move/mover.h) changes a partition's route. Meanwhile it holds that partition's calls back for a moment, and
+// an Append to several partitions is refused with kOverloaded if one of its later partitions is held.
 #ifndef QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 #define QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,6 +33,8 @@
 #include "base/mutex.h"
 #include "journal/disk_journal.h"
 #include "journal/journal.h"
+#include "journal/move/call_gate.h"
+#include "journal/move/mover.h"
 #include "journal/placement_file.h"
 
 namespace quorate::journal {
@@ -59,59 +67,32 @@ class RoutingJournal final : public Journal {
   [[nodiscard]] const std::vector<UnavailableDirectory>& unavailable() const { return unavailable_; }
 
   // ---- Calls that go to the partition's directory ----
-  void StartEpoch(PartitionKey key, Epoch epoch, Done done) override {
-    Of(key)->StartEpoch(key, epoch, std::move(done));
-  }
-  void AdvanceLogStart(PartitionKey key, Offset start, Done done) override {
-    Of(key)->AdvanceLogStart(key, start, std::move(done));
-  }
-  void Truncate(PartitionKey key, Offset offset, OffsetDone done) override {
-    Of(key)->Truncate(key, offset, std::move(done));
-  }
-  void Reset(PartitionKey key, Offset offset, Done done) override { Of(key)->Reset(key, offset, std::move(done)); }
-  void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) override {
-    Of(key)->SaveProducerSnapshot(key, offset, std::move(snapshot), std::move(done));
-  }
-  void RaiseWatermark(PartitionKey key, Offset high_watermark) override {
-    Of(key)->RaiseWatermark(key, high_watermark);
-  }
-  void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override {
-    Of(key)->Retain(key, limits, std::move(done));
-  }
-  [[nodiscard]] CompactionState CompactionOf(PartitionKey key) const override { return Of(key)->CompactionOf(key); }
-  void RaisePurged(PartitionKey key, Offset offset, Done done) override {
-    Of(key)->RaisePurged(key, offset, std::move(done));
-  }
-  void Compact(PartitionKey key, CompactionLimits limits, Done done) override {
-    Of(key)->Compact(key, std::move(limits), std::move(done));
-  }
-  void Import(PartitionKey key, const CopiedLog& log, Done done) override {
-    Of(key)->Import(key, log, std::move(done));
-  }
-  void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) override {
-    Of(key)->Repair(key, range, std::move(batches), std::move(done));
-  }
-  std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) override {
-    return Of(key)->ReadTail(key, from, max_bytes);
-  }
-  void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) override {
-    Of(key)->Read(key, from, max_bytes, std::move(done));
-  }
+  void StartEpoch(PartitionKey key, Epoch epoch, Done done) override;
+  void AdvanceLogStart(PartitionKey key, Offset start, Done done) override;
+  void Truncate(PartitionKey key, Offset offset, OffsetDone done) override;
+  void Reset(PartitionKey key, Offset offset, Done done) override;
+  void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) override;
+  void RaiseWatermark(PartitionKey key, Offset high_watermark) override;
+  void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override;
+  [[nodiscard]] CompactionState CompactionOf(PartitionKey key) const override;
+  void RaisePurged(PartitionKey key, Offset offset, Done done) override;
+  void Compact(PartitionKey key, CompactionLimits limits, Done done) override;
+  void Import(PartitionKey key, const CopiedLog& log, Done done) override;
+  void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) override;
+  std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) override;
+  void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) override;
   void Open(PartitionKey key, StateDone done) override;
-  void SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) override {
-    Of(key)->SeekTime(key, from, timestamp, std::move(done));
-  }
-  [[nodiscard]] bool Has(PartitionKey key) override { return absent_.contains(key) || Of(key)->Has(key); }
+  void SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) override;
+  void CopyAside(PartitionKey key, std::string topic, OffsetRange range, PathDone done) override;
+  [[nodiscard]] bool Has(PartitionKey key) override;
   [[nodiscard]] bool IsOffline(PartitionKey key) const override {
     return absent_.contains(key) || Of(key)->is_offline();
   }
-  [[nodiscard]] std::vector<OffsetRange> DamagedRanges(PartitionKey key) const override {
-    return Of(key)->DamagedRanges(key);
-  }
-  [[nodiscard]] std::vector<LogPart> Parts(PartitionKey key) const override { return Of(key)->Parts(key); }
+  [[nodiscard]] std::vector<OffsetRange> DamagedRanges(PartitionKey key) const override;
+  [[nodiscard]] std::vector<LogPart> Parts(PartitionKey key) const override;
   void Append(std::vector<PartitionAppend> appends, Done done) override;
   [[nodiscard]] absl::Status CheckAppendTo(PartitionKey key) const override;
-  [[nodiscard]] bool HasQueueSpaceFor(PartitionKey key) const override { return Of(key)->HasQueueSpace(); }
+  [[nodiscard]] bool HasQueueSpaceFor(PartitionKey key) const override;
 
   // ---- Calls that change the routes ----
   void Create(PartitionKey key, std::string topic, Done done) override {
@@ -120,10 +101,9 @@ class RoutingJournal final : public Journal {
   // Like Create, but a new partition goes to the directory `path`, if that directory may take new partitions.
   void CreateIn(absl::string_view path, PartitionKey key, std::string topic, Done done);
   void Remove(PartitionKey key, Done done) override;
-  void CopyAside(PartitionKey key, std::string topic, OffsetRange range, PathDone done) override {
-    Of(key)->CopyAside(key, std::move(topic), range, std::move(done));
-  }
   void SetAside(std::vector<PartitionKey> keys, Done done) override;
+  absl::Status Move(PartitionKey key, absl::string_view path) override;
+  void SetDirectoryPolicy(DirectoryPolicy policy) override;
 
   // ---- Calls that go to all directories ----
   [[nodiscard]] std::vector<KnownPartition> Partitions() const override;
@@ -143,15 +123,18 @@ class RoutingJournal final : public Journal {
   void Settle(absl::Duration limit, Done done) override;
 
  private:
-  RoutingJournal(int16_t quorate_version, uint64_t tail_bytes)
-      : tail_bytes_(tail_bytes), quorate_version_(quorate_version) {}
+  explicit RoutingJournal(const JournalOptions& options)
+      : gate_(options.clock, options.queue_bytes),
+        log_sink_(options.log_sink),
+        tail_bytes_(options.tail_bytes),
+        quorate_version_(options.quorate_version) {}
 
   struct AbsentPartition {
     size_t directory = 0;  // index into unavailable_
     std::string topic;
   };
 
-  absl::Status FindRoutes();
+  absl::Status FindRoutes(FileSystem* files, std::deque<Mover::Cleanup>* cleanups);
   absl::Status FindAbsent(const std::optional<Placement>& stored);
   [[nodiscard]] Placement CurrentPlacement() const;
   // Returns an error if the partition's directory was unavailable at startup.
@@ -161,6 +144,13 @@ class RoutingJournal final : public Journal {
   // Returns the partition's journal. For an unknown partition, returns any journal, preferably an online one. That
   // journal then refuses the call.
   [[nodiscard]] DiskJournal* Of(const PartitionKey& key) const;
+  [[nodiscard]] DiskJournal* OfLocked(const PartitionKey& key) const QUORATE_REQUIRES(mutex_);
+  // Passes the gate, and runs `call` with the partition's journal and a callback. A move waits for that callback.
+  template <typename Callback, typename Call>
+  void Forward(const PartitionKey& key, uint64_t bytes, Callback done, Call call);
+  void AppendNow(std::vector<PartitionAppend> appends, uint64_t bytes, Done done);
+  void CreateNow(absl::string_view path, const PartitionKey& key, std::string topic, Done done);
+  void FlushNow(Done done);
   // Returns how many journals may take new partitions. These journals come first in journals_.
   [[nodiscard]] size_t CountPlaces() const;
   // Counts an append of `bytes` to journals_[index], and returns whether that directory is quiet.
@@ -169,12 +159,25 @@ class RoutingJournal final : public Journal {
   // Calls SweepStrays on one directory at a time, so that `is_due` never runs concurrently.
   void SweepFrom(size_t index, const StrayVisitor& is_due, absl::Status status, Done done);
 
-  // These five members are constant after Open.
+  void StartMover(const JournalOptions& options, const Placement& stored, std::deque<Mover::Cleanup> cleanups);
+  Mover::Hooks MoverHooks(std::function<void(PartitionKey)> on_damage);
+  [[nodiscard]] bool IsCordoned(const std::string& path) const QUORATE_REQUIRES(mutex_);
+  void DropLeftovers(const DiskJournal* journal, std::vector<KnownPartition>* partitions) const
+      QUORATE_REQUIRES(mutex_);
+  void AddArrivals(const std::vector<Mover::Progress>& requests, std::vector<DirectoryState>* directories) const
+      QUORATE_REQUIRES(mutex_);
+  [[nodiscard]] size_t IndexOf(const DiskJournal* journal) const;
+
+  CallGate gate_;  // outlives the journals, whose pending calls hold its tickets
+  const std::shared_ptr<LogSink> log_sink_;
+
+  // These six members are constant after Open.
   std::vector<std::unique_ptr<DiskJournal>> journals_;
   std::map<std::string, DirectoryId> ids_;  // the directory id of each journal, by path
   std::vector<UnavailableDirectory> unavailable_;
   std::map<PartitionKey, AbsentPartition> absent_;  // the partitions in the unavailable directories
   std::unique_ptr<PlacementFile> placement_;        // may be null
+  std::unique_ptr<Mover> mover_;
 
   const uint64_t tail_bytes_;
   std::atomic<int16_t> quorate_version_;
@@ -184,6 +187,10 @@ class RoutingJournal final : public Journal {
   absl::flat_hash_map<PartitionKey, size_t> routes_ QUORATE_GUARDED_BY(mutex_);
   std::vector<size_t> counts_ QUORATE_GUARDED_BY(mutex_);   // number of partitions in each journal
   std::vector<uint64_t> debts_ QUORATE_GUARDED_BY(mutex_);  // of each journal; see CountAppend
+  // The logs that a move has made, or left behind, beside the current one. No query shows them.
+  std::set<std::pair<PartitionKey, size_t>> leftovers_ QUORATE_GUARDED_BY(mutex_);
+  std::map<PartitionKey, size_t> preferred_ QUORATE_GUARDED_BY(mutex_);  // where Move wants a future log to be
+  std::vector<std::string> cordoned_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::journal

@@ -3,9 +3,10 @@
 # These lists both compile and register the handlers: handlers/list_groups.cc defines ServeListGroups, and so on.
 set(hot_handlers fetch produce)
 set(cold_handlers
-  acls add_offsets_to_txn add_partitions_to_txn alter_configs alter_reassignments client_quotas consumer_group_describe
-  consumer_group_heartbeat controller_requests create_partitions create_topics delete_groups delete_records
-  delete_topics describe_cluster describe_configs describe_groups describe_log_dirs describe_producers describe_quorum
+  acls add_offsets_to_txn add_partitions_to_txn alter_configs alter_reassignments alter_replica_log_dirs client_quotas
+  consumer_group_describe consumer_group_heartbeat controller_requests create_partitions create_topics delete_groups
+  delete_records delete_topics
+  describe_cluster describe_configs describe_groups describe_log_dirs describe_producers describe_quorum
   describe_topic_partitions describe_transactions elect_leaders end_txn find_coordinator heartbeat init_producer_id
   join_group leave_group list_config_resources list_groups list_offsets list_reassignments list_transactions metadata
   offset_commit offset_delete offset_fetch offset_for_leader_epoch quorate_admin raft_voters scram_credentials

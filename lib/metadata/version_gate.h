@@ -28,6 +28,8 @@ inline constexpr int16_t kQuorateVersionReassignments = 4;
 inline constexpr int16_t kQuorateVersionOfflineReplicas = 5;
 // The lowest quorate.version at which connection limits, and the keys of absent features, may be set at run time.
 inline constexpr int16_t kQuorateVersionConnectionLimits = 9;
+// The lowest quorate.version with moves between a broker's directories, their throttle, and cordoned directories.
+inline constexpr int16_t kQuorateVersionDirectoryMoves = 9;
 
 // Returns OK if the cluster's quorate.version is at least `level`. Otherwise returns UNSUPPORTED_VERSION, with a
 // message that says what to do. The message begins with `what`, for example "changing configs".

@@ -201,4 +201,14 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   return settings;
 }
 
+journal::DirectoryPolicy DirectoryPolicyOf(const MetadataImage& image, NodeId broker,
+                                           const config::Values& properties) {
+  const config::Values& own = image.BrokerConfigs(broker);
+  journal::DirectoryPolicy policy;
+  policy.move_bytes_per_second = BrokerNumber(controller::kMoveRateKey, {&own, &image.ClusterConfigs(), &properties});
+  if (const auto cordon = own.find(controller::kCordonKey); cordon != own.end())
+    policy.cordoned = controller::SplitList(cordon->second);
+  return policy;
+}
+
 }  // namespace quorate::node

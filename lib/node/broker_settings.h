@@ -26,6 +26,8 @@ groups::Options GroupOptionsOf(const BrokerOptions& broker, const config::Values
 partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo& topic, NodeId broker,
                                     const config::Values& file);
 
+journal::DirectoryPolicy DirectoryPolicyOf(const MetadataImage& image, NodeId broker, const config::Values& properties);
+
 }  // namespace quorate::node
 
 #endif  // QUORATE_NODE_BROKER_SETTINGS_H_

@@ -257,6 +257,8 @@ void KafkaPlane::MakeReplicas() {
   dependencies.controller_clock = std::bind_front(&ReadControllerClock, given_.requests, given_.clock);
   dependencies.on_broken = [this](absl::Status why) { Fail(std::move(why)); };
   replicas_ = broker::Replicas::Make(replicas, std::move(dependencies));
+  if (doubts_->proven_epoch() == kNoBrokerEpoch || doubts_->worst() > metadata::LogDoubt::kCrashed)
+    replicas_->AwaitRegistration();
 }
 
 absl::Status KafkaPlane::Serve(NodeListener* listener, const std::string& name, bool is_controller) {
@@ -409,6 +411,8 @@ void KafkaPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   if (listening_) unlisted_.clear();
   quorate_version_ = image->quorate_version();
   journal_->SetQuorateVersion(image->quorate_version());
+  if (!caught_up_ || delta.everything || !delta.broker_configs.empty())
+    journal_->SetDirectoryPolicy(DirectoryPolicyOf(*image, given_.options->id, properties_));
   doubts_->OnMetadata(image, delta);
   replicas_->OnMetadata(image, delta);
   ListenIfCaughtUp(*image);

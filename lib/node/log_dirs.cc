@@ -12,6 +12,7 @@
 #include "config/option_fields.h"
 #include "config/options_check.h"
 #include "journal/file_names.h"
+#include "journal/move/move_marks.h"
 #include "journal/routing_journal.h"
 #include "net/descriptor_budget.h"
 #include "quorate/cluster_name.h"
@@ -116,7 +117,45 @@ absl::StatusOr<std::vector<std::string>> WithMetadataLog(FileSystem* files, cons
   return found;
 }
 
+absl::StatusOr<bool> HasPartitions(FileSystem* files, const std::string& path) {
+  const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
+  if (!names.ok()) return names.status();
+  return std::ranges::any_of(*names, [&](const std::string& name) {
+    const std::string metadata = journal::JoinPath(journal::JoinPath(path, name), journal::kPartitionMetadataName);
+    return !journal::ParseStrayDirectoryName(name).has_value() && files->Exists(metadata).value_or(false);
+  });
+}
+
+bool IsOnlyVoter(const NodeOptions& options, const DirectoryIdentity& identity) {
+  const std::vector<Voter> voters = identity.initial_voters.value_or(options.static_voters);
+  return voters.size() == 1 && voters.front().key.id == options.id;
+}
+
+// A sole voter has no other node to fetch the metadata log from.
+absl::Status CheckNoMetadataLost(const NodeOptions& options, FileSystem* files) {
+  const std::optional<DirectoryIdentity> identity =
+      ReadDirectoryIdentity(files, options.metadata_dir()).value_or(std::nullopt);
+  if (!identity.has_value() || !IsOnlyVoter(options, *identity)) return absl::OkStatus();
+  return CheckPartitionsHaveMetadata(options, files);
+}
+
 }  // namespace
+
+absl::Status CheckPartitionsHaveMetadata(const NodeOptions& options, FileSystem* files) {
+  const std::string& first = options.metadata_dir();
+  // An unused directory has an empty first segment. One without it has lost its log, which opening it reports.
+  const bool is_unused = files->Exists(journal::JoinPath(first, storage::SegmentName(Offset(0)))).value_or(false) &&
+                         !HasMetadataLog(files, first).value_or(true);
+  if (!options.metadata_log_dir.empty() || !is_unused) return absl::OkStatus();
+  for (const std::string& path : options.log_dirs) {
+    if (!HasPartitions(files, path).value_or(false)) continue;
+    return RefuseDirectory(Reason::kInvalidArgument, path,
+                           " has partitions, but none of log.dirs has the metadata log: set metadata.log.dir to the "
+                           "directory that has it. If no node has that log any more, set it to a newly formatted one, "
+                           "which begins a new cluster and sets the partitions aside");
+  }
+  return absl::OkStatus();
+}
 
 absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluster, DirectoryId metadata_directory,
                                     FileSystem* files, Clock* clock) {
@@ -160,8 +199,10 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
   }
   if (result.directories.empty() && !result.unavailable.empty()) return result.unavailable.front().cause;
   if (places.empty()) result.directories.push_back({options.metadata_dir(), metadata_directory});
-  if (any_has_records || places.empty() || places.contains(*metadata_place)) return result;
-  const absl::StatusOr<bool> left_behind = HasRecords(files, options.metadata_dir());
+  if (places.empty() || places.contains(*metadata_place)) return result;
+  // An emptied directory keeps its journal, so only its partitions count once another directory is in use.
+  const absl::StatusOr<bool> left_behind =
+      any_has_records ? HasPartitions(files, options.metadata_dir()) : HasRecords(files, options.metadata_dir());
   if (!left_behind.ok()) return left_behind.status();
   if (!*left_behind) return result;
   return RefuseDirectory(Reason::kInvalidArgument, "this node's records are in ", options.metadata_dir(),
@@ -186,7 +227,10 @@ absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, Fi
   if (used.ok() && !used->empty()) return named;
   if (used.ok()) used = node::WithMetadataLog(files, options.log_dirs);
   if (!used.ok()) return used.status();
-  if (used->empty()) return named;
+  if (used->empty()) {
+    if (absl::Status status = node::CheckNoMetadataLost(options, files); !status.ok()) return status;
+    return named;
+  }
   const absl::StatusOr<std::optional<DirectoryIdentity>> identity = ReadDirectoryIdentity(files, named);
   if (!identity.ok()) return identity.status();
   if (!identity->has_value()) return named;  // the caller fails to open it, and reports it as unformatted
@@ -198,8 +242,7 @@ absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, Fi
   }
   // An empty metadata directory is fine, because the node fetches the log from the voters. The exception is a quorum's
   // only voter, which has no other node to fetch from.
-  const std::vector<Voter> voters = (*identity)->initial_voters.value_or(options.static_voters);
-  if (voters.size() != 1 || voters.front().key.id != options.id) return named;
+  if (!node::IsOnlyVoter(options, **identity)) return named;
   return node::RefuseDirectory(
       Reason::kInvalidArgument, "metadata.log.dir (", named, ") is empty, and ", used->front(),
       " has a metadata log: set metadata.log.dir to that directory. To begin a new cluster instead, "
@@ -216,7 +259,11 @@ namespace {
 
 absl::Status OpenJournals(const std::vector<journal::JournalOptions>& journals, journal::RoutingOptions routing,
                           RecordsDirectory* records) {
-  if (journals.size() == 1 && routing.unavailable.empty()) {
+  // A move may have been interrupted before its other directory was taken out of log.dirs.
+  const auto has_had_no_move = [](const journal::JournalOptions& only) {
+    return journal::FindMoveFiles(only.files, only.path).value_or(journal::MoveFiles()).empty();
+  };
+  if (journals.size() == 1 && routing.unavailable.empty() && has_had_no_move(journals.front())) {
     absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::Open(journals.front());
     if (!opened.ok()) return opened.status();
     records->journal = *std::move(opened);

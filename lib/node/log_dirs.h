@@ -41,6 +41,10 @@ struct LogDirs {
 absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluster, DirectoryId metadata_directory,
                                     FileSystem* files, Clock* clock);
 
+// Fails if log.dirs have partitions but no metadata log, and metadata.log.dir doesn't say where that log belongs. Such
+// a node must not found a quorum, whose metadata would make strays of all the partitions.
+absl::Status CheckPartitionsHaveMetadata(const NodeOptions& options, FileSystem* files);
+
 // ---- Records directory ----------------------------------------------------------------------------------------------
 //
 // Opens the directories in a broker's log.dirs. Each directory has a journal: a write-ahead log that all partitions in

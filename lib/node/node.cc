@@ -177,6 +177,7 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
       dependencies.directory == nullptr ||
       dependencies.files->Exists(storage::JoinPath(options.metadata_dir(), storage::kMetaPropertiesName))
           .value_or(false);
+  absl::Status has_metadata;
   if (dependencies.directory == nullptr) {
     const absl::StatusOr<std::string> found = FindMetadataDirectory(options, dependencies.files);
     if (!found.ok()) return found.status();
@@ -184,6 +185,12 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
     if (options.format_if_empty.has_value()) {
       if (absl::Status formatted = node::FormatIfEmpty(options, dependencies); !formatted.ok()) return formatted;
     }
+    if (options.is_controller) has_metadata = node::CheckPartitionsHaveMetadata(options, dependencies.files);
+  }
+  if (!has_metadata.ok()) {
+    dependencies.log_sink->Write(LogLevel::kWarning, "node",
+                                 absl::StrCat("event=metadata_log_missing cause=\"", has_metadata.message(),
+                                              "\" effect=\"this node waits for the other voters' log\""));
   }
   if (absl::Status opened = OpenDirectory(options, &dependencies); !opened.ok()) return opened;
   absl::StatusOr<QuorumOptions> quorum = MakeQuorumOptions(options, dependencies.directory->identity());
@@ -198,8 +205,8 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
                                   kQuorateVersionSecurity, " of quorate.version: raise quorate.version.max"));
   }
   try {
-    return std::make_unique<NodeHandle>(std::make_unique<node::NodeImpl>(std::move(options), std::move(dependencies),
-                                                                         *std::move(quorum), *std::move(users)));
+    return std::make_unique<NodeHandle>(std::make_unique<node::NodeImpl>(
+        std::move(options), std::move(dependencies), *std::move(quorum), *std::move(users), !has_metadata.ok()));
   } catch (const std::system_error& error) {
     return NoThreadError(error);
   }

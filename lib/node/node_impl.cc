@@ -80,12 +80,13 @@ class ForwardingChannel final : public broker::ControllerChannel {
 }  // namespace
 
 NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOptions quorum,
-                   std::shared_ptr<ScramUsers> scram_users)
+                   std::shared_ptr<ScramUsers> scram_users, bool lacks_metadata)
     : options_(std::move(options)),
       dependencies_(std::move(dependencies)),
       quorum_options_(std::move(quorum)),
       start_backoff_(std::min(dependencies_.directory->start_backoff(), options_.start_backoff_max)),
       scram_users_(std::move(scram_users)),
+      lacks_metadata_(lacks_metadata),
       records_(options_.is_broker && options_.hosts_kafka_topics ? std::make_shared<RecordAccess>(PartsForRecords())
                                                                  : nullptr),
       apply_(dependencies_.executors->MakeSerial("quorate-apply")),
@@ -219,6 +220,7 @@ void NodeImpl::MakeEngine(NodeNetwork* network) {
   applier_.Attach(engine.get(), active_controller_.decided(), active_controller_.doubted());
   engine->versions().set_own(kQuorateVersionMax);
   engine->versions().KeepToLevel();
+  if (lacks_metadata_) engine->HearOfHistory();
   // A bound that somebody chose is kept to the letter.
   if (options_.snapshots.log_bytes == SnapshotPolicy().log_bytes) engine->ScaleSnapshotsWithState();
   active_controller_.Attach(engine.get());

@@ -41,7 +41,7 @@ class NodeImpl final : public Node {
  public:
   // Everything was checked; pointers in `dependencies` are non-null.
   NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOptions quorum,
-           std::shared_ptr<ScramUsers> scram_users);
+           std::shared_ptr<ScramUsers> scram_users, bool lacks_metadata);
   ~NodeImpl() override;
 
   // Whether the calling thread is inside of the host's code that this node called.
@@ -116,6 +116,7 @@ class NodeImpl final : public Node {
   const QuorumOptions quorum_options_;
   const absl::Duration start_backoff_;
   const std::shared_ptr<ScramUsers> scram_users_;
+  const bool lacks_metadata_;                    // see CheckPartitionsHaveMetadata
   AccountsByListener accounts_;                  // set before any port is served
   const std::shared_ptr<RecordAccess> records_;  // null: no broker with records
 

@@ -272,6 +272,11 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
                  absl::StrCat("event=history_unprotected cause=\"", kCause,
                               "\" effect=\"members with empty disks can fork or erase this quorum\""));
   }
+  if (has_heard_of_history_ && config.keeps_history && recovered.log.end.end == Offset(0)) {
+    ElectionState election = recovered.election.value_or(ElectionState());
+    election.standing.blank = election.standing.heard_of_history = true;
+    recovered.election = election;
+  }
   const TransportIdentity identity = IdentityOf(config);
   const std::optional<raft::RecoveredState::Snapshot> snapshot = recovered.snapshot;
   context_.core = raft::Core::Make(std::move(config), std::move(recovered), context_.dependencies.random);

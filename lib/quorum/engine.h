@@ -83,6 +83,9 @@ class Engine final {
   // Before Start: as SnapshotSchedule::ScaleWithState.
   void ScaleSnapshotsWithState() { snapshot_schedule_.ScaleWithState(); }
 
+  // Before Start: the quorum exists, so an empty replica must not found one.
+  void HearOfHistory() { has_heard_of_history_ = true; }
+
   // Before Start: see inline_executor.h.
   void ApplyInline() { context_.applies_inline = true; }
 
@@ -173,6 +176,7 @@ class Engine final {
 
   uint8_t priority_ = context_.options.priority;
   bool drained_ = false;
+  bool has_heard_of_history_ = false;
   Leadership leadership_;  // as last told to the sink
   Epoch counted_epoch_;    // the last one whose leader the metrics have counted
   Instant timer_armed_for_ = Instant::Infinite();

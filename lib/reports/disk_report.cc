@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "base/file_errors.h"
 #include "config/options_check.h"
@@ -64,6 +65,7 @@ std::vector<kafka::LogDir> DiskReport::DescribeLogDirs(const MetadataImage& imag
   for (const journal::DirectoryState& state : journal_->Directories()) {
     kafka::LogDir& directory = all.emplace_back();
     directory.path = state.path;
+    directory.is_cordoned = state.is_cordoned;
     for (const journal::KnownPartition& known : state.partitions) {
       listed.insert({TopicId(known.key.topic), known.key.partition});
       if (!state.status.ok()) continue;  // as in Kafka, a directory that is offline lists nothing
@@ -76,14 +78,17 @@ std::vector<kafka::LogDir> DiskReport::DescribeLogDirs(const MetadataImage& imag
     if (!state.status.ok()) {
       directory.status = MakeKafkaError(kafka_errors::kKafkaStorageError, state.status.message());
     } else {
+      for (const journal::Arrival& copy : state.arrivals)
+        directory.partitions.push_back({copy.topic, copy.partition, static_cast<int64_t>(copy.bytes), copy.lag, true});
       const http::DiskFacts disk = DescribeDisk(state.path);
       directory.usable_bytes = disk.free_bytes;
       directory.total_bytes = disk.total_bytes;
       if (!disk.status.ok()) directory.status = MakeKafkaError(kafka_errors::kKafkaStorageError, disk.status.message());
     }
   }
-  const auto online = std::find_if(all.begin(), all.end(), [](const kafka::LogDir& one) { return one.status.ok(); });
-  if (online == all.end()) return all;
+  const auto online = std::ranges::min_element(
+      all, {}, [](const kafka::LogDir& one) { return std::pair(!one.status.ok(), one.is_cordoned); });
+  if (online == all.end() || !online->status.ok()) return all;
   // Add the partitions that are assigned to this broker but still empty. The journal doesn't list a partition until its
   // first record is written.
   image.ForEachReplicaOf(options_->id, [&](const PartitionId& id, const PartitionInfo&) {

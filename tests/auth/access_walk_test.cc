@@ -155,6 +155,7 @@ void WalkCluster(Walk& walk) {
   WALK(DescribeCluster, 0, );
   WALK_VERSIONS(DescribeLogDirs, 0, 0, 2, );  // these versions have no field for the error
   WALK_VERSIONS(DescribeLogDirs, 31, 3, INT16_MAX, );
+  WALK(AlterReplicaLogDirs, 31, q.dirs = {{"/data", {{"secret", {0}}}}});
   WALK(ListPartitionReassignments, 31, );
   WALK(AlterPartitionReassignments, 31, q.topics = {{"secret", {{}}}});
   WALK(ElectLeaders, 31, q.topic_partitions.emplace().push_back({"secret", {0}}));

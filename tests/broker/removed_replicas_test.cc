@@ -1,8 +1,8 @@
 // Tests what happens to a broker's log when a reassignment removes the broker from a partition, or adds the broker
 // back. Also tests the arithmetic of the replication throttle.
+#include "base/throttle.h"
 #include "broker/lifecycle/strays.h"
 #include "broker/replicas_cluster.h"
-#include "broker/replication/throttle.h"
 #include "support/catch.h"
 
 namespace quorate::broker {

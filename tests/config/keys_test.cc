@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/utf8.h"
+#include "config/group_settings.h"
 #include "quorate/status.h"
 #include "support/catch.h"
 
@@ -197,6 +198,17 @@ TEST_CASE("The keys of absent features may be set at run time, but no key that d
 TEST_CASE("Secrets, and values that might be secrets, are never shown") {
   CHECK(IsSensitive(nullptr));  // nullptr stands for an unknown key
   CHECK_FALSE(IsSensitive(FindKey(Resource::kTopic, "retention.ms")));
+}
+
+TEST_CASE("A group's stored setting is capped by bounds that have narrowed since") {
+  const Values file = {{"group.consumer.max.heartbeat.interval.ms", "8000"},
+                       {"group.share.min.delivery.count.limit", "4"}};
+  const GroupSettings settings = ResolveGroup(GroupDefaults(file), {{"consumer.heartbeat.interval.ms", "15000"},
+                                                                    {"share.delivery.count.limit", "2"},
+                                                                    {"share.session.timeout.ms", "50000"}});
+  CHECK(settings.consumer.heartbeat_interval == absl::Seconds(8));
+  CHECK(settings.delivery_count_limit == 4);
+  CHECK(settings.share.session_timeout == absl::Seconds(50));
 }
 
 }  // namespace

@@ -170,7 +170,9 @@ TEST_CASE("reassignments, throttle rates and cordoning a broker need quorate.ver
 
 TEST_CASE("a cordoned broker gets no new replicas, until its id is unregistered") {
   Reassigning c({1});
-  CHECK(c.Set(metadata::ResourceOf(NodeId(4)), kCordonKey, "/data") == kInvalidConfig);
+  CHECK(c.Set(metadata::ResourceOf(NodeId(4)), kCordonKey, "/data,*") == kInvalidConfig);
+  REQUIRE(c.Set(metadata::ResourceOf(NodeId(4)), kCordonKey, "/data") == 0);
+  CHECK_FALSE(IsCordoned(*c.image(), NodeId(4)));
   REQUIRE(c.Set(metadata::ResourceOf(NodeId(4)), kCordonKey, "*") == 0);
   CHECK(c.MoveTo({4}) == kInvalidReplicaAssignment);
   REQUIRE(c.Create({"u", 8, 3}).status.ok());

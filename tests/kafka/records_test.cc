@@ -62,6 +62,7 @@ class EchoingReplicas final : public broker::Replicas {
   void OnMetadata(MetadataImagePtr, const MetadataDelta&) override {}
   void OnSettingsChanged() override {}
   void AwaitRegistration() override {}
+  wire::ErrorCode MoveReplica(absl::string_view, int32_t, absl::string_view) override { return wire::kLogDirNotFound; }
   void SetBrokerEpoch(BrokerEpoch) override {}
   void OnControllerChanged() override {}
   void Stop(absl::AnyInvocable<void()> done) override { done(); }

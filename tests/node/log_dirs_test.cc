@@ -80,6 +80,36 @@ TEST_CASE("records and the metadata log are still found after a directory is pre
   CHECK(node.Lock().ok());
 }
 
+TEST_CASE("a single node refuses to start without the directory of its metadata log, unless it is told to begin anew") {
+  UsedNode node;
+  node.Add("/other", node.NewIdentity());
+  node.Add("/new", node.NewIdentity());
+  REQUIRE(node.files()->CreateDirectories("/other/orders-1").ok());
+  REQUIRE(node.files()->Open("/other/orders-1/partition.metadata", OpenMode::kCreate).ok());
+  using Paths = std::vector<std::string>;
+  node.options().log_dirs = GENERATE(Paths{"/other"}, Paths{"/new", "/other"});
+  CHECK(absl::StrContains(FindMetadataDirectory(node.options(), node.files()).status().message(),
+                          "/other has partitions, but none of log.dirs has the metadata log"));
+  for (const char* path : {"/data", "/new"}) {
+    node.options().metadata_log_dir = path;
+    CHECK(FindMetadataDirectory(node.options(), node.files()).value() == path);
+  }
+}
+
+TEST_CASE("the metadata directory can leave log.dirs only once it has no partitions") {
+  UsedNode node;
+  node.Add("/other", node.NewIdentity());
+  node.options().log_dirs = {"/data", "/other"};
+  node.StartAll();
+  node.executor().RunFor(absl::Seconds(12));
+  node.Crash(1);
+  node.options().metadata_log_dir = "/data";
+  node.options().log_dirs = {"/other"};
+  CHECK(absl::StrContains(node.Lock().status().message(), "this node's records are in /data"));
+  node.MoveDirectory("/data/orders-0", "/elsewhere");
+  CHECK(node.Lock().ok());
+}
+
 TEST_CASE("a broker refuses to run if a partition was moved by hand between log.dirs, and keeps its records") {
   UsedNode node;
   node.StartAll();

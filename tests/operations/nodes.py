@@ -220,7 +220,8 @@ Kind = TypeVar("Kind", bound=Nodes)
 
 
 @contextmanager
-def three_nodes(program: str, settings: dict[str, object], kind: type[Kind] = Nodes) -> Iterator[Kind]:
+def three_nodes(program: str, settings: dict[str, object],
+                kind: type[Kind] = Nodes) -> Iterator[Kind]:  # type: ignore[assignment]
     """Yields the nodes and kills them afterwards. If the test fails, their directories and logs stay on disk."""
     nodes = kind(program, Path(tempfile.mkdtemp(prefix="quorate-operations-")), settings)
     try:

@@ -40,6 +40,7 @@ set(threaded_node_stems host metadata_applier publisher_hub real_node test_clust
 short_test(kafka test_kafka ONLY ${kafka_stems})
 if(QUORATE_SANITIZE MATCHES "thread")
   short_test(net test_transport ONLY ${net_stems})
+  short_test(journal test_journal ONLY move_threads)
   short_test(broker test_broker ONLY replicas_threads)
   short_test(node test_node ONLY ${threaded_node_stems} ownership replication)
   # The excluded case has 450 replicas, which take minutes in this build.
@@ -47,7 +48,7 @@ if(QUORATE_SANITIZE MATCHES "thread")
 else()
   # UBSan needs a pipe to check an object's type, and reports a false error when the process has no descriptor left.
   short_test(net test_transport ONLY ${net_stems} WITHOUT_CASE "the port survives running out of descriptors")
-  short_test(journal test_journal EXCEPT crash)
+  short_test(journal test_journal EXCEPT crash move_crash)
   short_test(journal_crashes test_journal ONLY crash)
   set_tests_properties(short_journal_crashes PROPERTIES ENVIRONMENT QUORATE_JOURNAL_SEEDS=3)
   short_test(partition test_partition EXCEPT random)

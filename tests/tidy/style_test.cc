@@ -111,7 +111,7 @@ std::vector<Ban> Bans() {
        std::regex(R"(\b(sleep_for|sleep_until|usleep|nanosleep|SleepFor|sleep)\s*\()"),
        {"lib", "tests", "examples"},
        // These commands poll a remote cluster.
-       {"lib/base/", "lib/net/", "lib/transport/", "lib/cli/admin/replica_moves.cc",
+       {"lib/base/", "lib/net/", "lib/transport/", "lib/cli/admin/replica_moves.cc", "lib/cli/admin/directory_moves.cc",
         "lib/cli/migrate/target_cluster.cc", "lib/cli/server/health_command.cc", "tests/support/wait.cc",
         "tests/transport/", "tests/tidy/", "examples/replicated_sqlite/client.cc"},
        "wait for a condition with a deadline (tests/support/wait.h), or use virtual time"},

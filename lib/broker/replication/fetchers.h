@@ -43,11 +43,11 @@
 
 #include "absl/container/btree_map.h"
 #include "base/mutex.h"
+#include "base/throttle.h"
 #include "broker/partition.h"
 #include "broker/pinned_frames.h"
 #include "broker/replication/fetch_session_client.h"
 #include "broker/replication/replica_channel.h"
-#include "broker/replication/throttle.h"
 #include "quorate/environment.h"
 
 namespace quorate::broker {

@@ -39,7 +39,7 @@ void MoveMeter::Update(Instant now, const std::vector<ReassignmentDescription>& 
     for (const LogDirDescription& directory : broker.directories) {
       for (const ReplicaOnDisk& replica : directory.replicas) {
         const PartitionName name{replica.topic, replica.partition};
-        if (moves_.contains(name)) sizes[name][broker.broker] = replica.bytes;
+        if (moves_.contains(name) && !replica.is_future) sizes[name][broker.broker] = replica.bytes;
       }
     }
   }

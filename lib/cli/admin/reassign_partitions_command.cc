@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "cli/admin/directory_moves.h"
 #include "cli/admin/reassignments.h"
 #include "cli/admin/replica_planner.h"
 #include "cli/commands.h"
@@ -32,11 +33,19 @@ struct ReassignArgs {
   ConnectionArgs connection;
   bool generate = false, execute = false, verify = false, cancel = false, list = false;
   std::string reassignment_file, topics_file, broker_list;
-  int64_t throttle = -1;
+  int64_t throttle = -1, move_throttle = -1;
   bool additional = false, preserve_throttles = false, ignore_racks = false, keep_factor = false;
 };
 
+// How long a broker may take to learn of a new replica that should go to a given directory.
+constexpr absl::Duration kNewReplicaWait = absl::Seconds(10);
+
 // ---- Files ----
+
+struct ReassignmentFile {
+  ReplicaAssignments replicas;
+  ReplicaDirectories directories = {};  // without those that the file gives as "any"
+};
 
 std::string ShownEntry(const Json& entry) { return entry.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
@@ -63,12 +72,11 @@ absl::StatusOr<Json> ReadEntries(const Context& context, const std::string& path
   return std::move(json[key]);
 }
 
-absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, const std::string& path,
-                                                        bool may_be_empty) {
+absl::StatusOr<ReassignmentFile> ReadReassignmentFile(const Context& context, const std::string& path,
+                                                      bool may_be_empty) {
   const absl::StatusOr<Json> entries = ReadEntries(context, path, "partitions", may_be_empty);
   if (!entries.ok()) return entries.status();
-  ReplicaAssignments assignments;
-  bool names_directory = false;
+  ReassignmentFile file;
   for (const Json& entry : *entries) {
     const auto bad = [&](absl::string_view why) {
       return Bad(absl::StrCat(path, " has the entry ", ShownEntry(entry), ", ", why));
@@ -77,31 +85,35 @@ absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, 
                              entry.contains("replicas") && entry["replicas"].is_array() && !entry["replicas"].empty() &&
                              std::all_of(entry["replicas"].begin(), entry["replicas"].end(), &IsIndex);
     if (!is_complete) return bad(R"(which isn't like {"topic": "mail", "partition": 0, "replicas": [1, 2]})");
-    for (const Json& directory : entry.value("log_dirs", Json::array())) {
-      names_directory = names_directory || directory != "any";
-    }
     std::vector<NodeId> replicas;
     for (const Json& id : entry["replicas"]) replicas.emplace_back(id.get<int32_t>());
     if (std::set(replicas.begin(), replicas.end()).size() < replicas.size()) return bad("which names a broker twice");
     const PartitionName name{entry["topic"].get<std::string>(), entry["partition"].get<int32_t>()};
-    if (!assignments.emplace(name, std::move(replicas)).second) return bad("whose partition is listed twice");
+    const Json paths = entry.value("log_dirs", Json::array());
+    if (std::any_of(paths.begin(), paths.end(), [](const Json& one) { return one != "any"; })) {
+      const bool fits = paths.is_array() && paths.size() == replicas.size() &&
+                        std::all_of(paths.begin(), paths.end(), [](const Json& one) { return one.is_string(); });
+      if (!fits) return bad(R"(whose log_dirs must have a path or "any" for each replica)");
+      for (size_t i = 0; i < replicas.size(); ++i) {
+        if (paths[i] != "any") file.directories[{name, replicas[i]}] = paths[i].get<std::string>();
+      }
+    }
+    if (!file.replicas.emplace(name, std::move(replicas)).second) return bad("whose partition is listed twice");
   }
-  // quorate can't place a replica in a given directory. This is a warning and not an error, because the rollback files
-  // of Kafka's tool contain log_dirs and must stay usable.
-  if (names_directory)
-    Warn(context, absl::StrCat("the log_dirs of ", path, " are ignored: each broker chooses its own directories"));
-  return assignments;
+  return file;
 }
 
-std::string ToReassignmentFile(const ReplicaAssignments& assignments) {
+std::string ToReassignmentFile(const ReplicaAssignments& assignments, const ReplicaDirectories& directories = {}) {
   Json list = Json::array();
   for (const auto& [name, replicas] : assignments) {
     std::vector<int32_t> ids;
-    for (const NodeId replica : replicas) ids.push_back(replica.value());
-    list.push_back({{"topic", name.topic},
-                    {"partition", name.partition},
-                    {"replicas", ids},
-                    {"log_dirs", std::vector<std::string>(ids.size(), "any")}});
+    std::vector<std::string> paths;
+    for (const NodeId replica : replicas) {
+      ids.push_back(replica.value());
+      const auto directory = directories.find({name, replica});
+      paths.push_back(directory == directories.end() ? "any" : directory->second);
+    }
+    list.push_back({{"topic", name.topic}, {"partition", name.partition}, {"replicas", ids}, {"log_dirs", paths}});
   }
   return ShownEntry(Json{{"version", 1}, {"partitions", std::move(list)}});
 }
@@ -206,8 +218,30 @@ absl::Status GenerateReassignments(const ReassignArgs& args, AdminClient& admin,
   return absl::OkStatus();
 }
 
-absl::Status ExecuteReassignments(const ReassignArgs& args, const ReplicaAssignments& targets,
+absl::Status ApplyThrottles(const ReassignArgs& args, const ReassignmentFile& file, const ClusterPlacement& placement,
+                            AdminClient& admin, const Context& context) {
+  if (args.throttle < 0 && args.move_throttle < 0) return absl::OkStatus();
+  std::string report =
+      "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is "
+      "removed.\n";
+  if (args.throttle >= 0) {
+    if (absl::Status failed = SetThrottles(admin, context, placement, file.replicas, args.throttle); !failed.ok())
+      return failed;
+    absl::StrAppend(&report, "The inter-broker throttle limit was set to ", args.throttle, " B/s\n");
+  }
+  if (args.move_throttle >= 0) {
+    std::set<NodeId> brokers;
+    for (const auto& [replica, path] : file.directories) brokers.insert(replica.second);
+    if (absl::Status failed = SetMoveThrottle(admin, context, brokers, args.move_throttle); !failed.ok()) return failed;
+    absl::StrAppend(&report, "The replica-alter-dir throttle limit was set to ", args.move_throttle, " B/s\n");
+  }
+  *context.out << report;
+  return absl::OkStatus();
+}
+
+absl::Status ExecuteReassignments(const ReassignArgs& args, const ReassignmentFile& file, const FoundReplicas& found,
                                   const ClusterPlacement& placement, AdminClient& admin, const Context& context) {
+  const ReplicaAssignments& targets = file.replicas;
   std::ostream& out = *context.out;
   if (!args.additional && !placement.ongoing.empty()) {
     return Bad(
@@ -231,18 +265,13 @@ absl::Status ExecuteReassignments(const ReassignArgs& args, const ReplicaAssignm
   }
   WarnOfStoppedTargets(targets, placement, context);
   out << "Current partition replica assignment\n\n"
-      << ToReassignmentFile(current) << "\n\nSave this to use as the --reassignment-json-file option during rollback\n";
-  if (args.throttle >= 0) {
-    if (absl::Status failed = SetThrottles(admin, context, placement, targets, args.throttle); !failed.ok())
-      return failed;
-    out << "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is "
-           "removed.\nThe inter-broker throttle limit was set to "
-        << args.throttle << " B/s\n";
-  }
+      << ToReassignmentFile(current, found.current)
+      << "\n\nSave this to use as the --reassignment-json-file option during rollback\n";
+  if (absl::Status failed = ApplyThrottles(args, file, placement, admin, context); !failed.ok()) return failed;
   if (absl::Status failed = StartReassignments(admin, targets, !args.keep_factor); !failed.ok()) return failed;
   out << "Successfully started partition reassignment" << PluralOf(names.size()) << " for " << JoinPartitions(names)
       << '\n';
-  return absl::OkStatus();
+  return StartMoves(admin, context, file.directories, kNewReplicaWait);
 }
 
 absl::Status ClearThrottlesOf(const ReplicaAssignments& targets, const ClusterPlacement& placement, AdminClient& admin,
@@ -259,8 +288,9 @@ absl::Status ClearThrottlesOf(const ReplicaAssignments& targets, const ClusterPl
   return absl::OkStatus();
 }
 
-absl::Status VerifyReassignments(const ReassignArgs& args, const ReplicaAssignments& targets,
+absl::Status VerifyReassignments(const ReassignArgs& args, const ReassignmentFile& file, const FoundReplicas& moves,
                                  const ClusterPlacement& placement, AdminClient& admin, const Context& context) {
+  const ReplicaAssignments& targets = file.replicas;
   std::ostream& out = *context.out;
   out << "Status of partition reassignment:\n";
   for (const auto& [name, target] : targets) {
@@ -276,11 +306,12 @@ absl::Status VerifyReassignments(const ReassignArgs& args, const ReplicaAssignme
     }
   }
   out << '\n';
-  if (args.preserve_throttles || !placement.ongoing.empty()) return absl::OkStatus();
+  const bool has_moves = ReportMoves(context, file.directories, moves);
+  if (args.preserve_throttles || has_moves || !placement.ongoing.empty()) return absl::OkStatus();
   return ClearThrottlesOf(targets, placement, admin, context);
 }
 
-absl::Status CancelListed(const ReassignArgs& args, const ReplicaAssignments& targets,
+absl::Status CancelListed(const ReassignArgs& args, const ReplicaAssignments& targets, const FoundReplicas& moves,
                           const ClusterPlacement& placement, AdminClient& admin, const Context& context) {
   std::ostream& out = *context.out;
   std::vector<PartitionName> active;
@@ -294,8 +325,7 @@ absl::Status CancelListed(const ReassignArgs& args, const ReplicaAssignments& ta
     out << "Successfully cancelled partition reassignment" << PluralOf(active.size())
         << " for: " << JoinPartitions(active) << '\n';
   }
-  // Kafka's tool prints this line about moves between log directories. quorate never makes such moves.
-  out << "None of the specified partition moves are active.\n";
+  if (absl::Status failed = CancelMoves(admin, context, moves, kNewReplicaWait); !failed.ok()) return failed;
   return args.preserve_throttles ? absl::OkStatus() : ClearThrottlesOf(targets, placement, admin, context);
 }
 
@@ -319,6 +349,8 @@ absl::Status CheckReassignArgs(const ReassignArgs& args) {
     return Bad("--execute, --verify and --cancel need --reassignment-json-file, and the other actions don't take it");
   if (!args.execute && (args.throttle >= 0 || args.additional || args.keep_factor))
     return Bad("--throttle, --additional and --disallow-replication-factor-change go with --execute only");
+  if (!args.execute && args.move_throttle >= 0)
+    return Bad("--replica-alter-log-dirs-throttle goes with --execute only");
   if (args.preserve_throttles && !args.verify && !args.cancel)
     return Bad("--preserve-throttles goes with --verify and --cancel only");
   return absl::OkStatus();
@@ -331,21 +363,22 @@ absl::Status RunReassign(const ReassignArgs& args, const Context& context) {
   if (args.list) return PrintReassignments(**admin, context);
   if (args.generate) return GenerateReassignments(args, **admin, context);
   // For --verify and --cancel, the file may list no partitions. These actions then only clear the brokers' throttles.
-  const absl::StatusOr<ReplicaAssignments> targets =
-      ReadReassignmentFile(context, args.reassignment_file, !args.execute);
-  if (!targets.ok()) return targets.status();
+  const absl::StatusOr<ReassignmentFile> file = ReadReassignmentFile(context, args.reassignment_file, !args.execute);
+  if (!file.ok()) return file.status();
   const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(**admin, Cordons::kSkip);
   if (!placement.ok()) return placement.status();
+  const absl::StatusOr<FoundReplicas> found = FindReplicas(**admin, *placement, file->directories);
+  if (!found.ok()) return found.status();
   // --cancel works even on topics that the user isn't allowed to see. But it can't clear those topics' throttles, so it
   // reports an error after it has cancelled the reassignments.
-  const absl::Status hidden = RequireTopicsVisible(**admin, FindUnlistedTopics(*targets, *placement));
+  const absl::Status hidden = RequireTopicsVisible(**admin, FindUnlistedTopics(file->replicas, *placement));
   if (args.cancel) {
-    const absl::Status cancelled = CancelListed(args, *targets, *placement, **admin, context);
+    const absl::Status cancelled = CancelListed(args, file->replicas, *found, *placement, **admin, context);
     return cancelled.ok() && !args.preserve_throttles ? hidden : cancelled;
   }
   if (!hidden.ok()) return hidden;
-  if (args.execute) return ExecuteReassignments(args, *targets, *placement, **admin, context);
-  return VerifyReassignments(args, *targets, *placement, **admin, context);
+  if (args.execute) return ExecuteReassignments(args, *file, *found, *placement, **admin, context);
+  return VerifyReassignments(args, *file, *found, *placement, **admin, context);
 }
 
 }  // namespace
@@ -372,6 +405,11 @@ void AddReassignPartitionsCommand(CLI::App* app, Context* context) {
       ->type_name("ID,...");
   command->add_flag("--disable-rack-aware", args->ignore_racks, "Ignore the brokers' racks");
   command->add_option("--throttle", args->throttle, "Copy at most this many bytes per second on each broker")
+      ->type_name("BYTES")
+      ->transform(WholeNumber(-1, INT64_MAX));
+  command
+      ->add_option("--replica-alter-log-dirs-throttle", args->move_throttle,
+                   "Move at most this many bytes per second between the directories of each broker")
       ->type_name("BYTES")
       ->transform(WholeNumber(-1, INT64_MAX));
   AddKafkaTimeoutOption(command, &args->connection, "The same as --timeout-ms");

@@ -20,6 +20,7 @@ namespace {
 
 constexpr char kLeaderRateKey[] = "leader.replication.throttled.rate";
 constexpr char kFollowerRateKey[] = "follower.replication.throttled.rate";
+constexpr char kMoveRateKey[] = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 std::vector<NodeId> WithoutReplicas(std::vector<NodeId> replicas, const std::vector<NodeId>& others) {
   std::erase_if(replicas, [&](NodeId replica) { return std::ranges::count(others, replica) > 0; });
@@ -233,6 +234,15 @@ absl::Status SetThrottles(AdminClient& admin, const Context& context, const Clus
   return ChangeThrottles(admin, context, changes).status();
 }
 
+absl::Status SetMoveThrottle(AdminClient& admin, const Context& context, const std::set<NodeId>& brokers,
+                             int64_t rate) {
+  std::vector<ResourceChange> changes;
+  changes.reserve(brokers.size());
+  for (const NodeId broker : brokers)
+    changes.push_back({ResourceOfBroker(broker), {{kMoveRateKey, ConfigChange::Operation::kSet, absl::StrCat(rate)}}});
+  return ChangeThrottles(admin, context, changes).status();
+}
+
 absl::StatusOr<std::vector<NodeId>> ClearThrottles(AdminClient& admin, const Context& context,
                                                    const ClusterPlacement& placement,
                                                    const std::set<std::string>& topics) {
@@ -243,6 +253,7 @@ absl::StatusOr<std::vector<NodeId>> ClearThrottles(AdminClient& admin, const Con
   std::vector<ResourceChange> changes;
   for (const Layout::Broker& broker : placement.layout.brokers) {
     changes.push_back({ResourceOfBroker(broker.id), deletion(kLeaderRateKey, kFollowerRateKey)});
+    changes.back().changes.push_back({kMoveRateKey, ConfigChange::Operation::kDelete});
   }
   for (const std::string& topic : topics) {
     changes.push_back({{ConfigResource::Type::kTopic, topic}, deletion(kLeaderReplicasKey, kFollowerReplicasKey)});

@@ -45,6 +45,8 @@ bool HasCordon(const ResourceDescription& broker);
 // SetThrottles and ClearThrottles then skip that broker with a warning.
 absl::Status SetThrottles(AdminClient& admin, const Context& context, const ClusterPlacement& placement,
                           const ReplicaAssignments& targets, int64_t rate);
+// Limits the moves between directories to `rate` bytes per second on each of `brokers`.
+absl::Status SetMoveThrottle(AdminClient& admin, const Context& context, const std::set<NodeId>& brokers, int64_t rate);
 // Deletes the throttle rates from the configuration of all brokers. Also deletes the lists of throttled replicas from
 // the configuration of `topics`. Returns the brokers whose rates were deleted.
 absl::StatusOr<std::vector<NodeId>> ClearThrottles(AdminClient& admin, const Context& context,

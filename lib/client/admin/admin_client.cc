@@ -95,6 +95,9 @@ class KafkaAdminClient final : public AdminClient {
               .status();
         });
   }
+  Results<absl::Status> AlterReplicaLogDirs(const std::vector<ReplicaLogDir>& replicas) override {
+    return client::AlterReplicaLogDirs(cluster_, replicas);
+  }
   Results<FeatureDescription> DescribeFeatures() override { return client::DescribeFeatures(cluster_); }
   absl::Status UpdateFeatures(const std::vector<FeatureChange>& changes, bool validate_only) override {
     constexpr int8_t kUpgrade = 1, kSafeDowngrade = 2;

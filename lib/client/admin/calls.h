@@ -109,6 +109,7 @@ absl::StatusOr<ClusterDescription> DescribeCluster(ClusterClient& cluster);
 absl::StatusOr<wire::DescribeClusterResponse> DescribeEndpoints(ClusterClient& cluster, const Server& server);
 Results<BrokerVersions> DescribeBrokerVersions(ClusterClient& cluster);
 Results<BrokerLogDirs> DescribeLogDirs(ClusterClient& cluster, const std::optional<std::vector<NodeId>>& ids);
+Results<absl::Status> AlterReplicaLogDirs(ClusterClient& cluster, const std::vector<ReplicaLogDir>& replicas);
 Results<FeatureDescription> DescribeFeatures(ClusterClient& cluster);
 
 // quorum.cc

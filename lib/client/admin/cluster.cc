@@ -187,6 +187,37 @@ Results<BrokerLogDirs> DescribeLogDirs(ClusterClient& cluster, const std::option
   return all;
 }
 
+Results<absl::Status> AlterReplicaLogDirs(ClusterClient& cluster, const std::vector<ReplicaLogDir>& replicas) {
+  const Results<wire::MetadataResponse::Broker> brokers = ListBrokersOnce(cluster);
+  if (!brokers.ok()) return brokers.status();
+  std::vector<absl::Status> results(replicas.size(),
+                                    MakeKafkaError(wire::kBrokerNotAvailable, "the broker isn't running"));
+  for (const wire::MetadataResponse::Broker& broker : *brokers) {
+    wire::AlterReplicaLogDirsRequest request;
+    std::multimap<PartitionName, size_t> places;
+    for (size_t i = 0; i < replicas.size(); ++i) {
+      const auto& [partition, id, path] = replicas[i];
+      if (id != NodeId(broker.node_id)) continue;
+      if (request.dirs.empty() || request.dirs.back().path != path) request.dirs.emplace_back().path = path;
+      request.dirs.back().topics.push_back({partition.topic, {partition.partition}});
+      places.emplace(partition, i);
+    }
+    if (places.empty()) continue;
+    const auto response =
+        cluster.connections().Exchange<wire::AlterReplicaLogDirsResponse>(ServerOf(broker, cluster), request);
+    const absl::Status omitted = MakeKafkaError(wire::kUnknownServerError, "the broker's response omits the replica");
+    for (const auto& [partition, i] : places) results[i] = response.ok() ? omitted : response.status();
+    if (!response.ok()) continue;
+    for (const auto& topic : response->results) {
+      for (const auto& partition : topic.partitions) {
+        const auto [first, last] = places.equal_range({topic.topic_name, partition.partition_index});
+        for (auto place = first; place != last; ++place) results[place->second] = StatusOf(partition);
+      }
+    }
+  }
+  return results;
+}
+
 Results<FeatureDescription> DescribeFeatures(ClusterClient& cluster) {
   const auto response = cluster.Run<wire::ApiVersionsResponse>(
       Route::AnyNode(), Effect::kNone, cluster.NewDeadline(),

@@ -145,10 +145,11 @@ Results<ResourceResult> AlterAt(ClusterClient& cluster, const Server& server,
   return results;
 }
 
-// Whether `resource` changes a listener's TLS settings. Only the affected broker can validate the new settings, because
-// the certificate files are on that broker's disk.
-bool HasListenerTlsKey(const ResourceChange& resource) {
+// Whether `resource` changes a listener's TLS settings, or cordons single directories. Only the affected broker can
+// validate such a change, because it names paths on that broker's disks.
+bool NamesBrokersPaths(const ResourceChange& resource) {
   return std::any_of(resource.changes.begin(), resource.changes.end(), [](const ConfigChange& change) {
+    if (change.key == "cordoned.log.dirs") return !change.value.empty() && change.value != "*";
     return absl::StartsWith(change.key, "listener.name.") && absl::StrContains(change.key, ".ssl.");
   });
 }
@@ -286,9 +287,9 @@ Results<ResourceResult> AlterConfigs(ClusterClient& cluster, const std::vector<R
     return AlterWithLoggers(cluster, changes, validate_only);
   const bool names_broker = std::any_of(
       changes.begin(), changes.end(), [](const ResourceChange& change) { return !BrokerOf(change.resource).empty(); });
-  const bool renews_tls = names_broker && std::any_of(changes.begin(), changes.end(), HasListenerTlsKey);
+  const bool needs_broker = names_broker && std::any_of(changes.begin(), changes.end(), NamesBrokersPaths);
   const auto attempt = [&](const Server& server) -> Results<ResourceResult> {
-    if (server.is_quorate && !(renews_tls && server.is_broker)) {
+    if (server.is_quorate && !(needs_broker && server.is_broker)) {
       const std::string request = requests::EncodeAlterConfigs(requests::ToRequest(changes, validate_only));
       const auto response = Decoded(cluster.connections().CallMethod(server, requests::kAlterConfigs, request),
                                     &requests::DecodeConfigOutcomes);

@@ -169,6 +169,9 @@ bool Catalog::Replay(const FrameHeader& frame, absl::string_view body) {
       if (!change.has_value()) return false;
       ApplyChange(frame, *change);
       if (change->type == Change::Type::kDamage) ReplayDamage(frame, change->damage);
+      // The partition's earlier log in this directory is gone. Repeating its removal would delete the imported files.
+      if (change->type == Change::Type::kImport)
+        std::erase_if(removals, [&](const Removal& removal) { return removal.key == frame.key; });
       return true;
     }
     case FrameKind::kProducerSnapshot: {

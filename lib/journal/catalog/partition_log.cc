@@ -134,6 +134,7 @@ void PartitionLog::Truncate(const Change& change) {
   ++generation;
   pass = 0;
   cleaned_to = std::min(cleaned_to, new_end);
+  changed_from = std::min(changed_from, new_end);
   const size_t segments_before = segments.size();
   std::erase_if(segments, [&](const LogSegment& segment) { return segment.base >= new_end; });
   if (segments.size() != segments_before) roll = true;
@@ -166,6 +167,7 @@ void PartitionLog::Reset(Offset offset) {
   damage.clear();
   damaged.clear();
   epochs_fell = false;
+  changed_from = kNoOffset;
   pass = 0;
   start = high_watermark = end = cleaned_to = offset;
 }
@@ -178,6 +180,7 @@ void PartitionLog::Replace(const Change& change) {
   const auto last =
       std::find_if(first, segments.end(), [&](const LogSegment& segment) { return segment.base >= change.offset; });
   if (first == last) return;
+  changed_from = std::min(changed_from, change.segment.base);
   const auto behind = segments.erase(first, last);
   if (change.segment.bytes > 0) {
     LogSegment made = change.segment;

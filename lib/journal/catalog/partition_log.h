@@ -78,6 +78,8 @@ struct PartitionLog {
   // This number changes whenever segments or runs are removed. Code that reads or copies batches checks the number
   // before and after its work. If the number has changed, the batches may be gone.
   uint64_t generation = 0;
+  // The lowest offset whose batches were truncated or rewritten since a move last read the log (move/source_log.h).
+  Offset changed_from = kNoOffset;
   // The first time that the settler handles a partition after startup, it checks the partition's directory. It removes
   // any bytes that a crash left behind, and then sets this flag. Clearing the flag makes the settler check again.
   bool settled_before = false;

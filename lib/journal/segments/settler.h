@@ -109,6 +109,8 @@ class Settler {
   void Stop();     // no further step begins
   void SetSegmentLimits(const PartitionKey& key, const SegmentLimits& limits) { limits_.Set(key, limits); }
   [[nodiscard]] SegmentLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
+  // See SettlerRound. Only the settler's thread may call it.
+  absl::Status RemoveEarlierDirectories(const PartitionKey& key) { return round_.RemoveEarlierDirectories(key); }
   SpareSegments& spares() { return spares_; }
   void OnSegmentLimitsSet() {
     waits_for_limits_ = false;

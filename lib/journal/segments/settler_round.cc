@@ -99,11 +99,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   current_ = key;
   if (absl::Status status = damage_->CheckMounted(key); !status.ok()) return status;
   if (!log->settled_before) {
-    // A removed topic of the same name may still have its directory, which must be deleted first.
-    const auto has_same_name = [&](const Removal& removal) {
-      return removal.key.partition == key.partition && removal.topic == log->topic;
-    };
-    if (absl::Status status = RemoveDirectoriesIf(has_same_name); !status.ok()) return status;
+    if (absl::Status status = RemoveEarlierDirectories(key); !status.ok()) return status;
     const bool sweep = log->sweep;
     log = copy_log();
     if (!log.has_value()) return absl::OkStatus();
@@ -394,6 +390,15 @@ absl::Status SettlerRound::RemoveDirectories() {
                              absl::StrCat("event=directory_not_removed error=\"", status.message(), "\""));
   }
   return absl::OkStatus();
+}
+
+absl::Status SettlerRound::RemoveEarlierDirectories(const PartitionKey& key) {
+  const std::string topic = catalog_->With([&](const Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(key);
+    return log == nullptr ? std::string() : log->topic;
+  });
+  return RemoveDirectoriesIf(
+      [&](const Removal& removal) { return removal.key.partition == key.partition && removal.topic == topic; });
 }
 
 absl::Status SettlerRound::RemoveDirectoriesIf(absl::FunctionRef<bool(const Removal&)> is_due) {

@@ -80,6 +80,8 @@ class SettlerRound {
 
   // Deletes the directories of removed partitions. A directory that can't be removed is tried again by the next call.
   absl::Status RemoveDirectories();
+  // Deletes the directory of a removed log that has this partition's name, so that the partition can use the name.
+  absl::Status RemoveEarlierDirectories(const PartitionKey& key);
   absl::Status BeginVisit(const PartitionKey& key);
   // Continues the visit and adds the written bytes to `*step_bytes`. Stops at the visit's end or at kStepBytes.
   absl::Status ContinueVisit(uint64_t* step_bytes);

@@ -269,6 +269,12 @@ bool WriteQueue::Knows(const PartitionKey& key) const {
   return tail_.Has(key) || catalog_->With([&](const Catalog& catalog) { return catalog.Find(key) != nullptr; });
 }
 
+Offset WriteQueue::HighWatermarkOf(const PartitionKey& key) {
+  const MutexLock lock(mutex_);
+  const Tail::Partition* partition = FindPartition(key);
+  return partition == nullptr ? kNoOffset : partition->high_watermark;
+}
+
 absl::Status WriteQueue::BeginImport(const PartitionKey& key) {
   const MutexLock lock(mutex_);
   if (!failure_.ok()) return failure_;

@@ -116,6 +116,8 @@ class WriteQueue {
 
   // Returns true if the partition exists, or if its removal isn't on disk yet.
   [[nodiscard]] bool Knows(const PartitionKey& key) const;
+  // The newest high watermark, which may not be on disk yet. Returns kNoOffset for an unknown partition.
+  [[nodiscard]] Offset HighWatermarkOf(const PartitionKey& key);
   // Reads from the tail, and skips any gap between `from` and the tail's first batch. Call this method after finding no
   // batch at or after `from` on disk.
   //

@@ -2,6 +2,7 @@
 // resource succeeds or fails on its own. This file forwards the changes to the active controller, which validates and
 // applies them (controller/configs.cc).
 #include <algorithm>
+#include <climits>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -10,6 +11,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/paths.h"
+#include "controller/configs.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/broker_loggers.h"
 #include "kafka/handlers/config_resources.h"
@@ -53,6 +56,37 @@ absl::StatusOr<controller::AlterConfigsRequest::Resource> ResourceToController(c
   return to;
 }
 
+template <typename Resource>
+bool ChangesCordon(const Resource& requested) {
+  return std::ranges::any_of(requested.configs, [](const auto& one) { return one.name == controller::kCordonKey; });
+}
+
+// Only the broker itself knows its directories, so the controller can't check their paths.
+absl::Status CheckCordon(const Backend& backend, const controller::AlterConfigsRequest::Resource& requested) {
+  if (backend.log_dirs == nullptr || requested.resource != metadata::ResourceOf(backend.self)) return absl::OkStatus();
+  for (const Change& change : requested.changes) {
+    const bool adds = change.operation == ConfigOperation::kSet || change.operation == ConfigOperation::kAppend;
+    if (change.key != controller::kCordonKey || !adds) continue;
+    const std::vector<std::string> paths = controller::SplitList(change.value.value_or(""));
+    if (paths.empty() || std::ranges::count(paths, "*") > 0) continue;
+    std::vector<LogDir> directories = backend.log_dirs();
+    for (LogDir& directory : directories) directory.is_cordoned &= change.operation == ConfigOperation::kAppend;
+    for (const std::string& path : paths) {
+      const auto named =
+          std::ranges::find_if(directories, [&](const LogDir& one) { return IsSameDirectory(one.path, path); });
+      if (named == directories.end()) {
+        return MakeKafkaError(wire::kInvalidRequest,
+                              absl::StrCat("All entries in cordoned.log.dirs must be present in log.dirs, unlike ",
+                                           path.substr(0, PATH_MAX)));
+      }
+      named->is_cordoned = true;
+    }
+    if (std::ranges::all_of(directories, &LogDir::is_cordoned))
+      return MakeKafkaError(wire::kInvalidRequest, "To cordon all directories, set cordoned.log.dirs to *");
+  }
+  return absl::OkStatus();
+}
+
 void ForwardAlteration(const Backend& backend, controller::AlterConfigsRequest request, const CallContext& context,
                        requests::Done<controller::AlterConfigsResponse> done) {
   if (backend.own_configs.alter == nullptr) return backend.requests->Call(std::move(request), context, std::move(done));
@@ -81,6 +115,7 @@ void Alter(const Backend& backend, const Call& call, const Request& request, boo
       }
     }
     absl::StatusOr<controller::AlterConfigsRequest::Resource> to = ResourceToController(resource);
+    if (absl::Status bad = to.ok() ? CheckCordon(backend, *to) : absl::OkStatus(); !bad.ok()) to = std::move(bad);
     if (to.ok()) {
       places.push_back(response.responses.size() - 1);
       requested.resources.push_back(*std::move(to));
@@ -105,13 +140,14 @@ void Alter(const Backend& backend, const Call& call, const Request& request, boo
 }
 
 // The handler forwards changes to topic, broker and group configs to lib/requests, which authorizes them. This rule
-// authorizes the changes to all other types of resource.
+// authorizes the changes to all other types of resource, and cordons, whose check would reveal the broker's paths.
 template <typename Request>
 void AuthorizeAlteration(Ruling<Request>& r) {
   r.Each(&Request::resources, &Request::Response::responses, [&](const auto& item) {
     if (item.resource_type == kBrokerLoggerResource && r.call.listener == kControllerListeners)
       return r.Judge(kClusterAction, ResourceOfConfig(item));
-    return IsStoredResource(item.resource_type) ? wire::kNone : r.Judge(kAlterConfigs, ResourceOfConfig(item));
+    const bool is_forwarded = IsStoredResource(item.resource_type) && !ChangesCordon(item);
+    return is_forwarded ? wire::kNone : r.Judge(kAlterConfigs, ResourceOfConfig(item));
   });
 }
 

@@ -52,13 +52,15 @@ struct LogDir {
     std::string topic;
     int32_t index = -1;
     int64_t bytes = 0;
-    int64_t lag = 0;  // how many offsets this replica is behind the leader; 0 on the leader, or if unknown
+    int64_t lag = 0;         // how many offsets this replica is behind the leader; 0 on the leader, or if unknown
+    bool is_future = false;  // this is the copy that a move is making; `lag` then counts from the original's end
   };
   std::string path;
   absl::Status status = absl::OkStatus();  // not OK if the directory is offline
   int64_t total_bytes = -1;
   int64_t usable_bytes = -1;
   std::vector<Partition> partitions = {};
+  bool is_cordoned = false;  // by itself; DescribeLogDirs adds the cordon of the whole broker
 };
 
 // Hooks that change and describe this node's TLS certificate configs. These configs need special handling, because only

@@ -36,13 +36,14 @@ DescribeLogDirsResponse::DescribeLogDirsResult Show(const LogDir& directory, con
   shown.log_dir = directory.path;
   shown.total_bytes = directory.total_bytes;
   shown.usable_bytes = directory.usable_bytes;
-  shown.is_cordoned = is_cordoned && directory.status.ok();
+  shown.is_cordoned = (is_cordoned || directory.is_cordoned) && directory.status.ok();
   std::map<std::string, size_t> places;  // each topic's index in the response
   for (const LogDir::Partition& partition : directory.partitions) {
     if (wanted.has_value() && !wanted->contains({partition.topic, partition.index})) continue;
     const auto [place, added] = places.emplace(partition.topic, shown.topics.size());
     if (added) shown.topics.emplace_back().name = partition.topic;
-    shown.topics[place->second].partitions.push_back({partition.index, partition.bytes, partition.lag, false});
+    shown.topics[place->second].partitions.push_back(
+        {partition.index, partition.bytes, partition.lag, partition.is_future});
   }
   return shown;
 }

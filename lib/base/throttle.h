@@ -1,15 +1,15 @@
-// File: broker/replication/throttle.h
+// File: base/throttle.h
 //
-// Limits the byte rate of throttled replication (KIP-73). A broker has one Throttle for the records that it sends as a
-// leader, and one for the records that it fetches as a follower.
+// Limits a byte rate, as for throttled replication (KIP-73). A broker has one Throttle for the records that it sends as
+// a leader, one for those that it fetches as a follower, and one for those that it moves between its directories.
 //
 // The size of a transfer isn't known in advance, so the caller reports it afterwards, with Charge. The bytes become a
 // debt, which shrinks over time at the throttle's rate. The next transfer may begin once the debt is zero. The
 // caller passes the rate in each call, so a new rate applies to the existing debt, too.
 //
 // Thread-safe. The caller supplies the current time.
-#ifndef QUORATE_BROKER_REPLICATION_THROTTLE_H_
-#define QUORATE_BROKER_REPLICATION_THROTTLE_H_
+#ifndef QUORATE_BASE_THROTTLE_H_
+#define QUORATE_BASE_THROTTLE_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -18,7 +18,7 @@
 #include "base/mutex.h"
 #include "quorate/environment.h"
 
-namespace quorate::broker {
+namespace quorate {
 
 class Throttle {
  public:
@@ -58,6 +58,6 @@ class Throttle {
   Instant paid_until_ QUORATE_GUARDED_BY(mutex_);
 };
 
-}  // namespace quorate::broker
+}  // namespace quorate
 
-#endif  // QUORATE_BROKER_REPLICATION_THROTTLE_H_
+#endif  // QUORATE_BASE_THROTTLE_H_
