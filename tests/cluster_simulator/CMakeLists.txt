@@ -1,7 +1,7 @@
 add_library(quorate_cluster_simulator STATIC
-  admin.cc application.cc cluster.cc consumer.cc copies.cc disasters.cc disk.cc events.cc fencing.cc group_member.cc
-  health.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc plan.cc producer.cc repairs.cc
-  scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc simulation.cc
+  admin.cc application.cc cluster.cc consumer.cc copies.cc directory_moves.cc disasters.cc disk.cc events.cc fencing.cc
+  group_member.cc health.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc plan.cc producer.cc
+  repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc simulation.cc
   transaction_batches.cc transaction_ledger.cc transaction_loops.cc volume_faults.cc workload.cc)
 target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate_cluster_simulator PUBLIC quorate::node quorate::testing quorate_build_flags)
@@ -16,9 +16,11 @@ add_test(NAME cluster_simulator_determinism COMMAND quorate-cluster-sim --seeds 
 add_test(NAME cluster_simulator_shards COMMAND quorate-cluster-sim --seeds 1..4 --shards --twice)
 add_test(NAME cluster_simulator_shards_only COMMAND quorate-cluster-sim --seeds 1..20 --shards-only)
 add_test(NAME cluster_simulator_shares COMMAND quorate-cluster-sim --seeds 1..2 --shares --twice)
-add_test(NAME cluster_simulator_shares_only COMMAND quorate-cluster-sim --seeds 3..14 --shares-only)
+add_test(NAME cluster_simulator_shares_only COMMAND quorate-cluster-sim --seeds 3..14,2949 --shares-only --moves)
+add_test(NAME cluster_simulator_sole_replica COMMAND quorate-cluster-sim --seeds 835,2378 --shares-only)
+add_test(NAME cluster_simulator_moves COMMAND quorate-cluster-sim --seeds 1..3 --moves --twice)
 set(tests cluster_simulator cluster_simulator_determinism cluster_simulator_shards cluster_simulator_shards_only
-  cluster_simulator_shares cluster_simulator_shares_only)
+  cluster_simulator_shares cluster_simulator_shares_only cluster_simulator_sole_replica cluster_simulator_moves)
 set_tests_properties(${tests} PROPERTIES LABELS simulator)
 quorate_timeout("${tests}" 600)
 

@@ -13,6 +13,8 @@
 
 namespace quorate::cluster_simulator {
 
+inline constexpr char kMoveThrottle[] = "replica.alter.log.dirs.io.max.bytes.per.second";
+
 class Admin {
  public:
   using Setting = std::pair<const std::string, std::string>;

@@ -74,6 +74,14 @@ void Copies::OnReplaced(size_t directory) {
   std::erase_if(damage_, [&](const FileDamage& damage) { return DataDirectoryOf(damage.path) == directory; });
 }
 
+void Copies::OnMoved(const std::string& partition, const std::vector<RecordId>& records, size_t directory) {
+  for (const RecordId id : records) {
+    const bool is_there = directories_[directory].records.contains(id) || HoldsIntact(id, partition);
+    Forget(id);
+    if (is_there) Remember(id, directory);
+  }
+}
+
 std::vector<RecordId> Copies::records() const {
   std::vector<RecordId> ids;
   for (const Directory& each : directories_) ids.insert(ids.end(), each.records.begin(), each.records.end());

@@ -55,6 +55,8 @@ class Copies {
   // Forgets the records of one directory, or of all.
   void ForgetRecords(std::optional<size_t> directory = std::nullopt);
   void OnReplaced(size_t directory);
+  // The partition's log, with those of `records` that were intact here, is in `directory` alone from now on.
+  void OnMoved(const std::string& partition, const std::vector<RecordId>& records, size_t directory);
 
   [[nodiscard]] std::vector<RecordId> records() const;
   [[nodiscard]] bool HoldsIntact(RecordId id, const std::string& partition) const;

@@ -85,11 +85,19 @@ class Disk::WatchedFile final : public File {
 Disk::Disk(uint64_t seed) : files_(seed) {
   files_.SetHook([this](const testing::FileCallInfo& info) {
     using testing::FileCall;
+    StepTrap(info.path);
     const bool transfers =
         info.call == FileCall::kWrite || info.call == FileCall::kRead || info.call == FileCall::kSync;
     if (!transfers || !IsIn(failing_, info.path)) return absl::OkStatus();
     return ErrnoError(ToString(info.call), info.path, EIO);
   });
+}
+
+void Disk::StepTrap(const std::string& path) {
+  if (!trap_.has_value() || trap_->calls == 0 || !DataDirectoryOf(path).has_value()) return;
+  if (!absl::StrContains(path, trap_->first_file)) return;
+  trap_->first_file.clear();
+  if (--trap_->calls == 0 && trap_->freezes) Freeze();
 }
 
 absl::StatusOr<std::unique_ptr<File>> Disk::Open(const std::string& path, OpenMode mode) {
@@ -105,7 +113,12 @@ bool Disk::IsIn(unsigned mask, const std::string& path) {
 
 absl::Status Disk::Rename(const std::string& from, const std::string& to) {
   if (absl::EndsWith(from, journal::kSpareSuffix)) ++recycled_segments_;
-  return files_.Rename(from, to);
+  absl::Status renamed = files_.Rename(from, to);
+  // A moved segment may be hit before it gets its final name.
+  for (FileDamage& damage : copies_.damage()) {
+    if (renamed.ok() && damage.path == from && absl::EndsWith(from, ".cleaned")) damage.path = to;
+  }
+  return renamed;
 }
 
 absl::StatusOr<uint64_t> Disk::FreeBytes(const std::string& path) { return IsIn(full_, path) ? 0 : uint64_t{1} << 40; }
@@ -149,7 +162,8 @@ std::string Disk::PathOf(const std::string& partition) {
 }
 
 void Disk::OnWrite(const std::string& path, absl::string_view bytes) {
-  if (!DataDirectoryOf(path).has_value()) return;
+  // A move's copy counts only from Copies::OnMoved on.
+  if (!DataDirectoryOf(path).has_value() || absl::StrContains(path, journal::kMoveDraftName)) return;
   copies_.OnWrite(path, MarkersIn(bytes));
   if (watcher_ == nullptr) return;
   const std::vector<RecordId> batches = watcher_->Identify(path, bytes);

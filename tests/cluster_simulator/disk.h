@@ -34,6 +34,13 @@ class Disk final : public FileSystem {
     Copies copies;
   };
 
+  // Springs at a file operation in a data directory.
+  struct Trap {
+    std::string first_file;  // operations count from the first one whose path contains this text
+    uint64_t calls = 0;
+    bool freezes = false;
+  };
+
   explicit Disk(uint64_t seed);
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
@@ -53,6 +60,10 @@ class Disk final : public FileSystem {
   void Fill(std::optional<size_t> directory) { full_ |= MaskOf(directory); }
   void Fail(std::optional<size_t> directory) { failing_ |= MaskOf(directory); }
   void Heal() { full_ = failing_ = 0; }
+
+  void ArmTrap(Trap trap) { trap_ = std::move(trap); }
+  void DisarmTrap() { trap_.reset(); }
+  [[nodiscard]] bool has_trapped() const { return trap_.has_value() && trap_->calls == 0; }
 
   // Freeze simulates a crash: all file operations fail until Thaw. `survival` decides which unsynced writes are kept.
   void Freeze() { files_.Crash(); }
@@ -93,6 +104,7 @@ class Disk final : public FileSystem {
 
   static unsigned MaskOf(std::optional<size_t> directory) { return directory.has_value() ? 1u << *directory : ~0u; }
   static bool IsIn(unsigned mask, const std::string& path);
+  void StepTrap(const std::string& path);
   void OnWrite(const std::string& path, absl::string_view bytes);
   std::vector<RecordId> RecordsIn(const std::string& path, absl::string_view bytes);
   FileDamage DamageTo(const std::string& path, const std::string& partition);
@@ -101,6 +113,7 @@ class Disk final : public FileSystem {
   testing::SimFileSystem files_;
   unsigned full_ = 0;  // one bit for each data directory
   unsigned failing_ = 0;
+  std::optional<Trap> trap_;
   uint64_t writes_ = 0;
   uint64_t recycled_segments_ = 0;
   Copies copies_;

@@ -227,8 +227,7 @@ void Events::ApplyToReassignments(EventKind kind, Random& random) {
 
 void Events::EndThrottles() {
   constexpr int kAttemptsMax = 30;
-  for (const char* side : kThrottledSides) {
-    const std::string key = absl::StrCat(side, ".replication.throttled.rate");
+  for (const char* key : {"leader.replication.throttled.rate", "follower.replication.throttled.rate", kMoveThrottle}) {
     for (int attempt = 0; attempt < kAttemptsMax && cluster_->image().ClusterConfigs().contains(key); ++attempt) {
       Supervise();
       admin_.ConfigureBrokers(key, std::nullopt);

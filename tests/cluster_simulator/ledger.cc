@@ -41,6 +41,15 @@ bool HasCompaction(const MetadataImage& image, const TopicId& topic) {
 
 }  // namespace
 
+Ledger::Ledger(Cluster* cluster) : cluster_(cluster) {
+  for (const auto& machine : cluster->machines()) {
+    machine->OnMove([this, &copies = machine->copies()](const PartitionId& id, size_t directory) {
+      const auto moved = partitions_.find(id);
+      if (moved != partitions_.end()) copies.OnMoved(moved->second.name, moved->second.records, directory);
+    });
+  }
+}
+
 std::vector<PartitionHistory*> Ledger::Refresh() {
   const MetadataImage& image = cluster_->image();
   std::vector<PartitionHistory*> added;

@@ -77,7 +77,7 @@ struct PartitionHistory {
 
 class Ledger {
  public:
-  explicit Ledger(Cluster* cluster) : cluster_(cluster) {}
+  explicit Ledger(Cluster* cluster);
 
   // Updates the topics and their settings from the cluster's newest metadata. Returns the partitions that are new.
   std::vector<PartitionHistory*> Refresh();

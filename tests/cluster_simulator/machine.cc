@@ -1,12 +1,14 @@
 #include "cluster_simulator/machine.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "cluster_simulator/settings.h"
 #include "quorate/metrics.h"
 
@@ -46,6 +48,7 @@ class Machine::Sink final : public LogSink {
     ++machine_->log_lines_;
     if (absl::StartsWith(line, "event=partition_offline")) machine_->report_->Count(kOfflineCausesLogged);
     machine_->report_->Trace(absl::StrCat("  node ", machine_->id(), " ", component, " ", line));
+    if (absl::StartsWith(line, "event=replica_move")) machine_->NoteMove(line);
   }
 
  private:
@@ -119,8 +122,8 @@ FileStorageOptions Machine::MetadataStorage() {
 }
 
 std::unique_ptr<Executor> Machine::MakeSerial(absl::string_view name) {
-  const bool for_data =
-      name == "quorate-journal" || name == "quorate-settle" || name == "quorate-read" || name == "quorate-sync";
+  const bool for_data = name == "quorate-journal" || name == "quorate-settle" || name == "quorate-read" ||
+                        name == "quorate-sync" || name == "quorate-copy";
   const bool for_metadata = name == "quorate-log" || name == "quorate-vote" || name == "quorate-prepare";
   const bool waits_for_disk = for_data || (for_metadata && !options_.is_controller);
   const Gate* const gate = name == "quorate-plane" ? &plane_gate_ : waits_for_disk ? &disk_gate_ : &process_gate_;
@@ -179,6 +182,15 @@ void Machine::OnHalt(const absl::Status& cause) {
   // As in Kafka, a broker halts when it can't register in time. Such a halt isn't a violation.
   const bool could_not_register = absl::StrContains(cause.message(), "initial.broker.registration.timeout.ms");
   if (!may_halt_ && !in_conflict_ && !could_not_register) report_->Violate("keeps-running", text);
+}
+
+void Machine::NoteMove(absl::string_view line) {
+  std::map<std::string, std::string> fields;
+  for (const absl::string_view word : absl::StrSplit(line, ' ')) fields.insert(absl::StrSplit(word, '='));
+  report_->Count(fields["event"]);
+  const std::optional<size_t> directory = DataDirectoryOf(fields[fields["event"] == "replica_moved" ? "to" : "path"]);
+  if (directory.has_value())
+    on_move_({TopicId(Uuid::Parse(fields["topic_id"]).value()), std::stoi(fields["partition"])}, *directory);
 }
 
 void Machine::End(HostState state, testing::Survival survival) {

@@ -3,6 +3,7 @@
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_MACHINE_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -71,6 +72,10 @@ class Machine final : private Clock, private ExecutorFactory {
   // These two faults hit one data directory, or all.
   void FailDisk(std::optional<size_t> directory);
   void FillDisk(std::optional<size_t> directory);
+  void ArmTrap(Disk::Trap trap) {
+    may_halt_ = may_halt_ || trap.freezes;
+    disk_.ArmTrap(std::move(trap));
+  }
   void SetClockOffset(absl::Duration offset) { wall_offset_ = offset; }
   // A leap adds to the offset.
   void SetClockLeap(absl::Duration leap) { wall_leap_ = leap; }
@@ -83,6 +88,9 @@ class Machine final : private Clock, private ExecutorFactory {
   [[nodiscard]] bool has_faulty_disk() const { return disk_is_faulty_ || has_failed_directory_; }
   // Whether the node is running, and all samples of its metric are zero.
   [[nodiscard]] bool ReportsZero(absl::string_view metric) const;
+
+  // `observer` runs when the node reports which data directory holds a partition after a move.
+  void OnMove(std::function<void(const PartitionId&, size_t directory)> observer) { on_move_ = std::move(observer); }
 
   // A node may halt while nodes of another history can reach it.
   void set_in_conflict(bool in_conflict) { in_conflict_ = in_conflict; }
@@ -113,6 +121,7 @@ class Machine final : private Clock, private ExecutorFactory {
   void Format(const std::string& path, uint64_t directory);
   void End(HostState state, testing::Survival survival);
   void OnHalt(const absl::Status& cause);
+  void NoteMove(absl::string_view line);
 
   const Plan& plan_;
   Scheduler* const scheduler_;
@@ -134,6 +143,7 @@ class Machine final : private Clock, private ExecutorFactory {
   std::vector<uint64_t> data_directories_;
   uint64_t metadata_directory_;
   MetadataWatch watch_;
+  std::function<void(const PartitionId&, size_t)> on_move_;
   uint64_t log_lines_ = 0;
   bool has_failed_directory_ = false;
   bool disk_is_faulty_ = false;

@@ -22,6 +22,7 @@ constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,.
   --shards-only       the same without Kafka's clients and their checks, which is quicker
   --shares            add a share group
   --shares-only       the same without the checks that follow the group's, which is quicker
+  --moves             move replicas between their brokers' directories, and interrupt the moves
   --trace             print events, client results and the nodes' log lines
   --shrink            remove the events that a failure doesn't need
   --with KIND,...     run only the seeds that have one of these events
@@ -40,6 +41,7 @@ struct Arguments {
   bool shards_only = false;
   bool shares = false;
   bool shares_only = false;
+  bool moves = false;
   bool shrink = false;
   bool twice = false;
   bool counts = false;
@@ -61,6 +63,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
                                                  {"--shards-only", &arguments.shards_only},
                                                  {"--shares", &arguments.shares},
                                                  {"--shares-only", &arguments.shares_only},
+                                                 {"--moves", &arguments.moves},
                                                  {"--shrink", &arguments.shrink},
                                                  {"--twice", &arguments.twice},
                                                  {"--counts", &arguments.counts}};
@@ -87,6 +90,7 @@ Verdict RunSeed(uint64_t seed, const Arguments& arguments) {
   plan.shards = arguments.shards || arguments.shards_only;
   if (arguments.shards_only) plan.has_kafka_clients = plan.transactions = false;
   if (arguments.shares || arguments.shares_only) AddShareGroup(&plan);
+  if (arguments.moves) AddDirectoryMoves(&plan);
   plan.ends_after_recovery = arguments.shards_only || arguments.shares_only;
   const auto is_left_out = [&](const Event& event) {
     return arguments.without.contains(std::string(NameOf(event.kind)));

@@ -71,6 +71,11 @@ std::vector<Mutant> AllMutants() {
     focus.shares = true;
     return focus;
   };
+  const auto moving = [](std::vector<Focus::Step> events) {
+    return Focus{.suits = SingleSyncs, .events = std::move(events), .moves = true};
+  };
+  const Focus::Step move = {kMoveReplicas, absl::Milliseconds(300)};
+  const std::set<std::string> spoils = {"durable", "exactly-once", "readable", "in-sequence", "moves-end"};
   // This step injects no fault. It lets the clients run for 11 s, which is long enough for records to move from the
   // write-ahead log into segments.
   const Focus::Step traffic = {kHeal, absl::Seconds(11)};
@@ -174,6 +179,16 @@ std::vector<Mutant> AllMutants() {
        "a share group skips new records at offsets that the log has lost",
        {"shares-deliver"},
        shared({IsDedicated, {{kAllowUnclean, lasts}, {kStopAllReplaceDisk, lasts}, {kHeal, lasts}}})},
+      {"V-01", "a move doesn't hold a partition's appends back while it switches", spoils,
+       moving({{kSlowDisk}, {kMoveReplicas, settles}, {kMoveReplicas, settles}})},
+      {"V-02", "a move switches to a copy that isn't synced", spoils,
+       moving({{kInterruptMove}, {kInterruptMove}, move, {kPowerLossAll}})},
+      {"V-03",
+       "a start ignores the marks of an interrupted move",
+       {"starts"},
+       moving({{kInterruptMove}, {kInterruptMove}, {kInterruptMove}})},
+      {"V-04", "recovery repeats a log's removal after the partition has moved back", spoils,
+       moving({move, move, {kCrash}, {kStart}})},
   };
   return mutants;
 }
@@ -192,7 +207,9 @@ std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
   plan.lasting_fault.kind = focus.lasting_fault;
   plan.transactions = focus.transactions;
   plan.shards = focus.shards;
-  plan.ends_after_recovery = focus.shares;
+  plan.ends_after_recovery = focus.shares || focus.moves;
+  plan.moves = focus.moves;
+  if (focus.moves) plan.data_directories = 2;
   if (focus.shares) AddShareGroup(&plan);
   FitSettingsToEvents(&plan);
   return plan;

@@ -25,6 +25,7 @@ struct Focus {
   bool transactions = false;
   bool shards = false;
   bool shares = false;
+  bool moves = false;
 };
 
 struct Mutant {

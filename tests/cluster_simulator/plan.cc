@@ -128,6 +128,8 @@ absl::string_view NameOf(EventKind kind) {
                                                  "replace-directory",
                                                  "recycle",
                                                  "forget-writes",
+                                                 "move-replicas",
+                                                 "interrupt-move",
                                                  "blank-volume",
                                                  "blank-and-restart",
                                                  "flip-metadata",
@@ -166,6 +168,17 @@ void AddShareGroup(Plan* plan) {
                  {"group.share.delivery.count.limit", Pick(random, {"2", "5", "10", "10"})},
                  {"group.share.partition.max.record.locks", Pick(random, {"100", "2000"})}},
                 &plan->options);
+}
+
+void AddDirectoryMoves(Plan* plan) {
+  using enum EventKind;
+  Xoshiro random(plan->seed * 0x9e3779b97f4a7c15 + 5);
+  plan->moves = true;
+  plan->data_directories = std::max(plan->data_directories, 2);
+  for (uint64_t left = 2 + random.Below(4); left > 0; --left) {
+    const int node = 1 + static_cast<int>(random.Below(static_cast<uint64_t>(plan->brokers())));
+    InsertEvent(Pick(random, {kMoveReplicas, kInterruptMove, kInterruptMove}), node, random, plan);
+  }
 }
 
 void FitSettingsToEvents(Plan* plan) {
@@ -227,13 +240,13 @@ std::string Describe(const Event& event) { return absl::StrCat(NameOf(event.kind
 std::string Describe(const Plan& plan) {
   static constexpr std::array<absl::string_view, 3> kShapes = {"single", "combined", "dedicated"};
   static constexpr std::array<absl::string_view, 3> kSetups = {"", " auto-join", " static"};
-  std::string text =
-      absl::StrCat(kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
-                   plan.transactions ? " transactions" : "", plan.shards ? " shards" : "", plan.shares ? " shares" : "",
-                   kSetups[static_cast<size_t>(plan.voter_setup)], plan.founding_needs_all ? " founding=all" : "",
-                   plan.supervised ? " supervised" : "", " directories=", plan.data_directories,
-                   " session=", absl::FormatDuration(plan.options.broker_session_timeout),
-                   " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
+  std::string text = absl::StrCat(
+      kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
+      plan.transactions ? " transactions" : "", plan.shards ? " shards" : "", plan.shares ? " shares" : "",
+      plan.moves ? " moves" : "", kSetups[static_cast<size_t>(plan.voter_setup)],
+      plan.founding_needs_all ? " founding=all" : "", plan.supervised ? " supervised" : "",
+      " directories=", plan.data_directories, " session=", absl::FormatDuration(plan.options.broker_session_timeout),
+      " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
   for (const Event& event : plan.events) absl::StrAppend(&text, " ", Describe(event));
   return absl::StrCat(text, "; lasting ", Describe(plan.lasting_fault));
 }

@@ -80,6 +80,9 @@ enum class EventKind : uint8_t {
   kReplaceDirectory,
   kRecycle,
   kForgetWrites,
+  // Only AddDirectoryMoves inserts these two.
+  kMoveReplicas,
+  kInterruptMove,
   // The kinds below hit the metadata log, and come from a fourth generator.
   kBlankVolume,
   kBlankAndRestart,
@@ -114,6 +117,7 @@ struct Plan {
   bool transactions = false;
   bool shards = false;  // the brokers host an application's topics too, and their clocks drift
   bool shares = false;  // a share group reads the ordinary topics
+  bool moves = false;   // replicas move between their brokers' directories
   bool has_kafka_clients = true;
   bool ends_after_recovery = false;
   bool hits_metadata = false;  // the plan may have events that hit the metadata log
@@ -132,6 +136,8 @@ Plan DrawPlan(uint64_t seed);
 Plan DrawBasicPlan(uint64_t seed);
 // Sets `shares`, and draws the settings of share groups.
 void AddShareGroup(Plan* plan);
+// Sets `moves`, gives each broker several directories, and inserts the events.
+void AddDirectoryMoves(Plan* plan);
 // Changes the settings so that the plan's events can have an effect within one run.
 void FitSettingsToEvents(Plan* plan);
 std::string Describe(const Event& event);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/invariant.h"
+#include "cluster_simulator/directory_moves.h"
 #include "cluster_simulator/disasters.h"
 #include "cluster_simulator/events.h"
 #include "cluster_simulator/fencing.h"
@@ -40,13 +41,14 @@ class Simulation {
         volumes_(&cluster_, &ledger_, &events_),
         disasters_(&cluster_, &ledger_, &workload_, &events_, &volumes_),
         shards_(&cluster_, &ledger_),
+        moves_(&cluster_, &ledger_),
         report_(cluster_.report()) {}
   ~Simulation() { cluster_.Stop(); }
 
   Verdict Run() {
     current_report = &report_;
     RunPhases({&Simulation::Begin, &Simulation::RunEvents, &Simulation::Recover, &Simulation::CheckShards,
-               &Simulation::CheckShares});
+               &Simulation::CheckShares, &Simulation::CheckMoves});
     if (!cluster_.plan().ends_after_recovery) {
       RunPhases({&Simulation::CheckVolumes, &Simulation::CheckProgress, &Simulation::CheckLastingFault,
                  &Simulation::CheckDeleteRecords, &Simulation::ReadEveryReplica, &Simulation::CheckOfflineCause});
@@ -115,11 +117,14 @@ class Simulation {
 
   void Apply(const Event& event) {
     if (event.kind == EventKind::kForgetWrites) return ForgetWrites(event);
-    if (event.kind < EventKind::kBlankVolume) return events_.Apply(event);
+    if (event.kind < EventKind::kMoveReplicas) return events_.Apply(event);
     report_.Trace("EVENT " + Describe(event));
     Xoshiro random(event.choice);
     Machine& machine = cluster_.At(event.node);
     switch (event.kind) {
+      case EventKind::kMoveReplicas:
+      case EventKind::kInterruptMove:
+        return moves_.Apply(event.kind, machine.is_broker() ? machine : cluster_.At(1), random);
       case EventKind::kBlankVolume:
         volumes_.Blank(machine, random);
         return;
@@ -211,7 +216,10 @@ class Simulation {
   // Whether the partition is allowed to stay unavailable. That is the case when the only copy of a record is damaged,
   // because an operator must then decide how to continue.
   bool MayBeStuck(const PartitionHistory& partition) {
-    return !ledger_.HasIntactReplica(partition) || partition.lacks_whole_copy;
+    // The ledger doesn't follow a share group's state, so that topic counts once all its replicas have lost data.
+    const bool may_lack_state = partition.topic == kShareStateTopic && cluster_.IsDamaged(partition.name) &&
+                                std::ssize(partition.impaired) >= partition.replicas;
+    return !ledger_.HasIntactReplica(partition) || partition.lacks_whole_copy || may_lack_state;
   }
 
   bool MustBeWritable(const PartitionHistory& partition) {
@@ -276,6 +284,12 @@ class Simulation {
     }
     report_.Count("share checks");
     Require("shares-deliver", kRecoveryLimit, [&] { return workload_.shares().Finish(readable); });
+  }
+
+  void CheckMoves() {
+    if (!cluster_.plan().moves) return;
+    report_.Trace("PHASE moves");
+    if (Require("moves-end", kRecoveryLimit, [this] { return moves_.Finish(); })) ReadEverything();
   }
 
   void CheckProgress() {
@@ -494,6 +508,7 @@ class Simulation {
   VolumeFaults volumes_;
   Disasters disasters_;
   ShardTopics shards_;
+  DirectoryMoves moves_;
   Report& report_;
   MetadataImagePtr image_before_fault_;  // the faulty node's metadata just before its fault began
   // The id of the node that CheckLastingFault keeps faulty, or that ReadEveryReplica shut down last. 0 means no node.
