@@ -15,6 +15,7 @@ SETUP_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 SETUP_PRESET=${QUORATE_PRESET:-release}
 SETUP_BUILD=$SETUP_ROOT/build/$SETUP_PRESET
 SETUP_LOGS=$SETUP_ROOT/build/logs
+SETUP_KAFKA=$SETUP_ROOT/build/kafka
 
 # docs/manual/install.md says what each is for.
 SETUP_PACKAGES_election=(g++ cmake ninja-build pkg-config libabsl-dev libprotobuf-dev protobuf-compiler libisal-dev
@@ -169,6 +170,15 @@ setup_java_client() {
   else
     setup_note "Maven couldn't fetch it (see $SETUP_LOGS/java-client.log): its test will be skipped."
   fi
+}
+
+# Fetches Apache Kafka's jars into $SETUP_KAFKA, for the benchmarks.
+setup_kafka() {
+  [[ ! -e $SETUP_KAFKA/complete || $SETUP_ROOT/bench/data/pom.xml -nt $SETUP_KAFKA/complete ]] || return 0
+  setup_say "Fetching Apache Kafka with Maven"
+  setup_run "mvn" kafka mvn -B -q -f "$SETUP_ROOT/bench/data/pom.xml" dependency:copy-dependencies \
+    -DoutputDirectory="$SETUP_KAFKA"
+  touch "$SETUP_KAFKA/complete"
 }
 
 # Locks the build until descriptor 9 is closed, and configures it when needed.

@@ -1,4 +1,4 @@
-<!-- Fetches Apache Kafka for the comparison with quorate. bench/data/run.sh copies its jars to build/kafka. -->
+<!-- Fetches Apache Kafka for the comparison with quorate. cmake/setup.sh copies its jars to build/kafka. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>quorate</groupId>

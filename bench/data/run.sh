@@ -17,12 +17,6 @@ case ${1:-} in
 esac
 
 setup_packages build clients java
-libraries=$SETUP_ROOT/build/kafka
-if [[ ! -e $libraries/complete || $SETUP_ROOT/bench/data/pom.xml -nt $libraries/complete ]]; then
-  setup_say "Fetching Apache Kafka with Maven"
-  setup_run "mvn" kafka mvn -B -q -f "$SETUP_ROOT/bench/data/pom.xml" dependency:copy-dependencies \
-    -DoutputDirectory="$libraries"
-  touch "$libraries/complete"
-fi
+setup_kafka
 setup_build data
-exec "$SETUP_BUILD/bench/data/data" --kafka "$libraries" --out "$SETUP_ROOT/build/data" "$@"
+exec "$SETUP_BUILD/bench/data/data" --kafka "$SETUP_KAFKA" --out "$SETUP_ROOT/build/data" "$@"
