@@ -264,6 +264,7 @@ void Ledger::CheckCopies(RecordId id) {
 
 void Ledger::Excuse(RecordId id) {
   if (std::exchange(records_[id].excused, true)) return;
+  ++records_[id].excuses;
   records_[id].partition->loss_horizon = static_cast<RecordId>(records_.size());
   if (!records_[id].partition->deleted) cluster_->report().Count("records excused");
   if (on_excuse_) on_excuse_(id);

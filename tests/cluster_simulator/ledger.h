@@ -98,6 +98,7 @@ class Ledger {
   void OnBatchStored(int broker, RecordId id);
   void OnExcuse(std::function<void(RecordId)> observer) { on_excuse_ = std::move(observer); }
   [[nodiscard]] bool IsExcused(RecordId id) const;
+  [[nodiscard]] int ExcusesOf(RecordId id) const { return records_[id].excuses; }
   // Whether the record is excused, or a request or a policy may have deleted it.
   [[nodiscard]] bool MayBeAbsent(RecordId id) const;
   // A consumer found no record in the range of offsets [from, to).
@@ -135,6 +136,7 @@ class Ledger {
     std::set<int> writers = {};  // from OnBatchStored
     bool committed = false;
     bool excused = false;
+    int excuses = 0;  // how many have begun
     bool expired = false;
     bool under_compaction = false;
   };

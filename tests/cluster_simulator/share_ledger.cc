@@ -37,8 +37,10 @@ void ShareLedger::OnDelivered(const Delivery& delivery, uint64_t requested_at) {
   Report& report = cluster_->report();
   report.Count("shared records delivered");
   Record& record = records_[delivery.id];
-  // After an excused loss, its producer may have written the record again.
-  if (std::exchange(record.offset, delivery.offset) != delivery.offset || ledger_->IsExcused(delivery.id)) {
+  // After an excused loss, its producer may have written the record again, or a returning replica may have brought it.
+  const bool was_lost =
+      std::exchange(record.excuses, ledger_->ExcusesOf(delivery.id)) != ledger_->ExcusesOf(delivery.id);
+  if (std::exchange(record.offset, delivery.offset) != delivery.offset || was_lost || ledger_->IsExcused(delivery.id)) {
     record.confirmed_at = 0;
   }
   const std::string what =

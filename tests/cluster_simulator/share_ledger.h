@@ -41,6 +41,7 @@ class ShareLedger {
     int64_t offset = -1;    // of its last delivery
     int deliveries = 0;     // the count of its last delivery
     int blind_fetches = 0;  // the partition's, at that time
+    int excuses = 0;        // the ledger's count, at that time
     bool may_be_finished = false;
     // The last confirmed acknowledgement.
     uint64_t confirmed_at = 0;
