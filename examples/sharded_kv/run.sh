@@ -20,7 +20,8 @@ ask() { "$program" client "$servers" 2>/dev/null; }
 all_answer() { [[ $(seq -f "$1" 100 | ask | grep -cx "ok $value") == 100 ]]; }
 leads() { [[ $(ask <<<leaders) == *" $1"* ]]; }
 lacks() { ! leads "$1"; }
-is_in_sync() { [[ -z $(quorate topics --describe --under-replicated-partitions 2>&1) ]]; }
+# A replaced disk must also have caught up as a voter, or the next fault takes the majority.
+is_in_sync() { quorate health >/dev/null 2>&1; }
 check() {
   all_answer "get key-%g" || setup_fail "A key has lost its value $value. The logs are in $dir."
   value=$((value + 1))
