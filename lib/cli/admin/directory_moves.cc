@@ -23,6 +23,14 @@ absl::string_view WithoutTrailingSlashes(absl::string_view path) {
   return path.substr(0, path.find_last_not_of('/') + 1);
 }
 
+// A rollback file names such replicas, and must work with a cluster whose version has no moves.
+bool IsInPlace(const ReplicaLogDir& move, const FoundReplicas& found) {
+  const ReplicaName name{move.partition, move.broker};
+  const auto current = found.current.find(name);
+  return current != found.current.end() &&
+         WithoutTrailingSlashes(current->second) == WithoutTrailingSlashes(move.path) && !found.future.contains(name);
+}
+
 // Kafka's response has only an error code.
 std::string ExplainMoveError(const absl::Status& error) {
   switch (KafkaErrorOf(error)) {
@@ -64,7 +72,7 @@ absl::StatusOr<FoundReplicas> FindReplicas(AdminClient& admin, const ClusterPlac
 }
 
 absl::Status StartMoves(AdminClient& admin, const Context& context, const ReplicaDirectories& targets,
-                        absl::Duration timeout) {
+                        const FoundReplicas& found, absl::Duration timeout) {
   std::vector<ReplicaLogDir> pending;
   for (const auto& [replica, path] : targets) pending.push_back({replica.first, replica.second, path});
   std::vector<std::string> refused;
@@ -81,7 +89,7 @@ absl::Status StartMoves(AdminClient& admin, const Context& context, const Replic
                      << TopicAndIndex(move.partition) << " with broker " << move.broker.value() << '\n';
       } else if (KafkaErrorOf(result) == kafka_errors::kReplicaNotAvailable && context.clock->Now() < deadline) {
         pending.push_back(move);
-      } else {
+      } else if (!IsInPlace(move, found)) {
         if (refused.empty()) cause = absl::StrCat(ShownText(move.path), ": ", ExplainMoveError(result));
         refused.push_back(ShownReplica({move.partition, move.broker}));
       }
@@ -125,7 +133,7 @@ absl::Status CancelMoves(AdminClient& admin, const Context& context, const Found
   ReplicaDirectories back = found.current;
   std::erase_if(back, [&](const auto& entry) { return !found.future.contains(entry.first); });
   if (back.empty() && found.stopped.empty()) *context.out << "None of the specified partition moves are active.\n";
-  absl::Status cancelled = StartMoves(admin, context, back, timeout);
+  absl::Status cancelled = StartMoves(admin, context, back, found, timeout);
   if (!cancelled.ok() || found.stopped.empty()) return cancelled;
   return Bad(absl::StrCat("broker ", found.stopped.begin()->value(),
                           " isn't running, so its moves and the throttles remain; repeat this once it is back, or "

@@ -30,8 +30,9 @@ absl::StatusOr<FoundReplicas> FindReplicas(AdminClient& admin, const ClusterPlac
                                            const ReplicaDirectories& targets);
 
 // A broker may not have its new replica yet. The function repeats the request for such a replica, until `timeout`.
+// A refusal is no error if `found` has the replica in its target already.
 absl::Status StartMoves(AdminClient& admin, const Context& context, const ReplicaDirectories& targets,
-                        absl::Duration timeout);
+                        const FoundReplicas& found, absl::Duration timeout);
 // Prints the state of each move, and returns whether any may be in progress.
 bool ReportMoves(const Context& context, const ReplicaDirectories& targets, const FoundReplicas& found);
 // Cancels what it can, and fails if a broker is stopped.

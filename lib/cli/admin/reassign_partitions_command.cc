@@ -271,7 +271,7 @@ absl::Status ExecuteReassignments(const ReassignArgs& args, const ReassignmentFi
   if (absl::Status failed = StartReassignments(admin, targets, !args.keep_factor); !failed.ok()) return failed;
   out << "Successfully started partition reassignment" << PluralOf(names.size()) << " for " << JoinPartitions(names)
       << '\n';
-  return StartMoves(admin, context, file.directories, kNewReplicaWait);
+  return StartMoves(admin, context, file.directories, found, kNewReplicaWait);
 }
 
 absl::Status ClearThrottlesOf(const ReplicaAssignments& targets, const ClusterPlacement& placement, AdminClient& admin,
