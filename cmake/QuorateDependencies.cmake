@@ -12,7 +12,7 @@
 # made GLOBAL.
 
 # Defines the target PkgConfig::NAME through pkg-config. If there is no .pc file, searches for `library` and `header`
-# instead. With the extra argument OR_HEADER_ONLY, finding the header is enough.
+# instead.
 function(quorate_find_library name package library header)
   if(TARGET PkgConfig::${name})
     return()
@@ -33,9 +33,6 @@ function(quorate_find_library name package library header)
     add_library(PkgConfig::${name} INTERFACE IMPORTED)
     set_target_properties(PkgConfig::${name} PROPERTIES
       INTERFACE_LINK_LIBRARIES ${QUORATE_${name}_FILE} INTERFACE_INCLUDE_DIRECTORIES ${QUORATE_${name}_HEADERS})
-  elseif(QUORATE_${name}_HEADERS AND "OR_HEADER_ONLY" IN_LIST ARGN)
-    add_library(PkgConfig::${name} INTERFACE IMPORTED)
-    set_target_properties(PkgConfig::${name} PROPERTIES INTERFACE_INCLUDE_DIRECTORIES ${QUORATE_${name}_HEADERS})
   else()
     set(missing ${missing} ${package} PARENT_SCOPE)
   endif()
@@ -84,7 +81,6 @@ function(quorate_find_dependencies level result)
     quorate_find_library(LIBSNAPPY snappy snappy snappy.h)
     quorate_find_library(LIBLZ4 liblz4 lz4 lz4frame.h)
     quorate_find_library(LIBZSTD libzstd zstd zstd.h)
-    quorate_find_library(LIBHTTPLIB cpp-httplib cpp-httplib httplib.h OR_HEADER_ONLY)
     quorate_find_library(LIBJANSSON jansson jansson jansson.h)
     if(QUORATE_CJOSE)
       quorate_find_library(LIBCJOSE cjose cjose cjose/cjose.h)

@@ -22,7 +22,7 @@ SETUP_PACKAGES_election=(g++ cmake ninja-build pkg-config libabsl-dev libprotobu
   libcli11-dev nlohmann-json3-dev libasio-dev libre2-dev libssl-dev)
 SETUP_PACKAGES_build=(build-essential cmake ninja-build ccache pkg-config python3 libabsl-dev libgrpc++-dev libprotobuf-dev
   protobuf-compiler protobuf-compiler-grpc libisal-dev libcli11-dev libspdlog-dev nlohmann-json3-dev catch2
-  libasio-dev zlib1g-dev libsnappy-dev liblz4-dev libzstd-dev libre2-dev librdkafka-dev libcpp-httplib-dev
+  libasio-dev zlib1g-dev libsnappy-dev liblz4-dev libzstd-dev libre2-dev librdkafka-dev libboost-dev
   libssl-dev libcjose-dev libjansson-dev libsqlite3-dev)
 SETUP_PACKAGES_packaging=(dpkg-dev file)
 SETUP_PACKAGES_format=(clang-format)

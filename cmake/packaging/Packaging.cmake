@@ -53,5 +53,5 @@ set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "Headers and libraries to embed a Raft 
 # protobuf-compiler-grpc is listed because gRPC's CMake package fails to load without gRPC's compiler plugins.
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   pkg-config libabsl-dev libisal-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc zlib1g-dev libsnappy-dev
-  liblz4-dev libzstd-dev libre2-dev libssl-dev libcpp-httplib-dev libcjose-dev libjansson-dev)
+  liblz4-dev libzstd-dev libre2-dev libssl-dev libcjose-dev libjansson-dev)
 include(CPack)

@@ -5,10 +5,10 @@ file(READ ${page} STATUS_PAGE)
 file(CONFIGURE OUTPUT status_page.inc CONTENT "R\"page(@STATUS_PAGE@)page\"\n" @ONLY)
 
 quorate_room(http
-  SOURCES cluster_facts.cc listener.cc routes.cc status_json.cc
+  SOURCES cluster_facts.cc listener.cc responder.cc routes.cc status_json.cc
   DEPENDS quorate::metadata quorate::net
-  PRIVATE_DEPENDS PkgConfig::LIBHTTPLIB)
+  PRIVATE_DEPENDS PkgConfig::LIBZ)
 target_include_directories(quorate_http PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-target_include_directories(quorate_http SYSTEM PRIVATE ${QUORATE_JSON_HEADERS})
+target_include_directories(quorate_http SYSTEM PRIVATE ${QUORATE_BOOST_HEADERS} ${QUORATE_JSON_HEADERS})
 target_compile_definitions(quorate_http PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 quorate_optimize_lightly(quorate_http)

@@ -1,6 +1,5 @@
 #include "http/listener.h"
 
-#include <httplib.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -8,7 +7,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <csignal>
 #include <cstring>
 #include <memory>
 #include <utility>
@@ -60,7 +58,7 @@ struct Listener::Connection {
 };
 
 Listener::Listener(ListenerOptions options, Handler handler, int socket)
-    : options_(std::move(options)), respond_(MakeResponder(std::move(handler))), socket_(socket) {}
+    : options_(std::move(options)), handler_(std::move(handler)), socket_(socket) {}
 
 absl::StatusOr<std::unique_ptr<Listener>> Listener::Start(ListenerOptions options, Handler handler,
                                                           ExecutorFactory* executors) {
@@ -208,14 +206,14 @@ void Listener::Dispatch(const std::shared_ptr<Connection>& connection) {
   connection->deadline = net::MonotonicNow() + options_.response_timeout;
   if (absl::StartsWith(connection->bytes, "GET /health/live") ||
       absl::StartsWith(connection->bytes, "GET /health/ready")) {
-    return connection->Respond(respond_(connection->bytes));
+    return connection->Respond(ResponseTo(connection->bytes, handler_));
   }
   if (queued_ >= options_.connections_max) return connection->Respond(Refusal("503 Service Unavailable"));
   ++queued_;
   connection->state = Connection::State::kHandling;
   worker_->Post([this, weak = std::weak_ptr<Connection>(connection)] {
     if (const std::shared_ptr<Connection> open = weak.lock(); open != nullptr && !stopping_) {
-      open->Respond(respond_(open->bytes));
+      open->Respond(ResponseTo(open->bytes, handler_));
     }
     --queued_;
     Wake();
@@ -246,98 +244,6 @@ bool Listener::Write(Connection* connection) {
   connection->state = Connection::State::kDraining;
   ::shutdown(connection->fd, SHUT_WR);
   return true;
-}
-
-// ---- Protocol -------------------------------------------------------------------------------------------------------
-
-namespace {
-
-class MemoryStream final : public httplib::Stream {
- public:
-  explicit MemoryStream(absl::string_view input) : input_(input) {}
-
-  [[nodiscard]] bool is_readable() const override { return true; }
-#ifdef CPPHTTPLIB_VERSION_NUM  // current cpp-httplib defines it; Debian 12's 0.11 doesn't
-  [[nodiscard]] bool wait_readable() const override { return true; }
-  [[nodiscard]] bool wait_writable() const override { return true; }
-  [[nodiscard]] time_t duration() const override { return 0; }
-#else
-  [[nodiscard]] bool is_writable() const override { return true; }
-#endif
-  ssize_t read(char* to, size_t size) override {
-    const size_t count = input_.copy(to, size);
-    input_.remove_prefix(count);
-    return static_cast<ssize_t>(count);
-  }
-  ssize_t write(const char* from, size_t size) override {
-    output_.append(from, size);
-    return static_cast<ssize_t>(size);
-  }
-  void get_remote_ip_and_port(std::string& /*ip*/, int& /*port*/) const override {}
-  void get_local_ip_and_port(std::string& /*ip*/, int& /*port*/) const override {}
-  [[nodiscard]] socket_t socket() const override { return INVALID_SOCKET; }
-
-  std::string TakeOutput() { return std::move(output_); }
-
- private:
-  absl::string_view input_;
-  std::string output_;
-};
-
-// Removes request options that a client could abuse. Byte ranges are removed, because a client could multiply the
-// response's size by repeating a range. All encodings except gzip are removed, because some are slow. Brotli, for
-// example, takes seconds to compress a large response.
-void DropCostlyOptions(httplib::Request& request) {
-  request.ranges.clear();
-  const bool takes_gzip = absl::StrContains(request.get_header_value("Accept-Encoding"), "gzip");
-  request.headers.erase("Accept-Encoding");
-  if (takes_gzip) request.set_header("Accept-Encoding", "gzip");
-}
-
-class ReadOnlyServer final : public httplib::Server {
- public:
-  explicit ReadOnlyServer(http::Handler handler) {
-    set_default_headers({{"Cache-Control", "no-store"},
-                         {"X-Content-Type-Options", "nosniff"},
-                         {"Content-Security-Policy",
-                          "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; "
-                          "connect-src 'self'; img-src data:"}});
-    // A pre-routing handler runs before cpp-httplib reads the request body, so no body is ever read.
-    set_pre_routing_handler([handler = std::move(handler)](const httplib::Request& request, httplib::Response& out) {
-      Response response{.status = 405, .body = "This listener is read-only.\n"};
-      if (request.method == "GET" || request.method == "HEAD") {
-        response = handler({request.path, {request.params.begin(), request.params.end()}});
-      } else {
-        out.set_header("Allow", "GET, HEAD");
-      }
-      out.status = response.status;
-      out.set_content(response.body, response.content_type);
-      return HandlerResponse::Handled;
-    });
-  }
-
-  std::string Respond(absl::string_view head) {
-    MemoryStream stream(head);
-    bool closed = false;
-#ifdef CPPHTTPLIB_VERSION_NUM
-    process_request(stream, "", 0, "", 0, /*close_connection=*/true, closed, &DropCostlyOptions);
-#else
-    process_request(stream, /*close_connection=*/true, closed, &DropCostlyOptions);
-#endif
-    return stream.TakeOutput();
-  }
-};
-
-}  // namespace
-
-Responder MakeResponder(Handler handler) {
-  // cpp-httplib's Server constructor makes the whole process ignore SIGPIPE. Restore the previous action, because
-  // signal handling is up to the application.
-  struct sigaction before {};
-  ::sigaction(SIGPIPE, nullptr, &before);
-  const auto server = std::make_shared<ReadOnlyServer>(std::move(handler));
-  ::sigaction(SIGPIPE, &before, nullptr);
-  return [server](absl::string_view head) { return server->Respond(head); };
 }
 
 }  // namespace quorate::http

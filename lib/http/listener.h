@@ -12,9 +12,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <list>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +22,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "base/platform.h"
+#include "http/responder.h"
 #include "net/log_throttle.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
@@ -34,34 +33,6 @@ class TlsContext;
 }  // namespace quorate::net
 
 namespace quorate::http {
-
-// ---- Protocol -------------------------------------------------------------------------------------------------------
-//
-// A Responder turns the bytes of one HTTP request into the bytes of its response, using cpp-httplib. A Responder never
-// touches a socket. The Listener does all I/O, and therefore enforces all time and size limits.
-//
-// Thread-safe.
-
-struct Request {
-  std::string path = {};
-  std::map<std::string, std::string> query = {};
-};
-
-struct Response {
-  int status = 200;
-  std::string content_type = "text/plain; charset=utf-8";
-  std::string body = {};
-};
-
-using Handler = std::function<Response(const Request&)>;
-// Takes the request line and headers, and returns the bytes of the response. Every response tells the client that the
-// connection will close.
-using Responder = std::function<std::string(absl::string_view head)>;
-
-// `handler` gets the GET and HEAD requests, possibly several at once. Other methods are refused.
-Responder MakeResponder(Handler handler);
-
-// ---- Listener -------------------------------------------------------------------------------------------------------
 
 struct ListenerOptions {
   Endpoint bind = {};
@@ -99,7 +70,7 @@ class Listener {
   void Wake() const;
 
   const ListenerOptions options_;
-  const Responder respond_;
+  const Handler handler_;
   const int socket_;
   std::optional<platform::Wakeup> wakeup_;
   uint16_t port_ = 0;

@@ -1,20 +1,21 @@
-// cpp-httplib speaks HTTP here, but over quorate's own connection. That way the issuer's certificate is checked like
-// every other, Java's trust stores work, and neither a name server nor a slow issuer can hold a fetch up.
+// Boost.Beast parses the response, but the connection is quorate's own. That way the issuer's certificate is checked
+// like every other, Java's trust stores work, and neither a name server nor a slow issuer can hold a fetch up.
 #include "oauth/issuer_client.h"
 
-#include <httplib.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
 #include <cerrno>
 #include <cstring>
+#include <exception>
 #include <optional>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "net/monotonic.h"
 #include "net/tls_context.h"
@@ -26,46 +27,65 @@ namespace quorate::oauth {
 namespace {
 
 constexpr size_t kDocumentBytesMax = 1u << 20;
-// cpp-httplib matches a status line with a recursive regular expression, so a long line would overflow the stack.
-constexpr size_t kStatusLineBytesMax = 256;
+// Boost.Beast throws at a field of 64 KiB.
+constexpr uint32_t kHeaderBytesMax = 32u << 10;
+constexpr char kTooLarge[] = "the response is larger than 1 MiB";
 
-class IssuerStream final : public httplib::Stream {
+// One request and its response.
+class IssuerExchange {
  public:
-  IssuerStream(const net::Connection& connection, Instant deadline) : connection_(connection), deadline_(deadline) {}
+  IssuerExchange(const net::Connection& connection, Instant deadline) : connection_(connection), deadline_(deadline) {}
 
-  [[nodiscard]] bool is_readable() const override { return true; }
-#ifdef CPPHTTPLIB_VERSION_NUM  // current cpp-httplib defines it; Debian 12's 0.11 doesn't
-  [[nodiscard]] bool wait_readable() const override { return true; }
-  [[nodiscard]] bool wait_writable() const override { return true; }
-  [[nodiscard]] time_t duration() const override { return 0; }
-#else
-  [[nodiscard]] bool is_writable() const override { return true; }
-#endif
-  void get_remote_ip_and_port(std::string& /*ip*/, int& /*port*/) const override {}
-  void get_local_ip_and_port(std::string& /*ip*/, int& /*port*/) const override {}
-  [[nodiscard]] socket_t socket() const override { return INVALID_SOCKET; }
-
-  ssize_t read(char* to, size_t size) override {
-    while (unread_.empty() && !ended_ && problem_.empty()) Receive();
-    const size_t count = unread_.copy(to, size);
-    unread_.remove_prefix(count);
-    if (size == 1 && count == 1) WatchLine(*to);  // lines are read byte by byte
-    return problem_.empty() ? static_cast<ssize_t>(count) : -1;
+  absl::StatusOr<IssuerClient::Document> Run(absl::string_view request) {
+    Send(request);
+    while (problem_.empty()) {
+      IssuerClient::Document document = ReadResponse();
+      if (problem_.empty() && document.status >= 200) return document;  // a lower status announces another response
+    }
+    return absl::UnavailableError(problem_);
   }
 
-  ssize_t write(const char* from, size_t size) override {
-    absl::StatusOr<absl::string_view> rest = absl::string_view(from, size);
+ private:
+  void Send(absl::string_view bytes) {
+    absl::StatusOr<absl::string_view> rest = bytes;
     if (connection_.tls != nullptr) rest = connection_.tls->Encrypt({*rest});
     if (!rest.ok()) problem_ = std::string(rest.status().message());
     while (problem_.empty() && !rest->empty() && Await(POLLOUT)) {
       rest->remove_prefix(Transferred(::send(connection_.fd, rest->data(), rest->size(), MSG_NOSIGNAL)));
     }
-    return problem_.empty() ? static_cast<ssize_t>(size) : -1;
   }
 
-  [[nodiscard]] const std::string& problem() const { return problem_; }
+  IssuerClient::Document ReadResponse() try {
+    namespace beast = boost::beast::http;
+    beast::response_parser<beast::string_body> parser;
+    parser.header_limit(kHeaderBytesMax);
+    parser.body_limit(kDocumentBytesMax);
+    boost::beast::error_code error;
+    while (problem_.empty() && !error && !parser.is_done()) {
+      error = beast::error::need_more;
+      if (parsed_ < received_.size()) {
+        error.clear();
+        parsed_ += parser.put(boost::asio::buffer(received_) + parsed_, error);
+      }
+      if (error != beast::error::need_more || (ended_ && !parser.is_header_done())) continue;
+      error.clear();
+      if (ended_) {
+        parser.put_eof(error);
+      } else {
+        Receive();
+      }
+    }
+    if (error == beast::error::header_limit) {
+      problem_ = "the response's headers are larger than 32 KiB";
+    } else if (error) {
+      problem_ = error == beast::error::body_limit ? kTooLarge : "the response is incomplete, or isn't HTTP";
+    }
+    return {static_cast<int>(parser.get().result_int()), std::move(parser.get().body())};
+  } catch (const std::exception& thrown) {  // the limit of headers doesn't cover a chunked body's trailers
+    problem_ = absl::StrCat("the response can't be parsed: ", thrown.what());
+    return {};
+  }
 
- private:
   bool Await(int16_t events) {
     const absl::Duration left = std::min(deadline_ - net::MonotonicNow(), absl::Hours(1));
     if (left <= absl::ZeroDuration()) {
@@ -95,56 +115,28 @@ class IssuerStream final : public httplib::Stream {
     } else {
       problem_ = std::string(got.status().message());
     }
-    unread_ = absl::string_view(buffer_.data(), count);
-    if ((received_ += count) > kDocumentBytesMax) problem_ = "the response is larger than 1 MiB";
-  }
-
-  void WatchLine(char next) {
-    line_ += next;
-    if (line_.size() > kStatusLineBytesMax && absl::StartsWith(line_, "HTTP/"))
-      problem_ = "the status line is too long";
-    if (next == '\n') line_.clear();
+    received_.append(buffer_.data(), count);
+    if (received_.size() > kDocumentBytesMax) problem_ = kTooLarge;
   }
 
   const net::Connection& connection_;
   const Instant deadline_;
   std::string buffer_ = std::string(net::TlsSession::kReadRoomMin, '\0');
-  absl::string_view unread_;
-  std::string line_;
-  size_t received_ = 0;
+  std::string received_;
+  size_t parsed_ = 0;
   bool ended_ = false;
   std::string problem_;
 };
 
-class StreamClient final : public httplib::ClientImpl {
- public:
-  using ClientImpl::ClientImpl;
-  using ClientImpl::process_request;
-};
-
-absl::StatusOr<IssuerClient::Document> RoundTrip(const security::IssuerUrl& url, const IssuerClient::Post* post,
-                                                 IssuerStream& stream) {
-  StreamClient client(url.server.host, url.server.port);
-  client.set_url_encode(false);
-  client.set_decompress(false);  // the size limit counts the bytes on the wire
-  httplib::Request request;
-  request.method = post == nullptr ? "GET" : "POST";
-  request.path = url.path;
-  request.headers = {{"Host", url.authority},
-                     {"Accept", "application/json"},
-                     {"Accept-Encoding", "identity"},
-                     {"User-Agent", "quorate"}};
-  if (post != nullptr) {
-    request.headers.emplace("Authorization", post->authorization);
-    request.headers.emplace("Content-Type", "application/x-www-form-urlencoded");
-    request.body = post->form;
-  }
-  httplib::Response response;
-  httplib::Error error = httplib::Error::Success;
-  const bool is_complete = client.process_request(stream, request, response, /*close_connection=*/true, error);
-  if (!stream.problem().empty()) return absl::UnavailableError(stream.problem());
-  if (!is_complete) return absl::UnavailableError("the response is incomplete, or isn't HTTP");
-  return IssuerClient::Document{response.status, std::move(response.body)};
+// The request forbids compression, because the size limit counts the bytes on the wire.
+std::string RequestFor(const security::IssuerUrl& url, const IssuerClient::Post* post) {
+  const std::string head = absl::StrCat(url.path, " HTTP/1.1\r\nHost: ", url.authority,
+                                        "\r\nAccept: application/json\r\nAccept-Encoding: identity\r\n"
+                                        "Connection: close\r\nUser-Agent: quorate\r\n");
+  if (post == nullptr) return absl::StrCat("GET ", head, "\r\n");
+  return absl::StrCat("POST ", head, "Authorization: ", post->authorization,
+                      "\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: ", post->form.size(),
+                      "\r\n\r\n", post->form);
 }
 
 absl::StatusOr<IssuerClient::Document> ReadDocument(const std::string& path) {
@@ -178,8 +170,7 @@ absl::StatusOr<IssuerClient::Document> IssuerClient::Fetch(const Post* post) {
   const Instant deadline = net::MonotonicNow() + timeout_;
   const absl::StatusOr<net::Connection> connection = Connect();
   if (!connection.ok()) return connection.status();
-  IssuerStream stream(*connection, deadline);
-  absl::StatusOr<Document> document = RoundTrip(*url_, post, stream);
+  absl::StatusOr<Document> document = IssuerExchange(*connection, deadline).Run(RequestFor(*url_, post));
   const MutexLock lock(mutex_);
   ::close(std::exchange(socket_, -1));
   return document;

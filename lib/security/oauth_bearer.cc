@@ -14,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/endpoint_text.h"
+#include "base/percent_encoding.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
@@ -136,20 +137,6 @@ class BearerClient final : public SaslClient {
   bool refused_ = false;
   bool done_ = false;
 };
-
-std::string PercentDecoded(absl::string_view text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const absl::string_view digits = text.substr(i + 1, 2);
-    if (text[i] == '%' && digits.size() == 2 && digits != "00" && std::ranges::all_of(digits, absl::ascii_isxdigit)) {
-      decoded += absl::HexStringToBytes(digits);
-      i += 2;
-    } else {
-      decoded += text[i];
-    }
-  }
-  return decoded;
-}
 
 }  // namespace
 

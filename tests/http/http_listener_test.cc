@@ -17,6 +17,7 @@
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "support/catch.h"
+#include "wire/compression.h"
 
 namespace quorate::http {
 namespace {
@@ -75,6 +76,27 @@ TEST_CASE("The listener serves GET, and refuses other requests with a status tha
   const auto second =
       Listener::Start({.bind = {"", "127.0.0.1", listener->port()}}, EchoRequest, ThreadExecutorFactory());
   CHECK(ReasonOf(second.status()) == Reason::kInUse);
+}
+
+TEST_CASE("A request's target is decoded, whatever its line ends", "[http]") {
+  const auto echo = [](const std::string& head) {
+    const std::string response = ResponseTo(head, EchoRequest);
+    return response.substr(response.find("\r\n\r\n") + 4);
+  };
+  CHECK(echo("GET /a+%62?&x=c+d%2B=%c3%A4&x=2#e HTTP/1.1\r\n\r\n") == "/a+b c d+=\xc3\xa4");
+  CHECK(echo("GET /%?x=%4g%-1%4 HTTP/1.1\r\n\r\n") == "/% %4g%-1%4");
+  CHECK(echo("GET /a?x HTTP/1.0\nHost: y\n\n") == "/a ");
+}
+
+TEST_CASE("A response is compressed on request, and a failed handler yields an error", "[http]") {
+  const std::string text(100'000, 'x');
+  const std::string head = "GET / HTTP/1.1\r\naccept-encoding: br, gzip\r\n\r\n";
+  const std::string response = ResponseTo(head, [&](const Request&) { return Response{.body = text}; });
+  const std::string body = response.substr(response.find("\r\n\r\n") + 4);
+  CHECK(absl::StrContains(response, "Content-Encoding: gzip\r\n"));
+  CHECK(absl::StrContains(response, absl::StrCat("Content-Length: ", body.size(), "\r\n")));
+  CHECK(wire::Decompress(wire::Compression::kGzip, body, text.size()).value_or("") == text);
+  CHECK(absl::StartsWith(ResponseTo(head, [](const Request&) -> Response { throw std::bad_alloc(); }), "HTTP/1.1 500"));
 }
 
 TEST_CASE("The listener closes a connection whose request is still incomplete at the timeout", "[http]") {

@@ -266,7 +266,8 @@ TEST_CASE("An issuer's failure keeps the keys, and only a key set replaces them"
       {HttpText("", 302, "Location: " + elsewhere.url() + "\r\n"), "the HTTP status is 302"},
       {HttpText("<html>"), "isn't a JSON Web Key Set"},
       {"SSH-2.0\r\n", "isn't HTTP"},
-      {"HTTP/1.1 200 " + std::string(100'000, 'x') + "\r\n", "the status line is too long"},
+      {"HTTP/1.1 200 " + std::string(100'000, 'x') + "\r\n", "headers are larger than 32 KiB"},
+      {"HTTP/1.1 100 Continue\r\n\r\n" + HttpText("", 418), "the HTTP status is 418"},
       {HttpText(KeySetOf("") + std::string(1 << 20, ' ')), "larger than 1 MiB"}};
   for (const auto& failure : failures) {
     issuer.Respond(failure.first);
