@@ -39,27 +39,6 @@ constexpr absl::Duration kConnectionIdleMax = absl::Minutes(10);
 
 }  // namespace
 
-// The methods that somebody handles, registered by their names. What protoc's plugin generates does the same; here the
-// messages are bytes.
-class GrpcListenerImpl::UnaryMethods final : public grpc::Service {
- public:
-  explicit UnaryMethods(GrpcListenerImpl* listener) {
-    int index = 0;
-    for (const auto& [method, handler] : listener->handlers_) {
-      // gRPC keeps the pointer; the table doesn't change any more.
-      AddMethod(new grpc::internal::RpcServiceMethod(method.c_str(), grpc::internal::RpcMethod::NORMAL_RPC, nullptr));
-      const absl::string_view name = method;
-      RpcHandler* const raw = handler.get();
-      MarkMethodRawCallback(
-          index++, new grpc::internal::CallbackUnaryHandler<grpc::ByteBuffer, grpc::ByteBuffer>(
-                       [listener, name, raw](grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
-                                             grpc::ByteBuffer* response) {
-                         return listener->NewCall(context, request, response, name, raw);
-                       }));
-    }
-  }
-};
-
 GrpcListenerImpl::GrpcListenerImpl(GrpcListenerOptions options) : options_(std::move(options)) {
   if (options_.log_sink == nullptr) options_.log_sink = NullLogSink();
   if (options_.tls.has_value() || options_.limit_http2_headers)
@@ -138,8 +117,6 @@ absl::Status GrpcListenerImpl::Start() {
   const SignalsBlocked blocked;  // gRPC starts threads here
   grpc::ServerBuilder builder;
   Configure(&builder);
-  methods_ = std::make_unique<UnaryMethods>(this);
-  if (!handlers_.empty()) builder.RegisterService(methods_.get());
   server_ = builder.BuildAndStart();
   if (server_ == nullptr) return absl::InternalError("gRPC refused to build the server; its own log says why");
   started_ = true;
@@ -201,6 +178,9 @@ GrpcListener::Counters GrpcListenerImpl::counters() const { return CountersOf(*l
 grpc::ServerGenericBidiReactor* GrpcListenerImpl::CreateReactor(grpc::GenericCallbackServerContext* context) {
   const absl::StatusOr<GrpcCaller> caller = CallerOf(*context);
   if (!caller.ok()) return new RefusedCall(context, caller.status());
+  if (const auto method = handlers_.find(context->method()); method != handlers_.end()) {
+    return new UnaryCall(context, method->first, method->second.get(), *caller, options_.call_timeout_max, &watch_);
+  }
   if (context->method() == kPeerExchangeMethod && door_->IsInUse()) {
     if (auto* stream = ServeGrpcPeer(door_, context, *caller); stream != nullptr) return stream;
     return new RefusedCall(context, MakeError(Reason::kShuttingDown, Outcome::kNotApplied,
@@ -213,18 +193,6 @@ grpc::ServerGenericBidiReactor* GrpcListenerImpl::CreateReactor(grpc::GenericCal
   return new RefusedCall(
       context, absl::UnimplementedError(absl::StrCat("this port doesn't serve ",
                                                      absl::CHexEscape(context->method().substr(0, kShownBytesMax)))));
-}
-
-grpc::ServerUnaryReactor* GrpcListenerImpl::NewCall(grpc::CallbackServerContext* context,
-                                                    const grpc::ByteBuffer* request, grpc::ByteBuffer* response,
-                                                    absl::string_view method, RpcHandler* handler) {
-  auto* const call = new UnaryCall(context, request, response, method, options_.call_timeout_max, &watch_);
-  if (absl::StatusOr<GrpcCaller> caller = CallerOf(*context); caller.ok()) {
-    call->Begin(handler, *std::move(caller));
-  } else {
-    call->Refuse(caller.status());
-  }
-  return call;
 }
 
 }  // namespace transport
@@ -299,40 +267,40 @@ void CallWatch::EndOverdue(Instant now) {
   }
 }
 
-UnaryCall::UnaryCall(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request, grpc::ByteBuffer* response,
-                     absl::string_view method, absl::Duration timeout_max, CallWatch* watch)
+UnaryCall::UnaryCall(grpc::CallbackServerContext* context, absl::string_view method, RpcHandler* handler,
+                     GrpcCaller caller, absl::Duration timeout_max, CallWatch* watch)
     : context_(context),
-      request_(request),
-      response_(response),
       method_(method),
+      handler_(handler),
+      caller_(std::move(caller)),
       timeout_(TimeLeft(*context)),
       claim_(std::make_shared<CallClaim>(this)) {
+  StartRead(&request_);
   if (timeout_ > timeout_max) {
     timeout_ = timeout_max;
     watch->Add(claim_, net::MonotonicNow() + timeout_max);
   }
 }
 
-void UnaryCall::Begin(RpcHandler* handler, GrpcCaller caller) {
-  // What it answers within this call is kept by gRPC until it knows of us.
+void UnaryCall::OnReadDone(bool ok) {
   const std::shared_ptr<CallClaim> claim = claim_;
-  if (!request_->Valid()) {
+  if (claim->taken()) return;
+  if (!ok) {
     return claim->Complete(
         MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat(method_, " came without a request")));
   }
-  if (request_->Length() > limits::kRpcMessageBytesMax) {
+  if (request_.Length() > limits::kRpcMessageBytesMax) {
     return claim->Complete(MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                                     absl::StrCat("the request has ", request_->Length(), " bytes; at most ",
+                                     absl::StrCat("the request has ", request_.Length(), " bytes; at most ",
                                                   limits::kRpcMessageBytesMax, " are allowed")));
   }
-  RpcRequest request{method_, CopyString(*request_), timeout_, std::move(caller.address), std::move(caller.principal)};
+  RpcRequest request{method_, TakeString(&request_), std::min(timeout_, TimeLeft(*context_)),
+                     std::move(caller_.address), std::move(caller_.principal)};
   auto reply = std::make_unique<ReplyOnce>(claim);
-  (*handler)(std::move(request), [reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
+  (*handler_)(std::move(request), [reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
     reply->Send(std::move(result));
   });
 }
-
-void UnaryCall::Refuse(const absl::Status& status) { claim_->Complete(status); }
 
 void UnaryCall::OnCancel() {
   // The caller is gone; nobody reads this status.
@@ -349,8 +317,8 @@ void UnaryCall::End(absl::StatusOr<std::string> result) {
     Finish(ToGrpcStatus(result.status(), context_));
     return;
   }
-  *response_ = ToByteBuffer(*std::move(result));
-  Finish(grpc::Status::OK);
+  response_ = ToByteBuffer(*std::move(result));
+  StartWriteAndFinish(&response_, grpc::WriteOptions(), grpc::Status::OK);
 }
 
 RefusedCall::RefusedCall(grpc::GenericCallbackServerContext* context, const absl::Status& status) {

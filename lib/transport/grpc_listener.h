@@ -1,5 +1,5 @@
-// The listener behind GrpcListener: one grpc::Server fed by a net::AcceptLoop. Methods that somebody handles are
-// registered and become UnaryCalls; a generic service takes everything else: the peer stream goes through a door to
+// The listener behind GrpcListener: one grpc::Server fed by a net::AcceptLoop. A generic service takes all calls.
+// Methods that somebody handles become UnaryCalls; the peer stream goes through a door to
 // the transport that it asks for, streams of bytes to their handlers, the rest is UNIMPLEMENTED. Methods are
 // bytes in, bytes out: what a typed gRPC stub of the same name sends and expects, without protobuf in this room.
 //
@@ -32,9 +32,8 @@ namespace quorate::transport {
 
 // ---- Unary call -----------------------------------------------------------------------------------------------------
 //
-// One served call with one request and one answer, as a gRPC reactor. It is a registered method's, whose request comes
-// together with the call and whose answer goes with its end: two operations less than as a stream of one message each
-// way.
+// One served call with one request and one answer, as a gRPC reactor. It is a stream of one message each way, because
+// only generated code may register a unary method.
 //
 // Whoever is first ends it: the handler's reply, the caller going away, the deadline that the server sets, or a
 // handler that drops its reply without calling it. The others find the call claimed and do nothing. So a reply may
@@ -77,28 +76,26 @@ class CallWatch {
   std::vector<Entry> entries_;  // guarded by mutex_
 };
 
-class UnaryCall final : public grpc::ServerUnaryReactor {
+class UnaryCall final : public grpc::ServerGenericBidiReactor {
  public:
-  // Deletes itself. `method` lives as long as the server. `watch` gets the call if it needs watching. Begin or Refuse
-  // must follow, before gRPC is given the reactor.
-  UnaryCall(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request, grpc::ByteBuffer* response,
-            absl::string_view method, absl::Duration timeout_max, CallWatch* watch);
-
-  // `handler` lives as long as the server.
-  void Begin(RpcHandler* handler, GrpcCaller caller);
-  void Refuse(const absl::Status& status);
+  // Deletes itself. `method` and `handler` live as long as the server. `watch` gets the call if it needs watching.
+  UnaryCall(grpc::CallbackServerContext* context, absl::string_view method, RpcHandler* handler, GrpcCaller caller,
+            absl::Duration timeout_max, CallWatch* watch);
 
  private:
   friend class CallClaim;
+  void OnReadDone(bool ok) override;
   void OnCancel() override;
   void OnDone() override { delete this; }
   // After the claim was taken.
   void End(absl::StatusOr<std::string> result);
 
   grpc::CallbackServerContext* const context_;
-  const grpc::ByteBuffer* const request_;
-  grpc::ByteBuffer* const response_;
   const absl::string_view method_;
+  RpcHandler* const handler_;
+  GrpcCaller caller_;
+  grpc::ByteBuffer request_;
+  grpc::ByteBuffer response_;
   absl::Duration timeout_;
   const std::shared_ptr<CallClaim> claim_;
 };
@@ -133,11 +130,7 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
   [[nodiscard]] bool HandlesStream(const std::string& method) const { return streams_.contains(method); }
 
  private:
-  class UnaryMethods;
-
   grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext* context) override;
-  grpc::ServerUnaryReactor* NewCall(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
-                                    grpc::ByteBuffer* response, absl::string_view method, RpcHandler* handler);
   void Configure(grpc::ServerBuilder* builder);
   void HandOver(net::AcceptedConnection connection);
   // An error if the listener stops, or if the call's connection has closed and its principal is no longer known.
@@ -153,7 +146,6 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
   std::unique_ptr<GrpcRelays> relays_;  // null: gRPC reads the sockets itself
   int relay_descriptors_max_ = 0;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
-  std::unique_ptr<UnaryMethods> methods_;  // outlives server_
   std::unique_ptr<grpc::Server> server_;
   CallWatch watch_;
 

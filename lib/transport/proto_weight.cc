@@ -2,13 +2,21 @@
 
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/wire_format_lite.h>
 
 #include <algorithm>
 #include <cstdint>
 
 namespace quorate::transport {
 namespace {
+
+// The low three bits of a field's key, by the specification of the encoding. The other values are groups or invalid.
+enum class ProtoWireType : uint8_t { kVarint = 0, kFixed64 = 1, kLengthDelimited = 2, kFixed32 = 5 };
+
+bool SkipNumber(ProtoWireType type, google::protobuf::io::CodedInputStream* in) {
+  uint64_t ignored = 0;
+  if (type == ProtoWireType::kVarint) return in->ReadVarint64(&ignored);
+  return type == ProtoWireType::kFixed64 ? in->Skip(8) : type == ProtoWireType::kFixed32 && in->Skip(4);
+}
 
 // Weighs the contents of a length-delimited field. `field` is null if it is unknown.
 bool WeighContents(absl::string_view bytes, const google::protobuf::FieldDescriptor* field, MessageWeight* weight) {
@@ -22,18 +30,19 @@ bool WeighContents(absl::string_view bytes, const google::protobuf::FieldDescrip
 }  // namespace
 
 bool WeighProto(absl::string_view bytes, const google::protobuf::Descriptor& type, MessageWeight* weight) {
-  using Format = google::protobuf::internal::WireFormatLite;
   const int size = static_cast<int>(bytes.size());
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(bytes.data()), size);
   while (in.CurrentPosition() < size) {
     const uint32_t key = in.ReadTag();
+    const auto number = static_cast<int>(key >> 3);
+    if (number == 0) return false;
     // Every field counts, because protobuf also keeps unknown fields, and known ones of the wrong wire type.
-    const Format::WireType wire_type = Format::GetTagWireType(key);
-    const google::protobuf::FieldDescriptor* field = type.FindFieldByNumber(Format::GetTagFieldNumber(key));
+    const auto wire_type = static_cast<ProtoWireType>(key & 7);
+    const google::protobuf::FieldDescriptor* field = type.FindFieldByNumber(number);
     constexpr uint64_t kFieldBytes = 64;
     if (!(field != nullptr && field->is_repeated() ? weight->AddItems(1) : weight->AddBytes(kFieldBytes))) return false;
-    if (wire_type != Format::WIRETYPE_LENGTH_DELIMITED) {
-      if (wire_type == Format::WIRETYPE_START_GROUP || !Format::SkipField(&in, key)) return false;
+    if (wire_type != ProtoWireType::kLengthDelimited) {
+      if (!SkipNumber(wire_type, &in)) return false;
       continue;
     }
     int length = 0;

@@ -12,15 +12,6 @@
 
 #include "base/invariant.h"
 
-#ifndef QUORATE_CATCH2_V3
-void quorate::testing::Report(const char* macro, const char* file, size_t line, const char* text, int disposition,
-                              const Catch::ITransientExpression& outcome) {
-  Catch::AssertionHandler handler(macro, {file, line}, text, static_cast<Catch::ResultDisposition::Flags>(disposition));
-  handler.handleExpr(outcome);
-  handler.complete();
-}
-#endif
-
 int main(int argc, char* argv[]) {
   quorate::SetInvariantHook([](const char* text) {
     std::fprintf(stderr, "%s\n", text);
