@@ -48,7 +48,6 @@ class Quorate(ConanFile):  # type: ignore[misc]
         for part in ("BUILD_PROGRAM", "BUILD_TESTS", "BUILD_EXAMPLES", "BUILD_BENCH", "WERROR"):
             toolchain.cache_variables[f"QUORATE_{part}"] = False
         toolchain.cache_variables["QUORATE_GRPC"] = bool(self.options.grpc)
-        toolchain.cache_variables["QUORATE_TCP"] = bool(self.options.grpc)
         toolchain.generate()
 
     def build(self) -> None:

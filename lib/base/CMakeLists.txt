@@ -1,11 +1,17 @@
 # base: what everything stands on, without threads, files or sockets.
 quorate_room(base
   SOURCES batch.cc cluster_name.cc crc32c.cc crc64.cc invariant.cc java_escapes.cc lasting_condition.cc acl.cc client_quota.cc
-          metrics.cc response_budget.cc status.cc strand.cc types.cc utf8.cc voter_check.cc
+          metrics.cc portable_crc.cc response_budget.cc status.cc strand.cc types.cc utf8.cc voter_check.cc
   COLD_SOURCES endpoint_text.cc java_regex.cc log_levels.cc metrics_builder.cc prometheus_text.cc
   DEPENDS absl::status absl::statusor absl::strings absl::time absl::span absl::any_invocable absl::function_ref
-          absl::flat_hash_map absl::btree absl::hash absl::inlined_vector absl::str_format
-  PRIVATE_DEPENDS PkgConfig::ISAL)
+          absl::flat_hash_map absl::btree absl::hash absl::inlined_vector absl::str_format)
+if(QUORATE_ISAL)
+  target_link_libraries(quorate_base PRIVATE PkgConfig::ISAL)
+  target_compile_definitions(quorate_base PRIVATE QUORATE_ISAL)
+elseif(TARGET absl::crc32c)
+  target_link_libraries(quorate_base PRIVATE absl::crc32c)
+  target_compile_definitions(quorate_base PRIVATE QUORATE_ABSL_CRC32C)
+endif()
 
 # Kafka's errors are listed once, in the public header. KafkaErrorName and wire::ErrorCode include this form of the list.
 set(errors_header ${PROJECT_SOURCE_DIR}/include/quorate/kafka_errors.h)

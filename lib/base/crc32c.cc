@@ -1,6 +1,12 @@
 #include "base/crc32c.h"
 
+#if defined(QUORATE_ISAL)
 #include <isa-l/crc.h>
+#elif defined(QUORATE_ABSL_CRC32C)
+#include "absl/crc/crc32c.h"
+#else
+#include "base/portable_crc.h"
+#endif
 
 #include <algorithm>
 #include <climits>
@@ -8,6 +14,7 @@
 namespace quorate {
 
 uint32_t ExtendCrc32c(uint32_t crc_of_a, absl::string_view b) {
+#if defined(QUORATE_ISAL)
   // ISA-L keeps the inverted register and leaves the final inversion to us; its length is an int.
   uint32_t state = ~crc_of_a;
   while (!b.empty()) {
@@ -17,6 +24,11 @@ uint32_t ExtendCrc32c(uint32_t crc_of_a, absl::string_view b) {
     b.remove_prefix(step);
   }
   return ~state;
+#elif defined(QUORATE_ABSL_CRC32C)
+  return static_cast<uint32_t>(absl::ExtendCrc32c(absl::crc32c_t{crc_of_a}, b));
+#else
+  return ExtendPortableCrc32c(crc_of_a, b);
+#endif
 }
 
 uint32_t Crc32c(absl::string_view data) { return ExtendCrc32c(0, data); }

@@ -1,4 +1,4 @@
-// CRC-32C (Castagnoli), as Kafka's batches and ext4 use it; computed by ISA-L at memory speed.
+// CRC-32C (Castagnoli), as Kafka's batches and ext4 use it; computed at memory speed if the build has ISA-L.
 #ifndef QUORATE_BASE_CRC32C_H_
 #define QUORATE_BASE_CRC32C_H_
 

@@ -1,5 +1,5 @@
 // CRC-64/ECMA-182, for whole files: a CRC-32C of a gigabyte misses one damage in four billion, and a snapshot is
-// trusted as a whole. Computed by ISA-L at memory speed. This is the plain form (ECMA-182, not the reflected
+// trusted as a whole. ISA-L computes it, where present. This is the plain form (ECMA-182, not the reflected
 // CRC-64/XZ): starts at 0, highest bit first, not inverted; "123456789" gives 0x6C40DF5F0B497347.
 #ifndef QUORATE_BASE_CRC64_H_
 #define QUORATE_BASE_CRC64_H_
