@@ -1,6 +1,9 @@
 cmake_minimum_required(VERSION 3.25)
 set(application_version "${CMAKE_PROJECT_VERSION}")
-project(quorate VERSION 0.4.0 DESCRIPTION "Embedded consensus in the style of Kafka's KRaft" LANGUAGES CXX)
+file(STRINGS include/quorate/version.h release REGEX "define QUORATE_VERSION_STRING")
+string(REGEX MATCH "[0-9.]+" release "${release}")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/quorate/version.h)
+project(quorate VERSION ${release} DESCRIPTION "Embedded consensus in the style of Kafka's KRaft" LANGUAGES CXX)
 
 if(NOT PROJECT_IS_TOP_LEVEL AND application_version STREQUAL "")
   # CMake gives an application without a version that of the first project that has one.

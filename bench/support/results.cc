@@ -10,6 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "quorate/version.h"
 #include "support/machine.h"
 #include "support/svg.h"
 
@@ -104,7 +105,7 @@ nlohmann::json ToJson(const Results& results) {
           {"title", results.title},
           {"command", results.command},
           {"when", absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::Now(), absl::UTCTimeZone())},
-          {"version", QUORATE_VERSION},
+          {"version", QUORATE_VERSION_STRING},
           {"machine", DescribeMachine()},
           {"figures", results.figures},
           {"tables", std::move(tables)},

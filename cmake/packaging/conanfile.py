@@ -28,8 +28,8 @@ class Quorate(ConanFile):  # type: ignore[misc]
         return Path(self.recipe_folder).resolve().parents[1]
 
     def set_version(self) -> None:
-        project = (self.checkout() / "CMakeLists.txt").read_text()
-        self.version = re.findall(r"project\(quorate VERSION (\S+)", project)[0]
+        header = (self.checkout() / "include/quorate/version.h").read_text()
+        self.version = re.findall(r'QUORATE_VERSION_STRING "(.+)"', header)[0]
 
     def export_sources(self) -> None:
         for name in ("CMakeLists.txt", "README.md", "CHANGELOG.md", "LICENSE"):

@@ -44,7 +44,6 @@ add_library(quorate_cli STATIC
   storage/storage_command.cc storage/storage_format.cc storage/storage_recovery.cc
   ${kafka_client_sources})
 target_include_directories(quorate_cli PUBLIC ${PROJECT_SOURCE_DIR}/lib)
-target_compile_definitions(quorate_cli PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(quorate_cli
   PUBLIC quorate::node quorate::storage quorate::system
   PRIVATE CLI11::CLI11 spdlog::spdlog nlohmann_json::nlohmann_json PkgConfig::LIBRE2 gRPC::gpr quorate_build_flags)

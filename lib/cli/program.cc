@@ -14,6 +14,7 @@
 #include "absl/strings/strip.h"
 #include "cli/commands.h"
 #include "cli/common/arguments.h"
+#include "quorate/version.h"
 
 namespace quorate::cli {
 namespace {
@@ -119,7 +120,7 @@ int FailUsage(const Context& context, const CLI::App& app, const CLI::ParseError
 int RunProgram(const std::vector<std::string>& args, Context* context) {
   CLI::App app("Embedded consensus in the style of Kafka's KRaft: runs nodes, and asks and changes a cluster.",
                "quorate");
-  app.set_version_flag("--version", absl::StrCat("quorate ", QUORATE_VERSION));
+  app.set_version_flag("--version", absl::StrCat("quorate ", QUORATE_VERSION_STRING));
   app.set_help_flag("-h,--help", "Show this help and exit");
   app.require_subcommand(1);
   app.footer(kFooter);

@@ -10,5 +10,4 @@ quorate_room(http
   PRIVATE_DEPENDS PkgConfig::LIBZ)
 target_include_directories(quorate_http PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 target_include_directories(quorate_http SYSTEM PRIVATE ${QUORATE_BOOST_HEADERS} ${QUORATE_JSON_HEADERS})
-target_compile_definitions(quorate_http PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 quorate_optimize_lightly(quorate_http)

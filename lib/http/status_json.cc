@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
 #include "http/routes.h"
+#include "quorate/version.h"
 
 namespace quorate::http {
 namespace {
@@ -232,7 +233,7 @@ Json TotalsJson(const Metrics& metrics) {
 
 }  // namespace
 
-absl::string_view Release() { return QUORATE_VERSION; }
+absl::string_view Release() { return QUORATE_VERSION_STRING; }
 
 std::string StatusJson(const Snapshot& snapshot, absl::string_view filter, absl::string_view opened) {
   const Json status = {{"node", snapshot.self.value()},

@@ -19,6 +19,7 @@
 #include "cli/server/summarizing_log.h"
 #include "quorate/status.h"
 #include "quorate/test_cluster.h"
+#include "quorate/version.h"
 
 namespace quorate::cli {
 namespace {
@@ -61,7 +62,7 @@ class DevLog final : public LogSink {
 
 void PrintWelcome(const DevArgs& args, TestCluster& cluster, std::ostream& out) {
   const std::string& servers = cluster.bootstrap_servers();
-  out << "quorate " << QUORATE_VERSION << " runs " << args.nodes << (args.nodes == 1 ? " node" : " nodes")
+  out << "quorate " << QUORATE_VERSION_STRING << " runs " << args.nodes << (args.nodes == 1 ? " node" : " nodes")
       << ". Ctrl-C stops it.\n\n"
       << "  bootstrap servers  " << servers << "\n"
       << "  status page        http://" << cluster.node(1)->http_endpoint().value_or(Endpoint()).Address() << "/\n"

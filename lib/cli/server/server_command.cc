@@ -37,6 +37,7 @@
 #include "quorate/node.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
+#include "quorate/version.h"
 
 namespace quorate::cli {
 
@@ -139,7 +140,7 @@ class Server {
     if (const std::vector<std::string> all = DirectoriesOf(options); all.size() > 1) {
       absl::StrAppend(&data, "; all directories: ", absl::StrJoin(all, ", "));
     }
-    Say(absl::StrCat("quorate ", QUORATE_VERSION, ": starting node ", options.id.value(), " (", Roles(options),
+    Say(absl::StrCat("quorate ", QUORATE_VERSION_STRING, ": starting node ", options.id.value(), " (", Roles(options),
                      ") from ", args_.source(), ", data in ", data));
     is_broker_ = options.is_broker;
     others_ = OtherControllers(options);
