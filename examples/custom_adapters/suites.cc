@@ -66,13 +66,13 @@ absl::Status RunSuites(const std::string& directory) {
     failures += status.ok() ? 0 : 1;
     if (!status.ok()) std::printf("%s: %s\n", name.c_str(), status.ToString().c_str());
   };
-  for (const auto& test : q::testing::LogStoreConformance()) {
+  for (const auto& test : q::testing::LogStoreConformance({.require_all_features = true})) {
     SqliteFixture fixture;
     fixture.path = directory + "/case-" + std::to_string(cases) + ".db";
     const absl::Status formatted = FormatSqliteLog(fixture.path, kOwner);
     report(test.name, formatted.ok() ? test.run(fixture) : formatted);
   }
-  for (const auto& check : q::testing::TransportConformanceChecks()) {
+  for (const auto& check : q::testing::TransportConformanceChecks({.require_all_features = true})) {
     UnixHarness harness;
     harness.directory = directory;
     report(check.name, check.run(&harness));

@@ -12,7 +12,7 @@ quorate_room(testing
           simulator/plan_text.cc simulator/quorum_faults.cc
           simulator/run_simulation.cc simulator/shrink.cc simulator/simulated_database.cc
           snapshot_conformance.cc storage_conformance.cc
-          transport_conformance.cc
+          missing_features.cc sample_messages.cc transport_conformance.cc
   DEPENDS quorate::quorum absl::flat_hash_map)
 # An object by itself: tests/simulator links the same archive behind hooks of its own.
 set_source_files_properties(simulator/hooks.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -15,6 +15,7 @@
 #include "quorate/environment.h"
 #include "quorate/storage.h"
 #include "quorate/system.h"
+#include "testing/missing_features.h"
 
 // In a function that returns absl::Status: ends it with an error unless `condition` holds. The rest says more.
 #define QUORATE_EXPECT(condition, ...)                                                                              \
@@ -90,6 +91,9 @@ absl::Status CheckOwnerStays(Fixture& fixture, Open open) {
     QUORATE_EXPECT(unopened == owner || !fixture.survives_restart(), "the owner changed with a restart");
     QUORATE_EXPECT_OK(open(*store));
     QUORATE_EXPECT(store->owner() == unopened, "a node asks for the owner before it opens the store");
+  }
+  if (!owner.has_value() && fixture.survives_restart()) {
+    return MissingFeature("owner", "a node doesn't notice that it was given another node's store");
   }
   return absl::OkStatus();
 }

@@ -142,6 +142,8 @@ absl::Status KeepsEachChange(ElectionStateFixture& fixture) {
     QUORATE_EXPECT_OK(state.status());
     QUORATE_EXPECT(*state == states[i], "change ", i, " was lost");
   }
+  if (!keeps_standing)
+    return MissingFeature("keeps_standing", "a node can't tell a lost disk or another history from its own quorum");
   return absl::OkStatus();
 }
 
@@ -173,8 +175,10 @@ absl::Status ElectionOwnerStays(ElectionStateFixture& fixture) {
 
 }  // namespace
 
-std::vector<ConformanceCase<ElectionStateFixture>> ElectionStateConformance() {
-  return {
+std::vector<ConformanceCase<ElectionStateFixture>> ElectionStateConformance() { return ElectionStateConformance({}); }
+
+std::vector<ConformanceCase<ElectionStateFixture>> ElectionStateConformance(const ConformanceOptions& options) {
+  std::vector<ConformanceCase<ElectionStateFixture>> cases = {
       {"nothing stored yet", StartsEmpty},
       {"the latest state is kept", KeepsTheLatest},
       {"callbacks run in order and never inside the call", StoresInOrder},
@@ -184,6 +188,7 @@ std::vector<ConformanceCase<ElectionStateFixture>> ElectionStateConformance() {
       {"a callback may make the next call", ElectionCallbacksMayCall},
       {"the owner is known before Load, and stays", ElectionOwnerStays},
   };
+  return WithOptions(options, std::move(cases));
 }
 
 }  // namespace quorate::testing

@@ -691,7 +691,9 @@ absl::Status LogOwnerStays(LogStoreFixture& fixture) {
 
 }  // namespace
 
-std::vector<ConformanceCase<LogStoreFixture>> LogStoreConformance() {
+std::vector<ConformanceCase<LogStoreFixture>> LogStoreConformance() { return LogStoreConformance({}); }
+
+std::vector<ConformanceCase<LogStoreFixture>> LogStoreConformance(const ConformanceOptions& options) {
   std::vector<ConformanceCase<LogStoreFixture>> cases = {
       {"an empty log", EmptyLog},
       {"what is appended is read back, byte for byte", AppendAndRead},
@@ -711,7 +713,7 @@ std::vector<ConformanceCase<LogStoreFixture>> LogStoreConformance() {
   for (auto* part : {&LogTrimConformance, &LogModelConformance}) {
     for (auto& test : part()) cases.push_back(std::move(test));
   }
-  return cases;
+  return WithOptions(options, std::move(cases));
 }
 
 }  // namespace quorate::testing

@@ -16,188 +16,9 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "testing/conformance_support.h"
+#include "testing/sample_messages.h"
 
 namespace quorate::testing {
-
-// ---- Sample messages ------------------------------------------------------------------------------------------------
-//
-// Messages to try a transport with: two that are quickly made, and one of every kind with every field set.
-//
-// Pure functions.
-
-Message MakeRequest(const TransportIdentity& from, const ReplicaKey& to, uint64_t id) {
-  Message m;
-  m.cluster_id = from.cluster_id;
-  m.from = from.self;
-  m.from_incarnation = from.incarnation;
-  m.to = to;
-  m.request_incarnation = from.incarnation;
-  m.request_id = id;
-  m.body = ReadRequest{Epoch(1), id};
-  return m;
-}
-
-// One record of so many bytes.
-Batch MakeBatch(Offset base, size_t record_bytes) {
-  const std::string record(record_bytes, 'q');
-  const absl::string_view records[] = {record};
-  Batch::Header header;
-  header.base_offset = base;
-  header.epoch = Epoch(3);
-  absl::StatusOr<Batch> batch = Batch::Make(header, records);
-  return batch.ok() ? *std::move(batch) : Batch();
-}
-
-std::vector<Message> SampleMessages(const TransportIdentity& from, const TransportIdentity& to) {
-  const std::vector<Endpoint> endpoints = {{"CONTROLLER", "host-1.example.org", 9093}, {"PLAINTEXT", "::1", 65535}};
-  const LeaderInfo leader{NodeId(3), endpoints};
-  const std::vector<ReplicaKey> successors = {{NodeId(3), DirectoryId(Uuid(7, 1000))}, {NodeId(4), {}}};
-  FetchResponse fetched{PeerError::kNone, Epoch(7), leader, 11, Offset(100), Offset(90), {}, {}, 13, {}};
-  fetched.batches = {MakeBatch(Offset(100), 10), MakeBatch(Offset(101), 3000), MakeBatch(Offset(102), 100'000)};
-  FetchResponse diverged{PeerError::kNone, Epoch(7), leader, 11, Offset(0), kNoOffset, {}, {}, 13, {}};
-  diverged.diverging = LogPosition{Epoch(6), Offset(77)};
-  diverged.snapshot = LogPosition{Epoch(5), Offset(50)};
-  std::vector<MessageBody> bodies = {
-      VoteRequest{Epoch(7), {Epoch(6), Offset(123456789012)}, true},
-      VoteResponse{PeerError::kFencedEpoch, Epoch(7), leader, true, true},
-      BeginEpochRequest{Epoch(7), endpoints},
-      BeginEpochResponse{PeerError::kWrongVoter, Epoch(7), leader},
-      EndEpochRequest{Epoch(7), successors},
-      EndEpochResponse{PeerError::kShuttingDown, Epoch(7), {}},
-      FetchRequest{Epoch(7), 11, Offset(100), Epoch(6), Offset(99), Offset(98), 1 << 20, 13, 3},
-      std::move(fetched),
-      std::move(diverged),
-      ReadRequest{Epoch(7), 21},
-      ReadResponse{PeerError::kNotLeader, Epoch(7), leader, 21, Offset(44)},
-      SnapshotRequest{Epoch(7), {Epoch(6), Offset(1000)}, 4096, 1 << 16, 0xD16E57},
-      SnapshotResponse{PeerError::kNone,
-                       Epoch(7),
-                       leader,
-                       {Epoch(6), Offset(1000)},
-                       4096,
-                       8192,
-                       0xD16E57,
-                       0xC4C,
-                       Bytes::FromString(std::string(4000, 's'))},
-      ProbeRequest{Epoch(7)},
-      ProbeResponse{PeerError::kNone, Epoch(7), leader, 0, 1},
-      VoterChangeRequest{Epoch(7),
-                         VoterChange{VoterChange::Kind::kUpdate, Voter{successors[0], endpoints, 0, 1}, true}},
-      VoterChangeResponse{PeerError::kVoterChangeRefused, Epoch(7), leader, "voter 3 was removed"}};
-  std::vector<Message> out;
-  for (MessageBody& body : bodies) {
-    Message m = MakeRequest(from, to.self, 1000 + out.size());
-    m.body = std::move(body);
-    if (m.IsResponse()) m.request_incarnation = to.incarnation;
-    out.push_back(std::move(m));
-  }
-  // What leaves a default behind: another incarnation, no directory.
-  out[0].request_incarnation = IncarnationId(Uuid(5, 6000));
-  out[1].request_incarnation = IncarnationId(Uuid(5, 6001));
-  out[2].to.directory = DirectoryId();
-  return out;
-}
-
-namespace {
-
-struct BodyComparer {
-  const MessageBody& other;
-
-  bool operator()(const VoteRequest& a) const {
-    const auto* b = std::get_if<VoteRequest>(&other);
-    return b != nullptr && a.epoch == b->epoch && a.log_end == b->log_end && a.pre_vote == b->pre_vote;
-  }
-  bool operator()(const VoteResponse& a) const {
-    const auto* b = std::get_if<VoteResponse>(&other);
-    return b != nullptr && SameAnswer(a, *b) && a.pre_vote == b->pre_vote && a.granted == b->granted;
-  }
-  bool operator()(const BeginEpochRequest& a) const {
-    const auto* b = std::get_if<BeginEpochRequest>(&other);
-    return b != nullptr && a.epoch == b->epoch && a.leader_endpoints == b->leader_endpoints;
-  }
-  bool operator()(const BeginEpochResponse& a) const {
-    const auto* b = std::get_if<BeginEpochResponse>(&other);
-    return b != nullptr && SameAnswer(a, *b);
-  }
-  bool operator()(const EndEpochRequest& a) const {
-    const auto* b = std::get_if<EndEpochRequest>(&other);
-    return b != nullptr && a.epoch == b->epoch && a.preferred_successors == b->preferred_successors;
-  }
-  bool operator()(const EndEpochResponse& a) const {
-    const auto* b = std::get_if<EndEpochResponse>(&other);
-    return b != nullptr && SameAnswer(a, *b);
-  }
-  bool operator()(const FetchRequest& a) const {
-    const auto* b = std::get_if<FetchRequest>(&other);
-    return b != nullptr && a.repair == b->repair && a.epoch == b->epoch && a.session == b->session &&
-           a.fetch_offset == b->fetch_offset && a.last_fetched_epoch == b->last_fetched_epoch &&
-           a.durable_end == b->durable_end && a.high_watermark == b->high_watermark &&
-           a.credit_bytes == b->credit_bytes && a.read_round == b->read_round && a.priority == b->priority &&
-           a.busy == b->busy;
-  }
-  bool operator()(const FetchResponse& a) const {
-    const auto* b = std::get_if<FetchResponse>(&other);
-    if (b == nullptr || !SameAnswer(a, *b) || a.session != b->session || a.base_offset != b->base_offset ||
-        a.high_watermark != b->high_watermark || a.diverging != b->diverging || a.snapshot != b->snapshot ||
-        a.read_round != b->read_round || a.batches.size() != b->batches.size()) {
-      return false;
-    }
-    for (size_t i = 0; i < a.batches.size(); ++i) {
-      if (a.batches[i].bytes().view() != b->batches[i].bytes().view()) return false;
-    }
-    return true;
-  }
-  bool operator()(const ReadRequest& a) const {
-    const auto* b = std::get_if<ReadRequest>(&other);
-    return b != nullptr && a.epoch == b->epoch && a.read_id == b->read_id;
-  }
-  bool operator()(const ReadResponse& a) const {
-    const auto* b = std::get_if<ReadResponse>(&other);
-    return b != nullptr && SameAnswer(a, *b) && a.read_id == b->read_id && a.read_offset == b->read_offset;
-  }
-  bool operator()(const SnapshotRequest& a) const {
-    const auto* b = std::get_if<SnapshotRequest>(&other);
-    return b != nullptr && a.epoch == b->epoch && a.snapshot == b->snapshot && a.position == b->position &&
-           a.bytes_max == b->bytes_max && a.digest == b->digest;
-  }
-  bool operator()(const SnapshotResponse& a) const {
-    const auto* b = std::get_if<SnapshotResponse>(&other);
-    return b != nullptr && SameAnswer(a, *b) && a.snapshot == b->snapshot && a.position == b->position &&
-           a.total == b->total && a.digest == b->digest && a.data_crc == b->data_crc && a.data.view() == b->data.view();
-  }
-  bool operator()(const ProbeRequest& a) const {
-    const auto* b = std::get_if<ProbeRequest>(&other);
-    return b != nullptr && a.repair.view() == b->repair.view() && a.epoch == b->epoch;
-  }
-  bool operator()(const ProbeResponse& a) const {
-    const auto* b = std::get_if<ProbeResponse>(&other);
-    return b != nullptr && a.repair.view() == b->repair.view() && SameAnswer(a, *b) &&
-           a.kraft_version_min == b->kraft_version_min && a.kraft_version_max == b->kraft_version_max;
-  }
-  bool operator()(const VoterChangeRequest& a) const {
-    const auto* b = std::get_if<VoterChangeRequest>(&other);
-    return b != nullptr && a.epoch == b->epoch && a.change == b->change;
-  }
-  bool operator()(const VoterChangeResponse& a) const {
-    const auto* b = std::get_if<VoterChangeResponse>(&other);
-    return b != nullptr && SameAnswer(a, *b) && a.message == b->message;
-  }
-
-  template <typename T>
-  static bool SameAnswer(const T& a, const T& b) {
-    return a.error == b.error && a.epoch == b.epoch && a.leader == b.leader;
-  }
-};
-
-}  // namespace
-
-bool SameMessage(const Message& a, const Message& b) {
-  return a.cluster_id == b.cluster_id && a.from == b.from && a.from_incarnation == b.from_incarnation && a.to == b.to &&
-         a.request_incarnation == b.request_incarnation && a.request_id == b.request_id &&
-         std::visit(BodyComparer{b.body}, a.body);
-}
-
-// ---- Transport conformance ------------------------------------------------------------------------------------------
 
 namespace {
 
@@ -244,16 +65,23 @@ class Recorder final : public PeerHandler {
     ++connects_[peer];
   }
 
-  absl::Status CheckIntroduced(const TransportIdentity& peer) const {
+  // Clears `has_versions` if the introduction left a version out.
+  absl::Status CheckIntroduced(const TransportIdentity& peer, bool* has_versions) const {
     const std::lock_guard<std::mutex> lock(mutex_);
     QUORATE_EXPECT(introductions_.contains(peer.self.id), "OnIntroduction wasn't called, so no session can be opened");
     QUORATE_EXPECT(!too_early_, "a message or OnPeerConnected came before the introduction");
     const PeerIntroduction& who = introductions_.at(peer.self.id);
     QUORATE_EXPECT(who.peer == peer.self, "the introduction names ", who.peer.ToString());
-    QUORATE_EXPECT(who.quorate_version == peer.quorate_version, "it is ", who.quorate_version);
-    QUORATE_EXPECT(who.host_version == peer.host_version, "it is ", who.host_version, "; call OnIntroduction");
+    QUORATE_EXPECT(who.quorate_version == 0 || who.quorate_version == peer.quorate_version, "it is ",
+                   who.quorate_version);
+    QUORATE_EXPECT(who.host_version == 0 || who.host_version == peer.host_version, "it is ", who.host_version);
     QUORATE_EXPECT(who.incarnation.is_zero() || who.incarnation == peer.incarnation, "it is of another life");
+    *has_versions &= who.quorate_version == peer.quorate_version && who.host_version == peer.host_version;
     return absl::OkStatus();
+  }
+  [[nodiscard]] bool got_introduction() const {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return !introductions_.empty();
   }
   [[nodiscard]] size_t count() const {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -330,7 +158,9 @@ absl::Status Connect(TransportHarness* harness, Node* a, Node* b) {
 absl::Status RepairsArrive(TransportHarness* harness) {
   Node a(harness, Identity(1)), b(harness, Identity(2));
   if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
-  if (!a.transport().carries_repairs()) return absl::OkStatus();
+  if (!a.transport().carries_repairs()) {
+    return MissingFeature("carries_repairs", "a damaged member gets no copy from its peers");
+  }
   const auto arrives = [harness](Node& from, Node& to, Message message, MessageBody body) {
     message.body = std::move(body);
     from.transport().Send(message);
@@ -436,7 +266,9 @@ absl::Status AnotherNodeAtTheAddressIsRefused(TransportHarness* harness) {
 absl::Status StandingArrives(TransportHarness* harness) {
   Node a(harness, Identity(1)), b(harness, Identity(2));
   if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
-  if (!a.transport().carries_standing()) return absl::OkStatus();
+  if (!a.transport().carries_standing()) {
+    return MissingFeature("carries_standing", "a node can't tell a lost disk or another history from its own quorum");
+  }
   std::vector<std::optional<Standing>> standings = {std::nullopt, Standing()};
   for (uint32_t i = 0; i < 4; ++i) {
     standings.push_back(
@@ -632,6 +464,12 @@ absl::Status StopUnderTraffic(TransportHarness* harness) {
 absl::Status PeersAreIntroduced(TransportHarness* harness) {
   Node a(harness, Identity(1)), b(harness, Identity(2));
   if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
+  a.transport().Send(MakeRequest(a.self, b.self.self, 1));
+  QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(1); }), "the request didn't arrive");
+  if (!a.recorder.got_introduction() && !b.recorder.got_introduction()) {
+    return MissingFeature("OnIntroduction", "no client session can be opened");
+  }
+  bool has_versions = true;
   int life = 1;
   for (Node* upgraded : {&b, &a}) {
     upgraded->host->TakeDown();
@@ -643,11 +481,12 @@ absl::Status PeersAreIntroduced(TransportHarness* harness) {
     QUORATE_EXPECT_OK(upgraded->Start());
     a.Knows(b);
     QUORATE_EXPECT(harness->WaitFor([&] { return a.recorder.connects(2) == life; }), "not connected again");
-    QUORATE_EXPECT_OK(a.recorder.CheckIntroduced(b.self));
+    QUORATE_EXPECT_OK(a.recorder.CheckIntroduced(b.self, &has_versions));
     a.transport().Send(MakeRequest(a.self, b.self.self, life));
     QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(life); }), "the request didn't arrive");
-    QUORATE_EXPECT_OK(b.recorder.CheckIntroduced(a.self));
+    QUORATE_EXPECT_OK(b.recorder.CheckIntroduced(a.self, &has_versions));
   }
+  if (!has_versions) return MissingFeature("both versions in OnIntroduction", "a peer's missing version counts as 0");
   return absl::OkStatus();
 }
 
@@ -663,6 +502,9 @@ absl::Status RefusedPeerStaysOut(TransportHarness* harness) {
       a.transport().Send(MakeRequest(a.self, b.self.self, 1));
       return a.recorder.disconnects(2) > 0 || b.recorder.count() > 0;
     });
+    if (!a.recorder.got_introduction() && !b.recorder.got_introduction()) {
+      return MissingFeature("OnIntroduction", "a node can't keep out a release that is too old");
+    }
     QUORATE_EXPECT(b.recorder.count() == 0, "a message passed although OnIntroduction had returned an error");
     QUORATE_EXPECT(a.recorder.disconnects(2) > 0, "the refusal wasn't reported");
   }
@@ -677,10 +519,9 @@ absl::Status ExtremesArrive(TransportHarness* harness) {
   const LogPosition far{Epoch(INT32_MAX), Offset(INT64_MAX - 2)};
   Message request = MakeRequest(a.self, b.self.self, kHuge);
   request.body = FetchRequest{far.epoch, kHuge, far.end, far.epoch, far.end, kNoOffset, 1, kHuge, kPriorityNever};
-  std::get<FetchRequest>(request.body).busy = true;
   a.transport().Send(request);
   QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.count() == 1; }), "the request didn't arrive");
-  QUORATE_EXPECT(SameMessage(request, b.recorder.messages()[0]), "a large number or FetchRequest::busy changed");
+  QUORATE_EXPECT(SameMessage(request, b.recorder.messages()[0]), "a large number changed");
   std::string data(limits::kSnapshotChunkBytesMax, '\0');
   for (size_t i = 0; i < data.size(); ++i) data[i] = static_cast<char>(i);
   Message answer = MakeResponse(b.self, a.self, kHuge);
@@ -691,6 +532,21 @@ absl::Status ExtremesArrive(TransportHarness* harness) {
   QUORATE_EXPECT(harness->WaitFor([&] { return a.recorder.count() == 1; }), "the piece of a snapshot didn't arrive");
   QUORATE_EXPECT(SameMessage(answer, a.recorder.messages()[0]), "the piece of a snapshot changed");
   return absl::OkStatus();
+}
+
+absl::Status BusyArrives(TransportHarness* harness) {
+  Node a(harness, Identity(1)), b(harness, Identity(2));
+  if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
+  Message request = MakeRequest(a.self, b.self.self, 1);
+  auto& fetch = request.body.emplace<FetchRequest>();
+  fetch.session = 1;
+  fetch.busy = true;
+  a.transport().Send(request);
+  QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(1); }), "the request didn't arrive");
+  if (SameMessage(request, b.recorder.messages()[0])) return absl::OkStatus();
+  fetch.busy = false;
+  QUORATE_EXPECT(SameMessage(request, b.recorder.messages()[0]), "the request changed");
+  return MissingFeature("FetchRequest::busy", "a leader may hand over to a member whose state machine is far behind");
 }
 
 // A node knows one address as a bootstrap server and as a voter, and forgets and sets peers after a repair.
@@ -747,31 +603,36 @@ absl::Status PromisesStay(TransportHarness* harness) {
 
 }  // namespace
 
-std::vector<TransportCheck> TransportConformanceChecks() {
-  return {{"every message arrives unchanged", EveryMessageArrivesUnchanged},
-          {"many messages arrive", ManyMessagesArrive},
-          {"the fields of a repair arrive unchanged, if the transport promises it", RepairsArrive},
-          {"big messages arrive", BigMessagesArrive},
-          {"F-N09: another cluster is refused", AnotherClusterIsRefused},
-          {"F-N10: another node at the address is refused", AnotherNodeAtTheAddressIsRefused},
-          {"a standing arrives unchanged, if the transport promises it", StandingArrives},
-          {"F-N10: another directory is refused", AnotherDirectoryIsRefused},
-          {"F-N11: our own address is refused", OwnAddressIsRefused},
-          {"a bootstrap server is reached", BootstrapServerIsReached},
-          {"a crash is reported once and healed", CrashIsReportedOnceAndHealed},
-          {"a peer that starts later is found", PeerThatStartsLaterIsFound},
-          {"answers take the newest connection", AnswersTakeTheNewestConnection},
-          {"a forgotten peer is left alone", ForgottenPeerIsLeftAlone},
-          {"F-N15: a peer moves to another address", PeerMoves},
-          {"unknown addressees are dropped", UnknownAddresseesAreDropped},
-          {"peers are introduced on both sides of each new connection", PeersAreIntroduced},
-          {"a peer that the handler refuses stays out", RefusedPeerStaysOut},
-          {"the largest numbers and pieces of snapshots arrive", ExtremesArrive},
-          {"connections between the same nodes are independent", ConnectionsAreIndependent},
-          {"the handler may call the transport", HandlerMayCall},
-          {"what it carries is known before Start", PromisesStay},
-          {"misuse is survived", MisuseIsSurvived},
-          {"F-H05: nothing is called after Stop", StopUnderTraffic}};
+std::vector<TransportCheck> TransportConformanceChecks() { return TransportConformanceChecks({}); }
+
+std::vector<TransportCheck> TransportConformanceChecks(const ConformanceOptions& options) {
+  std::vector<TransportCheck> checks = {
+      {"every message arrives unchanged", EveryMessageArrivesUnchanged},
+      {"many messages arrive", ManyMessagesArrive},
+      {"the fields of a repair arrive unchanged, if the transport promises it", RepairsArrive},
+      {"big messages arrive", BigMessagesArrive},
+      {"F-N09: another cluster is refused", AnotherClusterIsRefused},
+      {"F-N10: another node at the address is refused", AnotherNodeAtTheAddressIsRefused},
+      {"a standing arrives unchanged, if the transport promises it", StandingArrives},
+      {"F-N10: another directory is refused", AnotherDirectoryIsRefused},
+      {"F-N11: our own address is refused", OwnAddressIsRefused},
+      {"a bootstrap server is reached", BootstrapServerIsReached},
+      {"a crash is reported once and healed", CrashIsReportedOnceAndHealed},
+      {"a peer that starts later is found", PeerThatStartsLaterIsFound},
+      {"answers take the newest connection", AnswersTakeTheNewestConnection},
+      {"a forgotten peer is left alone", ForgottenPeerIsLeftAlone},
+      {"F-N15: a peer moves to another address", PeerMoves},
+      {"unknown addressees are dropped", UnknownAddresseesAreDropped},
+      {"peers are introduced on both sides of each new connection", PeersAreIntroduced},
+      {"a peer that the handler refuses stays out", RefusedPeerStaysOut},
+      {"the largest numbers and pieces of snapshots arrive", ExtremesArrive},
+      {"a follower's word that it is busy arrives", BusyArrives},
+      {"connections between the same nodes are independent", ConnectionsAreIndependent},
+      {"the handler may call the transport", HandlerMayCall},
+      {"what it carries is known before Start", PromisesStay},
+      {"misuse is survived", MisuseIsSurvived},
+      {"F-H05: nothing is called after Stop", StopUnderTraffic}};
+  return WithOptions(options, std::move(checks));
 }
 
 }  // namespace quorate::testing

@@ -149,9 +149,9 @@ void CheckConformance(const Cases& cases) {
 }
 
 TEST_CASE("A group's stores keep the contract of any store", "[multiraft]") {
-  CheckConformance<GroupLogFixture>(testing::LogStoreConformance());
-  CheckConformance<GroupVotesFixture>(testing::ElectionStateConformance());
-  CheckConformance<GroupSnapshotsFixture>(testing::SnapshotStoreConformance());
+  CheckConformance<GroupLogFixture>(testing::LogStoreConformance({.require_all_features = true}));
+  CheckConformance<GroupVotesFixture>(testing::ElectionStateConformance({.require_all_features = true}));
+  CheckConformance<GroupSnapshotsFixture>(testing::SnapshotStoreConformance({.require_all_features = true}));
 }
 
 TEST_CASE("The writes of many groups share their syncs", "[multiraft]") {

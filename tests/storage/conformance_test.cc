@@ -169,30 +169,36 @@ void RunAll(const Cases& cases, Arguments... arguments) {
   }
 }
 
-TEST_CASE("the memory log keeps the contract") { RunAll<MemoryLogFixture>(testing::LogStoreConformance()); }
-TEST_CASE("the file log keeps the contract") { RunAll<SimLogFixture>(testing::LogStoreConformance()); }
-TEST_CASE("the file log keeps the contract on a real disk") { RunAll<PosixLogFixture>(testing::LogStoreConformance()); }
+TEST_CASE("the memory log keeps the contract") {
+  RunAll<MemoryLogFixture>(testing::LogStoreConformance({.require_all_features = true}));
+}
+TEST_CASE("the file log keeps the contract") {
+  RunAll<SimLogFixture>(testing::LogStoreConformance({.require_all_features = true}));
+}
+TEST_CASE("the file log keeps the contract on a real disk") {
+  RunAll<PosixLogFixture>(testing::LogStoreConformance({.require_all_features = true}));
+}
 
 TEST_CASE("the memory election state keeps the contract") {
-  RunAll<MemoryElectionFixture>(testing::ElectionStateConformance());
+  RunAll<MemoryElectionFixture>(testing::ElectionStateConformance({.require_all_features = true}));
 }
 TEST_CASE("the file election state keeps the contract") {
-  RunAll<SimElectionFixture>(testing::ElectionStateConformance());
+  RunAll<SimElectionFixture>(testing::ElectionStateConformance({.require_all_features = true}));
 }
 TEST_CASE("the file election state keeps the contract on a real disk") {
-  RunAll<PosixElectionFixture>(testing::ElectionStateConformance());
+  RunAll<PosixElectionFixture>(testing::ElectionStateConformance({.require_all_features = true}));
 }
 
 TEST_CASE("the memory snapshot store keeps the contract") {
-  RunAll<MemorySnapshotFixture>(testing::SnapshotStoreConformance());
+  RunAll<MemorySnapshotFixture>(testing::SnapshotStoreConformance({.require_all_features = true}));
 }
 TEST_CASE("the file snapshot store keeps the contract, whatever its steps are") {
   for (uint64_t sync_bytes : {1000u, 4096u, 20'000u, 4u << 20}) {
-    RunAll<SimSnapshotFixture>(testing::SnapshotStoreConformance(), sync_bytes);
+    RunAll<SimSnapshotFixture>(testing::SnapshotStoreConformance({.require_all_features = true}), sync_bytes);
   }
 }
 TEST_CASE("the file snapshot store keeps the contract on a real disk") {
-  RunAll<PosixSnapshotFixture>(testing::SnapshotStoreConformance());
+  RunAll<PosixSnapshotFixture>(testing::SnapshotStoreConformance({.require_all_features = true}));
 }
 
 }  // namespace

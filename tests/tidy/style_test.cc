@@ -83,7 +83,7 @@ std::vector<Ban> Bans() {
        {"std::c", "printf", "puts"},
        std::regex(R"(\bstd::(cout|cerr|clog)\b|\b(printf|fprintf|puts)\s*\()"),
        {"lib"},
-       {"lib/cli/"},
+       {"lib/cli/", "lib/testing/missing_features.cc"},  // a suite without options has no other way to report
        "write to the LogSink"},
       {"std::string_view",
        {"std::string_view"},

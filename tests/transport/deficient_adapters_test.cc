@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/match.h"
 #include "quorate/storage_adapters.h"
@@ -17,6 +18,7 @@ namespace {
 
 enum class Flaw {
   kNone,
+  kOfRelease01,  // no flaw: it lacks all that came later
   kDropsIntroductions,
   kDropsHostVersion,
   kIntroducesOnce,
@@ -41,7 +43,8 @@ struct FlawedWorld {
 class FlawedTransport final : public Transport, private PeerHandler {
  public:
   FlawedTransport(std::unique_ptr<Transport> inner, Flaw flaw) : flaw_(flaw), inner_(std::move(inner)) {}
-  [[nodiscard]] bool carries_standing() const override { return true; }
+  [[nodiscard]] bool carries_standing() const override { return flaw_ != Flaw::kOfRelease01; }
+  [[nodiscard]] bool carries_repairs() const override { return flaw_ != Flaw::kOfRelease01; }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     handler_ = handler;
     return inner_->Start(identity, this);
@@ -51,6 +54,10 @@ class FlawedTransport final : public Transport, private PeerHandler {
   void Send(Message message) override {
     if (flaw_ == Flaw::kDropsStandingOfAnswers && message.IsResponse()) message.standing.reset();
     if (flaw_ == Flaw::kNarrowsIds) message.request_id &= UINT32_MAX;
+    if (flaw_ == Flaw::kOfRelease01) {
+      message.standing.reset();
+      if (auto* fetch = std::get_if<FetchRequest>(&message.body)) fetch->repair = fetch->busy = false;
+    }
     inner_->Send(std::move(message));
   }
   void Stop() override { inner_->Stop(); }
@@ -60,7 +67,7 @@ class FlawedTransport final : public Transport, private PeerHandler {
   void OnPeerDisconnected(NodeId peer) override { handler_->OnPeerDisconnected(peer); }
   void OnPeerConnected(NodeId peer) override { handler_->OnPeerConnected(peer); }
   absl::Status OnIntroduction(const PeerIntroduction& who) override {
-    if (flaw_ == Flaw::kDropsIntroductions) return absl::OkStatus();
+    if (flaw_ == Flaw::kDropsIntroductions || flaw_ == Flaw::kOfRelease01) return absl::OkStatus();
     if (flaw_ == Flaw::kIntroducesOnce && std::exchange(introduced_, true)) return absl::OkStatus();
     if (flaw_ == Flaw::kDropsHostVersion) return handler_->OnPeerIntroduced(who.peer, who.quorate_version);
     const absl::Status verdict = handler_->OnIntroduction(who);
@@ -133,7 +140,7 @@ struct FlawedLogFixture final : testing::LogStoreFixture, FlawedWorld {
 struct FlawedElectionFixture final : testing::ElectionStateFixture, FlawedWorld {
   struct Adapter final : ElectionStateStore {
     explicit Adapter(FlawedElectionFixture* of) : fixture(of), inner(NewMemoryElectionStateStore(&of->executor)) {}
-    [[nodiscard]] bool keeps_standing() const override { return true; }
+    [[nodiscard]] bool keeps_standing() const override { return fixture->flaw != Flaw::kOfRelease01; }
     absl::StatusOr<std::optional<ElectionState>> Load() override { return fixture->disk; }
     void Store(const ElectionState& state, absl::AnyInvocable<void(absl::Status) &&> done) override {
       const bool same_epoch = fixture->disk.has_value() && fixture->disk->epoch == state.epoch;
@@ -172,23 +179,43 @@ struct FlawedSnapshotFixture final : testing::SnapshotStoreFixture, FlawedWorld 
   [[nodiscard]] bool survives_restart() const override { return false; }
 };
 
+template <typename Fixture, typename Case>
+absl::Status RunWith(const Case& test, Flaw flaw) {
+  Fixture fixture;
+  fixture.flaw = flaw;
+  if constexpr (std::is_same_v<Case, testing::TransportCheck>) {
+    return test.run(&fixture);
+  } else {
+    return test.run(fixture);
+  }
+}
+
+// The adapter passes `suite`, which reports `features` in this order. If they are required, exactly those cases fail.
+template <typename Fixture, typename Case>
+void CheckLacks(std::vector<Case> (*suite)(const testing::ConformanceOptions&), Flaw flaw,
+                const std::vector<std::string>& features) {
+  std::vector<std::string> reported, failed;
+  for (const Case& test : suite({.on_missing_feature = [&](const std::string& text) { reported.push_back(text); }})) {
+    INFO(test.name);
+    CHECK(RunWith<Fixture>(test, flaw) == absl::OkStatus());
+  }
+  for (const Case& test : suite({.require_all_features = true})) {
+    if (const absl::Status status = RunWith<Fixture>(test, flaw); !status.ok()) failed.emplace_back(status.message());
+  }
+  CHECK(failed == reported);
+  CAPTURE(reported);
+  REQUIRE(reported.size() == features.size());
+  for (size_t i = 0; i < features.size(); ++i) CHECK(absl::StrContains(reported[i], features[i]));
+}
+
 // The case whose name contains `part` must pass without the flaw, and fail with it.
 template <typename Fixture, typename Case>
 void CheckCaught(const std::vector<Case>& suite, Flaw flaw, absl::string_view part) {
   int failures = 0;
   for (const Case& test : suite) {
     if (!absl::StrContains(test.name, part)) continue;
-    const auto run = [&](Flaw with) {
-      Fixture fixture;
-      fixture.flaw = with;
-      if constexpr (std::is_same_v<Case, testing::TransportCheck>) {
-        return test.run(&fixture);
-      } else {
-        return test.run(fixture);
-      }
-    };
-    CHECK(run(Flaw::kNone) == absl::OkStatus());
-    failures += run(flaw).ok() ? 0 : 1;
+    CHECK(RunWith<Fixture>(test, Flaw::kNone) == absl::OkStatus());
+    failures += RunWith<Fixture>(test, flaw).ok() ? 0 : 1;
   }
   INFO("flaw " << static_cast<int>(flaw));
   CHECK(failures > 0);
@@ -196,9 +223,7 @@ void CheckCaught(const std::vector<Case>& suite, Flaw flaw, absl::string_view pa
 
 TEST_CASE("the transport suite catches deficient transports", "[transport][deficient]") {
   const auto suite = testing::TransportConformanceChecks();
-  for (const Flaw flaw : {Flaw::kDropsIntroductions, Flaw::kDropsHostVersion, Flaw::kIntroducesOnce}) {
-    CheckCaught<FlawedHarness>(suite, flaw, "are introduced");
-  }
+  CheckCaught<FlawedHarness>(suite, Flaw::kIntroducesOnce, "are introduced");
   CheckCaught<FlawedHarness>(suite, Flaw::kIgnoresRefusal, "the handler refuses");
   CheckCaught<FlawedHarness>(suite, Flaw::kDropsStandingOfAnswers, "a standing");
   CheckCaught<FlawedHarness>(suite, Flaw::kNarrowsIds, "largest numbers");
@@ -211,7 +236,16 @@ TEST_CASE("the storage suites catch deficient stores", "[transport][deficient]")
   CheckCaught<FlawedLogFixture>(log, Flaw::kRebuildsBatches, "control batches");
   CheckCaught<FlawedLogFixture>(log, Flaw::kCallsBackInside, "inside the call");
   CheckCaught<FlawedElectionFixture>(testing::ElectionStateConformance(), Flaw::kSkipsSameEpoch, "within an epoch");
-  CheckCaught<FlawedSnapshotFixture>(testing::SnapshotStoreConformance(), Flaw::kRemovesBeforeReplacing, "in place");
+}
+
+TEST_CASE("an adapter of an earlier release fails only if later features are required", "[transport][deficient]") {
+  CheckLacks<FlawedHarness>(testing::TransportConformanceChecks, Flaw::kOfRelease01,
+                            {"carries_repairs", "carries_standing", "OnIntroduction", "OnIntroduction", "busy"});
+  CheckLacks<FlawedHarness>(testing::TransportConformanceChecks, Flaw::kDropsIntroductions,
+                            {"OnIntroduction", "OnIntroduction"});
+  CheckLacks<FlawedHarness>(testing::TransportConformanceChecks, Flaw::kDropsHostVersion, {"both versions"});
+  CheckLacks<FlawedElectionFixture>(testing::ElectionStateConformance, Flaw::kOfRelease01, {"keeps_standing", "owner"});
+  CheckLacks<FlawedSnapshotFixture>(testing::SnapshotStoreConformance, Flaw::kRemovesBeforeReplacing, {"replacement"});
 }
 
 }  // namespace

@@ -47,7 +47,7 @@ class Harness final : public testing::TransportHarness {
 };
 
 TEST_CASE("the gRPC transport conforms", "[transport][grpc]") {
-  for (const testing::TransportCheck& check : testing::TransportConformanceChecks()) {
+  for (const testing::TransportCheck& check : testing::TransportConformanceChecks({.require_all_features = true})) {
     DYNAMIC_SECTION(check.name) {
       Harness harness;
       const absl::Status status = check.run(&harness);

@@ -58,7 +58,7 @@ class InProcessHarness final : public testing::TransportHarness {
 };
 
 TEST_CASE("the in-process transport conforms", "[transport]") {
-  for (const testing::TransportCheck& check : testing::TransportConformanceChecks()) {
+  for (const testing::TransportCheck& check : testing::TransportConformanceChecks({.require_all_features = true})) {
     DYNAMIC_SECTION(check.name) {
       InProcessHarness harness;
       const absl::Status status = check.run(&harness);

@@ -248,7 +248,7 @@ struct TcpHarness final : testing::TransportHarness {
 
 TEST_CASE("the TCP transport passes the conformance checks", "[transport][tcp]") {
   for (const bool tls : {false, true}) {
-    for (const testing::TransportCheck& check : testing::TransportConformanceChecks()) {
+    for (const testing::TransportCheck& check : testing::TransportConformanceChecks({.require_all_features = true})) {
       TcpHarness harness;
       if (tls) harness.tls = TlsOf("node");
       const absl::Status status = check.run(&harness);

@@ -28,6 +28,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "quorate/storage.h"
+#include "quorate/testing/conformance_options.h"
 
 namespace quorate::testing {
 
@@ -69,8 +70,11 @@ struct ConformanceCase {
 };
 
 std::vector<ConformanceCase<LogStoreFixture>> LogStoreConformance();
+std::vector<ConformanceCase<LogStoreFixture>> LogStoreConformance(const ConformanceOptions& options);
 std::vector<ConformanceCase<ElectionStateFixture>> ElectionStateConformance();
+std::vector<ConformanceCase<ElectionStateFixture>> ElectionStateConformance(const ConformanceOptions& options);
 std::vector<ConformanceCase<SnapshotStoreFixture>> SnapshotStoreConformance();
+std::vector<ConformanceCase<SnapshotStoreFixture>> SnapshotStoreConformance(const ConformanceOptions& options);
 
 }  // namespace quorate::testing
 

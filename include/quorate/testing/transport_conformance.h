@@ -25,6 +25,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "quorate/testing/conformance_options.h"
 #include "quorate/transport.h"
 
 namespace quorate::testing {
@@ -57,6 +58,7 @@ struct TransportCheck {
 };
 
 std::vector<TransportCheck> TransportConformanceChecks();
+std::vector<TransportCheck> TransportConformanceChecks(const ConformanceOptions& options);
 
 // One message of each type with no field at its default, to `to`, as `from` would send it. Useful for adapters' own
 // tests, too.

@@ -1,0 +1,26 @@
+// File: quorate/testing/conformance_options.h
+//
+// Later releases have added features to the interfaces of stores and transports. An adapter without them is still
+// correct, so the conformance suites report such a gap and pass. A new adapter should have them all:
+//
+//   for (const TransportCheck& check : TransportConformanceChecks({.require_all_features = true})) { … }
+//
+// A feature that an adapter offers, but gets wrong, always fails. docs/manual/custom-adapters.md lists the features.
+#ifndef QUORATE_TESTING_CONFORMANCE_OPTIONS_H_
+#define QUORATE_TESTING_CONFORMANCE_OPTIONS_H_
+
+#include <functional>
+#include <string>
+
+namespace quorate::testing {
+
+struct ConformanceOptions {
+  // A case fails with the code kUnimplemented if the adapter lacks its feature.
+  bool require_all_features = false;
+  // Otherwise the case calls this with a sentence that names the feature. If it is empty, the sentence goes to stderr.
+  std::function<void(const std::string&)> on_missing_feature = {};
+};
+
+}  // namespace quorate::testing
+
+#endif  // QUORATE_TESTING_CONFORMANCE_OPTIONS_H_
