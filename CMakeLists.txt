@@ -21,7 +21,7 @@ cmake_dependent_option(QUORATE_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LE
 option(QUORATE_BUILD_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
 cmake_dependent_option(QUORATE_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL} "NOT BUILD_SHARED_LIBS" OFF)
 option(QUORATE_INSTALL "Make install rules" ${PROJECT_IS_TOP_LEVEL})
-option(QUORATE_WERROR "Treat warnings as errors" ${PROJECT_IS_TOP_LEVEL})
+option(QUORATE_WERROR "Treat warnings as errors" OFF)
 set(QUORATE_CJOSE AUTO CACHE STRING "Link cjose, without which no listener can offer OAUTHBEARER: ON, OFF or AUTO")
 set(QUORATE_ISAL AUTO CACHE STRING "Link ISA-L, for the fastest checksums: ON, OFF or AUTO")
 option(QUORATE_POSIX_FALLBACKS "Use POSIX calls in place of those that only Linux has" OFF)

@@ -38,6 +38,21 @@ function(quorate_find_library name package library header)
   endif()
 endfunction()
 
+# Newer releases of RE2 depend on Abseil, and pkgconf 1.8 takes a minute to walk all those .pc files for CMake. A shared
+# library brings its dependencies along, so pkg-config is needed only if the user points to another RE2 with it.
+function(quorate_find_shared_re2)
+  if(TARGET PkgConfig::LIBRE2 OR DEFINED ENV{PKG_CONFIG_PATH})
+    return()
+  endif()
+  find_library(QUORATE_LIBRE2_FILE re2)
+  find_path(QUORATE_LIBRE2_HEADERS re2/re2.h)
+  if(QUORATE_LIBRE2_FILE MATCHES "\\.so$" AND QUORATE_LIBRE2_HEADERS)
+    add_library(PkgConfig::LIBRE2 INTERFACE IMPORTED)
+    set_target_properties(PkgConfig::LIBRE2 PROPERTIES QUORATE_PACKAGE re2
+      INTERFACE_LINK_LIBRARIES ${QUORATE_LIBRE2_FILE} INTERFACE_INCLUDE_DIRECTORIES ${QUORATE_LIBRE2_HEADERS})
+  endif()
+endfunction()
+
 # Finds a library unless `option` is off. The value AUTO becomes ON or OFF in the scope that called
 # quorate_find_dependencies.
 macro(quorate_find_optional option name package)
@@ -73,6 +88,7 @@ function(quorate_find_dependencies level result)
     if(NOT TARGET OpenSSL::SSL)
       list(APPEND missing OpenSSL)
     endif()
+    quorate_find_shared_re2()
     quorate_find_library(LIBRE2 re2 re2 re2/re2.h)
     # Try Protobuf's own CMake package first, because gRPC loads that package anyway. CMake's FindProtobuf module would
     # define targets with the same names, and the two sets would clash.

@@ -6,6 +6,7 @@
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_CXX_VISIBILITY_PRESET default)
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
@@ -77,6 +78,9 @@ target_compile_definitions(quorate_build_flags INTERFACE $<$<CONFIG:Debug>:_GLIB
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   # False alarms of gcc 12 about code of the standard library that it inlined (GCC bugs 105651 and 105562).
   target_compile_options(quorate_build_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # Later releases still raise this one for an empty std::optional of a container.
+  target_compile_options(quorate_build_flags INTERFACE -Wno-maybe-uninitialized)
 endif()
 if(QUORATE_SANITIZE)
   target_compile_definitions(quorate_build_flags INTERFACE _GLIBCXX_ASSERTIONS)
@@ -108,9 +112,10 @@ endif()
 # For tests that are judged by what they print, whatever they exit with.
 set(QUORATE_SANITIZER_OUTPUT "(Address|Leak|Thread)Sanitizer|runtime error:")
 
-# How many seconds a test may take. The thread sanitizer makes programs five to fifteen times slower.
+# How many seconds a test may take. The thread sanitizer makes programs five to fifteen times slower, as does
+# an emulator.
 function(quorate_timeout test seconds)
-  if(QUORATE_SANITIZE)
+  if(QUORATE_SANITIZE OR CMAKE_CROSSCOMPILING_EMULATOR)
     math(EXPR seconds "${seconds} * 5")
   endif()
   set_tests_properties(${test} PROPERTIES TIMEOUT ${seconds})
@@ -120,6 +125,14 @@ endfunction()
 function(quorate_label)
   cmake_parse_arguments(ARG "" "" "TESTS;LABELS" ${ARGN})
   set_property(TEST ${ARG_TESTS} APPEND PROPERTY LABELS ${ARG_LABELS})
+endfunction()
+
+# Adds subfolders whose tests `tests/run.sh LAYER` runs.
+function(quorate_add_to_layer layer)
+  foreach(folder IN LISTS ARGN)
+    add_subdirectory(${folder})
+    set_property(DIRECTORY ${folder} APPEND PROPERTY LABELS layer_${layer})
+  endforeach()
 endfunction()
 
 if(QUORATE_FUZZ)

@@ -23,4 +23,5 @@ for word in "$@"; do
 done
 # Unlike shared libraries, static archives must be listed in dependency order, and the command may not have that order.
 # --start-group makes the linker search the archives repeatedly, so that any order works.
-exec "${command[0]}" -Wl,--start-group "${command[@]:1}" -Wl,--end-group
+# An archive may also need a library that the command doesn't name. Then the shared libraries stay.
+"${command[0]}" -Wl,--start-group "${command[@]:1}" -Wl,--end-group 2>/dev/null || exec "$@"

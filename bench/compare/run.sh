@@ -78,11 +78,21 @@ forbid_services() {
   "${as_root[@]}" chmod 755 "$policy"
 }
 
+# Prints those of the given packages that aren't installed.
+missing_packages() {
+  local installed package
+  # The output of dpkg-query for several packages lacks those it never heard of, and its status says so: expected.
+  installed=" $(dpkg-query -W -f '${db:Status-Abbrev}${Package} ' "$@" 2>/dev/null || true)"
+  for package in "$@"; do
+    [[ $installed == *" ii $package "* || $installed == *"ii  $package "* ]] || printf '%s\n' "$package"
+  done
+}
+
 install_peers() {
   local missing=()
-  mapfile -t missing < <(setup_missing_packages "${COMPARE_PACKAGES[@]}")
+  mapfile -t missing < <(missing_packages "${COMPARE_PACKAGES[@]}")
   ((${#missing[@]} > 0)) || return 0
-  setup_is_debian_12 || setup_fail "--install knows Debian 12 (bookworm), and this is $(setup_os_name)." \
+  command -v apt-get >/dev/null || setup_fail "--install needs apt." \
     "Install etcd 3.4, ZooKeeper 3.8 and Canonical's raft 0.15 yourself, and leave --install out."
   if ((EUID != 0)); then
     command -v sudo >/dev/null || setup_fail "--install needs root, and there is no sudo." \
@@ -107,7 +117,7 @@ install_peers() {
 }
 
 if [[ $install == yes ]]; then install_peers; fi
-mapfile -t missing < <(setup_missing_packages "${COMPARE_PACKAGES[@]}" 2>/dev/null || true)
+mapfile -t missing < <(missing_packages "${COMPARE_PACKAGES[@]}" 2>/dev/null || true)
 if ((${#missing[@]} > 0)) && [[ -z ${QUORATE_SKIP_SETUP:-} ]]; then
   setup_note "Not installed: ${missing[*]}. What they are needed for is left out; --install installs them."
 fi

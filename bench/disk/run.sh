@@ -7,7 +7,7 @@
 #
 # All flags go to the program `disk`, whose --help lists more.
 #
-# On a fresh Debian 12 the first run installs packages through apt (as root or with sudo), and builds for some minutes.
+# The first run installs missing packages, with apt or conda (docs/manual/install.md), and builds for some minutes.
 # QUORATE_BENCH_FOLDER says where the data goes (default: the temporary folder); it must be on a disk.
 set -euo pipefail
 # shellcheck source=/dev/null

@@ -10,7 +10,7 @@
 #
 # All flags go to the program `election`, whose --help lists more.
 #
-# On a fresh Debian 12 the first run installs packages through apt (as root or with sudo). It then builds the quorum
+# The first run installs missing packages, with apt or conda (docs/manual/install.md). It then builds the quorum
 # without gRPC and the broker, and with little optimisation, in build/election. If build/release exists, or with
 # QUORATE_PRESET=release, it uses that build instead. QUORATE_BENCH_FOLDER says where the voters' data goes (default: the
 # temporary folder); it must be on a disk, or the syncs cost nothing.

@@ -5,7 +5,7 @@
 #   bench/shards/run.sh --partitions 30000    a stop then moves 10,000 owners
 #
 # If the package etcd-server is installed, three etcd nodes move as many locks. --help of the program `shards` lists more
-# flags. On a fresh Debian 12 the first run installs packages through apt (as root or with sudo), and builds for some
+# flags. The first run installs missing packages, with apt or conda (docs/manual/install.md), and builds for some
 # minutes.
 set -euo pipefail
 # shellcheck source=/dev/null

@@ -3,7 +3,7 @@
 #
 #   examples/many_groups/run.sh [FIRST_PORT]     the hosts listen on three ports from this one [9401]
 #
-# On a fresh Debian 12 the first run installs packages through apt (as root or with sudo), and builds for some minutes.
+# The first run installs missing packages, with apt or conda (docs/manual/install.md), and builds for some minutes.
 # Data and logs go to build/many_groups, which is emptied first.
 # shellcheck disable=SC2154
 set -euo pipefail

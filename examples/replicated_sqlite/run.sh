@@ -4,7 +4,7 @@
 #
 #   examples/replicated_sqlite/run.sh [FIRST_PORT]     the members listen on three ports from this one [9301]
 #
-# On a fresh Debian 12 the first run installs packages through apt (as root or with sudo), and builds for some minutes.
+# The first run installs missing packages, with apt or conda (docs/manual/install.md), and builds for some minutes.
 # Data and logs go to build/replicated_sqlite, which is emptied first.
 set -euo pipefail
 # shellcheck source=/dev/null

@@ -4,7 +4,7 @@
 #
 #   examples/sharded_kv/run.sh [FIRST_PORT]     the instances listen on twelve ports from this one [9401]
 #
-# On a fresh Debian 12 the first run installs packages through apt (as root or with sudo), and builds for some minutes.
+# The first run installs missing packages, with apt or conda (docs/manual/install.md), and builds for some minutes.
 # Data and logs go to build/sharded_kv, which is emptied first.
 # shellcheck disable=SC2154
 set -euo pipefail

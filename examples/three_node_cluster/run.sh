@@ -14,7 +14,7 @@
 #   --dir DIRECTORY   configuration, data and logs; emptied first [build/three_node_cluster]
 #   --help            this text
 #
-# On a fresh Debian 12 the first run installs what is needed through apt (as root or with sudo) and takes some
+# The first run installs missing packages, with apt or conda (docs/manual/install.md) and takes some
 # minutes; later runs start in seconds. Whatever happens, it stops the processes that it started.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../../cmake/setup.sh"

@@ -450,7 +450,7 @@ absl::Status Malformed(absl::string_view what) {
 
 void Serialize(const v1::PeerMessage& message, WireHead* head) {
   head->resize(message.ByteSizeLong());
-  message.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(head->data()));
+  (void)message.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(head->data()));
 }
 
 // Where the batches begin: the length of the top-level fields before the first of them. Only lengths are looked

@@ -40,8 +40,8 @@ def check_lists() -> Iterator[str]:
     yield from differences("headers", dict.fromkeys(documented, "a row"), dict.fromkeys(headers, "a row"))
 
     documented = [name for row in rows(MANUAL / "install.md", "package") for name in code_words(row[0])]
-    for packages in re.findall(r"^SETUP_PACKAGES_\w+=\(([^)]*)\)", read(ROOT / "cmake/setup.sh"), re.MULTILINE):
-        yield from (f"install.md lacks the package {name}" for name in packages.split() if name not in documented)
+    packages = [row.split()[3] for row in re.findall(r"^\w.*", read(ROOT / "cmake/packages.txt"), re.MULTILINE)]
+    yield from (f"install.md lacks the package {name}" for name in packages if name not in documented)
 
 
 if __name__ == "__main__":
