@@ -3,10 +3,11 @@
     keepsake.py check PROGRAM [RELEASE]
     keepsake.py make PROGRAM [RELEASE]     writes the archive; PROGRAM must be that release
 
-RELEASE is 0.2, the default, or 0.3. The archive tests/release/RELEASE/cluster.tar.xz holds the data directories of
+RELEASE is 0.2 (default), 0.3 or 0.4. The archive tests/release/RELEASE/cluster.tar.xz holds the data directories of
 three nodes, saved after the nodes were killed. The directories contain a compacted topic, a deleted topic, a raised log
 start offset and a group's offsets. They also contain records of every codec, both in segments and in the journal (the
-write-ahead log). From 0.3 on, they contain transactions and snapshots of the metadata.
+write-ahead log). From 0.3 on, they contain transactions and snapshots of the metadata. From 0.4 on, they contain a
+share group's settings and progress.
 """
 
 import json
@@ -17,10 +18,13 @@ from pathlib import Path
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
+from share_groups import java
 from upgrade import await_transactions, pay, payments
 
 RELEASE = sys.argv[3] if len(sys.argv) > 3 else "0.2"
 HAS_TRANSACTIONS = RELEASE != "0.2"
+HAS_SHARES = RELEASE not in ("0.2", "0.3")
+JAVA_LIBRARIES = str(Path(__file__).resolve().parents[2] / "build/clients/java")
 ARCHIVE = Path(__file__).resolve().parents[1] / "release" / RELEASE / "cluster.tar.xz"
 # These settings turn expiry off, because the test may open the archive years after it was written.
 SETTINGS: dict[str, object] = {
@@ -31,6 +35,8 @@ SETTINGS: dict[str, object] = {
 }
 if HAS_TRANSACTIONS:
     SETTINGS |= {"transaction.state.log.num.partitions": 2, "metadata.log.max.record.bytes.between.snapshots": 4000}
+if HAS_SHARES:
+    SETTINGS |= {"share.coordinator.state.topic.num.partitions": 2}
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")  # partition N of "orders" is compressed with CODECS[N]
 RECORDS = 1500  # the number of records in each partition of "orders" and "prices"
 DELETED = 100  # the number of records that are deleted from the beginning of orders-0
@@ -90,6 +96,16 @@ def delete_oldest_records(nodes: Nodes) -> None:
         deletion.result()
 
 
+def finish_jobs(nodes: Nodes, offsets: range) -> None:
+    """Writes jobs. A share group must get exactly these, and none that it has finished before."""
+    write(nodes, "queue", 0, offsets)
+    output = nodes.run(*java(nodes, JAVA_LIBRARIES, "org.apache.kafka.tools.consumer.ConsoleShareConsumer",
+                             "--bootstrap-server", nodes.servers, "--group", "workers", "--topic", "queue",
+                             "--max-messages", len(offsets)))
+    got = [int(line.split(":")[1]) for line in output.splitlines() if line.startswith("0:")]
+    require(got == list(offsets), f"the share group got the jobs {got}")
+
+
 def make(nodes: Nodes) -> None:
     nodes.format(*IDS)
     nodes.start(*IDS)
@@ -115,6 +131,10 @@ def make(nodes: Nodes) -> None:
     consumer.close()
     for partition in range(1, len(CODECS)):
         write(nodes, "orders", partition, range(RECORDS - 300, RECORDS))
+    if HAS_SHARES:
+        nodes.create_topic("queue", 1)
+        nodes.tool("configs", "--alter", "--group", "workers", "--add-config", "share.auto.offset.reset=earliest")
+        finish_jobs(nodes, range(10))
     if HAS_TRANSACTIONS:
         nodes.create_topic("payments", 1)
         producer = await_transactions(nodes)
@@ -148,6 +168,10 @@ def check(nodes: Nodes) -> None:
     nodes.start(*IDS)
     nodes.wait_until_healthy()
     topics = ["orders", "payments", "prices"] if HAS_TRANSACTIONS else ["orders", "prices"]
+    if HAS_SHARES:
+        topics.append("queue")
+        require("reset=earliest" in nodes.tool("configs", "--describe", "--group", "workers"), "a setting is lost")
+        finish_jobs(nodes, range(10, 20))
     require(nodes.tool("topics", "--list", "--exclude-internal").split() == topics, f"the topics aren't {topics}")
     if HAS_TRANSACTIONS:
         producer = await_transactions(nodes)  # aborts the open transaction

@@ -1,19 +1,23 @@
-"""Upgrades a cluster of release 0.3 under load, rolls it back while quorate.version is held, and upgrades it for good.
+"""Upgrades a cluster of 0.3 or 0.4 under load, rolls it back while quorate.version is held, and upgrades it for good.
 
-    rollback.py PROGRAM PROGRAM_OF_0_3
+    rollback.py PROGRAM OLD_PROGRAM
 
-tests/release/rolling_update.sh builds PROGRAM_OF_0_3. No acknowledged record or topic may be lost, and no node may
+tests/release/rolling_update.sh builds OLD_PROGRAM. No acknowledged record or topic may be lost, and no node may
 halt. Snapshots are frequent, so each release loads those of the other.
 """
 
+import re
 import sys
+from pathlib import Path
 
 from bare_calls import finalized_level
 from load import Load, steady_load
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 NEW, OLD = sys.argv[1:3]
-OLD_LEVEL = 6
+OLD_LEVEL = {"0.3.0": 6, "0.4.0": 9}[Nodes.run(OLD, "--version").split()[-1]]
+HEADER = Path(__file__).resolve().parents[2] / "include/quorate/metadata.h"
+NEW_LEVEL = int(re.findall(r"kQuorateVersionMax = (\d+)", HEADER.read_text())[0])
 RATE = 200
 SETTINGS: dict[str, object] = {
     "metadata.log.max.record.bytes.between.snapshots": 4000,
@@ -64,7 +68,6 @@ def level(nodes: Nodes) -> int:
 
 
 def main() -> None:
-    require("0.3.0" in Nodes.run(OLD, "--version"), f"{OLD} isn't release 0.3.0")
     with three_nodes(NEW, SETTINGS) as nodes:
         nodes.programs = dict.fromkeys(IDS, OLD)
         nodes.format(*IDS)
@@ -92,9 +95,9 @@ def main() -> None:
 
             print("Upgrading for good", flush=True)
             for node in IDS:
-                require(level(nodes) == OLD_LEVEL, "quorate.version rose while a node still ran release 0.3")
+                require(level(nodes) == OLD_LEVEL, "quorate.version rose while a node still ran the old release")
                 operator.install(node, NEW, SETTINGS)
-            wait_until("quorate.version has risen", lambda: level(nodes) > OLD_LEVEL)
+            wait_until(f"quorate.version is {NEW_LEVEL}", lambda: level(nodes) == NEW_LEVEL)
             operator.kill_all()
             print(load.finish())
         for event in ("halt", "history_conflict"):
