@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Installs quorate's two .deb packages in a bare Debian 12 chroot, and builds two examples there. The script also starts
-# three nodes with the systemd unit's command and environment file. Without the package libquorate-dev, it builds no
-# examples. Run it manually, because it needs root, debootstrap and this machine's apt sources:
+# Installs quorate's two .deb packages in a bare chroot of this machine's Debian release, and builds the README's snippet
+# and two examples there. The script also starts three nodes with the systemd unit's command and environment file.
+# Without the package libquorate-dev, it builds nothing. `ways.sh packages` builds the packages, and runs:
 #
-#   cmake/packaging/build_packages.sh && tests/install/bare_debian.sh build/packages
+#   tests/install/bare_debian.sh DIRECTORY_WITH_PACKAGES
 #
 # systemd can't run in a chroot, so socat stands in for its notify socket, and a shell reads the environment file.
 set -euo pipefail
@@ -60,6 +60,12 @@ check_unit() {
 has_libraries() { compgen -G '/check/libquorate-dev_*.deb' >/dev/null; }
 
 check_example() {
+  cp /check/examples/durable_counter/durable_counter.cc /check/outside/main.cc
+  cmake -S /check/outside -B /tmp/snippet -G Ninja -DLINKED=service
+  cmake --build /tmp/snippet
+  for count in 1 2; do
+    [[ $(/tmp/snippet/outside /tmp/snippet/data 9500) == "the counter is $count" ]] || fail "the snippet didn't count"
+  done
   cmake -S /check/examples/replicated_kv -B /tmp/example -G Ninja
   cmake --build /tmp/example
   /tmp/example/replicated_kv
@@ -89,24 +95,14 @@ case ${1:-} in
     packages=${1:?usage: bare_debian.sh DIRECTORY_WITH_PACKAGES}
     root=$(mktemp -d)
     trap 'rm -rf --one-file-system "$root"' EXIT
-    chmod 755 "$root"
-    # shellcheck disable=SC2016  # apt expands $(REPO_URI)
-    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Codename: bookworm' | sed -n 1p)
-    debootstrap --variant=minbase bookworm "$root" "$mirror" >/dev/null
-    cp -r /etc/apt/apt.conf.d "$root/etc/apt/"
+    # shellcheck source=/dev/null
+    source "$top/tests/install/bare_root.sh"
+    bare_make "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$root"
     echo "127.0.0.1 localhost" >>"$root/etc/hosts"  # Docker and Debian's installer add this line too
     mkdir "$root/check"
-    cp -r "$packages"/*.deb "$top/examples" "${BASH_SOURCE[0]}" "$root/check/"
-    # inside [UNSHARE_FLAG] STEP: runs one step of this script in the chroot. The step's processes and mounts disappear
-    # when the step ends.
-    inside() {
-      # shellcheck disable=SC2016  # the inner shell expands $0 and $1
-      unshare --mount --pid --fork "${@:1:$#-1}" sh -c 'mount --bind "$0" "$0" && mount -t proc proc "$0/proc" &&
-        ip link set lo up && exec chroot "$0" /check/bare_debian.sh "$1"' "$root" "${!#}"
-    }
-    export DEBIAN_FRONTEND=noninteractive
-    inside --install
-    inside --net --check
-    echo "The packages work in a bare Debian 12."
+    cp -r "$packages"/*.deb "$top/examples" "$top/tests/install/outside" "${BASH_SOURCE[0]}" "$root/check/"
+    bare_enter "$root" /check/bare_debian.sh --install
+    bare_enter --net "$root" /check/bare_debian.sh --check
+    echo "The packages work in a bare Debian."
     ;;
 esac

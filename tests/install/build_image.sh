@@ -10,12 +10,9 @@ top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 packages=$(realpath "${1:?usage: build_image.sh DIRECTORY_WITH_PACKAGES ROOT}")
 root=$(realpath -m "${2:?usage: build_image.sh DIRECTORY_WITH_PACKAGES ROOT}")
 
-if [[ ! -e $root/etc/debian_version ]]; then
-  # shellcheck disable=SC2016  # apt expands $(REPO_URI)
-  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Codename: bookworm' | sed -n 1p)
-  debootstrap --variant=minbase bookworm "$root" "$mirror" >/dev/null
-  cp -r /etc/apt/apt.conf.d "$root/etc/apt/"
-fi
+# shellcheck source=/dev/null
+source "$top/tests/install/bare_root.sh"
+[[ -e $root/etc/debian_version ]] || bare_make bookworm "$root"
 
 while read -r step words; do
   case $step in

@@ -1,17 +1,30 @@
 // A stranger's program: a quorum of one for its own state machine, on files, with nothing but quorate::quorum.
+//
+//   PROGRAM [DIRECTORY [TEXT]]     with TEXT, the directory must hold that from an earlier run
 #include <chrono>
 #include <cstdio>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "quorate/blocking.h"
 #include "quorate/quorum_node.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/system.h"
 #include "quorate/transport_adapters.h"
 
 namespace {
+
+class OneRecord : public quorate::SnapshotSource {
+ public:
+  explicit OneRecord(std::string record) : record_(std::move(record)) {}
+  absl::StatusOr<std::optional<std::string>> Next() override { return std::exchange(record_, std::nullopt); }
+
+ private:
+  std::optional<std::string> record_;
+};
 
 class Text : public quorate::StateMachine {
  public:
@@ -22,11 +35,24 @@ class Text : public quorate::StateMachine {
     }
     return absl::OkStatus();
   }
+  absl::StatusOr<std::unique_ptr<quorate::SnapshotSource>> CaptureSnapshot() override {
+    return std::make_unique<OneRecord>(text_);
+  }
+  absl::Status LoadSnapshot(quorate::SnapshotRecords& records, quorate::LogPosition) override {
+    while (true) {
+      const auto record = records.Next();
+      if (!record.ok() || !record->has_value()) return record.status();
+      text_ = std::string(**record);
+      has_loaded = true;
+    }
+  }
   void OnLeadership(const quorate::Leadership& leadership) override {
     if (leadership.is_self && !told_) leads_.set_value();
     told_ = told_ || leadership.is_self;
   }
   std::future<void> leads() { return leads_.get_future(); }
+
+  bool has_loaded = false;
 
  private:
   std::string text_;
@@ -43,13 +69,16 @@ int Fail(const char* what, const absl::Status& status) {
 
 int main(int argc, char** argv) {
   const std::string path = argc > 1 ? argv[1] : "data";
+  const std::string before = argc > 2 ? argv[2] : "";
   const quorate::Endpoint address{"CONTROLLER", "self", 9093};
   quorate::DirectoryIdentity identity;
   identity.cluster_id = quorate::ClusterId(quorate::Uuid(1, 1000));
   identity.node_id = quorate::NodeId(1);
   identity.directory_id = quorate::DirectoryId(quorate::Uuid(1, 1001));
-  absl::Status formatted = quorate::FormatDirectory(quorate::PosixFileSystem(), path, identity);
-  if (!formatted.ok()) return Fail("format", formatted);
+  if (before.empty()) {
+    absl::Status formatted = quorate::FormatDirectory(quorate::PosixFileSystem(), path, identity);
+    if (!formatted.ok()) return Fail("format", formatted);
+  }
   quorate::FileStorageOptions storage;
   storage.path = path;
   auto directory = quorate::DataDirectory::Open(std::move(storage));
@@ -65,6 +94,7 @@ int main(int argc, char** argv) {
   quorate::QuorumDependencies dependencies;
   dependencies.log = (*directory)->MakeLogStore();
   dependencies.election_state = (*directory)->MakeElectionStateStore();
+  dependencies.snapshots = (*directory)->MakeSnapshotStore();
   dependencies.transport = network->MakeTransport(address);
   dependencies.state_machine = &text;
   auto node = quorate::QuorumNode::Create(std::move(options), std::move(dependencies));
@@ -76,12 +106,16 @@ int main(int argc, char** argv) {
     return 1;
   }
 
+  // One word ends up in a snapshot, and the other only in the log.
+  if (auto first = quorate::ProposeAndWait(**node, {.records = {"hello "}}); !first.ok())
+    return Fail("propose", first.status());
+  if (auto taken = quorate::TakeSnapshotAndWait(**node); !taken.ok()) return Fail("snapshot", taken.status());
   std::promise<absl::StatusOr<quorate::Proposed>> promise;
-  (*node)->Propose({.records = {"hello ", "stranger"}},
+  (*node)->Propose({.records = {"stranger"}},
                    [&](absl::StatusOr<quorate::Proposed> reply) { promise.set_value(std::move(reply)); });
   auto reply = promise.get_future().get();
   if (!reply.ok()) return Fail("propose", reply.status());
   std::printf("%s\n", reply->results.back().c_str());
   if (absl::Status stopped = (*node)->Shutdown(absl::Seconds(5)); !stopped.ok()) return Fail("shutdown", stopped);
-  return reply->results.back() == "hello stranger" ? 0 : 1;
+  return reply->results.back() == before + "hello stranger" && text.has_loaded != before.empty() ? 0 : 1;
 }
