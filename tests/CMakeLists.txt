@@ -16,13 +16,20 @@ if(QUORATE_PRECOMPILE)
 endif()
 
 include(QuorateSimulated)
-set(folders base raft scenarios storage transport quorum testing simulator)
+# The Python for which cmake/packages.sh installs Kafka's client.
+find_program(QUORATE_CLIENT_PYTHON python3 HINTS ${PROJECT_SOURCE_DIR}/build/conda/bin /usr/bin NO_CACHE)
+
+quorate_add_to_layer(consensus base raft scenarios storage transport quorum testing simulator)
 if(QUORATE_GRPC)
-  list(APPEND folders multiraft net service config security wire metadata controller journal partition groups transactions shares broker
-    requests kafka client http oauth auth reports monitor transfer node test_cluster shards cluster_simulator cli cluster clients
-    release operations blackbox bounds)
+  quorate_add_to_layer(consensus multiraft net service)
+  quorate_add_to_layer(cluster config security metadata controller)
+  quorate_add_to_layer(broker wire journal partition groups transactions shares broker)
+  # These share programs with the broker's tests.
+  quorate_add_to_layer(cluster requests reports shards)
+  quorate_add_to_layer(broker kafka client http oauth auth monitor transfer node test_cluster cluster_simulator cli cluster
+    clients release operations blackbox bounds)
 endif()
-foreach(folder IN LISTS folders ITEMS docs fuzz install mutants tidy)
+foreach(folder docs fuzz install mutants scripts tidy)
   add_subdirectory(${folder})
 endforeach()
 if(QUORATE_SHORT_SUITE)

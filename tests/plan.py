@@ -1,9 +1,11 @@
 """Plans a run of tests/run.sh: which tests it runs, what they need, and how they share the cores.
 
-    plan.py BUILD CORES [--all] [CTEST_ARGUMENT...]
+    plan.py BUILD CORES LACKING [--all] [LAYER] [CTEST_ARGUMENT...]
 
 What a test needs follows from its own declaration: each built file that its command or its properties name, such as
-REQUIRED_FILES, and the package set of cmake/setup.sh for each label `needs_SET`. schedule.txt has the overlap.
+REQUIRED_FILES, and the package set of cmake/packages.txt for each label `needs_SET` or `wants_SET`. LACKING names the
+sets that can't be installed. A test that needs one of them is skipped, and one that only wants it skips some cases by
+itself. schedule.txt has the overlap.
 
 Prints three lines: the package sets, the files to build, and the options for ctest. Tabs separate their words.
 """
@@ -16,7 +18,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
-ONLY_WITH_ALL = {"bench", "guard", "headers", "install", "mutants", "release"}  # labels
+ONLY_WITH_ALL = {"bench", "guard", "headers", "install", "long", "models", "mutants", "release"}  # labels
+LAYERS = ("consensus", "cluster", "broker")
 WAITING_TESTS_PER_CORE = 2
 
 Tests = dict[str, dict[str, Any]]  # each test's properties, by its name
@@ -39,7 +42,7 @@ def declarations(folder: Path) -> dict[str, str]:
     """Returns the text that declares each test. ctest's own listing omits the command of a program that isn't built."""
     text = (folder / "CTestTestfile.cmake").read_text()
     found: dict[str, str] = {}
-    for name, rest in re.findall(r"^(?:add_test|set_tests_properties)\(\[=\[(.+?)\]=\] (.*)", text, re.MULTILINE):
+    for name, rest in re.findall(r"^(?:add_test|set_tests_properties)\(\W*([\w.-]+)\S* (.*)", text, re.MULTILINE):
         found[name] = f"{found.get(name, '')}{rest}\n"
     for below in re.findall(r'^subdirs\("(.*)"\)', text, re.MULTILINE):
         if (folder / below / "CTestTestfile.cmake").exists():
@@ -73,12 +76,14 @@ def read_schedule() -> dict[str, tuple[int, int]]:
     return {name: (int(seconds), int(cores)) for name, seconds, cores in filter(None, rows)}
 
 
-def write_plan(folder: Path, build: Path, cores: int, tests: Tests, ignored: list[str]) -> list[str]:
+def write_plan(folder: Path, build: Path, cores: int, tests: Tests, ignored: list[str],
+               skipped: list[str]) -> list[str]:
     """Makes `folder` a test directory with the build's tests and their shares of the machine. Returns ctest's options.
 
     PROCESSORS alone can't keep cores for the busy tests, so cores and places for waiting are resources of ctest.
     """
     lines = [f'subdirs("{build}")']
+    lines += [f"set_tests_properties({name} PROPERTIES DISABLED ON)" for name in skipped]
     schedule = read_schedule()
     is_sanitized = re.search(r"^QUORATE_SANITIZE:\w+=.", (build / "CMakeCache.txt").read_text(), re.MULTILINE)
     for name, properties in tests.items():
@@ -97,14 +102,20 @@ def write_plan(folder: Path, build: Path, cores: int, tests: Tests, ignored: lis
 
 
 def main() -> None:
-    build, cores, arguments = Path(sys.argv[1]).absolute(), int(sys.argv[2]), sys.argv[3:]
+    build, cores, arguments = Path(sys.argv[1]).absolute(), int(sys.argv[2]), sys.argv[4:]
+    unmet = {f"needs_{name}" for name in sys.argv[3].split()}
     wants_all = "--all" in arguments
     arguments = [word for word in arguments if word != "--all"]
+    if arguments and not arguments[0].startswith("-"):
+        if arguments[0].lower() not in LAYERS:
+            sys.exit(f"error: '{arguments[0]}' is no layer; there are {', '.join(LAYERS)}. -R selects tests by name.")
+        arguments[:1] = ["-L", f"^layer_{arguments[0].lower()}$"]
     tests = selected_tests(build, [])
+    skipped = [name for name in tests if labels(tests[name]) & unmet]
     ignored = [] if wants_all else [name for name in tests if labels(tests[name]) & ONLY_WITH_ALL]
     folder = build / "plans" / ("all" if wants_all else "product")
     folder.mkdir(parents=True, exist_ok=True)
-    options = write_plan(folder, build, cores, tests, ignored)
+    options = write_plan(folder, build, cores, tests, ignored, skipped)
 
     chosen = selected_tests(folder, arguments)
     if not chosen:
@@ -112,10 +123,10 @@ def main() -> None:
         sys.exit("error: no test matches" + (f"; with --all, these do: {' '.join(hidden)}" if hidden else ""))
     used = set().union(*map(labels, chosen.values()))
     declared = declarations(build)
-    files = Outputs(build).named_in("".join(declared[name] for name in chosen))
+    files = Outputs(build).named_in("".join(declared[name] for name in chosen if name not in skipped))
     if len(chosen) == len(tests):
         files = {"all"}  # also the programs that no test runs, which must at least compile
-    print(*sorted(label.removeprefix("needs_") for label in used if label.startswith("needs_")), sep="\t")
+    print(*sorted({label.partition("_")[2] for label in used if label.startswith(("needs_", "wants_"))}), sep="\t")
     print(*sorted(files), sep="\t")
     print(*options, *arguments, sep="\t")
 

@@ -1,15 +1,17 @@
 #!/usr/bin/env bash
-# Builds and runs the product's tests. On a fresh Debian 12 it installs what they need first (as root or through
-# sudo). May be run again at any time: only what changed is built.
+# Builds and runs the product's tests. It installs what they need first, with apt or conda (docs/manual/install.md).
+# May be run again at any time: only what changed is built.
 #
-#   tests/run.sh                  the product's tests
-#   tests/run.sh --all            also benchmarks, seeded bugs, lone headers, install tests and old releases
+#   tests/run.sh                  the product's tests, with a short form of each random test
+#   tests/run.sh consensus        only one layer: consensus, cluster or broker
+#   tests/run.sh --all            also long forms, models, benchmarks, seeded bugs, install tests and old releases
 #   tests/run.sh -R raft          arguments go to ctest: builds and runs only the tests whose name matches
 #   tests/run.sh -L cluster -V    those that start processes, with their output
 #   tests/run.sh -N               lists the tests
 #   QUORATE_PRESET=asan tests/run.sh     another build (CMakePresets.json): dev, asan, tsan, clang
 #
-# Exits with 0 when every test passed. Logs of the set-up are in build/logs/.
+# Exits with 0 when every test passed. What can't run on this machine is listed at the end; with QUORATE_NO_SKIPS=1,
+# that is a failure. Logs of the set-up are in build/logs/.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../cmake/setup.sh"
 
@@ -18,37 +20,46 @@ only_list=false
 for argument in "$@"; do
   case $argument in
     -h | --help)
-      sed -n '2,12s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"
+      sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"
       exit 0
       ;;
-    --all) sets+=(benchmarks) ;;
+    --all)
+      sets+=(benchmarks)
+      export QUORATE_TEST_LONG=1
+      ;;
     -N | --show-only*) only_list=true ;;
   esac
 done
 
+lacking=()
+make_plan() {
+  local plan
+  setup_configure
+  plan=$(python3 -B tests/plan.py "$SETUP_BUILD" "${QUORATE_JOBS:-$(nproc)}" "${lacking[*]}" "$@")
+  {
+    IFS=$'\t' read -r -a sets
+    IFS=$'\t' read -r -a files
+    IFS=$'\t' read -r -a options
+  } <<<"$plan"
+}
+
 setup_now_ms
 started=$REPLY
 setup_packages "${sets[@]}"
-setup_configure
-
-plan=$(python3 -B tests/plan.py "$SETUP_BUILD" "${QUORATE_JOBS:-$(nproc)}" "$@")
-{
-  IFS=$'\t' read -r -a sets
-  IFS=$'\t' read -r -a files
-  IFS=$'\t' read -r -a options
-} <<<"$plan"
+make_plan "$@"
 if $only_list; then exec ctest "${options[@]}"; fi
 
-((${#sets[@]} == 0)) || setup_packages "${sets[@]}"
-has_clients=true
-if [[ " ${sets[*]} " == *" java "* ]]; then
-  setup_java_client
-  [[ -e build/clients/java/complete ]] || has_clients=false
+((${#sets[@]} == 0)) || setup_try_packages "${sets[@]}" || setup_note "Not installed: $REPLY. $SETUP_OBSTACLE"
+for set in "${sets[@]}"; do
+  if [[ -n $(setup_missing_rows "$set") ]] || { [[ $set == java ]] && ! setup_java_client; }; then lacking+=("$set"); fi
+done
+if ((${#lacking[@]} > 0)); then
+  [[ -z ${QUORATE_NO_SKIPS:-} ]] || setup_fail "QUORATE_NO_SKIPS is set, and this machine lacks: ${lacking[*]}"
+  setup_note "Tests that need these are skipped: ${lacking[*]}"
 fi
-# All that the tests declare is installed now. So a test that misses a client hasn't declared it, and must not skip.
-if $has_clients && [[ -z ${QUORATE_SKIP_SETUP:-} ]]; then export QUORATE_NO_SKIPS=1; fi
-if ((${#files[@]} > 0)); then setup_build "${files[@]}"; else setup_configure; fi
+make_plan "$@"
+((${#files[@]} == 0)) || setup_build "${files[@]}"
 
 setup_seconds_since "$started"
 setup_say "Testing (set-up and build took $REPLY)"
-exec ctest --output-on-failure --no-tests=error "${options[@]}" </dev/null
+exec python3 -B tests/run_ctest.py "${options[@]}"

@@ -4,6 +4,9 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 3 * * 0'
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -14,8 +17,8 @@ jobs:
     timeout-minutes: 120
     container:
       image: debian:12
-      # --init reaps the processes of killed nodes. The black-box tests attach strace to running processes.
-      options: --init --cap-add SYS_PTRACE
+      # --init reaps the processes of killed nodes. Tests trace processes, mount file systems and enter bare systems.
+      options: --init --privileged -v /dev:/dev
     steps:
       # Without git, the checkout is an archive with no history. .ci/run needs the commits of earlier releases.
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git
@@ -25,3 +28,27 @@ jobs:
       # The workspace belongs to another user than the container's.
       - run: git config --global --add safe.directory '*'
       - run: .ci/run
+
+  release:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [tests, sanitizers, upgrades, outside, debian12, debian13, unprivileged, aarch64]
+    container:
+      image: debian:12
+      options: --init --privileged -v /dev:/dev
+    steps:
+      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - run: git config --global --add safe.directory '*'
+      - if: matrix.part == 'unprivileged'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/release ${{ matrix.part }}

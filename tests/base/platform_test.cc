@@ -13,6 +13,7 @@
 #include <thread>
 
 #include "support/catch.h"
+#include "support/extent.h"
 
 namespace quorate {
 namespace {
@@ -34,7 +35,7 @@ TEST_CASE("Random numbers are available in a sandbox that refuses getrandom", "[
     is_sandboxed = RefuseGetrandom();
     for (int i = 0; i < 10; ++i) numbers.insert(platform::Entropy());
   }).join();
-  if (!is_sandboxed) WARN("this kernel has no seccomp filters, so only the usual path was tested");
+  if (!is_sandboxed) testing::ReportSkipped("a failing getrandom, because this kernel has no seccomp filters");
   CHECK(numbers.size() == 10);
 }
 

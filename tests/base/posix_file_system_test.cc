@@ -19,6 +19,7 @@
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "support/catch.h"
+#include "support/extent.h"
 
 namespace {
 
@@ -95,7 +96,7 @@ TEST_CASE("direct I/O writes to many files at once, and readers of the page cach
   ScratchDirectory scratch;
   const absl::StatusOr<std::unique_ptr<DirectIo>> made = PosixFileSystem()->NewDirectIo();
   if (absl::IsUnimplemented(made.status())) {
-    WARN(made.status());
+    testing::ReportSkipped("direct I/O: " + made.status().ToString());
     return;
   }
   DirectIo& io = *made.value();
@@ -109,7 +110,7 @@ TEST_CASE("direct I/O writes to many files at once, and readers of the page cach
     File* file = files.emplace_back(PosixFileSystem()->Open(path, OpenMode::kCreate).value()).get();
     const absl::Status attached = io.Attach(file);
     if (absl::IsUnimplemented(attached)) {
-      WARN(attached);
+      testing::ReportSkipped("direct I/O: " + attached.ToString());
       return;
     }
     REQUIRE(attached.ok());

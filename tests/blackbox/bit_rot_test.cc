@@ -10,6 +10,7 @@
 #include "blackbox/load.h"
 #include "blackbox/segment_files.h"
 #include "support/catch.h"
+#include "support/extent.h"
 #include "support/wait.h"
 
 namespace quorate::blackbox {
@@ -73,7 +74,7 @@ void RequireRepair(Hosts& hosts, int id, const Damage& damage, size_t logged) {
 }
 
 TEST_CASE("A bit that flipped in a closed segment is repaired when its node starts (F-D02)", "[blackbox]") {
-  const int rounds = LongForm() ? 60 : 8;
+  const int rounds = LongForm() ? 60 : testing::ShortOrLong(4, 8);
   constexpr uint64_t kSeed = 20261125;
   Hosts hosts(Flags());
   hosts.StartAll();

@@ -13,6 +13,7 @@
 #include "blackbox/small_disk.h"
 #include "blackbox/tracer.h"
 #include "support/catch.h"
+#include "support/extent.h"
 #include "support/wait.h"
 
 namespace quorate::blackbox {
@@ -22,9 +23,8 @@ constexpr absl::Duration kDiskPatience = absl::Seconds(60);
 
 // Counts what couldn't be tested on this machine, for all to see.
 bool Skipped(const std::string& what, const std::string& obstacle) {
-  static int skipped = 0;
   if (obstacle.empty()) return false;
-  std::cout << "skipped (" << ++skipped << " so far): " << what << ": " << obstacle << '\n';
+  testing::ReportSkipped(what + ": " + obstacle);
   return true;
 }
 

@@ -9,13 +9,14 @@
 #include "blackbox/checks.h"
 #include "blackbox/load.h"
 #include "support/catch.h"
+#include "support/extent.h"
 
 namespace quorate::blackbox {
 namespace {
 
 TEST_CASE("Random nodes are killed under load: no acknowledged write is lost, and the history is linearizable (F-P01)",
           "[blackbox]") {
-  const int kills = LongForm() ? 100 : 10;
+  const int kills = LongForm() ? 100 : testing::ShortOrLong(4, 10);
   constexpr uint64_t kSeed = 20261122;
   Hosts hosts({"--segment-bytes", "65536", "--snapshot-bytes", "65536"});
   hosts.StartAll();

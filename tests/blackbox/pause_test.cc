@@ -15,6 +15,7 @@
 #include "blackbox/loyal_client.h"
 #include "quorate/system.h"
 #include "support/catch.h"
+#include "support/extent.h"
 #include "support/wait.h"
 
 namespace quorate::blackbox {
@@ -102,7 +103,7 @@ TEST_CASE("A leader that is stopped for ten election timeouts answers no read fr
 
 TEST_CASE("Nodes that are stopped for about as long as others are patient never serve what is old (F-P06)",
           "[blackbox]") {
-  const int pauses = LongForm() ? 100 : 10;
+  const int pauses = LongForm() ? 100 : testing::ShortOrLong(4, 10);
   constexpr uint64_t kSeed = 20261124;
   Hosts hosts({"--election-timeout-ms", absl::StrCat(kElectionTimeoutMs)});
   hosts.StartAll();

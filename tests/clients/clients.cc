@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "support/catch.h"
+#include "support/extent.h"
 #include "support/process.h"
 
 namespace quorate::testing {
@@ -15,9 +16,9 @@ std::string ServersOf(const Cluster& cluster) {
 
 bool Have(const std::string& what, const std::vector<std::string>& probe) {
   if (RunCommand(probe).exit_code == 0) return true;
-  const std::string skipped = absl::StrCat("skipped: ", what, " isn't installed (tests/run.sh installs it)");
+  const std::string skipped = absl::StrCat("the cases with ", what, ", which isn't installed");
   if (std::getenv("QUORATE_NO_SKIPS") != nullptr) FAIL(skipped);
-  WARN(skipped);
+  ReportSkipped(skipped);
   return false;
 }
 

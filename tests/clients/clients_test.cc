@@ -65,10 +65,10 @@ TEST_CASE("kcat writes records with each codec and reads them back in order", "[
 
 TEST_CASE("Python's confluent-kafka writes records and reads them back in order", "[clients]") {
   // Use Debian's own Python, because Debian's confluent-kafka package is installed only there.
-  if (!Have("python3-confluent-kafka", {"/usr/bin/python3", "-c", "import confluent_kafka"})) return;
+  if (!Have("python3-confluent-kafka", {CLIENT_PYTHON, "-c", "import confluent_kafka"})) return;
   const std::string topic = MakeTopic("from-python");
   const CommandOutput output = RunCommand(
-      {"/usr/bin/python3", CLIENTS_DIR "/python_client.py", ServersOf(ThreeNodes()), topic, "500"}, kClientPatience);
+      {CLIENT_PYTHON, CLIENTS_DIR "/python_client.py", ServersOf(ThreeNodes()), topic, "500"}, kClientPatience);
   INFO(output.text);
   CHECK(output.exit_code == 0);
   CHECK(output.text.find("ok: 500 records") != std::string::npos);
@@ -88,10 +88,10 @@ TEST_CASE("Kafka's Java client writes records and reads them back in order", "[c
 constexpr char kTransactionsOutcome[] = "offsets [1, 4], values first first first last last last";
 
 TEST_CASE("Python's confluent-kafka commits and aborts transactions, and its old producer gets fenced", "[clients]") {
-  if (!Have("python3-confluent-kafka", {"/usr/bin/python3", "-c", "import confluent_kafka"})) return;
+  if (!Have("python3-confluent-kafka", {CLIENT_PYTHON, "-c", "import confluent_kafka"})) return;
   const std::string topic = MakeTopic("python-transactions", 3);
   const CommandOutput output = RunCommand(
-      {"/usr/bin/python3", CLIENTS_DIR "/transaction_client.py", ServersOf(ThreeNodes()), topic}, kClientPatience);
+      {CLIENT_PYTHON, CLIENTS_DIR "/transaction_client.py", ServersOf(ThreeNodes()), topic}, kClientPatience);
   INFO(output.text);
   CHECK(output.text.find(kTransactionsOutcome) != std::string::npos);
 }

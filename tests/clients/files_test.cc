@@ -233,12 +233,12 @@ os._exit(0)
 )";
 
 TEST_CASE("An export gives Kafka the aborted and the open transactions, and the log start offset", "[clients]") {
-  if (!Have("python3-confluent-kafka", {"/usr/bin/python3", "-c", "import confluent_kafka"})) return;
+  if (!Have("python3-confluent-kafka", {CLIENT_PYTHON, "-c", "import confluent_kafka"})) return;
   OneNode node;
   node.Create("orders");
   node.Create("unused");
   const CommandOutput written =
-      RunCommand({"/usr/bin/python3", "-c", kTransactionsToExport, node.server()}, kClientPatience);
+      RunCommand({CLIENT_PYTHON, "-c", kTransactionsToExport, node.server()}, kClientPatience);
   INFO(written.text);
   REQUIRE(written.exit_code == 0);
   const std::string json = node.cluster.path("offsets.json");

@@ -13,9 +13,9 @@ namespace quorate::testing {
 namespace {
 
 TEST_CASE("The commands in the quickstart for Kafka users work as documented", "[clients]") {
-  if (!Have("python3", {"/usr/bin/python3", "--version"})) return;
+  if (!Have("python3", {CLIENT_PYTHON, "--version"})) return;
   if (!Have("quorate's console-producer", {Program(), "console-producer", "--help"})) return;
-  std::vector<std::string> command = {"/usr/bin/python3", CLIENTS_DIR "/type_page.py",
+  std::vector<std::string> command = {CLIENT_PYTHON, CLIENTS_DIR "/type_page.py",
                                       CLIENTS_DIR "/../../docs/manual/quickstart.md", Program()};
   const std::vector<int> ports = FreePorts(8);
   REQUIRE(ports.size() == 8);

@@ -27,7 +27,7 @@ constexpr double kPauseSeconds = 0.2;  // shorter pauses are normal between reco
 void SteadyGroup::Start(int member, const std::vector<std::string>& settings) {
   Life life;
   life.output = cluster_.path(absl::StrCat("member-", member, "-", lives_.size(), ".txt"));
-  std::vector<std::string> command = {"/usr/bin/python3", CLIENTS_DIR "/steady_member.py", ServersOf(cluster_),
+  std::vector<std::string> command = {CLIENT_PYTHON, CLIENTS_DIR "/steady_member.py", ServersOf(cluster_),
                                       absl::StrCat("readers-of-", topic_), topic_};
   command.insert(command.end(), settings.begin(), settings.end());
   members_[member] = Process::Start(command, life.output);

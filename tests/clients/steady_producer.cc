@@ -20,7 +20,7 @@ constexpr absl::Duration kProducerPatience = absl::Seconds(60);
 
 std::vector<std::string> CommandLine(const Cluster& cluster, const std::string& topic, int rate,
                                      const std::vector<std::string>& settings) {
-  std::vector<std::string> command = {"/usr/bin/python3", CLIENTS_DIR "/steady_producer.py", ServersOf(cluster), topic,
+  std::vector<std::string> command = {CLIENT_PYTHON, CLIENTS_DIR "/steady_producer.py", ServersOf(cluster), topic,
                                       absl::StrCat(rate)};
   command.insert(command.end(), settings.begin(), settings.end());
   return command;
@@ -30,7 +30,7 @@ std::vector<std::string> CommandLine(const Cluster& cluster, const std::string& 
 
 bool HaveSteadyProducer() {
   // Use Debian's own Python, because Debian's confluent-kafka package is installed only there.
-  return Have("python3-confluent-kafka", {"/usr/bin/python3", "-c", "import confluent_kafka"});
+  return Have("python3-confluent-kafka", {CLIENT_PYTHON, "-c", "import confluent_kafka"});
 }
 
 SteadyProducer::SteadyProducer(const Cluster& cluster, const std::string& topic, int records_per_second,

@@ -4,6 +4,7 @@
 
 #include "groups/consumer_random_run.h"
 #include "support/catch.h"
+#include "support/extent.h"
 
 namespace quorate::groups {
 namespace {
@@ -25,12 +26,13 @@ ConsumerWorld::Totals LiveAll(uint64_t first, uint64_t last) {
 }
 
 TEST_CASE("random runs of consumer groups keep one owner for each partition, and converge") {
-  const ConsumerWorld::Totals totals = LiveAll(1, 300);
+  const uint16_t divisor = testing::ShortOrLong(5, 1);
+  const ConsumerWorld::Totals totals = LiveAll(1, 300 / divisor);
   // The runs prove little unless they produce enough of the events counted below.
-  CHECK(totals.moves > 5000);
-  CHECK(totals.fenced > 50);
-  CHECK(totals.restarts > 500);
-  CHECK(totals.revocations > 2000);
+  CHECK(totals.moves * divisor > 5000);
+  CHECK(totals.fenced * divisor > 50);
+  CHECK(totals.restarts * divisor > 500);
+  CHECK(totals.revocations * divisor > 2000);
 }
 
 TEST_CASE("many more random runs of consumer groups", "[.][long]") { (void)LiveAll(301, 20'000); }

@@ -1,6 +1,7 @@
 // Runs thousands of random simulations of a classic group. world.h lists the invariants that they check.
 #include "groups/random_run.h"
 #include "support/catch.h"
+#include "support/extent.h"
 
 namespace quorate::groups {
 namespace {
@@ -23,13 +24,14 @@ World::Totals LiveAllClassic(uint64_t first, uint64_t last) {
 }
 
 TEST_CASE("random runs of a group keep every invariant and converge", "[groups]") {
-  const World::Totals totals = LiveAllClassic(1, 1000);
+  const uint16_t divisor = testing::ShortOrLong(5, 1);
+  const World::Totals totals = LiveAllClassic(1, 1000 / divisor);
   // The simulations must cause enough of each event, or passing them would prove little.
-  CHECK(totals.generations > 10'000);
-  CHECK(totals.commits > 50'000);
-  CHECK(totals.fenced > 2000);
-  CHECK(totals.coordinators > 1500);
-  CHECK(totals.replays_compared > 20'000);
+  CHECK(totals.generations * divisor > 10'000);
+  CHECK(totals.commits * divisor > 50'000);
+  CHECK(totals.fenced * divisor > 2000);
+  CHECK(totals.coordinators * divisor > 1500);
+  CHECK(totals.replays_compared * divisor > 20'000);
 }
 
 // Takes a minute or two. Run it with test_groups "[long]".

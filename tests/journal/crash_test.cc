@@ -4,13 +4,14 @@
 
 #include "journal/crash_run.h"
 #include "support/catch.h"
+#include "support/extent.h"
 
 namespace quorate::journal {
 namespace {
 
 uint64_t Seeds(uint64_t usual) {
   const char* wanted = std::getenv("QUORATE_JOURNAL_SEEDS");
-  return wanted == nullptr ? usual : std::strtoull(wanted, nullptr, 10);
+  return wanted == nullptr ? testing::ShortOrLong(usual / 10 + 2, usual) : std::strtoull(wanted, nullptr, 10);
 }
 
 void RunAll(uint64_t seeds, CrashRun::Options options) {

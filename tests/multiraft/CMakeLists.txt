@@ -11,11 +11,13 @@ target_include_directories(quorate-host-sim PRIVATE ${PROJECT_SOURCE_DIR}/lib ${
 target_link_libraries(quorate-host-sim PRIVATE quorate::multiraft quorate::testing quorate_flags quorate_build_flags)
 quorate_optimize_lightly(quorate-host-sim)
 
-add_test(NAME host_simulator COMMAND quorate-host-sim --first 1 --last 20 --twice)
+add_test(NAME host_simulator COMMAND quorate-host-sim --first 1 --last 4 --twice)
+add_test(NAME host_simulator_long COMMAND quorate-host-sim --first 5 --last 20 --twice)
 add_test(NAME host_simulator_mutants COMMAND quorate-host-sim --mutants)
 set_tests_properties(host_simulator PROPERTIES LABELS simulator)
 set_tests_properties(host_simulator_mutants PROPERTIES LABELS "simulator;mutants")
-quorate_timeout("host_simulator;host_simulator_mutants" 600)
+set_tests_properties(host_simulator_long PROPERTIES LABELS "simulator;long")
+quorate_timeout("host_simulator;host_simulator_long;host_simulator_mutants" 600)
 
 # One round of each kind. The hosts are the benchmark's.
 if(QUORATE_BUILD_BENCH AND QUORATE_GRPC)

@@ -13,6 +13,7 @@
 #include "node/node_cluster.h"
 #include "quorate/status.h"
 #include "support/catch.h"
+#include "support/extent.h"
 
 namespace quorate::node {
 namespace {
@@ -193,25 +194,27 @@ void Run(uint64_t seed, int voters, int joiners, Happened* happened) {
 }
 
 TEST_CASE("I-02, I-17, F-B04, F-B07: through random failures nothing acknowledged is lost and all nodes agree") {
+  const uint16_t divisor = testing::ShortOrLong(4, 1);
   Happened happened;
-  for (uint64_t seed = 1; seed <= 40; ++seed) {
+  for (uint64_t seed = 1; seed <= 40u / divisor; ++seed) {
     INFO("seed " << seed);
     Run(seed, 3, 0, &happened);
   }
-  CHECK(happened.snapshots > 40);
-  CHECK(happened.trimmed > 40);
+  CHECK(happened.snapshots * divisor > 40);
+  CHECK(happened.trimmed * divisor > 40);
 }
 
 TEST_CASE("I-14, I-18: the same while voters come and go") {
+  const uint16_t divisor = testing::ShortOrLong(4, 1);
   Happened happened;
-  for (uint64_t seed = 1; seed <= 40; ++seed) {
+  for (uint64_t seed = 1; seed <= 40u / divisor; ++seed) {
     INFO("seed " << seed);
     Run(1000 + seed, 3, 2, &happened);
   }
-  CHECK(happened.changes > 100);
-  CHECK(happened.refusals > 100);
-  CHECK(happened.snapshots > 40);
-  CHECK(happened.trimmed > 40);
+  CHECK(happened.changes * divisor > 100);
+  CHECK(happened.refusals * divisor > 100);
+  CHECK(happened.snapshots * divisor > 40);
+  CHECK(happened.trimmed * divisor > 40);
 }
 
 }  // namespace

@@ -1,3 +1,5 @@
 if(QUORATE_CJOSE)
   quorate_test(oauth PROGRAM kafka SOURCES issuer_test.cc jwt_test.cc DEPENDS quorate::oauth PkgConfig::LIBCJOSE)
+else()
+  add_test(NAME oauth COMMAND ${CMAKE_COMMAND} -E echo "skipped: OAuth's tests, because this build lacks cjose")
 endif()

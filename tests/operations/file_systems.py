@@ -281,7 +281,7 @@ def main() -> None:
                 cases[name](node)
                 print(f"{name}: passed", flush=True)
             except CannotMountError as error:
-                print(f"{name}: skipped: {error}", flush=True)
+                print(f"skipped: {name}: {error}", flush=True)
 
 
 if __name__ == "__main__":

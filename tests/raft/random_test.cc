@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "raft/core_cluster.h"
 #include "support/catch.h"
+#include "support/extent.h"
 
 namespace quorate::raft {
 namespace {
@@ -197,11 +198,12 @@ void Live(uint64_t seed, Totals& totals) {
 }
 
 TEST_CASE("random lives of a quorum keep every invariant and recover") {
+  const uint16_t divisor = testing::ShortOrLong(20, 1);
   Totals totals;
-  for (uint64_t seed = 1; seed <= 2000; ++seed) Live(seed, totals);
-  CHECK(totals.changes > 1000);
-  CHECK(totals.transfers > 300);
-  CHECK(totals.installed > 200);
+  for (uint64_t seed = 1; seed <= 2000u / divisor; ++seed) Live(seed, totals);
+  CHECK(totals.changes * divisor > 1000);
+  CHECK(totals.transfers * divisor > 300);
+  CHECK(totals.installed * divisor > 200);
 }
 
 }  // namespace

@@ -43,7 +43,7 @@ set_tests_properties(headers_alone PROPERTIES LABELS headers TIMEOUT 900)
 
 # Only a build with all parts has a ctest entry for every test file.
 if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR STREQUAL "Ninja" AND CMAKE_EXPORT_COMPILE_COMMANDS AND TARGET quorate
-   AND RDKAFKA_FOUND AND QUORATE_BUILD_BENCH AND QUORATE_BUILD_EXAMPLES AND QUORATE_INSTALL AND NOT QUORATE_SANITIZE)
+   AND RDKAFKA_FOUND AND QUORATE_CJOSE AND QUORATE_BUILD_BENCH AND QUORATE_BUILD_EXAMPLES AND QUORATE_INSTALL AND NOT QUORATE_SANITIZE)
   add_test(NAME tidy_suite COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_suite.py ${PROJECT_BINARY_DIR})
   set_tests_properties(tidy_suite PROPERTIES LABELS tidy TIMEOUT 120
     ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/tests)
@@ -58,14 +58,6 @@ endfunction()
 configures(asan --preset asan -DQUORATE_GRPC=${QUORATE_GRPC})
 configures(without_grpc -DQUORATE_GRPC=OFF)
 
-# clang-format and clang-tidy are optional: a test that can't run says so instead of passing.
-find_program(QUORATE_CLANG_FORMAT NAMES clang-format-14 clang-format)
-add_test(NAME tidy_format COMMAND ${CMAKE_COMMAND} -DCLANG_FORMAT=${QUORATE_CLANG_FORMAT}
-  -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -P ${CMAKE_CURRENT_SOURCE_DIR}/format.cmake)
-set_tests_properties(tidy_format PROPERTIES TIMEOUT 120 LABELS "tidy;needs_format")
-if(NOT QUORATE_CLANG_FORMAT)
-  set_tests_properties(tidy_format PROPERTIES DISABLED ON)
-endif()
 # cmake --build build/release --target clang_tidy: the short error list of .clang-tidy over everything that this
 # build compiles. Not one of the tests: it takes half as long as a build.
 add_custom_target(clang_tidy COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/clang_tidy.py ${PROJECT_BINARY_DIR}

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Runs the checks that .clang-tidy lists over the translation units of a finished build.
+"""Runs the checks that .clang-tidy lists over the translation units of a configured build.
 
 clang can't read gcc's precompiled headers, so this script drops them from each compile command. The plugin
-skip_system_headers.cc halves clang-tidy's run time. The plugin needs libclang-14-dev and llvm-14-dev. Without those
+skip_system_headers.cc halves clang-tidy's run time. The plugin needs libclang-dev and llvm-dev. Without those
 packages, the same checks run more slowly.
 """
 
@@ -49,6 +49,14 @@ def units_of(build: Path) -> list[Unit]:
     return units
 
 
+def generate_headers(build: Path) -> None:
+    """Writes the generated headers, which are missing for the targets that weren't built."""
+    targets = subprocess.check_output(["ninja", "-C", str(build), "-t", "targets", "all"], text=True)
+    headers = re.findall(r"^([^/].*\.h): CUSTOM_COMMAND$", targets, re.MULTILINE)
+    if headers:
+        subprocess.run(["ninja", "--quiet", "-C", str(build), *headers], check=True)
+
+
 def added_since(commit: str) -> set[Path]:
     """Returns the C++ files that were added after `commit`."""
     command = ["git", "-C", str(ROOT), "diff", "--name-only", "--diff-filter=A", commit, "--", "*.cc", "*.h"]
@@ -86,6 +94,7 @@ def main() -> int:
     parser.add_argument("build", type=Path, help="such as build/release")
     parser.add_argument("--since", metavar="COMMIT", help="only the files that were added after this commit")
     arguments = parser.parse_args()
+    generate_headers(arguments.build)
     units = units_of(arguments.build)
     options = [f"--config-file={ROOT / '.clang-tidy'}"]
     if plugin := build_plugin(arguments.build):

@@ -10,6 +10,7 @@
 #include "quorate/testing/transport_conformance.h"
 #include "quorate/transport_adapters.h"
 #include "support/catch.h"
+#include "support/extent.h"
 #include "transport/grpc_node.h"
 
 namespace quorate::transport_test {
@@ -272,7 +273,7 @@ TEST_CASE("IPv6 addresses", "[transport][grpc]") {
   options.bind = {"CONTROLLER", "::1", 0};
   absl::StatusOr<std::unique_ptr<GrpcListener>> listener = GrpcListener::Create(std::move(options));
   if (!listener.ok()) {
-    WARN("no IPv6 here: " << listener.status().ToString());
+    testing::ReportSkipped("IPv6: " + listener.status().ToString());
     return;
   }
   Sink sink;
