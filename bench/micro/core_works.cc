@@ -57,7 +57,7 @@ absl::StatusOr<std::unique_ptr<Work>> CountVotes() {
   return Repeat([voters = FiveVoters()] {
     raft::VoteTally tally(voters);
     for (const Voter& voter : voters.voters()) tally.Record(voter.key, voter.key.id.value() % 2 == 1);
-    return tally.Won() && !tally.Lost({}) ? absl::OkStatus() : absl::InternalError("three of five didn't win");
+    return tally.HasMajority() && !tally.Lost({}) ? absl::OkStatus() : absl::InternalError("three of five didn't win");
   });
 }
 

@@ -455,6 +455,7 @@ void CoreImpl::TransferLeadership(Instant now, uint64_t id, std::optional<NodeId
 Effects CoreImpl::TakeEffects() {
   if (state_.life != Life::kHalted) {
     if (state_.config.keeps_history) {
+      if (Leader* role = state_.As<Leader>()) protocol_.leading.StepReadmissions(*role);
       protocol_.history.Settle();
       const bool awaits_seat = protocol_.joining.AwaitsSeat();
       state_.effects.history_changed |= std::exchange(awaited_seat_, awaits_seat) != awaits_seat;

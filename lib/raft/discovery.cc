@@ -18,7 +18,7 @@ void Discovery::BeginSearch(Unattached& role) {
 void Discovery::HeardOfNoLeader(Unattached& role, const ReplicaKey& from) {
   if (!leaderless_.has_value()) return;
   leaderless_->Record(from, true);
-  if (!leaderless_->Won() || !candidacy_.MayLead()) return;
+  if (!leaderless_->HasMajority() || !candidacy_.MayLead()) return;
   leaderless_.reset();
   const absl::Duration wait = state_.IsFirstToCampaign() ? state_.timing.Stagger(candidacy_.past_rounds().round_trip)
                                                          : state_.timing.Deference();

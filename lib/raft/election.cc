@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/simulation.h"
+#include "raft/vote_rules.h"
 
 namespace quorate::raft {
 
@@ -27,11 +28,6 @@ void Elections::AskForVotes(ElectionRound& round) {
   }
 }
 
-void Elections::Record(ElectionRound& round, const ReplicaKey& voter, bool granted, const Standing& standing) const {
-  round.tally.Record(voter, granted, state_.MayHaveLostDisk(standing));
-  if (KnowsOfHistory(standing)) round.tally.NoteHistory();
-}
-
 void Elections::CountRound() {
   if (Prospective* role = state_.As<Prospective>()) return CountPreVotes(*role);
   if (Candidate* role = state_.As<Candidate>()) CountVotes(*role);
@@ -40,7 +36,9 @@ void Elections::CountRound() {
 void Elections::CountPreVotes(Prospective& role) {
   if (role.deferring) return;
   const VoteTally& tally = role.round.tally;
-  if (tally.Won() && state_.lost_records.OthersHaveNoMore(tally, state_.log.end())) {
+  const RoundResult result = CountGrants(state_, tally);
+  if (result == RoundResult::kWon) {
+    state_.lost_records.WonRound(state_.log.end(), state_.epoch);
     const absl::Duration round_trip = std::min(state_.now - role.round.began, state_.timing.RoundTripMax());
     candidacy_.past_rounds().round_trip = round_trip;
     if (candidacy_.past_rounds().futile.MustYield(state_.now, state_.high_watermark)) return PreElectionFailed();
@@ -51,20 +49,18 @@ void Elections::CountPreVotes(Prospective& role) {
     if (wait == absl::ZeroDuration()) return roles_.BecomeCandidate();
     role.deferring = true;
     role.election_deadline = state_.now + wait;
-  } else if (tally.Lost(OutOfReach())) {
+  } else if (result == RoundResult::kLost) {
     PreElectionFailed();
   }
 }
 
-std::set<NodeId> Elections::OutOfReach() const {
-  std::set<NodeId> nodes = state_.peers.unreachable();
-  if (state_.leader.silent() != kNoNode) nodes.insert(state_.leader.silent());
-  return nodes;
-}
-
 void Elections::CountVotes(Candidate& role) {
-  if (role.round.tally.Won()) return roles_.BecomeLeader(role.round.tally.Granting());
-  if (role.backing_off || !role.round.tally.Lost(OutOfReach())) return;
+  const RoundResult result = CountGrants(state_, role.round.tally);
+  if (result == RoundResult::kWon) {
+    state_.lost_records.WonRound(state_.log.end(), state_.epoch);
+    return roles_.BecomeLeader(role.round.tally.Granting());
+  }
+  if (role.backing_off || result != RoundResult::kLost) return;
   // Raft section 9.3's random wait, exponential, so that the next round finds one candidate.
   role.backing_off = true;
   role.round.resend_at = Instant::Infinite();
@@ -161,7 +157,7 @@ void Elections::On(const Message& message, const VoteResponse& response) {
   round = state_.Round();  // the answer may have ended it
   if (round == nullptr || message.request_id != round->request_id || response.error != PeerError::kNone) return;
   if (response.pre_vote != (state_.As<Prospective>() != nullptr)) return;
-  Record(*round, message.from, response.granted, message.standing.value_or(Standing()));
+  round->tally.Record(message.from, response.granted, message.standing.value_or(Standing()));
   CountRound();
 }
 
@@ -187,58 +183,31 @@ void Elections::On(const Message& message, const VoteRequest& request) {
   // M-06: also a node that knows itself for an observer answers: the record that made it a voter may be on its way.
   // This node may be the only one that has the last committed record. Another one that has it, too, stands within a
   // moment.
-  if (!IsUpToDate(request.log_end) && MissesLeader()) candidacy_.CampaignAtLatest(kInAMoment);
+  if (!IsUpToDate(state_, request.log_end) && MissesLeader(state_)) candidacy_.CampaignAtLatest(kInAMoment);
+  granted = GrantsVote(state_, message, request, history_.AnnouncedBy(message.from.id));
   if (request.pre_vote) {
     // M-08: nothing is written, no timer and no last-contact time moves.
     Prospective* const rival = state_.As<Prospective>();
     if (rival != nullptr && RanksBefore(message.from, request.log_end)) rival->saw_better_asker = true;
-    granted = GrantsPreVote(request) && !history_.RefusesVote(message, request.log_end);
-  } else {
-    const bool voted_before = state_.voted_for.id != kNoNode;
-    granted = GrantsVote(message, request) && (voted_before || !history_.RefusesVote(message, request.log_end));
-    if (granted && !voted_before) {
-      state_.voted_for = message.from;
-      state_.lost_records.VotedFor(request.log_end, state_.epoch);
-      history_.VotedFor(message, request.log_end);
-      state_.StoreElection();
-      candidacy_.CancelLastResort();
-      candidacy_.CampaignAtLatest(kOthersFirst);
-      discovery_.ForgetLeaderless();
-      if (state_.As<Prospective>() != nullptr) roles_.BecomeUnattached(state_.epoch);
-      // M-10: only a granted vote resets the timer.
-      if (Instant* timer = state_.ElectionDeadline(); timer != nullptr && candidacy_.MayLead())
-        *timer = state_.now + state_.timing.Election();
-    }
+  } else if (granted && state_.voted_for.id == kNoNode) {
+    CastVote(message, request);
   }
   if (granted && !state_.is_voter()) QUORATE_MARK("C-16");
   reply(PeerError::kNone);
 }
 
-bool Elections::IsUpToDate(const LogPosition& asker) const {
-  return asker >= state_.log.end();  // M-03: by last epoch, then by end offset
-}
-
-bool Elections::GrantsPreVote(const VoteRequest& request) const {
-  if (!IsUpToDate(request.log_end)) {
-    QUORATE_MARK("C-17");
-    return false;  // M-08: liveness alone would let a stale log disturb for ever
-  }
-  return MissesLeader();
-}
-
-bool Elections::MissesLeader() const {
-  if (state_.As<Leader>() != nullptr) return false;
-  return state_.As<Follower>() == nullptr || state_.leader.IsInDoubt(state_.now);
-}
-
-bool Elections::GrantsVote(const Message& message, const VoteRequest& request) const {
-  if (state_.voted_for.id != kNoNode) {
-    QUORATE_MARK("C-20");
-    return state_.voted_for.Matches(message.from);  // M-04: the same answer, however often
-  }
-  const bool free = state_.As<Unattached>() != nullptr || state_.As<Prospective>() != nullptr;
-  return free && state_.leader.id() == kNoNode && IsUpToDate(request.log_end) &&
-         !state_.lost_records.MayHaveForgotten(state_.log.end(), request.log_end);
+void Elections::CastVote(const Message& message, const VoteRequest& request) {
+  state_.voted_for = message.from;
+  state_.lost_records.VotedFor(request.log_end, state_.epoch);
+  history_.VotedFor(message, request.log_end);
+  state_.StoreElection();
+  candidacy_.CancelLastResort();
+  candidacy_.CampaignAtLatest(kOthersFirst);
+  discovery_.ForgetLeaderless();
+  if (state_.As<Prospective>() != nullptr) roles_.BecomeUnattached(state_.epoch);
+  // M-10: only a granted vote resets the timer.
+  if (Instant* timer = state_.ElectionDeadline(); timer != nullptr && candidacy_.MayLead())
+    *timer = state_.now + state_.timing.Election();
 }
 
 bool Elections::RanksBefore(const ReplicaKey& asker, const LogPosition& asker_end) const {

@@ -5,8 +5,6 @@
 #ifndef QUORATE_RAFT_ELECTION_H_
 #define QUORATE_RAFT_ELECTION_H_
 
-#include <set>
-
 #include "absl/time/time.h"
 #include "raft/candidacy.h"
 #include "raft/core_state.h"
@@ -25,7 +23,7 @@ class Elections {
 
   ElectionRound NewRound();
   void AskForVotes(ElectionRound& round);
-  void RecordOwnVote(ElectionRound& round) const { Record(round, state_.config.self, true, state_.standing()); }
+  void RecordOwnVote(ElectionRound& round) const { round.tally.Record(state_.config.self, true, state_.standing()); }
   void CountRound();
   void CountPreVotes(Prospective& role);
   void CountVotes(Candidate& role);
@@ -49,16 +47,8 @@ class Elections {
   void PriorityChanged();
 
  private:
-  // Returns the unreachable nodes, plus the leader if it has been silent for too long. An election doesn't wait for
-  // their votes.
-  std::set<NodeId> OutOfReach() const;
-  void Record(ElectionRound& round, const ReplicaKey& voter, bool granted, const Standing& standing) const;
   void PreElectionFailed();
-  bool IsUpToDate(const LogPosition& asker) const;
-  bool GrantsPreVote(const VoteRequest& request) const;
-  // Whether this replica knows no leader, or has reason to doubt that its leader is alive.
-  bool MissesLeader() const;
-  bool GrantsVote(const Message& message, const VoteRequest& request) const;
+  void CastVote(const Message& message, const VoteRequest& request);
   bool RanksBefore(const ReplicaKey& asker, const LogPosition& asker_end) const;
 
   CoreState& state_;

@@ -85,8 +85,11 @@ void History::Store(const StoredStanding& next) {
   if (next.history != state_.stored.history) CheckPeersNow();
   // A replica stays silent only for what its log wouldn't tell it after a crash. A slow disk would otherwise cost a
   // new quorum its first leader.
-  const bool must_wait =
-      (next.blank && !state_.stored.blank) || (!next.history.is_zero() && next.history != state_.history());
+  // A founder's part is such a fact: if it commits the founding batch and then forgets its part, most voters may look
+  // blank, although no disk was lost.
+  const bool must_wait = (next.blank && !state_.stored.blank) ||
+                         (!next.history.is_zero() && next.history != state_.history()) ||
+                         (!next.founding.is_zero() && next.founding != state_.stored.founding);
   state_.stored = next;
   if (must_wait) {
     state_.StoreElection();
@@ -173,13 +176,9 @@ void History::VotedFor(const Message& message, const LogPosition& candidate_end)
   state_.stored.founding = message.standing->founding;
 }
 
-// A blank voter may answer a candidate that has a standing, because that candidate discounts the grant (votes.h).
-bool History::RefusesVote(const Message& message, const LogPosition& candidate_end) const {
-  if (state_.stored.blank && candidate_end.end == Offset(0)) return !state_.may_found;
-  if (!state_.config.keeps_history || !message.standing.has_value()) {
-    return state_.lost_records.IsBlankBefore(candidate_end);
-  }
-  return state_.is_bound() && message.standing->history != state_.history();
+HistoryId History::AnnouncedBy(NodeId candidate) const {
+  const auto announced = witnessed_.find(candidate);
+  return announced == witnessed_.end() ? HistoryId() : announced->second;
 }
 
 // ---- Peers ----

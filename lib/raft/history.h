@@ -35,7 +35,8 @@ class History {
   // The caller of Campaigns and VotedFor stores the standing together with the vote.
   void Campaigns();
   void VotedFor(const Message& message, const LogPosition& candidate_end);
-  bool RefusesVote(const Message& message, const LogPosition& candidate_end) const;
+  // The id that `candidate` drew after it had heard from this process, or zero.
+  HistoryId AnnouncedBy(NodeId candidate) const;
 
   // Call with each response of the leader. Returns true if this replica, still empty, has changed its history.
   bool Follow(const Standing& leader, bool is_served);

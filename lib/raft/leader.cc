@@ -166,6 +166,17 @@ void Leading::On(const Message& message, const FetchRequest& request) {
   AdvanceHighWatermark(*role);
 }
 
+void Leading::StepReadmissions(Leader& role) {
+  if (role.held_fetches.empty()) return;
+  if (state_.log.end_offset() < role.barrier_end) {
+    // This record changes nothing, and every release reads it.
+    const std::string record = EncodeControlRecord(KRaftVersion{kKRaftVersion});
+    const absl::StatusOr<Offset> appended = AppendAsLeader(role, BatchKind::kControl, {record}, /*wall_ms=*/0);
+    if (!appended.ok()) return roles_.HaltWith(Reason::kCorruption, appended.status().message());
+  }
+  for (const Message& fetch : TakeReadmittedFetches(state_, role)) On(fetch, std::get<FetchRequest>(fetch.body));
+}
+
 void Leading::OpenFetch(Leader& role, const Message& message, const FetchRequest& request, Progress& replica) {
   if (replica.WentBack(message, request, role.read_round)) {
     state_.effects.refused_life = RefusedLife{message.from, request.durable_end, replica.durable_end()};

@@ -32,6 +32,8 @@ class Leading {
   void SendBeginEpoch(Leader& role);
   void On(const Message& message, const BeginEpochResponse& response);
   void On(const Message& message, const FetchRequest& request);
+  // Appends a barrier if a blank voter needs one, and serves the replicas whose wait is over (readmission.h).
+  void StepReadmissions(Leader& role);
   void PushAll(Leader& role);
   // Call it after the log start offset has advanced. Followers that are now below that offset need a snapshot.
   void OfferSnapshot(Leader& role);

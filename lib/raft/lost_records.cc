@@ -50,12 +50,8 @@ void LostRecords::VotedFor(const LogPosition& asker, Epoch epoch) {
   if (blank_ && asker.end == Offset(0) && !there_since_.has_value()) there_since_ = epoch;
 }
 
-bool LostRecords::OthersHaveNoMore(const VoteTally& tally, const LogPosition& log_end) {
-  if (LacksCommitted(log_end)) return false;
-  if (!Lacks(log_end)) return true;
-  const bool all = tally.Granting().size() == tally.size() && !tally.HasBlankGrant();
-  if (all) lost_end_.reset();
-  return all;
+void LostRecords::WonRound(const LogPosition& log_end, Epoch epoch) {
+  if (Lacks(log_end) && epoch > lost_end_->epoch) lost_end_.reset();
 }
 
 // A replica that started with an empty log may have lost records, so it refuses some votes (IsBlankBefore). This

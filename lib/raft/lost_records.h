@@ -14,9 +14,12 @@
 // Case 1: the last batch is corrupt. The replica knows its lost end. Until its log reaches the lost end again, the
 // replica follows two rules:
 // - It refuses every candidate whose log ends before the lost end.
-// - It becomes a candidate only if all other voters grant its pre-vote. A voter that has the batch would refuse,
+// - It wins a pre-vote or an election only if all other voters grant. A voter that has the batch would refuse,
 //   because its log is longer. So the grants show that no voter has the batch. A majority of grants isn't enough. For
 //   example, A and B commit the batch without C, and A loses it. A and C are a majority, but B still has the batch.
+//
+// Such a round clears the lost end if its epoch is later than the batch's. In the batch's own epoch, a voter may grant
+// a pre-vote and receive the batch afterwards, and the leader then commits it with this replica's old acknowledgement.
 //
 // Case 2 applies to candidates whose messages carry no standing; history.h has the rules for all others.
 // The disk was replaced, and the new disk was formatted with the old identity. The replica doesn't know what it
@@ -63,7 +66,6 @@
 #include "quorate/raft/core.h"
 #include "quorate/types.h"
 #include "raft/replica_log.h"
-#include "raft/votes.h"
 
 namespace quorate::raft {
 
@@ -85,10 +87,8 @@ class LostRecords {
   void Asked(const ReplicaKey& by, const LogPosition& asker, const std::vector<ReplicaKey>& other_voters);
   // Call after this replica has granted its vote in `epoch`.
   void VotedFor(const LogPosition& asker, Epoch epoch);
-  // Returns true if this replica's log has no known loss, or if all voters have granted the pre-vote. If all have
-  // granted it, no voter has the lost records, so the function clears the lost end. The result is always false while
-  // LacksCommitted is true.
-  bool OthersHaveNoMore(const VoteTally& tally, const LogPosition& log_end);
+  // Call when this replica has won a round of votes or pre-votes in `epoch`. That may clear the lost end (case 1).
+  void WonRound(const LogPosition& log_end, Epoch epoch);
   // Call with the high watermark of each fetch response, even if the response brings no records.
   void HeardOfCommit(Offset high_watermark) { committed_end_ = std::max(committed_end_, high_watermark); }
   // Call when the leader of `epoch` has committed up to `high_watermark`. `log` must be a prefix of the leader's log.

@@ -37,6 +37,14 @@
 
 namespace quorate::raft {
 
+// A blank process of a replica that waits for readmission (readmission.h).
+struct BlankLife {
+  IncarnationId process = {};
+  uint64_t round = 0;         // the read round that began when the leader first heard from it
+  Offset barrier_end = {};    // a log that reaches this offset has a record that was appended since
+  uint64_t echoed_round = 0;  // the newest round that it has seen
+};
+
 class Progress {
  public:
   // The kind of a FetchRequest, by its incarnation and session.
@@ -123,9 +131,7 @@ class Progress {
   std::optional<Instant> last_caught_up;
   LogPosition whole_snapshot;  // the last one that it was sent to the end
   bool contested = false;      // another directory has asked for this seat
-  // A blank life of this replica that waits for readmission (readmission.h), and the read round that began for it.
-  IncarnationId blank_life;
-  uint64_t blank_round = 0;
+  BlankLife blank;
   // For sleep.h: no message has been lost since its last fetch; and its silence means that it is caught up.
   bool may_sleep = false;
   bool asleep = false;

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <type_traits>
@@ -153,6 +154,14 @@ struct Leader {
   uint64_t read_round = 0;          // the newest
   uint64_t running_read_round = 0;  // that the present reads wait for
   Offset read_offset;               // from which these may be answered
+
+  // The last fetch of each blank replica that waits, and where the newest of their barriers ends (readmission.h).
+  struct HeldFetch {
+    Message message;
+    Instant until;
+  };
+  std::map<ReplicaKey, HeldFetch> held_fetches;
+  Offset barrier_end;
 
   std::optional<RunningChange> change;
   std::optional<int32_t> host_version;  // that the log is to note as agreed

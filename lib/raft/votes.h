@@ -8,9 +8,9 @@
 
 #include <cstddef>
 #include <set>
-#include <utility>
 #include <vector>
 
+#include "quorate/history.h"
 #include "quorate/types.h"
 #include "raft/voter_set.h"
 
@@ -18,44 +18,42 @@ namespace quorate::raft {
 
 class VoteTally {
  public:
+  enum class Answer { kNone, kGranted, kRefused };
+  struct Ballot {
+    ReplicaKey voter;
+    Answer answer = Answer::kNone;
+    Standing standing = {};  // that came with the answer
+  };
+
   explicit VoteTally(const VoterSet& voters) {
-    answers_.reserve(voters.size());
-    for (const Voter& voter : voters.voters()) answers_.emplace_back(voter.key, Answer::kNone);
+    ballots_.reserve(voters.size());
+    for (const Voter& voter : voters.voters()) ballots_.push_back({.voter = voter.key});
   }
 
   // The answer of `voter`; ignored when it is no voter or has answered before.
-  // `blank`: the voter may have lost its disk, so its grant says nothing about committed records.
-  void Record(const ReplicaKey& voter, bool granted, bool blank = false) {
-    for (auto& [key, answer] : answers_) {
-      if (!key.Matches(voter)) continue;
-      if (answer == Answer::kNone && granted && blank) ++blank_grants_;
-      if (answer == Answer::kNone) answer = granted ? Answer::kGranted : Answer::kRefused;
+  void Record(const ReplicaKey& voter, bool granted, const Standing& standing = {}) {
+    for (Ballot& ballot : ballots_) {
+      if (!ballot.voter.Matches(voter) || ballot.answer != Answer::kNone) continue;
+      ballot.answer = granted ? Answer::kGranted : Answer::kRefused;
+      ballot.standing = standing;
       return;
     }
   }
 
   // How many may answer.
-  [[nodiscard]] size_t size() const { return answers_.size(); }
-  // Some voter knows that this quorum has committed records.
-  void NoteHistory() { has_history_ = true; }
-  // A majority granted. Blank voters count only if every voter granted, and the other voters include a member of each
-  // majority: that member has every committed record, and the candidate's log is no worse (M-43).
-  [[nodiscard]] bool Won() const {
-    const size_t grants = Count(Answer::kGranted), majority = MajorityOf(answers_.size());
-    if (grants - blank_grants_ >= majority) return true;
-    return grants >= majority && grants == answers_.size() && (blank_grants_ < majority || !has_history_);
-  }
-  // Whether a granting voter may have had records that it doesn't remember.
-  [[nodiscard]] bool HasBlankGrant() const { return blank_grants_ > 0 && has_history_; }
+  [[nodiscard]] size_t size() const { return ballots_.size(); }
+  [[nodiscard]] const std::vector<Ballot>& ballots() const { return ballots_; }
+  // A majority granted. CountGrants (vote_rules.h) decides whether that elects the candidate.
+  [[nodiscard]] bool HasMajority() const { return Count(Answer::kGranted) >= MajorityOf(size()); }
 
   // So many refused that no majority can grant any more. Once somebody refused, whom we can't reach counts as
   // refusing, too: else two survivors that split the vote would both wait for the vote of the dead third.
-  [[nodiscard]] bool Lost(const std::set<NodeId>& unreachable) const {
+  [[nodiscard]] bool Lost(const std::set<NodeId>& unreachable, size_t blank_grants = 0) const {
     size_t against = Count(Answer::kRefused);
     if (against == 0) return false;
-    against += blank_grants_;
+    against += blank_grants;
     for (const ReplicaKey& voter : Unanswered()) against += unreachable.count(voter.id);
-    return answers_.size() - against < MajorityOf(answers_.size());
+    return size() - against < MajorityOf(size());
   }
 
   // In key order.
@@ -63,25 +61,21 @@ class VoteTally {
   [[nodiscard]] std::vector<ReplicaKey> Unanswered() const { return Keys(Answer::kNone); }
 
  private:
-  enum class Answer { kNone, kGranted, kRefused };
-
   [[nodiscard]] size_t Count(Answer answer) const {
     size_t count = 0;
-    for (const auto& entry : answers_) count += entry.second == answer ? 1 : 0;
+    for (const Ballot& ballot : ballots_) count += ballot.answer == answer ? 1 : 0;
     return count;
   }
 
   [[nodiscard]] std::vector<ReplicaKey> Keys(Answer answer) const {
     std::vector<ReplicaKey> keys;
-    for (const auto& entry : answers_) {
-      if (entry.second == answer) keys.push_back(entry.first);
+    for (const Ballot& ballot : ballots_) {
+      if (ballot.answer == answer) keys.push_back(ballot.voter);
     }
     return keys;
   }
 
-  std::vector<std::pair<ReplicaKey, Answer>> answers_;  // by key
-  size_t blank_grants_ = 0;
-  bool has_history_ = false;
+  std::vector<Ballot> ballots_;  // by key
 };
 
 }  // namespace quorate::raft

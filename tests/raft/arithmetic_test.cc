@@ -58,14 +58,14 @@ TEST_CASE("votes: won and lost as a recount says") {
       for (const auto& [voter, answer] : twin) (answer ? yes : no)++;
       int silent = 0;
       for (int voter = 1; voter <= n; ++voter) silent += !twin.contains(voter) && unreachable.contains(NodeId(voter));
-      REQUIRE(tally.Won() == (2 * yes > n));
+      REQUIRE(tally.HasMajority() == (2 * yes > n));
       REQUIRE(tally.Lost({}) == (2 * (n - no) <= n));
       REQUIRE(tally.Lost(unreachable) == (no > 0 && 2 * (n - no - silent) <= n));
       REQUIRE(tally.Unanswered().size() == static_cast<size_t>(n - yes - no));
       REQUIRE(tally.Granting().size() == static_cast<size_t>(yes));
     }
   }
-  CHECK_FALSE(VoteTally(VoterSet()).Won());
+  CHECK_FALSE(VoteTally(VoterSet()).HasMajority());
 }
 
 TEST_CASE("epoch index: end offsets and truncation as a list of epochs says") {

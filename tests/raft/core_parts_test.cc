@@ -210,12 +210,9 @@ TEST_CASE("R-05: a voter that has lost records refuses candidates that lack thos
   CHECK_FALSE(lost.MayHaveForgotten(end, End(3, 10)));
   CHECK_FALSE(lost.MayHaveForgotten(End(3, 10), End(3, 9)));  // the replica has caught up
   CHECK_FALSE(lost.Describe(end, Epoch(3)).empty());
-  VoteTally tally(Voters({1, 2, 3}));
-  tally.Record(OneCore::Key(1), true);
-  tally.Record(OneCore::Key(2), true);
-  CHECK_FALSE(lost.OthersHaveNoMore(tally, end));
-  tally.Record(OneCore::Key(3), true);
-  CHECK(lost.OthersHaveNoMore(tally, end));
+  lost.WonRound(end, Epoch(3));  // the leader of that epoch may still commit the records
+  CHECK(lost.Lacks(end));
+  lost.WonRound(end, Epoch(4));
   CHECK_FALSE(lost.Lacks(end));
 }
 

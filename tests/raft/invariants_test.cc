@@ -12,6 +12,7 @@
 #include "raft/snapshot_reads.h"
 #include "raft/snapshots.h"
 #include "raft/transfer.h"
+#include "raft/vote_rules.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
 
@@ -40,6 +41,23 @@ TEST_CASE("invariants of the log") {
   CHECK(Breaks("high_watermark >= start_.end", [] { LogFromTen().CheckCommitted(Offset(9)); }));
   CHECK(Breaks("high_watermark <= end_", [] { LogFromTen().CheckCommitted(Offset(11)); }));
   CHECK(Breaks("generation <= generation_", [] { (void)LogFromTen().Durable(Offset(10), 2); }));
+}
+
+TEST_CASE("invariants of the vote rules") {
+  Xoshiro random(1);
+  CoreConfig config;
+  config.self = OneCore::Key(1);
+  CoreState state(config, RecoveredState(), &random);
+  const VoteTally tally(Voters({1}));
+  const auto ask = [&](int epoch) {
+    CHECK_FALSE(GrantsVote(state, Message(), VoteRequest{Epoch(epoch), {}, false}, HistoryId()));
+  };
+  const auto count = [&] { CHECK(CountGrants(state, tally) == RoundResult::kOpen); };
+  CHECK(Breaks("request.epoch == state.epoch", [&] { ask(1); }));
+  CHECK(Breaks("state.As<Prospective>() != nullptr", count));
+  state.role = Candidate{{tally, 1, kNow, kNow}, kNow};
+  CHECK(Breaks("state.voted_for == state.config.self", [&] { ask(0); }));
+  CHECK(Breaks("state.voted_for == state.config.self", count));
 }
 
 TEST_CASE("invariants of the epoch index, the voter history and the cache of recent batches") {

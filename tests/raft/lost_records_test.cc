@@ -125,6 +125,12 @@ TEST_CASE("R-05: after losing its last records, a voter campaigns only if no oth
   SECTION("no other voter has the lost records") {
     one.Respond(3, VoteResponse{PeerError::kNone, one.core->epoch(), {}, true, true});
     CHECK(one.WaitForRole(ReplicaRole::kCandidate));
+    // A voter may have received the records since its pre-vote, so the election needs all of them too.
+    one.Store();
+    one.Respond(2, VoteResponse{PeerError::kNone, one.core->epoch(), {}, false, true});
+    CHECK(one.core->role() == ReplicaRole::kCandidate);
+    one.Respond(3, VoteResponse{PeerError::kNone, one.core->epoch(), {}, false, true});
+    CHECK(one.core->role() == ReplicaRole::kLeader);
     CHECK(one.core->missing_records() == "");
   }
 }
