@@ -82,7 +82,7 @@ TEST_CASE("A stuck leader hands over to a ready voter, and to a busy one if ther
   }
 }
 
-TEST_CASE("A leader with priority 0 serves until a successor has applied its log") {
+TEST_CASE("A leader with priority 0 serves until a successor has applied its log", "[unmonitored]") {
   BackloggedCluster c;
   const int leader = c.Leader();
   const int first = c.Follower();

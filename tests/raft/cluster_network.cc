@@ -77,8 +77,9 @@ void ClusterNetwork::OnSend(DrivenCore& n, const Message& message) {
     to = peer == n.peers.end() ? 0 : NodeAt(peer->second);
     if (message.to.id >= NodeId(0) && message.to.id != NodeId(to)) return;
   }
-  if (to < 1 || to > static_cast<int>(nodes_.all().size()) || cut_.count({n.id, to}) > 0) return;
-  if (nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().drop_permille)) return;
+  if (to < 1 || to > static_cast<int>(nodes_.all().size())) return;
+  if (cut_.count({n.id, to}) > 0 || nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().drop_permille))
+    return NoteLoss(n.id, to);
   const int copies = nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().duplicate_permille) ? 2 : 1;
   if (searches_overtake_ && n.core->role() == ReplicaRole::kUnattached) searches_.insert({n.id, message.request_id});
   const Instant sent = Transmit(n.id, to, message) + latencies_[{n.id, to}];
@@ -107,6 +108,27 @@ Instant ClusterNetwork::Transmit(int from, int to, const Message& message) {
 void ClusterNetwork::Deliver(int to, const Message& message) {
   // Messages in the network survive a restart of either end (F-N08).
   nodes_.OnNode(to, nodes_.at(to).life, [this, message](ClusterNode& n) { n.core->Receive(nodes_.now(), message); });
+}
+
+void ClusterNetwork::MonitorLinks() {
+  constexpr int kSilentBeatsMax = 5;
+  nodes_.At(nodes_.now() + nodes_.options().timeouts.silence_min / kSilentBeatsMax, [this] { MonitorLinks(); });
+  for (const auto& n : nodes_.all()) {
+    if (n->core == nullptr || n->paused) continue;
+    for (const auto& [peer, endpoint] : n->peers) {
+      const int to = peer.value();
+      if (to < 1 || to > static_cast<int>(nodes_.all().size())) continue;
+      const bool works = NodeAt(endpoint) == to && nodes_.at(to).core != nullptr && !nodes_.at(to).paused &&
+                         !nodes_.at(to).halt.has_value() && !cut_.contains({n->id, to}) && !cut_.contains({to, n->id});
+      int& silent = silent_beats_[{n->id, to}];
+      if (works) {
+        const bool has_lost = lossy_.erase({n->id, to}) > 0;
+        if (std::exchange(silent, 0) >= kSilentBeatsMax || has_lost) Connect(n->id, to);
+      } else if (++silent == kSilentBeatsMax) {
+        Disconnect(n->id, to);
+      }
+    }
+  }
 }
 
 void ClusterNetwork::OnStart(int id) {

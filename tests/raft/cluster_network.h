@@ -14,7 +14,9 @@ namespace quorate::raft {
 
 class ClusterNetwork {
  public:
-  explicit ClusterNetwork(ClusterNodes& nodes) : nodes_(nodes) {}
+  explicit ClusterNetwork(ClusterNodes& nodes) : nodes_(nodes) {
+    if (nodes.options().protocol == TestedProtocol::kHost) MonitorLinks();
+  }
 
   // Gives a stopped node a new port. Messages to the old port no longer reach the node.
   void Move(int id);
@@ -24,6 +26,8 @@ class ClusterNetwork {
   void Disconnect(int from, int to);
   void Connect(int from, int to);
   void OnSend(DrivenCore& n, const Message& message);
+  // Monitored links report a lost message to both ends.
+  void NoteLoss(int from, int to) { lossy_.insert({{from, to}, {to, from}}); }
   // Connects the other nodes to node `id`, which has just started.
   void OnStart(int id);
   void CutLink(int from, int to) { cut_.insert({from, to}); }
@@ -51,10 +55,14 @@ class ClusterNetwork {
   int NodeAt(const Endpoint& endpoint) const;  // returns the node's id, or 0 if no node has that address
   void ConnectLater(ClusterNode& n, NodeId peer, const Endpoint& endpoint);
   void Deliver(int to, const Message& message);
+  // Keeps the promise of CoreConfig::links_are_monitored, at every heartbeat from now on.
+  void MonitorLinks();
 
   ClusterNodes& nodes_;
 
   std::set<std::pair<int, int>> cut_;
+  std::set<std::pair<int, int>> lossy_;
+  std::map<std::pair<int, int>, int> silent_beats_;
   std::map<std::pair<int, int>, SlowLink> slow_;
   std::map<std::pair<int, int>, absl::Duration> latencies_;
   std::set<std::pair<int, uint64_t>> searches_;  // the sender and id of each request that searched for the leader

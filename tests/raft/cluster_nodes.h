@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "base/xoshiro.h"
 #include "raft/core_driver.h"
+#include "raft/tested_protocol.h"
 #include "support/agenda.h"
 
 namespace quorate::raft {
@@ -39,6 +40,7 @@ struct ClusterOptions {
   uint64_t snapshot_bytes_per_second = 0;
   int snapshot_fault_permille = 0;  // the chance that a snapshot's write or verification fails
   QuorumTimeouts timeouts = {};
+  TestedProtocol protocol = ProtocolUnderTest();
 };
 
 struct ClusterNode : DrivenCore {

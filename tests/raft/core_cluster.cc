@@ -32,6 +32,7 @@ CoreCluster::CoreCluster(ClusterOptions options)
   for (const auto& node : nodes_.all()) {
     const bool spare = node->id > nodes_.options().voters + nodes_.options().observers;
     const auto place = static_cast<size_t>(node->id - 1);
+    SetProtocol(nodes_.options().protocol, &node->config);
     node->config.cluster_id = cluster_id();
     node->config.may_vote = node->id <= nodes_.options().voters || spare;
     node->config.advertised_endpoints = {node->address};
@@ -97,6 +98,7 @@ void CoreCluster::Resume(int id) {
 
 absl::StatusOr<Offset> CoreCluster::Propose(int id, const std::string& record) {
   if (!alive(id) || nodes_.at(id).paused) return absl::UnavailableError("the node is stopped or paused");
+  if (core(id).holds_proposals()) return absl::UnavailableError("the founding is unfinished");
   absl::StatusOr<Offset> offset = Offset(0);
   Do(id, [&](Core& core, Instant now) {
     const absl::string_view view = record;
@@ -249,7 +251,8 @@ void CoreCluster::Inject(int to, const Message& message) {
 
 void CoreCluster::OnSend(DrivenCore& n, const Message& message) {
   if (record_sent) sent_.push_back(message);
-  if (!filter || filter(message)) network_.OnSend(n, message);
+  if (!filter || filter(message)) return network_.OnSend(n, message);
+  network_.NoteLoss(n.id, message.to.id.value());
 }
 
 }  // namespace quorate::raft

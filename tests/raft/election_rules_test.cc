@@ -28,8 +28,8 @@ absl::Duration UntilItStands(OneCore& one) {
   return one.WaitForRole(ReplicaRole::kProspective) ? one.now - since : absl::InfiniteDuration();
 }
 
-TEST_CASE("a voter that was just started stands soon when a majority knows no leader") {
-  OneCore one({.voters = {1, 2, 3, 4, 5}});
+TEST_CASE("a voter that was just started stands soon when a majority knows no leader", "[unmonitored]") {
+  OneCore one({.voters = {1, 2, 3, 4, 5}, .log = OneCore::Log(0, 1, 0)});
   one.Wait(absl::ZeroDuration());
   const Message asked_2 = one.sent.back();
   REQUIRE(asked_2.to.id == NodeId(2));
@@ -46,7 +46,7 @@ TEST_CASE("a voter that was just started stands soon when a majority knows no le
 }
 
 TEST_CASE("what others know of a leader counts only until a voter has followed, voted or stood") {
-  OneCore one;
+  OneCore one({.log = OneCore::Log(0, 1, 0)});
   one.Wait(absl::ZeroDuration());
   const Message asked = one.sent.back();
   SECTION("followed") {
@@ -54,7 +54,7 @@ TEST_CASE("what others know of a leader counts only until a voter has followed, 
     one.Request(3, EndEpochRequest{Epoch(1), {OneCore::Key(2), OneCore::Key(1)}});
   }
   SECTION("voted") {
-    one.Request(3, Vote(1));
+    one.Request(3, Vote(1, 1));
     one.Store();
     REQUIRE(one.Last<VoteResponse>()->granted);
   }
@@ -70,7 +70,7 @@ TEST_CASE("what others know of a leader counts only until a voter has followed, 
 }
 
 TEST_CASE("a voter that is started into a living quorum follows, and doesn't stand") {
-  OneCore one;
+  OneCore one({.log = OneCore::Log(0, 1, 0)});
   one.Wait(absl::ZeroDuration());
   FetchResponse answer = KnowsNoLeader(one);
   answer.leader = {NodeId(3), {OneCore::Address(3)}};
@@ -224,8 +224,8 @@ TEST_CASE("M-05: an answer that carries an error is not a grant, whatever else i
 }
 
 TEST_CASE("M-06: an observer answers votes") {
-  OneCore one({.self = 9, .may_vote = false});
-  one.Request(2, Vote(5));
+  OneCore one({.self = 9, .log = OneCore::Log(0, 1, 1), .may_vote = false});
+  one.Request(2, Vote(5, 2, 1));
   one.Store();
   CHECK(one.Last<VoteResponse>()->granted);
   CHECK(one.core->NextDeadline() - one.now < absl::Seconds(1));  // discovery goes on
@@ -334,7 +334,8 @@ TEST_CASE("M-12: an observer never stands, not even when a leader names it") {
   }
 }
 
-TEST_CASE("a broken connection to the leader starts a pre-election at once; refused, it follows again") {
+TEST_CASE("a broken connection to the leader starts a pre-election at once; refused, it follows again",
+          "[unmonitored]") {
   OneCore one;
   one.core->PeerConnected(one.now, NodeId(2));
   one.Follow(2, 1);

@@ -86,7 +86,7 @@ TEST_CASE("failovers stay fast when network and disks are uneven") {
 
 // A slow disk can outlast the time that the other one gives way. Then both vote for themselves, and the third vote,
 // which could still decide it, is the dead leader's: nobody waits for that.
-TEST_CASE("a split vote of the survivors costs a short backoff, not the election timeout") {
+TEST_CASE("a split vote of the survivors costs a short backoff, not the election timeout", "[unmonitored]") {
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     INFO("seed " << seed);
     // Half of the leaders vanish: their connections don't break, they only fall silent.
@@ -94,7 +94,11 @@ TEST_CASE("a split vote of the survivors costs a short backoff, not the election
     CoreCluster cluster({.seed = seed, .announce_crashes = !vanishes});
     cluster.StartAll();
     REQUIRE(Settles(cluster));
-    if (vanishes) cluster.RunFor(absl::Seconds(1));
+    if (vanishes) {
+      cluster.RunFor(absl::Milliseconds(10));
+      REQUIRE(cluster.Propose(cluster.Leader(), "aligns the heartbeats").ok());
+      cluster.RunFor(absl::Seconds(1));
+    }
     const absl::Duration noticed = vanishes ? absl::Milliseconds(160) : absl::ZeroDuration();
     const int old_leader = cluster.Leader();
     const Instant crash = cluster.now();
@@ -142,7 +146,7 @@ TEST_CASE("across regions, two survivors seldom split their votes, and never wai
   CHECK(splits <= 5);
 }
 
-TEST_CASE("a voter that was refused asks again when the others have waited half of their patience") {
+TEST_CASE("a voter that was refused asks again when the others have waited half of their patience", "[unmonitored]") {
   // Node 1's patience is the shortest; those of the others, which know nothing yet of the leader's rhythm, the longest.
   CoreCluster cluster({.announce_crashes = false});
   cluster.StartAll();
@@ -165,7 +169,7 @@ TEST_CASE("a voter that was refused asks again when the others have waited half 
 
 // A connection has two ends and there are two of them: what the dead leader sent on its own may be read after
 // ours to it broke.
-TEST_CASE("late words of a dead leader don't bring it back to life") {
+TEST_CASE("late words of a dead leader don't bring it back to life", "[unmonitored]") {
   CoreCluster cluster({});
   cluster.StartAll();
   REQUIRE(Settles(cluster));
@@ -214,7 +218,7 @@ TEST_CASE("a candidate that dies with the others' votes isn't waited for") {
   CHECK(cluster.violations() == kNone);
 }
 
-TEST_CASE("a silent leader is replaced after the fetch timeout") {
+TEST_CASE("a silent leader is replaced after the fetch timeout", "[unmonitored]") {
   CoreCluster cluster({.announce_crashes = false});
   cluster.StartAll();
   REQUIRE(Settles(cluster));

@@ -28,7 +28,8 @@ int ElectionsWithPauses(uint64_t seed, uint64_t longest_ms) {
   return c.core(1).epoch().value() - first.value();
 }
 
-TEST_CASE("F-P06: repeated leader pauses cause few elections, because adapted timeouts survive leader changes") {
+TEST_CASE("F-P06: repeated leader pauses cause few elections, because adapted timeouts survive leader changes",
+          "[unmonitored]") {
   for (uint64_t seed = 1; seed <= 2; ++seed) {
     INFO("seed " << seed);
     CHECK(ElectionsWithPauses(seed, 500) <= 8);

@@ -73,7 +73,8 @@ TEST_CASE("M-09: a voter whose new session has nothing to acknowledge is asked w
   CHECK(one.core->role() != ReplicaRole::kLeader);
 }
 
-TEST_CASE("M-09: a voter that stops fetching and only responds keeps a leader for half a fetch timeout more") {
+TEST_CASE("M-09: a voter that stops fetching and only responds keeps a leader for half a fetch timeout more",
+          "[unmonitored]") {
   OneCore one;
   Lead(one);
   one.Request(2, one.Fetch(3, 3));

@@ -1,5 +1,5 @@
 // Tests rule R-05. A replica may have lost records that it had acknowledged. It must then not vote for a candidate that
-// may lack those records too.
+// may lack those records too. Under the history rules, an empty voter refuses only candidates without a standing.
 #include "raft/one_core.h"
 #include "support/catch.h"
 
@@ -27,18 +27,20 @@ bool GrantsPreVote(OneCore& one, const LogPosition& log_end) {
 }
 
 TEST_CASE("R-05: a voter with an empty log votes only for candidates with empty logs", "[raft]") {
-  OneCore one;
+  OneCore one({.peers_have_standing = false});
   CHECK(one.core->missing_records() == "");
   CHECK_FALSE(GrantsPreVote(one, EndAt(3, 10)));
   CHECK_FALSE(VotesFor(one, EndAt(3, 10)));
   CHECK(one.core->missing_records() != "");
 
   SECTION("after a restart, the voter still refuses a candidate with records") {
-    OneCore again({.election = one.stored});
+    OneCore again({.election = one.stored, .peers_have_standing = false});
     CHECK_FALSE(GrantsPreVote(again, EndAt(3, 10)));
     CHECK_FALSE(VotesFor(again, EndAt(3, 10)));
   }
-  SECTION("a candidate without records gets its vote") { CHECK(VotesFor(one, EndAt(0, 0))); }
+  SECTION("a candidate without records gets its vote, unless it remembers that records exist (M-42)") {
+    CHECK(VotesFor(one, EndAt(0, 0)) == !TestsHistory());
+  }
   SECTION("it votes normally once it has caught up") {
     const int epoch = one.core->epoch().value() + 1;
     one.Follow(3, epoch);
@@ -57,10 +59,10 @@ TEST_CASE("R-05: a voter with an empty log votes only for candidates with empty 
 // accepts a candidate whose last record is from epoch E or later.
 TEST_CASE("R-05: a voter with an empty log accepts candidates with records from the epoch of its first vote",
           "[raft]") {
-  OneCore one;
+  OneCore one({.peers_have_standing = false});
   REQUIRE(VotesFor(one, EndAt(0, 0)));
   const int epoch = one.core->epoch().value();
-  OneCore again({.election = one.stored});
+  OneCore again({.election = one.stored, .peers_have_standing = false});
   for (OneCore* core : {&one, &again}) {
     CHECK_FALSE(GrantsPreVote(*core, EndAt(epoch - 1, 7)));
     CHECK(VotesFor(*core, EndAt(epoch, 1)));
@@ -72,7 +74,7 @@ TEST_CASE("R-05: a voter with an empty log accepts candidates with records from 
 // has never run before refuses even that candidate.
 TEST_CASE("R-05: a restarted voter with an empty log may vote for the most up-to-date candidate", "[raft]") {
   const bool ran_before = GENERATE(true, false);
-  OneCore::Setup setup;
+  OneCore::Setup setup{.peers_have_standing = false};
   if (ran_before) setup.election = ElectionState{Epoch(2), {}, kNoNode};
   OneCore one(setup);
   CHECK_FALSE(GrantsPreVote(one, EndAt(1, 3)));  // node 3 may have a longer log
@@ -92,8 +94,13 @@ TEST_CASE("R-05: a voter that began with an empty log doesn't campaign while it 
   one.Sync();
   REQUIRE(one.core->log_end() == EndAt(1, 4));
   SECTION("the leader falls silent") {
+    if (TestsHost()) one.core->PeerDisconnected(one.now, NodeId(3));
+    one.Take();
+    one.Store();
     REQUIRE(one.WaitForRole(ReplicaRole::kProspective));
     one.Respond(2, VoteResponse{PeerError::kNone, one.core->epoch(), {}, true, true});
+    // M-43: a blank voter needs the grants of the others.
+    if (TestsHistory()) one.Respond(3, VoteResponse{PeerError::kNone, one.core->epoch(), {}, true, true});
   }
   SECTION("the leader names the voter as its first successor") {
     one.Request(3, EndEpochRequest{.epoch = Epoch(1), .preferred_successors = {OneCore::Key(1), OneCore::Key(2)}});

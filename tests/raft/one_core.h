@@ -2,7 +2,7 @@
 // no honest peer would send, or an order of events that a cluster only meets by luck.
 //
 // The core is node 1 of voters 1, 2 and 3 unless told otherwise. Stores and appends complete when Store() and Sync()
-// say so.
+// say so. Under the history rules, the peers answer an empty core's survey by themselves.
 #ifndef QUORATE_TESTS_RAFT_ONE_CORE_H_
 #define QUORATE_TESTS_RAFT_ONE_CORE_H_
 
@@ -15,6 +15,7 @@
 #include "base/xoshiro.h"
 #include "quorate/raft/core.h"
 #include "quorate/raft/recovery.h"
+#include "raft/tested_protocol.h"
 #include "raft/voter_set.h"
 
 namespace quorate::raft {
@@ -35,6 +36,8 @@ struct OneCoreSetup {
   uint64_t partial_bytes = 0;
   uint64_t snapshot_bytes_per_second = 0;
   std::optional<LogPosition> lost_end = {};
+  TestedProtocol protocol = ProtocolUnderTest();
+  bool peers_have_standing = true;  // false: they run a release before 0.4
 };
 
 class OneCore {
@@ -42,6 +45,8 @@ class OneCore {
   using Setup = OneCoreSetup;
 
   explicit OneCore(Setup setup = {}) : random_(42) {
+    SetProtocol(setup.protocol, &config_);
+    peers_have_standing_ = setup.peers_have_standing && config_.keeps_history;
     config_.cluster_id = Cluster();
     config_.self = Key(setup.self);
     config_.incarnation = IncarnationId(Uuid(9, 1));
@@ -64,6 +69,7 @@ class OneCore {
     core = Core::Make(config_, std::move(recovered), &random_);
     core->Start(now);
     Take();
+    ConnectPeers();
   }
 
   static ClusterId Cluster() { return ClusterId(Uuid(1, 0xC1A5)); }
@@ -98,6 +104,7 @@ class OneCore {
     m.request_id = ++request_id_;
     m.body = std::move(body);
     if (m.IsResponse()) m.request_incarnation = config_.incarnation;
+    if (peers_have_standing_) m.standing = StandingOfPeer();
     return m;
   }
   void Receive(const Message& message) {
@@ -203,7 +210,8 @@ class OneCore {
   void Take() {
     Effects effects = core->TakeEffects();
     log_generation = effects.log_generation;
-    for (auto& message : effects.send) sent.push_back(std::move(message));
+    std::vector<Message> probes;
+    for (auto& message : effects.send) (IsBackgroundProbe(message) ? probes : sent).push_back(std::move(message));
     for (auto& operation : effects.log) log.push_back(std::move(operation));
     for (auto& outcome : effects.reads) reads.push_back(std::move(outcome));
     for (auto& read : effects.read_log) read_log.push_back(read);
@@ -215,6 +223,7 @@ class OneCore {
     if (effects.install_snapshot.has_value()) installed.push_back(effects.install_snapshot->info);
     if (effects.store.has_value()) store = effects.store;
     if (effects.halt.has_value()) halt = effects.halt;
+    AnswerProbes(probes);
   }
 
   std::unique_ptr<Core> core;
@@ -235,6 +244,11 @@ class OneCore {
   uint64_t log_generation = 0;
 
  private:
+  void ConnectPeers();
+  Standing StandingOfPeer() const;
+  void AnswerProbes(const std::vector<Message>& probes);
+
+  bool peers_have_standing_ = false;
   CoreConfig config_;
   Xoshiro random_;
   uint64_t request_id_ = 1000;

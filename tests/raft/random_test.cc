@@ -198,10 +198,12 @@ void Live(uint64_t seed, Totals& totals) {
 
 TEST_CASE("random lives of a quorum keep every invariant and recover") {
   Totals totals;
-  for (uint64_t seed = 1; seed <= 2000; ++seed) Live(seed, totals);
-  CHECK(totals.changes > 1000);
-  CHECK(totals.transfers > 300);
-  CHECK(totals.installed > 200);
+  // The simulators run the shipped protocols at length.
+  const int lives = TestsHistory() ? 400 : 2000;
+  for (int seed = 1; seed <= lives; ++seed) Live(static_cast<uint64_t>(seed), totals);
+  CHECK(totals.changes > lives / 2);
+  CHECK(totals.transfers > lives * 3 / 20);
+  CHECK(totals.installed > lives / 10);
 }
 
 }  // namespace

@@ -162,6 +162,11 @@ TEST_CASE("M-19: the seven logs of the Raft paper's figure 7 end like the leader
       REQUIRE(fetch != follower.sent.rend());
       leader.sent.clear();
       leader.Receive(*fetch);
+      if (other.empty() && TestsHistory()) {  // M-44: the other voters store the barrier
+        const int64_t end = leader.core->log_end().end.value();
+        leader.Sync();
+        leader.Request(3, leader.Fetch(end, end, /*session=*/i + 1));
+      }
       for (const ReadLog& read : std::exchange(leader.read_log, {})) {
         std::vector<Batch> older = log(leader_log);
         older.erase(older.begin(), older.begin() + read.from.value());
@@ -173,10 +178,11 @@ TEST_CASE("M-19: the seven logs of the Raft paper's figure 7 end like the leader
       for (const Message& answer : answers) {
         if (answer.to.id == NodeId(2)) follower.Receive(answer);
       }
+      follower.Store();
     }
     CHECK(follower.core->log_end() == leader.core->log_end());
     const std::vector<Batch> mine = follower.core->ReadTail(Offset(10), 1u << 20);
-    REQUIRE(mine.size() == 1);
+    REQUIRE(mine.size() == leader.core->ReadTail(Offset(10), 1u << 20).size());
     CHECK(mine[0].crc() == leader.core->ReadTail(Offset(10), 1u << 20)[0].crc());
   }
 }

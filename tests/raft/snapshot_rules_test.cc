@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "quorate/status.h"
+#include "raft/quorum_notes.h"
 #include "raft/snapshot_reads.h"
 #include "raft/snapshot_setup.h"
 #include "support/catch.h"
@@ -257,9 +258,17 @@ TEST_CASE("F-D07: a leader that can't read its snapshot stops; one that is only 
 
 // ---- A snapshot of its own. -------------------------------------------------------------------------------
 
+// Its leader needn't append a history id, so the offsets are the same under each protocol.
+OneCoreSetup WithSnapshotAndHistory() {
+  Xoshiro random(1);
+  OneCoreSetup setup = WithSnapshot();
+  setup.snapshot->voters.removed = WithNotes({}, {.history = DrawHistoryId(HistoryOrigin::kAdopted, &random)});
+  return setup;
+}
+
 TEST_CASE("M-21: a snapshot is of committed state, at a batch's end, with the epoch that is there") {
   const auto halts = [](LogPosition id, LogPosition trim_to) {
-    LeaderWithSnapshot one;
+    LeaderWithSnapshot one(WithSnapshotAndHistory());
     one.Ask(20, 3);
     one.Request(2, one.Fetch(26, 26, one.session));
     REQUIRE(one.core->high_watermark() == Offset(26));
@@ -283,7 +292,7 @@ TEST_CASE("M-21: a snapshot is of committed state, at a batch's end, with the ep
 }
 
 TEST_CASE("the log is trimmed behind a snapshot, and who is being sent what is gone is told at once") {
-  OneCoreSetup setup = WithSnapshot();
+  OneCoreSetup setup = WithSnapshotAndHistory();
   setup.tail_bytes = 1;
   LeaderWithSnapshot one(setup);
   one.Ask(20, 3);

@@ -207,7 +207,7 @@ TEST_CASE("priority 0: the last voter that may lead can neither be removed nor s
   CHECK(c.violations().empty());
 }
 
-TEST_CASE("after a crash the voter with the higher priority leads, though both notice at once") {
+TEST_CASE("after a crash the voter with the higher priority leads, though both notice at once", "[unmonitored]") {
   int won = 0;
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     ClusterOptions options;
@@ -313,7 +313,8 @@ TEST_CASE("on a network that hiccups nobody is replaced needlessly, and a hang i
   }
 }
 
-TEST_CASE("what a quiet quorum costs: a follower asks for a sign of life five times in the shortest silence") {
+TEST_CASE("what a quiet quorum costs: a follower asks for a sign of life five times in the shortest silence",
+          "[unmonitored]") {
   TransferCluster c;
   c.RunFor(Seconds(1));
   c.record_sent = true;
@@ -323,7 +324,8 @@ TEST_CASE("what a quiet quorum costs: a follower asks for a sign of life five ti
   // Two followers, one question per 30 ms and a round trip each.
   CHECK(asked > 600);
   CHECK(asked < 680);
-  CHECK(c.sent().size() < 2 * 680);
+  const size_t probes = TestsHistory() ? 6 * 6 : 0;  // of the history, on each link every 1.8 s
+  CHECK(c.sent().size() < 2 * (680 + probes));
 }
 
 }  // namespace

@@ -8,6 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "quorate/raft/recovery.h"
+#include "raft/quorum_notes.h"
+#include "raft/tested_protocol.h"
 
 namespace quorate::scenarios {
 namespace {
@@ -40,6 +42,7 @@ World::World(WorldOptions options) : CoreDriver(options.chunk_bytes), options_(s
     node->id = id;
     // No two clocks show the same.
     node->now = Instant::FromNanos(int64_t{1'000'000'000} * id);
+    raft::SetProtocol(raft::ProtocolUnderTest(), &node->config);
     node->config.cluster_id = Cluster();
     node->config.self = KeyOf(id, 1);
     node->config.may_vote = id <= options_.voters + options_.spares;
@@ -72,6 +75,10 @@ void World::GiveLog(Node& node, const std::vector<Epoch>& epochs) {
         *Batch::Make({end.end, epoch, BatchKind::kData, Cluster().value().low(), 0}, absl::MakeConstSpan(&view, 1)));
   }
   node.disk.synced = node.disk.End().end;
+  if (node.config.keeps_history) {
+    Xoshiro same_for_all(1);
+    node.disk.election.emplace().standing.history = raft::DrawHistoryId(raft::HistoryOrigin::kAdopted, &same_for_all);
+  }
   referee().OnGivenLog(node);
 }
 
@@ -209,6 +216,7 @@ Node* World::NextTimer(const std::vector<Node*>& nodes, const std::map<int, Inst
 }
 
 void World::Tick(const std::vector<Node*>& nodes, absl::Duration duration) {
+  ReportLosses(nodes);
   std::map<int, Instant> began;
   for (const Node* node : nodes) began[node->id] = node->now;
   absl::Duration at;
@@ -226,12 +234,13 @@ bool World::Campaign(Node& node) {
     return node.core->role() == ReplicaRole::kProspective || node.core->role() == ReplicaRole::kCandidate;
   };
   for (int timers = 0; timers < 1000 && node.running(); ++timers) {
-    if (node.core->NextDeadline().is_infinite()) return false;
     // Its search for a leader, its keep-alives: nobody hears them, and nobody wants to read them.
     const size_t lines = transcript_.size();
     const size_t packets = network_.All().size();
     const ReplicaRole role = node.core->role();
     const bool stood = stands();
+    if (timers == 0) ReportLosses({&node});
+    if (node.core->NextDeadline().is_infinite()) return false;
     node.now = std::max(node.now, node.core->NextDeadline());
     Do(node, [](raft::Core& core, Instant now) { core.Tick(now); });
     // A new round of one that stands already is a new pre-election, or the step to a candidate.
@@ -281,6 +290,7 @@ bool World::Run(absl::Duration duration) {
     all.push_back(node.get());
     began[node->id] = node->now;
   }
+  ReportLosses(all);
   absl::Duration at;
   for (int steps = 0; steps < kStepsMax; ++steps) {
     if (!Stabilize()) return false;
@@ -327,6 +337,29 @@ void World::Settle(Node& node) {
     node.jobs.erase(job);
     done();
     return Settle(node);
+  }
+  DeliverProbes();
+}
+
+void World::DeliverProbes() {
+  for (const Message& message : std::exchange(probes_, {})) {
+    Node* const to = Find(message.to.id.value());
+    if (to != nullptr && Reaches(*Find(message.from.id.value()), *to)) Receive(*to, message);
+  }
+}
+
+bool World::Reaches(const Node& from, const Node& to) const {
+  return from.running() && !from.paused && to.running() && !to.paused && !network_.IsCut(from.id, to.id);
+}
+
+// Scripts drop and hold messages at will. A monitored link reports that, so nobody sleeps through it.
+void World::ReportLosses(const std::vector<Node*>& nodes) {
+  for (Node* node : nodes) {
+    if (!node->config.links_are_monitored || !node->running() || node->paused) continue;
+    if (!node->core->asleep() && std::ranges::none_of(node->core->Progress(), &raft::ReplicaProgress::asleep)) continue;
+    for (const auto& peer : nodes_) {
+      if (peer.get() != node) Connect(*node, *peer);
+    }
   }
 }
 
@@ -394,6 +427,9 @@ void World::OnPeer(raft::DrivenCore& node, const raft::PeerAddress& peer) {
 
 void World::OnSend(raft::DrivenCore& node, const Message& sent) {
   const Message message = Addressed(node, sent);
+  if (raft::IsBackgroundProbe(sent)) probe_ids_.insert({sent.from_incarnation, sent.request_id});
+  const bool answers_probe = sent.IsResponse() && probe_ids_.contains({sent.request_incarnation, sent.request_id});
+  if (raft::IsBackgroundProbe(sent) || answers_probe) return probes_.push_back(message);
   const Network::Fate fate = network_.Send(message);
   if (transcript_.quiet()) return;
   const char* const text = fate == Network::Fate::kLost ? ", lost" : fate == Network::Fate::kHeld ? ", held" : "";

@@ -12,7 +12,9 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -92,6 +94,10 @@ class World : public raft::CoreDriver {
 
  private:
   void Settle(Node& node);
+  // The probes of the history rules arrive at once and unseen, so that one script fits every tested protocol.
+  void DeliverProbes();
+  bool Reaches(const Node& from, const Node& to) const;
+  void ReportLosses(const std::vector<Node*>& nodes);
 
   // What the driver leaves to the test: when disks finish, where messages go, and what is written down.
   void OnEffects(raft::DrivenCore& node, const raft::Effects& effects) override;
@@ -114,6 +120,8 @@ class World : public raft::CoreDriver {
   const WorldOptions options_;
   std::vector<std::unique_ptr<Node>> nodes_;
   Network network_;
+  std::vector<Message> probes_;
+  std::set<std::pair<IncarnationId, uint64_t>> probe_ids_;
   Transcript transcript_;
   uint64_t last_change_ = 0;
   uint64_t last_transfer_ = 0;
