@@ -275,7 +275,8 @@ void World::Open(int host, int group, uint32_t generation) {
   };
   GroupDependencies dependencies{.state_machine = replica.state.get()};
   dependencies.on_fault = [this, is_excused, host, group](const absl::Status& cause) {
-    if (!is_excused()) Fail(absl::StrCat("group ", group, " halts on host ", host, ": ", cause.message()));
+    if (!is_excused() || absl::StrContains(cause.message(), "broken invariant"))
+      Fail(absl::StrCat("group ", group, " halts on host ", host, ": ", cause.message()));
   };
   QuorumOptions wanted = group_options_;
   wanted.cluster_id = groups[group].id;

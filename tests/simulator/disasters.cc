@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "quorate/quorum_recovery.h"
+#include "simulator/forgotten_vote.h"
 #include "simulator/supervised_quorum.h"
 #include "storage/layout.h"
 #include "testing/simulator/disk_rot.h"
@@ -19,6 +20,7 @@ namespace quorate::testing::simulator {
 namespace {
 
 constexpr int kDisastersPerRun = 4;
+constexpr int kLostVotesPerRun = 2;
 constexpr absl::Duration kSelfHealingMax = absl::Seconds(90);
 constexpr absl::Duration kDetectionMax = absl::Seconds(8);  // of damage, and of a second history within reach
 constexpr absl::Duration kOperatorsPatience = absl::Seconds(15);
@@ -62,6 +64,7 @@ class Disasters {
       OneIn(5) ? RestoreBackups() : LoseVolumes();
       ExpectHealth();
     }
+    LoseVotes();
     result_.violation = quorum_.violation();
     result_.trace_hash = scheduler_.trace().value();
     result_.events = scheduler_.events();
@@ -103,7 +106,7 @@ class Disasters {
   void Write() {
     scheduler_.After(UpTo(80), EventKind::kClient, Scheduler::kNobody, [this] { Write(); });
     QuorumNode* const node = quorum_.At(AnyOf(all_)).node.get();
-    if (node == nullptr) return;
+    if (node == nullptr || !is_writing_) return;
     const StateId record = ++result_.calls;
     node->Propose({.records = {absl::StrCat(record)}}, [this, record](const absl::StatusOr<Proposed>& proposed) {
       if (proposed.ok()) Acknowledged(record);
@@ -213,6 +216,16 @@ class Disasters {
     quorum_.At(0).lists_peers = true;
     for (const int i : lost) {
       if (Describe(i).history != history_) Wipe(i);
+    }
+  }
+
+  // Only a reused directory id lets a new disk stand in for the one that has voted.
+  void LoseVotes() {
+    if (deployment_.style != Deployment::Style::kFixedDirectories || all_.size() < 3) return;
+    for (int n = 0; n < kLostVotesPerRun && Fine(); ++n) {
+      if (ForgetAVote(quorum_, scheduler_, random_, all_, [this](bool on) { is_writing_ = on; }))
+        Count(FaultKind::kReplaceDisk);
+      ExpectHealth();
     }
   }
 
@@ -353,6 +366,7 @@ class Disasters {
   const Deployment deployment_;
   std::vector<int> all_;
   RunResult result_;
+  bool is_writing_ = true;
   StateId acknowledged_ = 0;  // the newest acknowledged record of the history that the operator keeps
   StateId shared_ = 0;        // what all disks held when the members were last ready
   Offset shared_end_;

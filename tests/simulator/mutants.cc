@@ -59,6 +59,7 @@ const std::vector<Mutant>& Mutants() {
       {"M-38", "a node of another cluster is listened to", "I-01 I-06 I-13 I-14 I-26 I-30"},
       {"M-39", "a node whose files are missing begins anew", "I-03 I-12"},
       {"M-40", "a snapshot carries the newest voter set, committed or not", ""},
+      {"M-44", "a read round readmits a blank voter, although its forgotten vote may still count", "I-30 I-32"},
       {"H-02", "an empty disk is taken for a new cluster", "I-30 I-32 I-33"},
       {"H-04", "damage in the log stops a member, although a copy exists", "I-28 I-30 I-31"},
       {"R-01", "a write is reported before it is synced", "I-12 I-28"},
@@ -88,7 +89,8 @@ Hunt HuntFor(const Mutant& mutant, uint64_t first, uint64_t seeds_max) {
     SimulationPlan plan = DrawPlan(seed);
     if (absl::StartsWith(mutant.id, "S-")) DrawSessions(&plan);
     if (absl::StartsWith(mutant.id, "D-")) DrawDatabase(&plan);
-    const RunResult result = mutant.id == "H-02" ? RunDisasters(seed, options) : RunOwn(plan, options);
+    const bool needs_disasters = mutant.id == "H-02" || mutant.id == "M-44";
+    const RunResult result = needs_disasters ? RunDisasters(seed, options) : RunOwn(plan, options);
     hunt.reached = hunt.reached || result.mutant_was_reached;
     if (!result.violation.has_value()) continue;
     hunt.seed = seed;

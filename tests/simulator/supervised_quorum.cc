@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/random_uuid.h"
@@ -107,7 +108,7 @@ SupervisedQuorum::SupervisedQuorum(Scheduler* scheduler, uint64_t seed, const De
                {.on_send =
                     [this](int /*node*/, const Message& message) {
                       if (options_.trace) options_.trace(MessageText(scheduler_->now(), message));
-                      return true;
+                      return !passes || passes(message);
                     },
                 .on_deliver = [](int /*node*/, const Message& /*message*/) {},
                 .is_paused = [](int /*node*/) { return false; }}) {
@@ -197,7 +198,8 @@ void SupervisedQuorum::Start(int index) {
 }
 
 void SupervisedQuorum::Ended(int index, const absl::Status& cause) {
-  if (!At(index).may_halt) Fail("I-30", absl::StrCat("node ", index, " stopped itself: ", cause.message()));
+  if (!At(index).may_halt || absl::StrContains(cause.message(), "broken invariant"))
+    Fail("I-30", absl::StrCat("node ", index, " stopped itself: ", cause.message()));
   Kill(index, absl::Milliseconds(300));
 }
 

@@ -85,6 +85,8 @@ class SupervisedQuorum {
   void Fail(const std::string& invariant, const std::string& what);
   [[nodiscard]] const std::optional<Violation>& violation() const { return violation_; }
 
+  std::function<bool(const Message&)> passes;  // if it is set, the other messages are lost
+
  private:
   class Replica;
   class TruncationWatch;

@@ -402,6 +402,7 @@ void Cluster::Bury(Node* node) {
   node->files.SetQuotaBytes(UINT64_MAX);
   node->survival = Survival::kAll;
   node->excuse.clear();
+  node->vote_file_failed = false;
   node->crash_at_send = 0;
   node->dying = false;
   if (on_burial) on_burial(node->index);
@@ -450,7 +451,9 @@ void Cluster::Halted(int index, uint64_t life, const absl::Status& cause) {
   if (node.rot.has_value() && !node.heals && ReasonOf(cause) == Reason::kCorruption) {
     node.excuse = "its disk rots";
   }
-  if (node.excuse.empty()) {
+  if (absl::StrContains(cause.message(), "broken invariant")) {
+    referee_->Fail("I-30", absl::StrCat("no fault excuses the halt of node ", index, ": ", cause.message()));
+  } else if (node.excuse.empty()) {
     referee_->Fail("I-30",
                    absl::StrCat("node ", index, " stopped itself, and nothing was done to it: ", cause.message()));
   }
@@ -525,6 +528,8 @@ void Cluster::Heal() {
     node->files.SetQuotaBytes(UINT64_MAX);
     node->files.DisarmCrash();
     node->crash_at_send = 0;
+    // The process has logged the error, and would halt at its next store. The fault lasts until a restart.
+    if (node->vote_file_failed) Kill(node->index, Survival::kAll, true, absl::Milliseconds(1));
   }
 }
 

@@ -65,7 +65,8 @@ class Cluster {
     Scheduler::EventId restart = Scheduler::kNoEvent;
     // Why it may stop by itself; empty: it may not.
     std::string excuse;
-    bool heals = false;  // its stores and its transport can repair its log
+    bool heals = false;             // its stores and its transport can repair its log
+    bool vote_file_failed = false;  // the store is dead, even if only a write in the background has noticed
     std::optional<Rot> rot;
     std::optional<LostFiles> lost_files;
     bool lost = false;           // its disk went back in time: nothing more is expected of it

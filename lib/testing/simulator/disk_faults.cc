@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
+#include "storage/layout.h"
 #include "testing/simulator/record_rot.h"
 
 namespace quorate::testing::simulator {
@@ -19,7 +21,10 @@ void DiskFaults::FailACall(int index, int64_t nth, int64_t what) {
         (what == 3 && call.call != FileCall::kRead) || --*left > 0) {
       return absl::OkStatus();
     }
-    if (target_.cluster->At(index).life == life) target_.cluster->At(index).excuse = "its disk failed";
+    if (Cluster::Node& failing = target_.cluster->At(index); failing.life == life) {
+      failing.excuse = "its disk failed";
+      failing.vote_file_failed |= absl::EndsWith(call.path, storage::kElectionStateName);
+    }
     return MakeError(Reason::kStorage, Outcome::kUnknown,
                      absl::StrCat(ToString(call.call), " ", call.path, ": Input/output error"));
   });

@@ -310,7 +310,7 @@ class OneRun {
   // A static voter on a new disk takes its seat back.
   bool LacksAStaticVoter(int leader) {
     const SimulationConfig& config = plan_.config;
-    if (config.static_voters == 0 || config.lasting_disk_ms != 0) return false;
+    if (config.static_voters == 0) return false;
     for (int i = 0; i < config.voters; ++i) {
       if (lasting_.TakesPart(i, leader) && !referee_.At(leader).voters().Contains(cluster_.At(i).key)) return true;
     }
