@@ -89,6 +89,18 @@ std::vector<ReplicaKey> DamagedLog::Witnesses(NodeId self) const {
   return keys;
 }
 
+// The voter that the last change before the gap has removed may still lead, and commit the gap with this member's old
+// acknowledgement. That does no harm among two voters, because no election then succeeds without the other holder.
+std::optional<ReplicaKey> DamagedLog::LeavingVoter() const {
+  const auto set = VotersBeforeGap();
+  if (set->first < survey.begin || set->second.voters.size() < 3) return std::nullopt;
+  for (const Voter& former : std::prev(set)->second.voters) {
+    const auto is_former = [&](const Voter& voter) { return voter.key.id == former.key.id; };
+    if (std::ranges::none_of(set->second.voters, is_former)) return former.key;
+  }
+  return std::nullopt;
+}
+
 std::optional<DamagedLog::GiveUp> DamagedLog::Judge(const std::map<ReplicaKey, RepairResponse>& answers, NodeId self,
                                                     Epoch epoch) const {
   const LogGap& gap = survey.gaps.front();
@@ -113,7 +125,8 @@ std::optional<DamagedLog::GiveUp> DamagedLog::Judge(const std::map<ReplicaKey, R
   }
   // A sole voter commits alone. And a change that is hidden in a gap can be committed without any known voter,
   // unless there were at least three.
-  const std::vector<ReplicaKey> witnesses = Witnesses(self);
+  std::vector<ReplicaKey> witnesses = Witnesses(self);
+  if (const auto leaving = LeavingVoter(); leaving.has_value() && leaving->id != self) witnesses.push_back(*leaving);
   if (witnesses.empty() || std::any_of(VotersBeforeGap(), voter_sets_.end(), is_alone)) return std::nullopt;
   if (!IsLegible() && VotersBeforeGap()->second.voters.size() < 3) return std::nullopt;
   LogPosition best;
@@ -124,7 +137,9 @@ std::optional<DamagedLog::GiveUp> DamagedLog::Judge(const std::map<ReplicaKey, R
     if (!gap.legible && answer->second.voters.offset >= gap.begin) return std::nullopt;
     best = std::max(best, *answer->second.log_end);
   }
-  return give_up(best, "all other voters have answered, and none has a matching copy");
+  GiveUp verdict = give_up(best, "all other voters have answered, and none has a matching copy");
+  verdict.by_poll = true;
+  return verdict;
 }
 
 }  // namespace quorate::quorum

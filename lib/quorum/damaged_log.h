@@ -46,6 +46,7 @@ class DamagedLog {
   struct GiveUp {
     std::optional<LogPosition> lost_end = {};  // committed records may reach this far
     std::string why = {};
+    bool by_poll = false;  // it rests on several answers, which may be of different times
   };
   // Whether the answers allow cutting the log at the gap. `epoch` is this member's stored epoch.
   [[nodiscard]] std::optional<GiveUp> Judge(const std::map<ReplicaKey, RepairResponse>& answers, NodeId self,
@@ -61,6 +62,7 @@ class DamagedLog {
   };
 
   [[nodiscard]] std::map<Offset, VotersAt>::const_iterator VotersBeforeGap() const;
+  [[nodiscard]] std::optional<ReplicaKey> LeavingVoter() const;
 
   std::vector<EpochRun> runs_;  // ascending; a run includes the gaps between its batches
   std::map<Offset, VotersAt> voter_sets_ = {{kNoOffset, {kNoOffset, {}, {}}}};  // kNoOffset: the initial voters

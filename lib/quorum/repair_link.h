@@ -29,7 +29,7 @@ struct RepairRequest {
   Offset until = {};
   std::optional<LogPosition> anchor = {};  // LogGap::anchor
   std::optional<LogPosition> snapshot = {};
-  uint64_t position = 0;
+  uint64_t position = 0;  // without `snapshot`: the number of the asker's poll, which every release echoes
   friend bool operator==(const RepairRequest&, const RepairRequest&) = default;
 };
 

@@ -81,15 +81,22 @@ void StartRepair::Proceed(const absl::Status& changed) {
   copy_.Cancel();
   writer_.Discard();
   answers_.clear();
+  last_verdict_.reset();
   if (std::optional<absl::StatusOr<RecoveredStores>> opened = stores_.Open()) return Finish(*std::move(opened));
   round_ = 0;
   Round();
 }
 
+RepairRequest StartRepair::Request() const {
+  RepairRequest request = stores_.log().Request();
+  request.position = poll_;
+  return request;
+}
+
 void StartRepair::Round() {
   if (ended_) return;
   Report("");
-  for (const NodeId peer : peers_) link_.Ask(peer, stores_.log().Request());
+  for (const NodeId peer : peers_) link_.Ask(peer, Request());
   copy_.NextRound();
   executor_->Cancel(timer_);
   timer_ = executor_->PostAt(context_.Now() + RepairPause(context_.options.timeouts, round_++), [this] { Round(); });
@@ -123,7 +130,7 @@ void StartRepair::Receive(Message message) {
     }
     unable_.erase(message.from.id);
     if (copy_.Takes(*response)) return OnPiece(*response);
-    if (response->request == stores_.log().Request()) OnAnswer(message, *std::move(response));
+    if (response->request == Request()) OnAnswer(message, *std::move(response));
   });
 }
 
@@ -178,9 +185,20 @@ void StartRepair::OnAnswer(const Message& message, RepairResponse response) {
   std::erase_if(answers_, [&](const auto& answer) { return answer.first.id == message.from.id; });
   answers_[message.from] = std::move(response);
   if (gap.anchor.has_value() && gap.anchor->end <= committed.end) return;  // M-47: whoever denies it has lost it
-  if (const auto verdict = log.Judge(answers_, context_.options.self.id, stores_.election().epoch)) {
-    Proceed(stores_.Cut(*verdict));
-  }
+  if (const auto verdict = log.Judge(answers_, context_.options.self.id, stores_.election().epoch)) OnVerdict(*verdict);
+}
+
+// A voter may get the batch after its denial. The leader then commits it with this member's old acknowledgement,
+// may crash before its own sync, and denies it too. So one poll only shows that no leader can commit the batch any
+// more, and the next one shows that none has. If the best log has shrunk meanwhile, such a crash may have just
+// happened.
+void StartRepair::OnVerdict(const DamagedLog::GiveUp& verdict) {
+  const bool is_confirmed = last_verdict_.has_value() && last_verdict_->lost_end <= verdict.lost_end;
+  if (!verdict.by_poll || is_confirmed) return Proceed(stores_.Cut(verdict));
+  last_verdict_ = verdict;
+  answers_.clear();
+  ++poll_;
+  Round();
 }
 
 void StartRepair::OnPiece(const RepairResponse& response) {

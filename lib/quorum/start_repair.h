@@ -10,8 +10,10 @@
 #define QUORATE_QUORUM_START_REPAIR_H_
 
 #include <atomic>
+#include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -43,11 +45,13 @@ class StartRepair {
  private:
   // Opens the stores, or turns to the next gap. `changed` is the result of the last write.
   void Proceed(const absl::Status& changed);
+  RepairRequest Request() const;
   void Round();
   void Report(absl::string_view trouble);
   void Connect(const std::map<NodeId, Endpoint>& addresses);
   void Serve(const Message& message, const RepairRequest& request);
   void OnAnswer(const Message& message, RepairResponse response);
+  void OnVerdict(const DamagedLog::GiveUp& verdict);
   void OnPiece(const RepairResponse& response);
   void OnUnableToHelp(NodeId peer);
   void Finish(absl::StatusOr<RecoveredStores> result);
@@ -61,8 +65,10 @@ class StartRepair {
 
   std::set<NodeId> peers_;
   Offset addresses_as_of_ = kNoOffset;
-  std::map<ReplicaKey, RepairResponse> answers_;  // about the present gap
+  std::map<ReplicaKey, RepairResponse> answers_;  // about the present gap, in the present poll
   std::set<NodeId> unable_;                       // of an earlier release or another history
+  uint64_t poll_ = 0;
+  std::optional<DamagedLog::GiveUp> last_verdict_;  // of the previous poll about the present gap
   SnapshotCopy copy_{link_};
   SnapshotCopyWriter writer_;
   int round_ = 0;
