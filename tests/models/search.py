@@ -9,11 +9,12 @@
 from __future__ import annotations
 
 import argparse
+import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
-import time
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -42,7 +43,8 @@ def read_searches(model: Path) -> list[Search]:
     if not {"small", "large"} <= {search.kind for search in searches}:
         raise Failure("it needs a small and a large search")
     code = re.sub(r"//.*", "", text)
-    unknown = {word.split("=")[0] for s in searches for word in s.definitions} - set(re.findall(r"\w+", code))
+    shared = "".join(file.read_text() for file in model.parent.glob("*.inc"))
+    unknown = {word.split("=")[0] for s in searches for word in s.definitions} - set(re.findall(r"\w+", code + shared))
     if unknown:
         raise Failure(f"it doesn't use {', '.join(sorted(unknown))}")
     untried = set(SWITCH.findall(code)) - {word for s in searches if s.breaks for word in s.definitions}
@@ -72,6 +74,10 @@ def run(command: list[str], folder: str, seconds: int) -> str:
     return done.stdout
 
 
+def cpu_seconds() -> float:
+    return os.times().children_user + os.times().children_system
+
+
 def judge(search: Search, report: str) -> str:
     """Returns the number of states, if the verifier's report is what the search expects."""
     error = re.search(r"^pan:\d+: (.*)", report, re.MULTILINE)
@@ -91,18 +97,18 @@ def judge(search: Search, report: str) -> str:
 def verify(model: Path, search: Search, options: argparse.Namespace) -> str:
     spin = ["spin", *(f"-D{word}" for word in search.definitions)]
     # The compiler takes longer than a short search does.
-    level = {"small": "-O1", "large": "-O2"}.get(search.kind, "-O0")
-    flags = [level, "-w", "-DSAFETY", "-DNOFAIR", f"-DMEMLIM={options.megabytes}"]
+    level = {"small": "-Og", "large": "-O1"}.get(search.kind, "-O0")
+    flags = [level, "-w", "-DSAFETY", "-DNOFAIR", "-DNOCOMP", f"-DMEMLIM={options.megabytes}"]
     with tempfile.TemporaryDirectory() as folder:
-        Path(folder, model.name).write_text(model.read_text())
+        for file in [model, *model.parent.glob("*.inc")]:
+            shutil.copy(file, folder)
         run([*spin, "-a", model.name], folder, options.seconds)
         run(["gcc", *flags, "-o", "pan", "pan.c"], folder, options.seconds)
         # -E: a run that has used up its bounds is no deadlock.
-        table = "-w26" if search.kind == "large" else "-w22"
+        table = "-w24" if search.kind == "large" else "-w20"
         report = run(["./pan", "-E", "-n", f"-m{options.depth}", table], folder, options.seconds)
         if options.only and Path(folder, f"{model.name}.trail").exists():
-            steps = run(["./pan", "-S"], folder, options.seconds)
-            print(re.split(r"^pan:", steps, maxsplit=1, flags=re.MULTILINE)[0])
+            print(run(["./pan", "-S", f"{model.name}.trail"], folder, options.seconds).split("pan:1:")[0])
     return judge(search, report)
 
 
@@ -116,9 +122,9 @@ def check(model: Path, options: argparse.Namespace) -> bool:
         raise Failure(f"no search has {options.only}")
     passed = True
     for search in searches:
-        began = time.monotonic()
+        began = cpu_seconds()
         try:
-            result = f"{verify(model, search, options)}, {time.monotonic() - began:.1f} s"
+            result = f"{verify(model, search, options)}, {cpu_seconds() - began:.1f} CPU s"
             if search.breaks:
                 check_test_exists(search)
         except Failure as failure:

@@ -148,7 +148,7 @@ TEST_CASE("R-11: a deposed leader's log replaces nothing", "[quorum]") {
   CHECK(verdict.has_value() == (epoch == 3));
 }
 
-TEST_CASE("R-11: of two voters, one can't deny a gap that may hide a third", "[quorum]") {
+TEST_CASE("R-11: of two voters, one can't deny a gap that may hide a voter change", "[quorum]") {
   const int voters = GENERATE(2, 3);
   const bool legible = GENERATE(false, true);
   std::map<ReplicaKey, RepairResponse> answers;
