@@ -1,7 +1,7 @@
 // File: quorum/damaged_log.h
 //
 // What a member knows about a log that doesn't open, and the rules that follow from it: which copies are right,
-// and when a gap may be given up. docs/internals/repair.md has the reasoning. No I/O.
+// and when a gap may be given up. docs/internals/protocol.md has the reasoning. No I/O.
 #ifndef QUORATE_QUORUM_DAMAGED_LOG_H_
 #define QUORATE_QUORUM_DAMAGED_LOG_H_
 

@@ -1,7 +1,7 @@
 // File: raft/committed_prefix.h
 //
 // Protects a replica's committed records from a majority that was started from older copies (rule M-47;
-// docs/internals/history.md has the reasoning).
+// docs/internals/protocol.md has the reasoning).
 //
 // Raft forgets the high watermark at a restart, because every leader has all committed records. A restored leader
 // doesn't. So a replica stores how far its log is committed, and halts at each start instead of giving those records
