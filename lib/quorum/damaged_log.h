@@ -1,7 +1,7 @@
 // File: quorum/damaged_log.h
 //
 // What a member knows about a log that doesn't open, and the rules that follow from it: which copies are right,
-// and when a gap may be given up. docs/internals/repair.md has the reasoning. No I/O.
+// and when a gap may be given up. docs/internals/protocol.md has the reasoning. No I/O.
 #ifndef QUORATE_QUORUM_DAMAGED_LOG_H_
 #define QUORATE_QUORUM_DAMAGED_LOG_H_
 
@@ -46,6 +46,7 @@ class DamagedLog {
   struct GiveUp {
     std::optional<LogPosition> lost_end = {};  // committed records may reach this far
     std::string why = {};
+    bool by_poll = false;  // it rests on several answers, which may be of different times
   };
   // Whether the answers allow cutting the log at the gap. `epoch` is this member's stored epoch.
   [[nodiscard]] std::optional<GiveUp> Judge(const std::map<ReplicaKey, RepairResponse>& answers, NodeId self,
@@ -61,6 +62,7 @@ class DamagedLog {
   };
 
   [[nodiscard]] std::map<Offset, VotersAt>::const_iterator VotersBeforeGap() const;
+  [[nodiscard]] std::optional<ReplicaKey> LeavingVoter() const;
 
   std::vector<EpochRun> runs_;  // ascending; a run includes the gaps between its batches
   std::map<Offset, VotersAt> voter_sets_ = {{kNoOffset, {kNoOffset, {}, {}}}};  // kNoOffset: the initial voters
