@@ -86,7 +86,7 @@ int WrongBits(absl::string_view header, const Batch& batch, const ChainEnd& chai
     return std::popcount(ReadLittleEndian<decltype(right)>(header.data() + at) ^ right);
   };
   return wrong(0, FrameHeader::kMagic) + wrong(4, static_cast<uint32_t>(batch.size())) +
-         wrong(8, static_cast<uint64_t>(batch.base_offset().value())) + wrong(24, chain.crc);
+         wrong(8, static_cast<uint64_t>(batch.base_offset().value())) + (chain.crc == 0 ? 0 : wrong(24, chain.crc));
 }
 
 std::string Encode(DirectoryId directory_id, LogPosition end) {
@@ -116,7 +116,8 @@ std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec
                       batch->epoch() >= chain.position.epoch && WrongBits(file.substr(position), *batch, chain) <= 8;
     return next ? std::make_optional(LogPosition{batch->epoch(), batch->end_offset()}) : std::nullopt;
   }
-  const bool fits = header->base_offset == chain.position.end && header->previous_crc == chain.crc &&
+  const bool follows = chain.crc == 0 || header->previous_crc == chain.crc;  // 0: earlier damage hides the checksum
+  const bool fits = header->base_offset == chain.position.end && follows &&
                     header->batch_bytes >= Batch::kHeaderBytes && header->batch_bytes <= file.size() - at;
   const std::optional<std::string> batch = fits ? RepairOneByte(file, at, at + header->batch_bytes) : std::nullopt;
   if (!batch.has_value()) return std::nullopt;
