@@ -87,7 +87,9 @@ RoundResult CountGrants(const CoreState& state, const VoteTally& tally) {
   // record is then on an intact voter, and this log is no worse than that voter's.
   const bool is_elected = intact >= majority || (all_grant && forgetful < majority);
   // a replica whose log has lost its end needs every voter to show that it hasn't had those records.
-  const bool loses_nothing = !state.lost_records.Lacks(state.log.end()) || (all_grant && forgetful == 0);
+  // What is left of its log may name it as the sole voter, and then nobody has shown anything.
+  const bool all_deny = all_grant && forgetful == 0 && !state.voters_in_force().IsSoleVoter(state.config.self);
+  const bool loses_nothing = !state.lost_records.Lacks(state.log.end()) || all_deny;
   if (is_elected && loses_nothing && !state.lost_records.LacksCommitted(state.log.end())) return RoundResult::kWon;
   return tally.Lost(OutOfReach(state), blank) ? RoundResult::kLost : RoundResult::kOpen;
 }
