@@ -90,12 +90,10 @@ TEST_CASE("A voter stays blank across a restart in the middle of its catch-up", 
   cluster.Crash(lagging);
   for (int i = 0; i < 200; ++i) REQUIRE(cluster.Propose(leader, {"1"}).ok());
   cluster.Wipe(wiped, /*keeps_directory_id=*/true);
-  cluster.At(lagging).threads.Keep("quorate-log");
   cluster.Run({wiped, lagging});
   REQUIRE(cluster.Await([&] { return cluster.Of(wiped).durable_end > Offset(5); }));
   REQUIRE(cluster.Of(wiped).log_end < Offset(200));
   for (int id = 1; id <= 3; ++id) cluster.At(id).files.Crash();
-  cluster.At(lagging).threads.LetGo();
   cluster.CrashAll();
 
   cluster.Run({wiped, lagging});
