@@ -136,6 +136,10 @@ bool LeavesACopy(Cluster* cluster, int index, const RotTarget& target, Offset sn
   for (int i = 0; i < cluster->size(); ++i) {
     if (cluster->At(i).gone || cluster->At(i).lost) return false;
     all_vote = all_vote && cluster->At(i).disks == 0;
+    if (voters->second.Contains(cluster->At(i).key)) {  // a blank voter can't deny that it has had a batch
+      const bool has_stored = referee.Has(i) && referee.At(i).persisted.has_value();
+      all_vote = all_vote && has_stored && !referee.At(i).persisted->standing.blank;
+    }
     if (!referee.Has(i)) continue;
     for (const auto& [begin, end] : referee.At(i).damage) {
       if (begin == target.begin && end == target.end) return false;  // a second wrong byte looks like a torn write
