@@ -211,7 +211,9 @@ active [N] proctype node() {
   :: atomic { PICK(MAY_ROT); d_step { rot(WholeEnd) } }
   :: atomic { PICK(MAY_ASK); d_step { take_answer() } }
   :: d_step { denials[me] -> judge_poll() }
-  :: atomic { PICK(GRANTS_PRE_VOTE); d_step { enter(epoch[pick]); ADD(pre_votes[pick], me); printf("%d grants %d a pre-vote\n", me, pick) } }
+  :: atomic { PICK(GRANTS_PRE_VOTE); d_step {
+       enter(epoch[pick]); ADD(pre_votes[pick], me); printf("%d grants %d a pre-vote\n", me, pick)
+     } }
   :: d_step {
        pre_votes[me] && INCLUDES(pre_votes[me] | BIT(me), voters[me]) ->
        leave_role(); lost_end[me] = 0; pre_votes[me] = 0; printf("%d clears its lost end\n", me)

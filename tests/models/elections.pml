@@ -13,9 +13,10 @@
 // small: N=4 VOTERS=3 EPOCHS=2 RECORDS=2 WIPES=1 CHANGES=1 CANDIDATES=2 WIPED=4 MOVERS=8
 // small: N=5 EPOCHS=2 SERVING=1 RECORDS=2 WIPES=1 CANDIDATES=2 WIPED=4
 // large: N=2 EPOCHS=4 RECORDS=2 WIPES=2 CRASHES=1
-// large: N=3 EPOCHS=3 RECORDS=2 WIPES=2
+// large: N=3 EPOCHS=3 RECORDS=2 WIPES=2 TURNS=3
 // large: N=3 EPOCHS=4 RECORDS=1 TURNS=2 WIPES=1
 // large: N=3 EPOCHS=3 RECORDS=2 CHANGES=2
+// large: N=4 EPOCHS=2 RECORDS=2 WIPES=2 CANDIDATES=2
 // large: N=4 EPOCHS=3 RECORDS=2 CHANGES=2 TURNS=2
 // large: N=4 VOTERS=3 EPOCHS=2 RECORDS=2 WIPES=1 CHANGES=1 CRASHES=1 CANDIDATES=6
 // large: N=5 EPOCHS=2 RECORDS=2 WIPES=2 CANDIDATES=2 WIPED=12 SERVING=1
@@ -103,6 +104,9 @@ inline ask_for_admission() {
   }
 #ifdef NO_BARRIER
   stored = following;
+#else
+  // Of an odd number of voters, enough are a majority. A leader that has their acknowledgements has committed the barrier.
+  stored = (COUNT(SET) % 2 && !(committed[pick] & ~older[me]) -> 0 : stored);
 #endif
   if
   :: HAS(SET, me) -> enough = ARE_ENOUGH(stored) && (IS_SET_CERTAIN || (stored | following & blank) == OTHERS)

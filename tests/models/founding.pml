@@ -5,8 +5,8 @@
 // drops data for another history. With Founding::kAll, only one history commits data. MAJORITY selects
 // Founding::kMajority, where that doesn't hold: NO_ALL_ANSWERS shows it.
 //
-// Assumes that all voters have the same list, which doesn't change. Once a replica is bound, a disk is lost only when the
-// earlier ones have caught up. The network is that of raft.inc. Every answer "empty" arrives at once, and every warning
+// Assumes that all voters have the same list, which doesn't change. A voter loses its disk only when
+// any other that has lost one has caught up. The network is that of raft.inc. Every answer "empty" arrives at once, and every warning
 // of a history is lost, which allows the most foundings.
 //
 // Bounds: N voters, CAMPAIGNS campaigns in EPOCHS epochs, RECORDS records besides each leader's first, WIPES lost disks,
@@ -15,9 +15,9 @@
 // small: N=3 CAMPAIGNS=2 EPOCHS=2 RECORDS=1 WIPES=1 CANDIDATES=2 WIPED=4
 // small: N=3 CAMPAIGNS=2 EPOCHS=1 RECORDS=1 WIPES=1 MAJORITY CANDIDATES=2 WIPED=4
 // large: N=2 CAMPAIGNS=3 EPOCHS=2 RECORDS=2 WIPES=2
-// large: N=3 CAMPAIGNS=2 EPOCHS=2 RECORDS=2 WIPES=1
-// large: N=3 CAMPAIGNS=2 EPOCHS=2 RECORDS=1 WIPES=2 CANDIDATES=2 MAJORITY
-// large: N=3 CAMPAIGNS=3 EPOCHS=2 RECORDS=0 WIPES=1
+// large: N=3 CAMPAIGNS=2 EPOCHS=2 RECORDS=2 WIPES=1 CANDIDATES=2
+// large: N=3 CAMPAIGNS=2 EPOCHS=2 RECORDS=1 WIPES=2 CANDIDATES=2 WIPED=6 MAJORITY
+// large: N=3 CAMPAIGNS=3 EPOCHS=2 RECORDS=0 WIPES=1 CANDIDATES=6
 //
 // breaks two_histories: NO_ALL_ANSWERS N=3 CAMPAIGNS=2 EPOCHS=1 RECORDS=2 WIPES=1 CANDIDATES=2 WIPED=4
 //   test: tests/raft/counterexamples_test.cc: M-42: an empty majority waits for the silent voter, and ignores old answers
@@ -171,15 +171,15 @@ inline become_empty() {
 
 // M-44. A replica that gets the founding batch from an unbound leader becomes a founder.
 inline ask_for_admission(c) {
-  stored = 0; waiting = 0;
+  enter(all[c].in_epoch); stored = 0; waiting = 0;
   for (i : 0 .. SLOTS - 1) { stored = stored | (HAS(all[c].newer_than[i], me) -> all[c].acknowledged[i] & ~BIT(me) : 0) }
   for (i : 0 .. N - 1) {
-    waiting = waiting | (MAY_HAVE_LOST(i, c) && epoch[i] <= all[c].in_epoch && !role[i] || i == me -> BIT(i) : 0)
+    waiting = waiting | (MAY_HAVE_LOST(i, c) && epoch[i] == epoch[me] && !role[i] -> BIT(i) : 0)
   }
   if
   :: (stored | waiting) == ALL && !all[c].is_bound ||
      (!IS_MAJORITY(~stored, ALL) || (stored | BIT(me)) == ALL) && (all[c].committed || (stored | waiting) == ALL) ->
-    enter(all[c].in_epoch); admitted[me] = c; must_reach[me] = all[c].committed;
+    admitted[me] = c; must_reach[me] = all[c].committed;
     founding[me] = (all[c].is_bound -> founding[me] : all[c].id);
     for (i : 0 .. SLOTS - 1) { REMOVE(all[c].acknowledged[i], me) }
     printf("%d is admitted by the leader of campaign %d\n", me, c)
@@ -235,7 +235,7 @@ active [N] proctype node() {
        founding[me] = (founding[me] == history[me] -> 0 : founding[me]); become_empty()
      } }
   :: d_step {
-       wipes < WIPES && HAS(WIPED, me) && campaigns && (!bound || !(wiped & ~BIT(me))) ->
+       wipes < WIPES && HAS(WIPED, me) && campaigns && !(wiped & ~BIT(me)) ->
        wipes++; wiped = (wipes < WIPES -> wiped | BIT(me) : 0); enter(0); founding[me] = 0; become_empty();
        for (i : 1 .. campaigns) { REMOVE(all[i].older, me); for (j : 0 .. SLOTS - 1) { REMOVE(all[i].newer_than[j], me) } }
        printf("%d loses its disk\n", me)
