@@ -3,11 +3,13 @@
 
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "commands.h"
 #include "quorate/proposal_service.h"
@@ -39,7 +41,7 @@ absl::StatusOr<std::string> StatusOf(const q::QuorumNode& node) {
   };
   return absl::StrCat("ready leader=", description.leader.value(), " voters=", description.voters.size(),
                       " damaged=", metric("quorate_quorum_damaged"),
-                      " repairs=", metric("quorate_quorum_repairs_total"));
+                      " repairs=", metric("quorate_quorum_repairs_total"), " level=", description.level);
 }
 
 absl::Status AttachMethods(q::QuorumNode* node, q::RpcServer* server) {
@@ -81,6 +83,10 @@ absl::Status Serve(const std::string& members, q::NodeId id, const std::string& 
   options.state_machine = &store;
   options.log_sink = std::make_shared<StderrLog>();
   if (scrub_interval.has_value()) options.quorum.scrub_interval = *scrub_interval;
+  const char* const level_max = std::getenv("KV_LEVEL_MAX");
+  if (level_max != nullptr && !absl::SimpleAtoi(level_max, &options.quorum.level_max)) {
+    return absl::InvalidArgumentError("KV_LEVEL_MAX must be a number");
+  }
   options.on_fault = [](const absl::Status&) { kill(getpid(), SIGTERM); };  // exits, so that a supervisor restarts it
   options.attach_rpc = AttachMethods;
   options.attach = [&](q::QuorumNode* node, q::GrpcListener* listener) {

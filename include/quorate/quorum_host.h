@@ -65,6 +65,8 @@ struct QuorumHostOptions {
   absl::Duration host_timeout = absl::Seconds(1);
   // Hands leadership to hosts that lead fewer groups, but never to a voter with a lower priority.
   bool balance_leaders = true;
+  // QuorumOptions::level_max for all groups. The lower of the two applies.
+  int level_max = kQuorumLevelMax;
 };
 
 // What an application gives to one group. The state machine must outlive the node.
@@ -90,6 +92,7 @@ struct PeerHostStatus {
   bool up = false;  // both hosts hear each other
   bool draining = false;
   uint32_t leaders = 0;
+  int16_t known_level = 0;  // the highest that its release knows; 0: it hasn't connected yet
 };
 
 struct HostDescription {
@@ -105,6 +108,7 @@ struct HostDescription {
   uint64_t log_syncs = 0;       // since the start
   uint64_t messages_sent = 0;   // by groups, likewise
   absl::Status fault = {};      // the disk's error, which has halted all groups
+  int16_t level = 0;            // the lowest of the open groups (quorate/quorum_level.h); 0: none is open
 };
 
 class QuorumHost {

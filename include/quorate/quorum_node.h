@@ -39,6 +39,7 @@
 #include "quorate/log_sink.h"
 #include "quorate/member_event.h"
 #include "quorate/metrics.h"
+#include "quorate/quorum_level.h"
 #include "quorate/quorum_types.h"
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
@@ -65,7 +66,7 @@ struct QuorumOptions {
   // Where this node is reached by other members: what it joins with, and what it makes known when the voter set says
   // otherwise. Empty: as the voter set says.
   std::vector<Endpoint> advertised_endpoints = {};
-  // While it is no voter: asks the leader to become one, unless it was removed before (KIP-1186).
+  // While it is no voter: asks the leader to become one, unless an operator has removed it (KIP-1186).
   bool auto_join = false;
   SnapshotPolicy snapshots = {};
   QuorumTimeouts timeouts = {};
@@ -84,6 +85,8 @@ struct QuorumOptions {
   // The state machine already has data, with which a new quorum begins. This node must found it as the only voter. The
   // others join empty, and copy its state. Unset it once this node has been ready.
   bool existing_state = false;
+  // This node raises the quorum's level no higher (quorate/quorum_level.h). It doesn't lower a level that has risen.
+  int level_max = kQuorumLevelMax;
 };
 
 // What the node runs on. Pointers outlive the node; unique_ptrs are the node's.
@@ -169,6 +172,8 @@ struct QuorumDescription {
   std::string not_ready = {};
   uint8_t priority = kPriorityDefault;  // from the options or SetPriority
   bool asleep = false;                  // an idle group of a QuorumHost, which sends nothing
+  // The level that this node knows to be committed (quorate/quorum_level.h); 0 from a Node or an AdminClient.
+  int16_t level = 0;
 };
 
 class QuorumNode {

@@ -1,6 +1,7 @@
 #include "multiraft/bundle.h"
 
 #include <utility>
+#include <variant>
 
 #include "multiraft/log_entries.h"
 #include "quorate/limits.h"
@@ -32,6 +33,25 @@ class FieldWriter {
 }  // namespace
 
 size_t Parcel::size() const { return kEnvelopeBytes + contents.size(); }
+
+Message WrapBundle(const TransportIdentity& from, NodeId to, std::string bundle) {
+  return {.cluster_id = from.cluster_id,
+          .from = from.self,
+          .from_incarnation = from.incarnation,
+          .to = {to},
+          .request_incarnation = from.incarnation,
+          .request_id = 1,
+          .body = ProbeRequest{.epoch = Epoch(), .repair = Bytes::FromString(std::move(bundle))}};
+}
+
+std::optional<Bundle> BundleIn(const Message& message) {
+  const auto* const probe = std::get_if<ProbeRequest>(&message.body);
+  if (probe == nullptr) return std::nullopt;
+  ByteReader in(probe->repair.view());
+  const std::optional<BundleHeader> header = TakeBundleHeader(&in);
+  if (!header.has_value()) return std::nullopt;
+  return Bundle{message.from.id, message.from_incarnation, *header, probe->repair.view().substr(BundleHeader::kBytes)};
+}
 
 void WriteBundleHeader(const BundleHeader& header, char* out) {
   FieldWriter fields(out);

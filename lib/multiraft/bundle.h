@@ -52,6 +52,18 @@ struct Parcel {
   [[nodiscard]] size_t size() const;
 };
 
+// A bundle that has arrived. It points into its message.
+struct Bundle {
+  NodeId from;
+  IncarnationId process;  // the sender's
+  BundleHeader header;
+  absl::string_view envelopes;
+};
+
+// A Transport carries a bundle in the opaque field of a probe, because the kinds of messages are fixed.
+Message WrapBundle(const TransportIdentity& from, NodeId to, std::string bundle);
+std::optional<Bundle> BundleIn(const Message& message);
+
 // `out` has BundleHeader::kBytes.
 void WriteBundleHeader(const BundleHeader& header, char* out);
 std::optional<BundleHeader> TakeBundleHeader(ByteReader* in);

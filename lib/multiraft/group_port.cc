@@ -220,6 +220,7 @@ void GroupPort::WithEngine(absl::FunctionRef<void(quorum::Engine&)> call) {
 
 void GroupPort::Update(const Report& report) {
   leads_.store(report.leads, std::memory_order_relaxed);
+  level_.store(report.level, std::memory_order_relaxed);
   asleep_.store(report.asleep, std::memory_order_relaxed);
   const MutexLock lock(mutex_);
   if (!is_open_) return;

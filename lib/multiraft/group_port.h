@@ -68,6 +68,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] const ClusterId& group() const { return group_; }
   [[nodiscard]] uint32_t generation() const { return generation_; }
   [[nodiscard]] bool leads() const { return leads_.load(std::memory_order_relaxed); }
+  [[nodiscard]] int16_t level() const { return level_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool asleep() const { return asleep_.load(std::memory_order_relaxed); }
   void Receive(const Envelope& envelope, Message message);
   void OnGone(NodeId host);
@@ -85,6 +86,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] Instant Stretch(Instant now, Instant deadline) const override {
     return ports_.pace->Stretch(now, deadline);
   }
+  [[nodiscard]] int16_t LevelOfHosts() const override { return ports_.links->LevelOfAll(); }
   void AwaitTurn(absl::AnyInvocable<void(Turn) &&> go) override;
 
  private:
@@ -116,6 +118,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   const uint32_t generation_;
   TransportIdentity identity_;  // set by Start
   std::atomic<bool> leads_{false};
+  std::atomic<int16_t> level_{kQuorumLevelMin};
   std::atomic<bool> asleep_{false};
 
   Mutex mutex_;

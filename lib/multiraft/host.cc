@@ -13,6 +13,7 @@
 #include "quorate/status.h"
 #include "quorum/engine.h"
 #include "quorum/guarded.h"
+#include "raft/probes.h"
 #include "service/safe_start.h"
 #include "storage/layout.h"
 #include "storage/refusal.h"
@@ -120,7 +121,7 @@ Host::Host(Parts parts, std::unique_ptr<DataDirectory> directory)
       cleaner_(&log_, options_.storage.segment_bytes, &disk_, clock_, options_.log_sink.get()),
       catalog_({&log_, options_.id, options_.storage, parts_.random, &disk_, &watcher_}),
       links_({std::move(parts_.transport),
-              {parts_.cluster, {options_.id, directory_->identity().directory_id}, incarnation_},
+              {parts_.cluster, {options_.id, directory_->identity().directory_id}, incarnation_, kQuorumLevelMax},
               parts_.members,
               options_.memory_bytes / 2,
               options_.host_timeout,
@@ -211,6 +212,7 @@ absl::Status Host::CompleteOptions(const Definition& definition, QuorumOptions* 
   options->advertised_endpoints = {links_.own_address()};
   options->auto_join = definition.origin == Definition::Origin::kRestored && options->may_vote;
   options->founding = Founding::kAll;
+  options->level_max = std::min(options->level_max, options_.level_max);
   LengthenDefaults(&options->timeouts);
   if (definition.origin == Definition::Origin::kFounder) {
     options->initial_voters = definition.voters;
@@ -293,6 +295,7 @@ bool Host::has_successor() const {
 HostDescription Host::Describe() {
   HostDescription out{.groups = catalog_.Groups().size(), .draining = ports_.draining, .peers = links_.Describe()};
   for (const std::shared_ptr<GroupPort>& port : ports_.All()) {
+    out.level = out.open == 0 ? port->level() : std::min(out.level, port->level());
     ++out.open;
     out.leaders += port->leads() ? 1 : 0;
     out.asleep += port->asleep() ? 1 : 0;
@@ -341,9 +344,7 @@ void Host::AnswerForAbsent(const Envelope& envelope, const Message& message) {
   TransportIdentity self{message.cluster_id, {options_.id}, incarnation_};
   // A leader announces itself only to voters. If this host doesn't know the group, it has lost its disk.
   if (std::holds_alternative<BeginEpochRequest>(message.body)) Join(envelope, Definition::Origin::kRestored);
-  // An empty replica asks whether it may found the group.
-  const bool surveys =
-      std::holds_alternative<ProbeRequest>(message.body) && message.standing.value_or(Standing()).blank;
+  const bool surveys = raft::ProbeAs<raft::FoundingQuestion>(message).has_value();
   const std::optional<Definition> known = surveys ? catalog_.Find(message.cluster_id) : std::nullopt;
   if (known.has_value() &&
       (known->generation > envelope.generation ||
@@ -394,6 +395,17 @@ void Host::Beat(uint64_t number) {
     if (balances) balancer_.Round();
     cleaner_.CheckSoon();
     ShortenLogs();
+    OfferLevel();
+  });
+}
+
+// A sleeping leader looks at its level only after an event.
+void Host::OfferLevel() {
+  const int16_t level = links_.LevelOfAll();
+  if (std::exchange(offered_level_, level) >= level) return;
+  ForEachGroup([level](GroupPort& port) {
+    if (port.leads() && port.level() < level)
+      port.WithEngine([](quorum::Engine& engine) { engine.RunOnStrand([] {}); });
   });
 }
 

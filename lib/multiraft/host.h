@@ -70,6 +70,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   void Beat(uint64_t number);
   void YieldIfDraining();
   void ShortenLogs();
+  void OfferLevel();
   void OnDiskFailed(const absl::Status& cause);
   absl::Status CompleteOptions(const Definition& definition, QuorumOptions* options) const;
   // Visits the open groups on `work_`, in slices that share their bundles and their sync.
@@ -103,6 +104,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   std::atomic<int64_t> upkeep_waits_{0};                             // for so many heartbeats; 0: none is posted
   const std::shared_ptr<int> shortening_ = std::make_shared<int>();  // each group that is at it has a copy
   ClusterId next_to_shorten_;                                        // `work_` has it
+  int16_t offered_level_ = 0;                                        // likewise
   std::once_flag groups_stopped_;
   std::once_flag stopped_;
 };

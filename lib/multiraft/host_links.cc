@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <string>
 #include <utility>
-#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "base/send_scope.h"
@@ -101,9 +100,24 @@ std::vector<PeerHostStatus> HostLinks::Describe() const {
   std::vector<PeerHostStatus> peers;
   const MutexLock lock(mutex_);
   for (const auto& [host, link] : links_) {
-    peers.push_back({host, link.address, link.session != kDown, link.heard.draining, link.heard.leaders});
+    peers.push_back({host, link.address, link.session != kDown, link.heard.draining, link.heard.leaders, link.level});
   }
   return peers;
+}
+
+// Both hosts dial, so a host that this one doesn't know yet introduces itself again before its link is up.
+absl::Status HostLinks::OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) {
+  const MutexLock lock(mutex_);
+  const auto link = links_.find(peer.id);
+  if (link != links_.end()) link->second.level = std::max(quorate_version, kQuorumLevelMin);  // release 0.4 says 0
+  return absl::OkStatus();
+}
+
+int16_t HostLinks::LevelOfAll() const {
+  int16_t level = kQuorumLevelMax;
+  const MutexLock lock(mutex_);
+  for (const auto& [host, link] : links_) level = std::min(level, link.level);
+  return level;
 }
 
 // ---- Sessions ----
@@ -204,33 +218,30 @@ void HostLinks::Beat(uint32_t leaders, bool draining) {
 // ---- Receiving ----
 
 void HostLinks::OnMessage(Message message) {
-  const auto* probe = std::get_if<ProbeRequest>(&message.body);
-  if (probe == nullptr) return;
-  ByteReader in(probe->repair.view());
-  const std::optional<BundleHeader> header = TakeBundleHeader(&in);
-  if (!header.has_value()) return;
+  const std::optional<Bundle> bundle = BundleIn(message);
+  if (!bundle.has_value()) return;
   ++deliveries_begun_;
   {
     const SendScope sends;
-    if (Accept(message, *header, probe->repair.size()))
-      Deliver(message.from.id, in, SessionWith(message.from.id) != kDown);
-    SendScope::Defer([this, host = message.from.id] { Flush(host); });
+    if (Accept(*bundle)) Deliver(bundle->from, ByteReader(bundle->envelopes), SessionWith(bundle->from) != kDown);
+    SendScope::Defer([this, host = bundle->from] { Flush(host); });
   }
   ++deliveries_ended_;
 }
 
-bool HostLinks::Accept(const Message& message, const BundleHeader& header, size_t bytes) {
+bool HostLinks::Accept(const Bundle& bundle) {
   RelockableLock lock(mutex_);
-  const NodeId host = message.from.id;
+  const NodeId host = bundle.from;
+  const BundleHeader& header = bundle.header;
   if (!is_running_ || (links_.size() >= limits::kObserversMax && !links_.contains(host))) return false;
   Link& link = links_[host];
   // The process at the host's address keeps its place for as long as it responds.
-  if (link.session != kDown && link.life != message.from_incarnation) {
-    NoteRival(host, link, message.from_incarnation);
+  if (link.session != kDown && link.life != bundle.process) {
+    NoteRival(host, link, bundle.process);
     return false;
   }
   bool changed = false;
-  if (std::exchange(link.life, message.from_incarnation) != message.from_incarnation) {
+  if (std::exchange(link.life, bundle.process) != bundle.process) {
     link.heard = {.sequence = header.sequence - 1, .losses = header.losses};
     changed = Judge(host, link);
     link.owes_bundle = true;
@@ -239,10 +250,10 @@ bool HostLinks::Accept(const Message& message, const BundleHeader& header, size_
   const BundleHeader before = std::exchange(link.heard, header);
   link.has_lost |= header.sequence != before.sequence + 1;
   link.owes_bundle |= std::exchange(link.silent_beats, 0) >= beats_per_timeout_;
-  link.unacknowledged_bytes += bytes;
+  link.unacknowledged_bytes += BundleHeader::kBytes + bundle.envelopes.size();
   link.owes_bundle |= link.unacknowledged_bytes >= SendQueue::kWindowBytes / 4;
   // A peer with a shorter timeout beats faster, and needs faster responses.
-  link.owes_bundle |= bytes == BundleHeader::kBytes && ++link.unacknowledged_beats >= kBeatsPerTimeoutMin / 3;
+  link.owes_bundle |= bundle.envelopes.empty() && ++link.unacknowledged_beats >= kBeatsPerTimeoutMin / 3;
   if (Judge(host, link)) {
     changed = true;
   } else if (link.session != kDown && header.losses != before.losses) {
@@ -317,14 +328,7 @@ void HostLinks::Flush(NodeId host) {
     link.unacknowledged_bytes = 0;
     link.unacknowledged_beats = 0;
     lock.Unlock();
-    const TransportIdentity& self = parts_.identity;
-    parts_.transport->Send({.cluster_id = self.cluster_id,
-                            .from = self.self,
-                            .from_incarnation = self.incarnation,
-                            .to = {host},
-                            .request_incarnation = self.incarnation,
-                            .request_id = 1,
-                            .body = ProbeRequest{.epoch = Epoch(), .repair = Bytes::FromString(std::move(bundle))}});
+    parts_.transport->Send(WrapBundle(parts_.identity, host, std::move(bundle)));
     lock.Lock();
     link.sent_at = parts_.clock->Now();
   }

@@ -1,7 +1,7 @@
 // File: multiraft/host_links.h
 //
 // A host's links to the other hosts, over one ordinary Transport. Each host dials each other one, and sends its bundles
-// as requests, in the opaque field of a probe.
+// as requests.
 //
 // The links are *monitored*, which is what lets groups sleep (raft/sleep.h):
 //  - A link is up while it is connected, and each side has heard the other within the timeout.
@@ -78,6 +78,7 @@ class HostLinks final : private PeerHandler {
   [[nodiscard]] size_t waiting_bytes() const;
   [[nodiscard]] uint64_t messages_sent() const;
   [[nodiscard]] std::vector<PeerHostStatus> Describe() const;
+  [[nodiscard]] int16_t LevelOfAll() const;  // the lowest PeerHostStatus::known_level, or this host's
 
  private:
   // A host that no group needs is forgotten after so many silent heartbeats, which are twice the longest timeout.
@@ -92,6 +93,7 @@ class HostLinks final : private PeerHandler {
 
     // What has come from the peer.
     IncarnationId life = {};
+    int16_t level = 0;
     BundleHeader heard = {};
     int silent_beats = kBeatsUntilForgotten;
     size_t unacknowledged_bytes = 0;
@@ -121,10 +123,11 @@ class HostLinks final : private PeerHandler {
   void OnMessage(Message message) override;
   void OnPeerConnected(NodeId peer) override { SetConnected(peer, true); }
   void OnPeerDisconnected(NodeId peer) override { SetConnected(peer, false); }
+  absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) override;
 
   void SetConnected(NodeId host, bool connected);
   // Returns whether the bundle's messages are to be delivered.
-  bool Accept(const Message& message, const BundleHeader& header, size_t bytes);
+  bool Accept(const Bundle& bundle);
   void Deliver(NodeId from, ByteReader envelopes, bool is_up);
   void NoteAddress(NodeId host, const Endpoint& address);
   void NoteRival(NodeId host, Link& link, IncarnationId rival) QUORATE_REQUIRES(mutex_);

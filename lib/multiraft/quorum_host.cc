@@ -109,6 +109,9 @@ absl::Status CheckHostOptions(const QuorumHostOptions& options, Host::Parts* par
     problems.push_back(
         absl::StrCat("host_timeout is ", absl::FormatDuration(options.host_timeout), ", allowed are 50ms to 1h"));
   }
+  if (options.level_max < kQuorumLevelMin) {
+    problems.push_back(absl::StrCat("level_max is ", options.level_max, ", levels start at ", kQuorumLevelMin));
+  }
   if (!problems.empty())
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrJoin(problems, "; "));
   parts->cluster = *cluster;

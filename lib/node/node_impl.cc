@@ -450,7 +450,8 @@ void NodeImpl::OnLeadership(const Leadership& leadership) {
 
 void NodeImpl::OnHistory(const raft::HistoryStatus& history) {
   status_.Update([&](NodeStatus& status) {
-    status.quorum_problem = history.not_ready;
+    // A broker serves without its vote. The health rule controller_not_voting reports it.
+    status.quorum_problem = history.removed && options_.is_broker ? "" : history.not_ready;
     status.history_conflict = history.conflict;
   });
   // A running broker would go on accepting records without a controller. After a restart it never registers.

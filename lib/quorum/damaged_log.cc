@@ -20,7 +20,7 @@ std::string RepairedEvent(Offset at, absl::string_view source) {
 absl::Status DamagedLog::Visit(const Batch& batch) {
   const auto sets = raft::VoterSetsIn(batch);
   if (!sets.ok()) return sets.status();
-  for (const auto& [offset, voters] : *sets) NoteVoters({offset, voters.voters(), voters.removed()});
+  for (const auto& [offset, voters] : *sets) NoteVoters(voters.StoredAt(offset));
   if (runs_.empty() || runs_.back().epoch != batch.epoch()) runs_.push_back({batch.epoch(), batch.base_offset(), {}});
   runs_.back().end = batch.end_offset();
   return absl::OkStatus();

@@ -6,7 +6,7 @@
 #include "base/mutex.h"
 #include "quorate/status.h"
 #include "quorum/checkpoint_stream.h"
-#include "raft/quorum_notes.h"
+#include "raft/voter_set.h"
 #include "storage/file_snapshot_store.h"
 #include "storage/layout.h"
 
@@ -181,7 +181,7 @@ absl::Status Database::Misfit(absl::string_view evidence) const {
 }
 
 absl::Status Database::CheckReplaceable(const SnapshotHead& head) const {
-  const HistoryId history = raft::NotesIn(head.voters.removed).history;
+  const HistoryId history = raft::VoterSet(head.voters).notes().history;
   if (!note_.has_records || !AreDifferent(note_.history, history)) return absl::OkStatus();
   return OtherHistory(note_.history, history);
 }

@@ -15,6 +15,7 @@
 #include "quorum/engine_context.h"
 #include "quorum/guarded.h"
 #include "quorum/recover.h"
+#include "raft/voter_set.h"
 
 namespace quorate::quorum {
 
@@ -280,6 +281,10 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   const TransportIdentity identity = IdentityOf(config);
   const std::optional<raft::RecoveredState::Snapshot> snapshot = recovered.snapshot;
   context_.core = raft::Core::Make(std::move(config), std::move(recovered), context_.dependencies.random);
+  if (absl::Status known = level_gate_.ReadLog(); !known.ok()) {
+    context_.core.reset();
+    return known;
+  }
   if (context_.dependencies.state_machine != nullptr) snapshot_driver_.AwaitReplay(context_.core->log_end().end);
   if (snapshot.has_value()) {
     // Nothing is applied before it is loaded.
@@ -389,6 +394,7 @@ QuorumDescription Engine::Describe() {
   context_.strand.RunAndWait([&] {
     out = DescribeQuorum(context_, feed_);
     out.priority = priority_;
+    out.level = level_gate_.level();
     if (out.leader == kNoNode)
       out.not_ready = out.fault.ok() ? health_.NoLeaderText() : std::string(out.fault.message());
     if (out.not_ready.empty() && snapshot_driver_.IsStateOutsideLog())
@@ -419,6 +425,7 @@ void Engine::Flush() {
     do {
       PerformEffects(TakeEffects());
     } while (calls_.AppendProposals());
+    level_gate_.AfterEvents();
     healer_.AfterEvents();
     calls_.ExpireCalls();
     feed_.FeedSink();
@@ -443,11 +450,11 @@ void Engine::ReportToHost() {
       core.TrimTail(context_.tenancy->is_short_of_memory() ? core.high_watermark() : feed_.applied_end());
   Tenancy::Report report{.leads = core.role() == ReplicaRole::kLeader,
                          .asleep = core.asleep(),
-                         .bytes = tail + calls_.proposals().queued_bytes()};
+                         .bytes = tail + calls_.proposals().queued_bytes(),
+                         .level = level_gate_.level()};
   if (!core.is_voter() && core.committed_voters() == nullptr) {
     const ReplicaKey& self = context_.options.self;
-    const std::vector<ReplicaKey> removed = core.VotersAsOf(core.log_end().end).removed;
-    report.removed = std::ranges::find(removed, self) != removed.end();
+    report.removed = raft::VoterSet(core.VotersAsOf(core.log_end().end)).WasRemoved(self);
     report.displaced = report.removed &&
                        std::ranges::any_of(core.voters(), [&](const Voter& voter) { return voter.key.id == self.id; });
   }

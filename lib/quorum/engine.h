@@ -33,6 +33,7 @@
 #include "quorum/commit_feed.h"
 #include "quorum/engine_context.h"
 #include "quorum/health.h"
+#include "quorum/level_gate.h"
 #include "quorum/log_driver.h"
 #include "quorum/log_healer.h"
 #include "quorum/member_survey.h"
@@ -80,6 +81,7 @@ class Engine final {
   void CollectMetrics(MetricsBuilder* out) { context_.metrics.Collect(Describe(), out); }
   HostVersion LowestHostVersion();
   PeerVersions& versions() { return peers_.versions(); }
+  LevelGate& level_gate() { return level_gate_; }
   // Before Start: as SnapshotSchedule::ScaleWithState.
   void ScaleSnapshotsWithState() { snapshot_schedule_.ScaleWithState(); }
 
@@ -162,6 +164,7 @@ class Engine final {
   EngineContext context_;
   SnapshotSchedule snapshot_schedule_;
   PeerLinks peers_{context_};
+  LevelGate level_gate_{context_, peers_};
   Health health_{context_, peers_};
   MemberSurvey survey_{context_};
   LogDriver log_{context_};

@@ -61,7 +61,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
     };
   }
   engine_ = std::make_unique<Engine>(std::move(options), std::move(dependencies), static_cast<CommitSink*>(this));
-  engine_->versions().set_own(kSessionsLevel);
+  engine_->level_gate().Enable();
   if (scales) engine_->ScaleSnapshotsWithState();
   if (inline_ != nullptr) engine_->ApplyInline();
   if (tenancy != nullptr) engine_->MoveInto(tenancy);

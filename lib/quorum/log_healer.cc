@@ -230,12 +230,13 @@ void LogHealer::Answer(const Message& message, RepairResponse response) {
   if (!context_.fault.ok()) return;
   const raft::Core& core = *context_.core;
   KeepOwn(&response.batches);  // the log may have been truncated during the read
-  response.history = core.history().id;
+  const raft::HistoryStatus history = core.history();
+  response.history = history.id;
   response.epoch = core.epoch();
   // The leader of an unfinished founding has no history id yet, and may not be the asker's leader.
   response.leads = core.role() == ReplicaRole::kLeader && core.high_watermark() > Offset(0);
   if (response.request.anchor.has_value()) response.anchor = Has(*response.request.anchor);
-  const bool is_blank = core.log_end().end == Offset(0) || !core.history().not_ready.empty();
+  const bool is_blank = core.log_end().end == Offset(0) || (!history.not_ready.empty() && !history.removed);
   if (response.leads || (!is_blank && core.missing_records().empty())) response.log_end = core.log_end();
   response.voters = core.VotersAsOf(core.log_end().end);
   response.snapshot = snapshots_.served();

@@ -16,28 +16,29 @@ namespace {
 
 // Returns a voter set that has only this replica, and that starts a new history.
 //
-// The other voters go into the list of removed voters, by node id only. A node in controller.quorum.voters becomes a
-// voter again automatically only if the log shows that it was a voter before. These entries provide that
-// evidence, even if the node has a new disk.
+// The other voters go into the list of removed voters, by node id only. A listed node that can't compare its list with
+// the leader's becomes a voter again automatically only if the log shows that it was a voter before (raft/joining.h).
+// These entries provide that evidence, even if the node has a new disk.
 //
 // The entries must have no directory id. An entry with a directory id would keep that replica from rejoining
 // automatically.
-raft::VotersRecord SoleVoter(const Survivor& survivor, Random& random) {
-  raft::VotersRecord record{{Voter{.key = survivor.owner.replica}}, survivor.voters.removed};
-  std::erase(record.removed, survivor.owner.replica);
-  for (const Voter& voter : survivor.voters.voters) {
+raft::VoterSet SoleVoter(const Survivor& survivor, Random& random) {
+  const raft::VoterSet before(survivor.voters);
+  Voter sole{.key = survivor.owner.replica};
+  std::vector<ReplicaKey> removed = before.removed();
+  std::erase(removed, sole.key);
+  for (const Voter& voter : before.voters()) {
     const ReplicaKey seat{voter.key.id};
-    std::erase(record.removed, seat);
-    if (voter.key.id == survivor.owner.replica.id) {
-      record.voters.front().endpoints = voter.endpoints;
+    std::erase(removed, seat);
+    if (voter.key.id == sole.key.id) {
+      sole.endpoints = voter.endpoints;
     } else {
-      record.removed.push_back(seat);
+      removed.push_back(seat);
     }
   }
-  raft::QuorumNotes notes = raft::NotesIn(record.removed);
+  raft::QuorumNotes notes = before.notes();
   notes.parent = std::exchange(notes.history, raft::DrawHistoryId(raft::HistoryOrigin::kRecovered, &random));
-  record.removed = raft::WithNotes(std::move(record.removed), notes);
-  return record;
+  return raft::VoterSet({sole}, std::move(removed), notes);
 }
 
 }  // namespace
@@ -69,7 +70,7 @@ absl::StatusOr<Batch> MakeNewQuorumBatch(const Survivor& survivor, Random& rando
   const ReplicaKey& self = survivor.owner.replica;
   const std::vector<std::string> records = {raft::EncodeControlRecord(raft::LeaderChange{self.id, {self}, {self}}),
                                             raft::EncodeControlRecord(raft::KRaftVersion{raft::kKRaftVersion}),
-                                            raft::EncodeControlRecord(SoleVoter(survivor, random))};
+                                            raft::EncodeVoters(SoleVoter(survivor, random))};
   const std::vector<absl::string_view> views(records.begin(), records.end());
   return Batch::Make({survivor.log_end, epoch, BatchKind::kControl, survivor.owner.cluster_id.value().low(), 0}, views);
 }

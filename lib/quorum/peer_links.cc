@@ -1,5 +1,6 @@
 #include "quorum/peer_links.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -9,6 +10,7 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/inline_executor.h"
+#include "raft/probes.h"
 
 namespace quorate::quorum {
 
@@ -18,8 +20,14 @@ absl::Status PeerVersions::Introduce(const PeerIntroduction& who) {
     const std::lock_guard<std::mutex> lock(mutex_);
     // If known_ is full, a new peer isn't recorded. Of() then returns version 0 for that peer.
     if (known_.size() < limits::kVotersMax + limits::kObserversMax || known_.contains(peer)) {
-      known_[peer] = {who.quorate_version, who.host_version};
+      known_[peer] = {who.quorate_version, who.host_version, who.incarnation};
     }
+    int16_t least = INT16_MAX;
+    for (const auto& [node, known] : known_) least = std::min(least, known.quorate);
+    least_announced_.store(least, std::memory_order_relaxed);
+  }
+  if (refuses_connections_.load(std::memory_order_relaxed)) {
+    if (absl::Status knows = CheckQuorumLevel(peer, who.incarnation); !knows.ok()) return knows;
   }
   const int16_t required = required_.load(std::memory_order_relaxed);
   if (who.quorate_version >= required) return absl::OkStatus();
@@ -34,6 +42,19 @@ int16_t PeerVersions::Of(NodeId peer) const {
   return it == known_.end() ? int16_t{0} : it->second.quorate;
 }
 
+absl::Status PeerVersions::CheckQuorumLevel(NodeId peer, const IncarnationId& process) const {
+  const int16_t level = quorum_level_.load(std::memory_order_relaxed);
+  if (least_announced() >= level) return absl::OkStatus();
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const auto it = known_.find(peer);
+  const int16_t announced = it == known_.end() || it->second.process != process ? int16_t{0} : it->second.quorate;
+  // The level rises unasked, so it spares a peer that announces none: an application's transport may not carry it.
+  if (announced == 0 || announced >= level) return absl::OkStatus();
+  return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                   absl::StrCat("node ", peer.value(), " knows levels up to ", announced,
+                                ", and this quorum is at level ", level, ": start it with a newer release"));
+}
+
 std::optional<int32_t> PeerVersions::HostVersionOf(NodeId peer) const {
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto it = known_.find(peer);
@@ -41,12 +62,23 @@ std::optional<int32_t> PeerVersions::HostVersionOf(NodeId peer) const {
   return it->second.host;
 }
 
+// A connection may be older than the quorum's level. A peer of any release may show that it has another history.
+bool PeerLinks::Admits(const Message& message) {
+  const absl::Status knows = versions_.CheckQuorumLevel(message.from.id, message.from_incarnation);
+  if (knows.ok() || raft::ProbeAs<raft::HistoryCheck>(message).has_value()) return true;
+  refused_peers_.Holds(context_.Now(), [&](absl::string_view lasts) {
+    context_.Log(LogLevel::kWarning, "quorum",
+                 absl::StrCat("event=replica_refused cause=\"", knows.message(), "\"", lasts));
+  });
+  return false;
+}
+
 void PeerLinks::OnMessage(Message message) {
   const InlineScope scope(context_.applies_inline);
   // Messages are the most frequent event, so use Strand::Enter. It allocates no memory if the strand (the serial
   // executor) is idle.
   context_.strand.Enter([this, message = std::move(message)] {
-    if (context_.runs()) context_.core->Receive(context_.Now(), message);
+    if (context_.runs() && Admits(message)) context_.core->Receive(context_.Now(), message);
   });
 }
 

@@ -42,6 +42,13 @@ class PeerVersions {
   // Sets the cluster's level. Introduce() refuses a peer that supports only lower levels.
   void Require(int16_t level) { required_.store(level, std::memory_order_relaxed); }
   [[nodiscard]] int16_t required() const { return required_.load(std::memory_order_relaxed); }
+  // Sets the quorum's level (level_gate.h). Introduce() checks it only if `refuses_connections` is set.
+  void RequireQuorumLevel(int16_t level, bool refuses_connections) {
+    quorum_level_.store(level, std::memory_order_relaxed);
+    refuses_connections_.store(refuses_connections, std::memory_order_relaxed);
+  }
+  // Fails if this process has announced less than the quorum's level.
+  [[nodiscard]] absl::Status CheckQuorumLevel(NodeId peer, const IncarnationId& process) const;
   // For a host whose level is a promise: at level 0, it sends only what release 0.1 knows. Call it before the start.
   void KeepToLevel() { keeps_to_level_ = true; }
   [[nodiscard]] bool IsHeldAtLevelZero() const { return keeps_to_level_ && required() == 0; }
@@ -50,6 +57,7 @@ class PeerVersions {
   absl::Status Introduce(const PeerIntroduction& who);
   // Returns the peer's level of quorate.version, or 0 if the peer hasn't announced it yet.
   [[nodiscard]] int16_t Of(NodeId peer) const;
+  [[nodiscard]] int16_t least_announced() const { return least_announced_.load(std::memory_order_relaxed); }
   // Returns the peer's host version, or nullopt if the peer hasn't announced it yet.
   [[nodiscard]] std::optional<int32_t> HostVersionOf(NodeId peer) const;
 
@@ -57,11 +65,15 @@ class PeerVersions {
   struct Known {
     int16_t quorate = 0;
     int32_t host = 0;
+    IncarnationId process = {};
   };
 
   int16_t own_ = 0;
   bool keeps_to_level_ = false;
   std::atomic<int16_t> required_{0};
+  std::atomic<int16_t> quorum_level_{0};
+  std::atomic<bool> refuses_connections_{false};
+  std::atomic<int16_t> least_announced_{INT16_MAX};
   mutable std::mutex mutex_;
   absl::flat_hash_map<NodeId, Known> known_;  // guarded by mutex_
 };
@@ -96,12 +108,14 @@ class PeerLinks final : public PeerHandler {
   }
   absl::Status OnIntroduction(const PeerIntroduction& who) override { return versions_.Introduce(who); }
 
+  bool Admits(const Message& message);
   void LogPeer(absl::string_view event, NodeId peer, absl::string_view lasts) const;
 
   EngineContext& context_;
 
   std::set<NodeId> connected_;  // peers that we have a connection to
   std::map<NodeId, LastingCondition> lost_peers_;
+  LastingCondition refused_peers_;
   PeerVersions versions_;  // thread-safe
 };
 

@@ -120,6 +120,9 @@ absl::Status ValidateOptions(const QuorumOptions& options) {
   if (options.host_version < 0) {
     problems.push_back(absl::StrCat("host_version is ", options.host_version, ", it must not be negative"));
   }
+  if (options.level_max < kQuorumLevelMin) {
+    problems.push_back(absl::StrCat("level_max is ", options.level_max, ", levels start at ", kQuorumLevelMin));
+  }
   if (options.sessions_max == 0 || options.sessions_max > limits::kSessionsMax) {
     problems.push_back(
         absl::StrCat("sessions_max is ", options.sessions_max, ", allowed are 1 to ", limits::kSessionsMax));

@@ -22,7 +22,7 @@
 #include "quorum/new_quorum.h"
 #include "quorum/recover.h"
 #include "raft/epoch_gaps.h"
-#include "raft/quorum_notes.h"
+#include "raft/voter_set.h"
 #include "storage/identity_files.h"
 #include "storage/layout.h"
 #include "storage/lost_tail.h"
@@ -67,7 +67,7 @@ class StoppedReplica {
     survivor_ = quorum::SurvivorOf({identity.cluster_id, stored_.replica}, state);
     stored_.epoch = survivor_.epoch;
     stored_.voters = survivor_.voters.voters;
-    stored_.history = raft::NotesIn(survivor_.voters.removed).history;
+    stored_.history = raft::VoterSet(survivor_.voters).notes().history;
     log_start_ = state.log.start.end;
     return stores->reset_log_to.has_value() ? ResetLog(*stores->reset_log_to) : absl::OkStatus();
   }

@@ -10,7 +10,7 @@
 #include "quorate/raft/recovery.h"
 #include "quorate/status.h"
 #include "quorum/snapshot_file.h"
-#include "raft/quorum_notes.h"
+#include "raft/voter_set.h"
 
 namespace quorate::quorum {
 namespace {
@@ -44,7 +44,7 @@ absl::StatusOr<Snapshot> Verify(SnapshotStore* store, ClusterId cluster, LogPosi
 // The log would be reset to a snapshot of another history, or continue it. A recovered history also owns its ancestors'
 // snapshots, and doesn't know them all.
 absl::Status CheckHistory(const Snapshot& snapshot, const ElectionState& election, const SnapshotStore& store) {
-  const HistoryId ours = election.standing.history, theirs = raft::NotesIn(snapshot.voters.removed).history;
+  const HistoryId ours = election.standing.history, theirs = raft::VoterSet(snapshot.voters).notes().history;
   if (ours.is_zero() || theirs.is_zero() || ours == theirs || raft::OriginOf(ours) == raft::HistoryOrigin::kRecovered) {
     return absl::OkStatus();
   }

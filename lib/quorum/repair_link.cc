@@ -10,6 +10,7 @@
 #include "quorate/limits.h"
 #include "quorum/snapshot_file.h"
 #include "raft/epoch_gaps.h"
+#include "raft/probes.h"
 #include "raft/quorum_notes.h"
 
 namespace quorate::quorum {
@@ -91,8 +92,8 @@ Bytes EncodeRepair(const RepairResponse& response) {
 }
 
 std::optional<RepairRequest> RepairRequestIn(const Message& message) {
-  const auto* probe = std::get_if<ProbeRequest>(&message.body);
-  return probe == nullptr ? std::nullopt : ParseRepairRequest(probe->repair);
+  const auto probe = raft::ProbeAs<raft::RepairProbe>(message);
+  return probe.has_value() ? ParseRepairRequest(probe->request) : std::nullopt;
 }
 
 std::optional<RepairResponse> RepairResponseIn(const Message& message) {
@@ -144,7 +145,7 @@ absl::Status RepairLink::Start(const TransportIdentity& identity) {
 
 void RepairLink::Ask(NodeId peer, const RepairRequest& request) {
   Send(ReplicaKey{peer}, identity_->incarnation, kRepairIdBit | static_cast<uint32_t>(peer.value()),
-       ProbeRequest{.epoch = Epoch(), .repair = EncodeRepair(request)});
+       raft::BodyOf(raft::RepairProbe{EncodeRepair(request)}));
 }
 
 void RepairLink::Answer(const Message& asked, RepairResponse response) {
@@ -166,7 +167,8 @@ void RepairLink::Send(const ReplicaKey& to, IncarnationId asker, uint64_t reques
 
 void RepairLink::OnMessage(Message message) {
   const bool answers = std::holds_alternative<ProbeResponse>(message.body);
-  if ((message.request_id & kRepairIdBit) == 0 || (!answers && !std::holds_alternative<ProbeRequest>(message.body))) {
+  if ((message.request_id & kRepairIdBit) == 0 ||
+      (!answers && !raft::ProbeAs<raft::RepairProbe>(message).has_value())) {
     return others_->OnMessage(std::move(message));
   }
   if (message.cluster_id != identity_->cluster_id || message.from.id == identity_->self.id) return;

@@ -8,6 +8,7 @@
 #define QUORATE_QUORUM_TENANCY_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 
 #include "absl/functional/any_invocable.h"
@@ -27,6 +28,7 @@ class Tenancy {
     bool removed = false;    // the group has committed this replica's removal
     bool displaced = false;  // it is removed, and another disk of this host votes instead
     size_t bytes = 0;        // of the log's tail and the queued proposals
+    int16_t level = 0;
   };
   // The right to read data for a peer. It ends with its last copy.
   using Turn = std::shared_ptr<void>;
@@ -41,6 +43,8 @@ class Tenancy {
   [[nodiscard]] virtual absl::Duration time_lost() const = 0;  // for CoreConfig
   // Postpones a deadline of the core by the time that will probably be lost until then.
   [[nodiscard]] virtual Instant Stretch(Instant now, Instant deadline) const = 0;
+  // The highest level that all hosts know. The group may move to any of them.
+  [[nodiscard]] virtual int16_t LevelOfHosts() const = 0;
   // `go` runs on any thread, but not after the engine has stopped its transport.
   virtual void AwaitTurn(absl::AnyInvocable<void(Turn) &&> go) = 0;
 };

@@ -157,6 +157,11 @@ std::string EncodeControlRecord(const ControlRecord& record) {
   return out;
 }
 
+std::string EncodeVoters(const VoterSet& voters) {
+  RecoveredState::VotersAt stored = voters.StoredAt(kNoOffset);
+  return EncodeControlRecord(VotersRecord{std::move(stored.voters), std::move(stored.removed)});
+}
+
 absl::StatusOr<ControlRecord> DecodeControlRecord(absl::string_view bytes) {
   ByteReader in(bytes);
   const auto version = in.Take<uint16_t>();

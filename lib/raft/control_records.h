@@ -46,12 +46,13 @@ struct KRaftVersion {
 };
 struct VotersRecord {
   std::vector<Voter> voters;
-  std::vector<ReplicaKey> removed;  // the oldest first (M-36)
+  std::vector<ReplicaKey> removed;  // the oldest first (M-36), and then the notes (quorum_notes.h)
   friend bool operator==(const VotersRecord&, const VotersRecord&) = default;
 };
 using ControlRecord = std::variant<LeaderChange, KRaftVersion, VotersRecord>;
 
 std::string EncodeControlRecord(const ControlRecord& record);
+std::string EncodeVoters(const VoterSet& voters);  // as a VotersRecord
 // kCorruption says what is wrong; kUnsupportedVersion, which version or type isn't known.
 absl::StatusOr<ControlRecord> DecodeControlRecord(absl::string_view bytes);
 

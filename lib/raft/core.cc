@@ -99,6 +99,13 @@ class CoreImpl final : public Core {
   void AgreeOnHostVersion(int32_t version) override {
     if (Leader* role = state_.As<Leader>()) role->host_version = version;
   }
+  NotedLevel level() const override {
+    return {state_.voters_in_force().notes().level, state_.log.voter_history().NotesAsOf(state_.high_watermark).level};
+  }
+  void AgreeOnLevel(int16_t level) override {
+    Leader* const role = state_.As<Leader>();
+    (role != nullptr ? role->level : state_.founding_level) = level;
+  }
   void OfferSnapshot(const SnapshotInfo& info) override { protocol_.snapshots.Offer(info); }
   bool asleep() const override { return protocol_.sleeping.asleep(); }
   size_t TrimTail(Offset end) override { return state_.log.TrimTail(end); }
@@ -130,7 +137,7 @@ class CoreImpl final : public Core {
     friend bool operator==(const Seen&, const Seen&) = default;
   };
   Seen seen_;
-  bool awaited_seat_ = false;
+  Seat seat_ = Seat::kSettled;
 };
 
 std::unique_ptr<Core> Core::Make(CoreConfig config, RecoveredState recovered, Random* random) {
@@ -456,8 +463,8 @@ Effects CoreImpl::TakeEffects() {
   if (state_.life != Life::kHalted) {
     if (state_.config.keeps_history) {
       protocol_.history.Settle();
-      const bool awaits_seat = protocol_.joining.AwaitsSeat();
-      state_.effects.history_changed |= std::exchange(awaited_seat_, awaits_seat) != awaits_seat;
+      const Seat seat = protocol_.joining.seat();
+      state_.effects.history_changed |= std::exchange(seat_, seat) != seat;
     }
     if (Leader* role = state_.As<Leader>()) protocol_.membership.StepVoterChange(*role);
     protocol_.transfers.StepTransfer();
@@ -541,8 +548,9 @@ HistoryStatus CoreImpl::history() const {
   const std::string node = absl::StrCat("node ", state_.config.self.id.value(), " ");
   if (state_.stored.blank || protocol_.history.on_disk().blank) {
     status.not_ready = node + "started empty, and hasn't caught up with a leader yet";
-  } else if (state_.config.keeps_history && protocol_.joining.AwaitsSeat()) {
+  } else if (state_.config.keeps_history && protocol_.joining.seat() != Seat::kSettled) {
     status.not_ready = node + protocol_.joining.DescribeWait();
+    status.removed = protocol_.joining.seat() == Seat::kRemoved;
   }
   return status;
 }

@@ -130,6 +130,7 @@ struct CoreState {
   // The directories that answered the survey, if config.links_are_monitored. The first record names them, which saves
   // each of a host's many groups one voter change per voter.
   std::map<NodeId, DirectoryId> founders;
+  int16_t founding_level = 0;  // for the first record
   DiskWait disk_wait;
 
   Role role;

@@ -104,9 +104,9 @@ void Following::On(const Message& message, const FetchResponse& response) {
       link_.HeardLeader(*role);
       state_.window.OnSessionResponse();
       state_.lost_records.HeardOfCommit(response.high_watermark);
+      joining_.NoteLeader(message.standing, response.high_watermark);
       if (message.standing.has_value()) {
         if (history_.Follow(*message.standing, /*is_served=*/bytes > 0)) snapshot_fetch_.ForgetDownload();
-        joining_.NoteLeadersList(message.standing->initial_voters);
         // The leader sends records only to a log that it has compared with its own.
         if (bytes > 0 && state_.log.end().epoch == state_.epoch)
           state_.log.LearnFingerprint(state_.epoch, message.standing->fingerprint);

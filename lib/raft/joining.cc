@@ -7,19 +7,28 @@
 
 namespace quorate::raft {
 
-// The configuration names this node by its id alone, and the log shows that an earlier disk of it has voted. A node
-// that merely lists itself has no seat, unless the leader was started with the same list: then the quorum is to grow.
-const Voter* Joining::StaticSeat() const {
-  const ReplicaKey& self = state_.config.self;
-  const VoterSet& voters = state_.voters_in_force();
-  const bool has_voted =
-      voters.FindById(self.id) != nullptr || std::any_of(voters.removed().begin(), voters.removed().end(),
-                                                         [&](const ReplicaKey& key) { return key.id == self.id; });
+const Voter* Joining::ListedSelf() const {
   for (const Voter& voter : state_.config.initial_voters) {
-    if (leader_has_same_list_ && voter.key.Matches(self)) return &voter;
-    if (has_voted && voter.key.id == self.id && voter.key.directory.is_zero()) return &voter;
+    if (voter.key.id == state_.config.self.id) return &voter;
   }
   return nullptr;
+}
+
+// M-50. A retired member still lists itself, and on an empty disk nothing else tells it from a member that lost its
+// disk.
+bool Joining::MayClaim(const Voter& listed) const {
+  const ReplicaKey& self = state_.config.self;
+  if (!listed.key.Matches(self)) return false;
+  const bool has_heard = heard_.epoch == state_.epoch;
+  if (inherits_seat_ || (has_heard && heard_.list == LeadersList::kSame)) return true;
+  // A host's groups move, so their lists mean nothing after the founding.
+  const bool needs_listing =
+      state_.config.keeps_history && !state_.config.links_are_monitored && !state_.config.auto_join;
+  if (needs_listing && (!has_heard || heard_.list == LeadersList::kOther)) return false;
+  // Without a list to go by, it is enough that an earlier disk of this node has voted.
+  const VoterSet& voters = state_.voters_in_force();
+  return listed.key.directory.is_zero() &&
+         (voters.FindById(self.id) != nullptr || std::ranges::count(voters.removed(), self.id, &ReplicaKey::id) > 0);
 }
 
 std::optional<VoterChange> Joining::WishedChange() const {
@@ -35,14 +44,15 @@ std::optional<VoterChange> Joining::WishedChange() const {
     if (wish.voter.endpoints.empty()) wish.voter.endpoints = own->endpoints;
     return wish.voter == *own ? std::nullopt : std::make_optional(std::move(wish));
   }
-  const Voter* const seat = StaticSeat();
+  const Voter* const listed = ListedSelf();
+  const Voter* const seat = listed != nullptr && MayClaim(*listed) ? listed : nullptr;
   // The configured address is the one that the others are known to reach. Without a listener name it isn't accepted.
   if (seat != nullptr && !seat->endpoints.empty() &&
       (wish.voter.endpoints.empty() || !seat->endpoints.front().listener.empty())) {
     wish.voter.endpoints = seat->endpoints;
   }
   if ((!state_.config.auto_join && seat == nullptr) || wish.voter.endpoints.empty()) return std::nullopt;
-  if (voters.WasRemoved(state_.config.self)) return std::nullopt;
+  if (voters.KeepsOut(state_.config.self)) return std::nullopt;
   if (const Voter* other = voters.FindById(state_.config.self.id)) {
     // M-37: our id votes from another directory, which is gone, or we would not be here.
     wish.kind = VoterChange::Kind::kRemove;
@@ -53,32 +63,47 @@ std::optional<VoterChange> Joining::WishedChange() const {
   return wish;
 }
 
-void Joining::NoteLeadersList(uint32_t initial_voters) {
-  const bool same = initial_voters == state_.initial_voters_digest;
-  if (std::exchange(leader_has_same_list_, same) != same) state_.peers.Recheck();
+void Joining::NoteLeader(const std::optional<Standing>& standing, Offset high_watermark) {
+  if (heard_.epoch != state_.epoch) {
+    heard_ = {.epoch = state_.epoch};
+    if (standing.has_value())
+      heard_.list = standing->initial_voters == state_.initial_voters_digest ? LeadersList::kSame : LeadersList::kOther;
+    state_.peers.Recheck();
+  }
+  if (heard_.committed <= Offset(0)) heard_.committed = high_watermark;
+  // A replica that catches up passes through voter sets that have ended long ago.
+  if (inherits_seat_ || heard_.committed <= Offset(0) || state_.high_watermark < heard_.committed) return;
+  const Voter* const holder = state_.voters_in_force().FindById(state_.config.self.id);
+  inherits_seat_ = holder != nullptr && !holder->key.Matches(state_.config.self);
+  if (inherits_seat_) state_.peers.Recheck();
 }
 
-bool Joining::AwaitsSeat() const {
+Seat Joining::seat() const {
   const ReplicaKey& self = state_.config.self;
-  if (!state_.config.may_vote) return false;
+  if (!state_.config.may_vote) return Seat::kSettled;
   if (state_.is_voter()) {
     const VoterSet* before = state_.log.voters_before(state_.high_watermark);
-    return before != nullptr && !before->Contains(self);
+    return before != nullptr && !before->Contains(self) ? Seat::kAwaited : Seat::kSettled;
   }
-  if (state_.voters_in_force().WasRemoved(self)) return false;
-  return state_.config.auto_join || state_.voters_in_force().FindById(self.id) != nullptr ||
-         std::ranges::any_of(state_.config.initial_voters, [&](const Voter& v) { return v.key.id == self.id; });
+  const VoterSet& voters = state_.voters_in_force();
+  const bool is_listed = ListedSelf() != nullptr;
+  if (voters.KeepsOut(self)) return is_listed && !state_.config.links_are_monitored ? Seat::kRemoved : Seat::kSettled;
+  return is_listed || state_.config.auto_join || voters.FindById(self.id) != nullptr ? Seat::kAwaited : Seat::kSettled;
 }
 
 std::string Joining::DescribeWait() const {
   if (state_.is_voter() || wish_.change.has_value()) return "doesn't vote yet: it has asked the leader to add it";
   if (const Voter* lost = state_.voters_in_force().FindById(state_.config.self.id)) {
-    return absl::StrCat("doesn't vote, because the voter set has its earlier directory ",
-                        lost->key.directory.ToString(),
+    return absl::StrCat("doesn't vote, because the voter set has its other directory ", lost->key.directory.ToString(),
                         ": remove that voter and add this node (quorate metadata-quorum remove-controller and "
                         "add-controller, or RemoveVoter and AddVoter)");
   }
-  return "is configured as a voter, but the quorum was founded without it, so it only observes: add it (quorate "
+  if (seat() == Seat::kRemoved) {
+    return absl::StrCat("is configured as a voter, but its directory ", state_.config.self.directory.ToString(),
+                        " was removed from the voter set, so it only observes: add it (quorate metadata-quorum "
+                        "add-controller, or AddVoter), or stop it if it is retired");
+  }
+  return "is configured as a voter, but isn't in the voter set, so it only observes: add it (quorate "
          "metadata-quorum add-controller, or AddVoter), or restart the voters with the same list if they have a static "
          "one";
 }

@@ -4,11 +4,13 @@
 // (KIP-853, UpdateRaftVoter), to become a voter (KIP-1186), or to replace a lost disk. The leader decides; see
 // membership.cc.
 //
-// In a static quorum (controller.quorum.voters), a voter that starts on a new disk asks to replace its old entry.
+// A replica is *listed* if its own initial voters name it (QuorumMemberOptions::members, controller.quorum.voters).
+// That list may be outdated, so it gives no right to vote. A listed replica asks for a seat only if the leader has the
+// same list, or if the current voter set has another disk of its node (M-50). With auto_join it needs neither.
 //
-// A replica that was removed from the voter set doesn't ask to become a voter again (M-36). Otherwise the replica would
-// rejoin right after an operator had removed it (KAFKA-19850). The replica learns of its removal from the log's
-// VotersRecord, which also lists the removed voters.
+// A replica that an operator has removed doesn't ask to become a voter again (M-36). Otherwise it would rejoin right
+// after its removal (KAFKA-19850). A replica that another disk of its node has replaced asks as a new one does. The
+// log's VotersRecord tells the two apart.
 #ifndef QUORATE_RAFT_JOINING_H_
 #define QUORATE_RAFT_JOINING_H_
 
@@ -28,6 +30,12 @@ struct Wish {
   uint64_t request_id = 0;  // the id of the request in flight; 0 if there is none
 };
 
+enum class Seat : uint8_t {
+  kSettled,  // the replica is in the committed voter set, or isn't meant to vote
+  kAwaited,
+  kRemoved,  // the replica is listed, but M-36 keeps it out
+};
+
 class Joining {
  public:
   Joining(CoreState& state, Roles& roles) : state_(state), roles_(roles) {}
@@ -36,20 +44,29 @@ class Joining {
   void SendWish();
   void On(const Message& message, const VoterChangeResponse& response);
   const Wish& wish() const { return wish_; }
-  void NoteLeadersList(uint32_t initial_voters);  // from the leader's Standing
-  // Whether this replica is meant to vote, and isn't in the committed voter set.
-  bool AwaitsSeat() const;
-  std::string DescribeWait() const;  // a clause about this node; call it while AwaitsSeat()
+  // Call it with each fetch response of the leader.
+  void NoteLeader(const std::optional<Standing>& standing, Offset high_watermark);
+  Seat seat() const;
+  std::string DescribeWait() const;  // a clause about this node; call it unless the seat is settled
 
  private:
-  const Voter* StaticSeat() const;
+  enum class LeadersList : uint8_t { kUntold, kSame, kOther };
+  struct HeardLeader {
+    Epoch epoch{-1};
+    LeadersList list = LeadersList::kUntold;
+    Offset committed = {};  // the first high watermark that it has sent
+  };
+
+  const Voter* ListedSelf() const;
+  bool MayClaim(const Voter& listed) const;
   std::optional<VoterChange> WishedChange() const;
 
   CoreState& state_;
   Roles& roles_;
 
   Wish wish_;
-  bool leader_has_same_list_ = false;
+  HeardLeader heard_;
+  bool inherits_seat_ = false;  // this process has seen another disk of its node in the current voter set
 };
 
 }  // namespace quorate::raft

@@ -67,8 +67,9 @@ void Leading::AppendLeaderChange(Leader& role, const std::vector<ReplicaKey>& gr
   if (!state_.log.has_voters_record()) {
     // The first leader writes the configured voters down; from here on the log says who votes (KIP-853).
     records.push_back(EncodeControlRecord(KRaftVersion{kKRaftVersion}));
-    const QuorumNotes notes{.history = state_.is_bound() ? state_.history() : state_.stored.founding};
-    records.push_back(EncodeControlRecord(VotersRecord{state_.FoundingVoters(), WithNotes({}, notes)}));
+    const QuorumNotes notes{.history = state_.is_bound() ? state_.history() : state_.stored.founding,
+                            .level = state_.founding_level};
+    records.push_back(EncodeVoters(VoterSet(state_.FoundingVoters(), {}, notes)));
   }
   const std::vector<absl::string_view> views(records.begin(), records.end());
   absl::StatusOr<Offset> appended = AppendAsLeader(role, BatchKind::kControl, views, /*wall_ms=*/0);

@@ -1,5 +1,6 @@
 #include "raft/membership.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "raft/control_records.h"
+#include "raft/probes.h"
 
 namespace quorate::raft {
 
@@ -38,6 +40,9 @@ void Membership::On(const Message& message, const VoterChangeRequest& request) {
                               ? change.voter.key.id == message.from.id && change.voter.key != message.from
                               : change.voter.key == message.from;
   if (!for_itself) return refuse(PeerError::kInvalidRequest);
+  // A replica that lags may not know yet that it can't take the seat which it would empty.
+  if (change.kind == VoterChange::Kind::kRemove && state_.voters_in_force().KeepsOut(message.from))
+    return refuse(PeerError::kWrongVoter);
   const Progress* const seat = role->replicas.Find({message.from.id, DirectoryId()});
   if (seat != nullptr && seat->IsHeldByAnother(message.from.directory)) return refuse(PeerError::kWrongVoter);
   change.automatic = true;
@@ -145,7 +150,7 @@ void Membership::StepVoterChange(Leader& role) {
         StepCatchUp(role);
         break;
       case Phase::kCommitting:
-        if (role.change->record < state_.high_watermark) EndChange(role, absl::OkStatus());
+        if (role.change->record < state_.high_watermark) FinishChange(role);
         break;
     }
   }
@@ -159,19 +164,20 @@ void Membership::StepVoterChange(Leader& role) {
   UpdateSelf(role);
 }
 
-// Notes the agreed host version, and gives an id to a history that an earlier release has founded.
+// Notes the agreed host version and level, and gives an id to a history that an earlier release has founded.
 void Membership::UpdateNotes(Leader& role) {
   const VoterSet& voters = state_.voters_in_force();
   const bool lacks_id = state_.config.keeps_history && voters.notes().history.is_zero();
   const int32_t host_version = role.host_version.value_or(voters.notes().host_version);
-  if (!lacks_id && host_version == voters.notes().host_version) return;
+  if (!lacks_id && host_version == voters.notes().host_version && role.level <= voters.notes().level) return;
   if (state_.high_watermark <= role.epoch_start || state_.committed_voters() != nullptr || transfers_.transferring())
     return;
   QuorumNotes notes = voters.notes();
   notes.host_version = host_version;
+  notes.level = std::max(notes.level, role.level);
   if (lacks_id)
     notes.history = state_.is_bound() ? state_.history() : DrawHistoryId(HistoryOrigin::kAdopted, state_.random);
-  const std::string record = EncodeControlRecord(VotersRecord{voters.voters(), WithNotes(voters.removed(), notes)});
+  const std::string record = EncodeVoters(VoterSet(voters.voters(), voters.removed(), notes));
   const absl::StatusOr<Offset> appended = leading_.AppendAsLeader(role, BatchKind::kControl, {record}, /*wall_ms=*/0);
   QUORATE_INVARIANT(appended.ok(), appended.status().message());
 }
@@ -203,11 +209,11 @@ void Membership::StepProbe(Leader& role) {
   }
   if (state_.now < running.probe_resend_at) return;
   running.probe_resend_at = state_.now + state_.timing.Resend();
-  state_.outbox.Ask({kProbePeer, DirectoryId()}, running.probe_id, ProbeRequest{});
+  SendProbe(state_.outbox, EndpointCheck{running.probe_id});
 }
 
-void Membership::On(const Message& message, const ProbeRequest& request) {
-  if (request.repair.size() > 0) return;  // the driver answers
+void Membership::AnswerProbe(const Message& message) {
+  if (ProbeAs<RepairProbe>(message).has_value()) return;  // the driver answers
   auto response =
       state_.Response<ProbeResponse>(state_.config.may_vote ? PeerError::kNone : PeerError::kInvalidRequest);
   response.kraft_version_min = state_.config.kraft_version_min;
@@ -260,8 +266,10 @@ void Membership::StepCatchUp(Leader& role) {
 
 void Membership::AppendVoters(Leader& role) {
   if (transfers_.transferring()) return;  // the log has to stand still
-  const VoterSet next = Changed(state_.voters_in_force(), role.change->change);
-  const std::string record = EncodeControlRecord(VotersRecord{next.voters(), next.removed()});
+  VoterChange recorded = role.change->change;
+  // A host deletes a replaced replica that returns, and joins with a new one. The old one must not vote meanwhile.
+  if (state_.config.links_are_monitored) recorded.automatic = false;
+  const std::string record = EncodeVoters(Changed(state_.voters_in_force(), recorded));
   const absl::string_view view = record;
   const absl::StatusOr<Offset> offset =
       leading_.AppendAsLeader(role, BatchKind::kControl, absl::MakeConstSpan(&view, 1), /*wall_ms=*/0);
@@ -311,6 +319,13 @@ void Membership::UpdateSelf(Leader& role) {
 }
 
 // ---- The end of a change ------------------------------------------------------------------------------------
+
+void Membership::FinishChange(Leader& role) {
+  // An operator has asked for the same removal since the record was appended, so the replica must not return.
+  const VoterChange& change = role.change->change;
+  if (!change.automatic && state_.voters_in_force().WasReplaced(change.voter.key)) return AppendVoters(role);
+  EndChange(role, absl::OkStatus());
+}
 
 void Membership::EndChange(Leader& role, const absl::Status& status) {
   const RunningChange ended = *std::exchange(role.change, std::nullopt);

@@ -36,7 +36,7 @@ class Membership {
   // Does the next thing that is due: a deadline, the next phase, the end. Also lets a leader go that is no voter any
   // more.
   void StepVoterChange(Leader& role);
-  void On(const Message& message, const ProbeRequest&);
+  void AnswerProbe(const Message& message);
   void On(const Message& message, const ProbeResponse& response);
   void FailChange(Leader& role, Reason reason, absl::string_view why);
   std::optional<PendingVoterChange> voter_change() const;
@@ -54,6 +54,7 @@ class Membership {
   void UpdateNotes(Leader& role);
   void NameContestedSeat(Leader& role);
   void UpdateSelf(Leader& role);
+  void FinishChange(Leader& role);
   void EndChange(Leader& role, const absl::Status& status);
   void AnswerChange(const ChangeAsker& asker, const absl::Status& status);
 

@@ -118,7 +118,7 @@ absl::StatusOr<Verdict> JudgeAdd(const MembershipView& view, const VoterChange& 
                   absl::StrCat("id ", key.id.value(), " votes already, on directory ", known->key.directory.ToString(),
                                "; remove ", known->key.ToString(), " first"));
   }
-  if (change.automatic && view.voters->WasRemoved(key)) {
+  if (change.automatic && view.voters->KeepsOut(key)) {
     return Refuse(Reason::kVoterRemoved, kInvalidRequest, absl::ZeroDuration(),
                   absl::StrCat("replica ", key.ToString(),
                                " was removed from the voters and isn't let in again by itself; add it explicitly"));
@@ -149,6 +149,7 @@ absl::StatusOr<Verdict> JudgeAdd(const MembershipView& view, const VoterChange& 
 absl::StatusOr<Verdict> JudgeRemove(const MembershipView& view, const VoterChange& change) {
   const ReplicaKey& key = change.voter.key;
   if (!view.voters->Contains(key)) {
+    if (!change.automatic && view.voters->WasReplaced(key)) return Verdict::kGo;  // it could still return
     if (view.voters->WasRemoved(key)) return Verdict::kAlreadyDone;
     const Voter* other = view.voters->FindById(key.id);
     return Refuse(Reason::kVoterNotFound, kVoterNotFound, absl::ZeroDuration(),
@@ -252,7 +253,9 @@ bool IsSameChange(const VoterChange& a, const VoterChange& b) {
 VoterSet Changed(const VoterSet& voters, const VoterChange& change) {
   std::vector<Voter> next = voters.voters();
   std::vector<ReplicaKey> removed = voters.removed();
+  QuorumNotes notes = voters.notes();
   const ReplicaKey& key = change.voter.key;
+  std::erase(notes.replaced, key);
   switch (change.kind) {
     case VoterChange::Kind::kAdd:
       std::erase_if(next, [&](const Voter& voter) { return voter.key.id == key.id; });  // nobody, or M-37
@@ -263,14 +266,14 @@ VoterSet Changed(const VoterSet& voters, const VoterChange& change) {
       std::erase_if(next, [&](const Voter& voter) { return voter.key.Matches(key); });
       std::erase(removed, key);
       removed.push_back(key);
-      removed = WithNotes(std::move(removed), voters.notes());
+      if (change.automatic) notes.replaced.push_back(key);
       break;
     case VoterChange::Kind::kUpdate:
       std::replace_if(
           next.begin(), next.end(), [&](const Voter& voter) { return voter.key.Matches(key); }, change.voter);
       break;
   }
-  return VoterSet(std::move(next), std::move(removed));
+  return VoterSet(std::move(next), std::move(removed), notes);
 }
 
 }  // namespace quorate::raft

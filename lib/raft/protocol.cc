@@ -39,7 +39,7 @@ void Protocol::Deliver(const Message& message) {
                         [&](const BeginEpochResponse& body) { leading.On(message, body); },
                         [&](const FetchRequest& body) { leading.On(message, body); },
                         [&](const VoterChangeRequest& body) { membership.On(message, body); },
-                        [&](const ProbeRequest& body) { membership.On(message, body); },
+                        [&](const ProbeRequest&) { membership.AnswerProbe(message); },
                         [&](const ProbeResponse& body) {
                           founding.On(message, body);
                           membership.On(message, body);

@@ -1,11 +1,13 @@
 // File: raft/quorum_notes.h
 //
-// Facts that a quorum has agreed on besides its voters: its history id and its host version.
+// Facts that a quorum has agreed on besides its voters: its history id, its versions, and which disks were replaced.
 //
 // The notes are reserved entries in a voters record's list of removed replicas (docs/internals/formats/records.md).
 // They are thus replicated, truncated and put into snapshots with the voter set. Releases before 0.4 copy that list
 // from record to record, so they keep the notes without knowing them. A new record type would need a version gate, and
 // would leave a quorum unprotected while the gate is closed, as it is when a founder can't reach every voter.
+//
+// Only stored forms have that packed list: VotersRecord and RecoveredState::VotersAt. VoterSet translates.
 #ifndef QUORATE_RAFT_QUORUM_NOTES_H_
 #define QUORATE_RAFT_QUORUM_NOTES_H_
 
@@ -33,10 +35,14 @@ struct QuorumNotes {
   HistoryId history = {};
   HistoryId parent = {};
   int32_t host_version = 0;
+  // A leader of release 0.4 drops the following notes when it removes a voter or changes a note.
+  int16_t level = 0;                      // quorate/quorum_level.h; 0: it has never risen
+  std::vector<ReplicaKey> replaced = {};  // the removed replicas that gave way to another disk of their node
   friend bool operator==(const QuorumNotes&, const QuorumNotes&) = default;
 };
 
 QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed);
+std::vector<ReplicaKey> WithoutNotes(std::vector<ReplicaKey> removed);
 // Replaces the notes in `removed`, and drops the oldest replicas that exceed limits::kRemovedVotersMax.
 std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumNotes& notes);
 

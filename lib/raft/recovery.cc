@@ -18,7 +18,7 @@ absl::Status Recovery::Visit(const Batch& batch) {
   }
   auto sets = VoterSetsIn(batch);
   if (!sets.ok()) return sets.status();
-  for (auto& [offset, voters] : *sets) state_.voters.push_back({offset, voters.voters(), voters.removed()});
+  for (auto& [offset, voters] : *sets) state_.voters.push_back(voters.StoredAt(offset));
   if (!end_.has_value() || batch.epoch() > end_->epoch)
     state_.epochs.push_back({batch.epoch(), batch.base_offset(), FingerprintOf(batch)});
   if (state_.first_data == kNoOffset && CarriesData(batch)) state_.first_data = batch.base_offset();

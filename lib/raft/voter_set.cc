@@ -13,8 +13,11 @@
 
 namespace quorate::raft {
 
-VoterSet::VoterSet(std::vector<Voter> voters, std::vector<ReplicaKey> removed)
-    : voters_(std::move(voters)), removed_(std::move(removed)), notes_(NotesIn(removed_)) {
+VoterSet::VoterSet(std::vector<Voter> voters, std::vector<ReplicaKey> removed, const QuorumNotes& notes)
+    : VoterSet(std::move(voters), WithNotes(std::move(removed), notes)) {}
+
+VoterSet::VoterSet(std::vector<Voter> voters, std::vector<ReplicaKey> packed)
+    : voters_(std::move(voters)), packed_(std::move(packed)), notes_(NotesIn(packed_)) {
   std::sort(voters_.begin(), voters_.end(), [](const Voter& a, const Voter& b) { return a.key < b.key; });
   // M-37. A node that votes twice is a majority that isn't one.
   const auto twice = std::adjacent_find(voters_.begin(), voters_.end(),
@@ -43,7 +46,7 @@ absl::Status VoterSet::Check(const std::vector<Voter>& voters) {
 }
 
 bool VoterSet::WasRemoved(const ReplicaKey& key) const {
-  return std::find(removed_.begin(), removed_.end(), key) != removed_.end();
+  return std::find(packed_.begin(), packed_.end(), key) != packed_.end();
 }
 
 const Voter* VoterSet::Find(const ReplicaKey& key) const {
@@ -92,13 +95,22 @@ void VoterHistory::TrimTo(Offset start) {
 
 void VoterHistory::ResetTo(const RecoveredState::VotersAt& voters) {
   entries_.clear();
-  if (voters.offset != kNoOffset) Append(voters.offset, VoterSet(voters.voters, voters.removed));
+  if (voters.offset != kNoOffset) Append(voters.offset, VoterSet(voters));
+}
+
+const VoterHistory::Entry* VoterHistory::LastBefore(Offset end) const {
+  const auto last = std::find_if(entries_.rbegin(), entries_.rend(), [end](const Entry& e) { return e.offset < end; });
+  return last == entries_.rend() ? nullptr : &*last;
 }
 
 RecoveredState::VotersAt VoterHistory::AsOf(Offset end) const {
-  const auto last = std::find_if(entries_.rbegin(), entries_.rend(), [end](const Entry& e) { return e.offset < end; });
-  if (last == entries_.rend()) return {kNoOffset, initial_.voters(), {}};
-  return {last->offset, last->voters.voters(), last->voters.removed()};
+  const Entry* const last = LastBefore(end);
+  return last == nullptr ? initial_.StoredAt(kNoOffset) : last->voters.StoredAt(last->offset);
+}
+
+const QuorumNotes& VoterHistory::NotesAsOf(Offset end) const {
+  const Entry* const last = LastBefore(end);
+  return (last == nullptr ? initial_ : last->voters).notes();
 }
 
 }  // namespace quorate::raft

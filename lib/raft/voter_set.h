@@ -28,17 +28,25 @@ class VoterSet {
  public:
   VoterSet() = default;
   // Sorts. A set that Check refuses must not get here.
-  explicit VoterSet(std::vector<Voter> voters, std::vector<ReplicaKey> removed = {});
+  VoterSet(std::vector<Voter> voters, std::vector<ReplicaKey> removed, const QuorumNotes& notes);
+  // From a stored form, which packs the removed replicas and the notes into one list (quorum_notes.h).
+  explicit VoterSet(std::vector<Voter> voters, std::vector<ReplicaKey> packed = {});
+  explicit VoterSet(const RecoveredState::VotersAt& stored) : VoterSet(stored.voters, stored.removed) {}
+  [[nodiscard]] RecoveredState::VotersAt StoredAt(Offset offset) const { return {offset, voters_, packed_}; }
 
   // Ids are unique and not negative, counts are within limits.h.
   static absl::Status Check(const std::vector<Voter>& voters);
 
   [[nodiscard]] const std::vector<Voter>& voters() const { return voters_; }
-  // The oldest first; at most limits::kRemovedVotersMax. The list also holds the notes.
-  [[nodiscard]] const std::vector<ReplicaKey>& removed() const { return removed_; }
+  // The oldest first; at most limits::kRemovedVotersMax.
+  [[nodiscard]] std::vector<ReplicaKey> removed() const { return WithoutNotes(packed_); }
   [[nodiscard]] const QuorumNotes& notes() const { return notes_; }
   // Exactly this replica, on this directory, was removed and not added since.
   [[nodiscard]] bool WasRemoved(const ReplicaKey& key) const;
+  // It was removed because another disk of its node asked for the seat.
+  [[nodiscard]] bool WasReplaced(const ReplicaKey& key) const { return std::ranges::count(notes_.replaced, key) > 0; }
+  // M-36: only an operator can add it again.
+  [[nodiscard]] bool KeepsOut(const ReplicaKey& key) const { return WasRemoved(key) && !WasReplaced(key); }
   [[nodiscard]] size_t size() const { return voters_.size(); }
   [[nodiscard]] bool empty() const { return voters_.empty(); }
   // The voter that `key` names, or null.
@@ -51,7 +59,7 @@ class VoterSet {
 
  private:
   std::vector<Voter> voters_;
-  std::vector<ReplicaKey> removed_;
+  std::vector<ReplicaKey> packed_;
   QuorumNotes notes_;
 };
 
@@ -113,12 +121,15 @@ class VoterHistory {
   [[nodiscard]] bool has_record() const { return !entries_.empty(); }
   // The voter set in force at `end`, which is not below the log's start: by the last record before it.
   [[nodiscard]] RecoveredState::VotersAt AsOf(Offset end) const;
+  [[nodiscard]] const QuorumNotes& NotesAsOf(Offset end) const;
 
  private:
   struct Entry {
     Offset offset;
     VoterSet voters;
   };
+  [[nodiscard]] const Entry* LastBefore(Offset end) const;
+
   VoterSet initial_;
   std::vector<Entry> entries_;  // ascending
 };

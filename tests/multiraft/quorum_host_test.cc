@@ -97,8 +97,8 @@ class Hosts {
     return members;
   }
   std::string PathOf(int id) const { return directory_ / absl::StrCat(id); }
-  void Start(int id) {
-    Application::Settings settings = settings_;
+  void Start(int id) { Start(id, settings_); }
+  void Start(int id, Application::Settings settings) {
     settings.host.cluster_name = "hosts";
     settings.host.members = Members(std::max(3, id));
     settings.host.id = NodeId(id);
@@ -180,6 +180,26 @@ TEST_CASE("Hosts spread their leaders, let idle groups sleep, and need no descri
   CHECK(Soon([&] { return hosts.host(1).Describe().leaders + hosts.host(3).Describe().leaders == kGroups; }));
   hosts.Start(2);
   CHECK(Soon(is_even_and_asleep));
+}
+
+TEST_CASE("Groups keep a held level, and rise once the hold ends and every host has connected", "[multiraft]") {
+  Hosts hosts(1, {.host = {.level_max = kQuorumLevelMin}});
+  REQUIRE(hosts.host(1).CreateGroup(Shard(1), *ParseMembers(hosts.Members(1))).ok());
+  for (const int group : {0, 1}) hosts.Write(group, "a");
+  CHECK(hosts.host(1).Describe().level == kQuorumLevelMin);
+
+  // The silent hosts have no replica of these groups, but may get one.
+  hosts.running.clear();
+  hosts.Start(1, {});
+  REQUIRE(hosts.host(1).CreateGroup(Shard(2), *ParseMembers(hosts.Members(1))).ok());
+  hosts.Write(2, "a");
+  CHECK(hosts.running[1]->Find(Shard(2))->node->Describe().level == kQuorumLevelMin);
+
+  for (const int id : {2, 3}) hosts.Start(id, {});
+  for (const int id : {1, 2, 3}) CHECK(Soon([&] { return hosts.host(id).Describe().level == kQuorumLevelMax; }));
+  for (const PeerHostStatus& peer : hosts.host(1).Describe().peers) CHECK(peer.known_level == kQuorumLevelMax);
+  hosts.Create(3, 4);
+  CHECK(hosts.running[hosts.Write(3, "a")]->Find(Shard(3))->node->Describe().level == kQuorumLevelMax);
 }
 
 TEST_CASE("A host with a new disk gets its groups back, from logs, snapshots and checkpoints", "[multiraft]") {

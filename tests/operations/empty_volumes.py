@@ -321,11 +321,31 @@ def volumes_replaced_in_turn(nodes: Containers) -> None:
     await_topic(nodes, "orders", *IDS)
 
 
+def one_boot_without_the_volume(nodes: Containers) -> None:
+    """The volume takes its seat back. After an operator's removal it doesn't, but its broker stays ready."""
+    found(nodes)
+    wait_until("the voter set names the volume", lambda: nodes.votes(3))
+    nodes.stop(3)
+    volume = nodes.data(3).rename(nodes.folder / "unmounted")
+    nodes.start(3)
+    nodes.await_ready(3)
+    nodes.stop(3)
+    nodes.wipe(3)
+    volume.rename(nodes.data(3))
+    nodes.start(3)
+    wait_until("the volume votes again", lambda: nodes.votes(3))
+    await_topic(nodes, "orders", *IDS)
+    nodes.tool("metadata-quorum", "remove-controller", "-i", 3, "-d", nodes.directory_id(3))
+    wait_until("health reports the removed node", lambda: "controller_not_voting" in nodes.health(1).stdout)
+    require_never(nodes, "the removed node votes again", lambda: nodes.votes(3))
+    nodes.await_ready(3)
+
+
 CASES: dict[str, Callable[[Containers], None]] = {
     case.__name__: case
     for case in (restart_during_catch_up, seed_returns_empty, seed_returns_empty_among_running_nodes,
                  two_empty_demand_all_answers, three_standalone_nodes, three_standalone_nodes_at_once,
-                 growth_by_a_longer_list, volumes_replaced_in_turn)
+                 growth_by_a_longer_list, volumes_replaced_in_turn, one_boot_without_the_volume)
 } | {
     case.__name__ + suffix: partial(case, snapshot=bool(suffix))
     for case in (two_empty_beside_survivor, two_empty_while_survivor_is_silent) for suffix in ("", "_with_snapshot")

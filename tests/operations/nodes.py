@@ -101,10 +101,12 @@ class Nodes:
         wait_until("the quorum has a leader", is_known)
         return leader
 
+    def directory_id(self, node: int) -> str:
+        return (self.data(node) / "meta.properties").read_text().partition("directory.id=")[2].split()[0]
+
     def votes(self, node: int) -> bool:
         """Returns whether the voter set names the node's present directory."""
-        directory = (self.data(node) / "meta.properties").read_text().partition("directory.id=")[2].split()[0]
-        return directory in self.quorum_status()["CurrentVoters"]
+        return self.directory_id(node) in self.quorum_status()["CurrentVoters"]
 
     def topics(self, node: int) -> set[str]:
         server = f"127.0.0.1:{self.broker_ports[node]}"

@@ -33,6 +33,7 @@ struct Arguments {
   bool lasting = false;
   bool sessions = false;
   bool database = false;
+  bool members = false;
   bool static_voters = false;
   bool disasters = false;
   uint64_t failures_max = 5;

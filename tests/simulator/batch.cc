@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "simulator/cover.h"
 #include "simulator/disasters.h"
+#include "simulator/member_changes.h"
 #include "simulator/replay.h"
 #include "simulator/sections.h"
 #include "simulator/tally.h"
@@ -48,6 +49,10 @@ class Batch {
         Note(plan, RunDisasters(*seed, OptionsOf(arguments_)));
         continue;
       }
+      if (arguments_.members) {
+        Note(plan, RunMemberChanges(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.rot) DrawRot(&plan);
       if (arguments_.static_voters) DrawStaticVoters(&plan);
       if (arguments_.lasting) DrawLasting(&plan);
@@ -73,8 +78,8 @@ class Batch {
       }
       TellProgress();
     }
-    // A run of disasters has no plan to shrink. The report lists its failure.
-    if (!result.violation.has_value() || arguments_.disasters) return;
+    // A run of disasters or member changes has no plan to shrink. The report lists its failure.
+    if (!result.violation.has_value() || arguments_.disasters || arguments_.members) return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));
   }

@@ -44,6 +44,7 @@ int Main(int argc, char** argv) {
   parser.Add("--hashes", &arguments.hashes, "print the trace hash of each seed");
   parser.Add("--sessions", &arguments.sessions, "clients repeat their proposals in sessions");
   parser.Add("--database", &arguments.database, "the state is on disk, as a DiskStateMachine; includes --sessions");
+  parser.Add("--members", &arguments.members, "listed members retire, return, and boot without their volumes");
   parser.Add("--static", &arguments.static_voters, "the voters are static, and lose many disks");
   parser.Add("--disasters", &arguments.disasters, "volumes return empty, also most of them, and backups are restored");
   parser.Add("--lasting", &arguments.lasting, "in half of the seeds trouble stays while the quorum is asked to live");

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/simulation.h"
 #include "simulator/disasters.h"
+#include "simulator/member_changes.h"
 #include "simulator/sections.h"
 #include "testing/simulator/plan.h"
 #include "testing/simulator/run.h"
@@ -61,6 +62,9 @@ const std::vector<Mutant>& Mutants() {
       {"M-40", "a snapshot carries the newest voter set, committed or not", ""},
       {"H-02", "an empty disk is taken for a new cluster", "I-30 I-32 I-33"},
       {"H-04", "damage in the log stops a member, although a copy exists", "I-28 I-30 I-31"},
+      {"L-01", "a listed member that was removed is ready", "I-36"},
+      {"L-02", "a directory that was replaced never votes again", "I-36"},
+      {"L-03", "a retired member that starts empty votes again", "I-36"},
       {"R-01", "a write is reported before it is synced", "I-12 I-28"},
       {"R-02", "a snapshot is renamed before it is synced", ""},
       {"R-03", "the log is trimmed before the snapshot is verified", ""},
@@ -88,7 +92,9 @@ Hunt HuntFor(const Mutant& mutant, uint64_t first, uint64_t seeds_max) {
     SimulationPlan plan = DrawPlan(seed);
     if (absl::StartsWith(mutant.id, "S-")) DrawSessions(&plan);
     if (absl::StartsWith(mutant.id, "D-")) DrawDatabase(&plan);
-    const RunResult result = mutant.id == "H-02" ? RunDisasters(seed, options) : RunOwn(plan, options);
+    const RunResult result = absl::StartsWith(mutant.id, "L-") ? RunMemberChanges(seed, options)
+                             : mutant.id == "H-02"             ? RunDisasters(seed, options)
+                                                               : RunOwn(plan, options);
     hunt.reached = hunt.reached || result.mutant_was_reached;
     if (!result.violation.has_value()) continue;
     hunt.seed = seed;

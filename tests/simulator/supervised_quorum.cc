@@ -134,7 +134,7 @@ QuorumOptions SupervisedQuorum::OptionsOf(int index, const DirectoryIdentity& id
   QuorumOptions options{.cluster_id = identity.cluster_id, .self = {identity.node_id, identity.directory_id}};
   options.advertised_endpoints = {EndpointOfMember(index)};
   options.auto_join = deployment_.style == Deployment::Style::kSoleFounder;
-  for (int i = 0; i < deployment_.voters; ++i) {
+  for (int i = 0; i < At(index).listed.value_or(deployment_.voters); ++i) {
     if (!options.auto_join) {
       const bool is_fixed = deployment_.style == Deployment::Style::kFixedDirectories;
       options.initial_voters.push_back(

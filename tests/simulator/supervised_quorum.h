@@ -53,9 +53,10 @@ class SupervisedQuorum {
     bool lists_peers = true;  // as bootstrap servers
     bool stays_down = false;  // the supervisor leaves it alone
     bool may_halt = false;
-    StateId state = 0;  // of the running process
-    StateId held = 0;   // the newest state that any process on this disk has had
-    Offset committed;   // the highest high watermark on this disk
+    std::optional<int> listed;  // its options name only so many members
+    StateId state = 0;          // of the running process
+    StateId held = 0;           // the newest state that any process on this disk has had
+    Offset committed;           // the highest high watermark on this disk
     uint64_t life = 0;
     std::unique_ptr<StateMachine> machine_state;
     std::unique_ptr<raft::Observer> observer;

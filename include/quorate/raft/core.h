@@ -90,7 +90,7 @@ struct RecoveredState {
   struct VotersAt {
     Offset offset;  // of the control record
     std::vector<Voter> voters;
-    std::vector<ReplicaKey> removed;  // replicas that were removed, the oldest first
+    std::vector<ReplicaKey> removed;  // replicas that were removed, the oldest first, and opaque entries; keep all
   };
   std::optional<ElectionState> election;
   // As it is after the driver has reset it to the newest snapshot, should that be ahead of it.
@@ -236,6 +236,13 @@ struct HistoryStatus {
   std::string conflict = {};
   std::string not_ready = {};  // a missing leader isn't among its reasons
   bool superseded = false;     // see StoredStanding; true once that is on disk
+  bool removed = false;        // `not_ready` only says that this replica was removed from the voters
+};
+
+// The quorum's level (quorate/quorum_level.h) as the log notes it; 0: it has never risen.
+struct NotedLevel {
+  int16_t latest = 0;
+  int16_t committed = 0;
 };
 
 // The leader's view of another replica; for Describe.
@@ -359,6 +366,10 @@ class Core {
   virtual bool asleep() const { return false; }
   // Drops the batches below `end` from memory. Returns the bytes that ReadTail still has.
   virtual size_t TrimTail(Offset /*end*/) { return 0; }
+  virtual NotedLevel level() const { return {}; }
+  // All voters and observers know `level`. A leader raises the quorum to it. Any other replica uses it only if it
+  // founds the quorum.
+  virtual void AgreeOnLevel(int16_t /*level*/) {}
 };
 
 }  // namespace quorate::raft
