@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "raft/history.h"
+#include "raft/probes.h"
 
 namespace quorate::raft {
 
@@ -43,14 +44,13 @@ void FoundingSurvey::AskAll() {
       question = {address, state_.outbox.NewRequestId()};
       if (state_.config.links_are_monitored) continue;  // PeerConnected follows, and asks
     }
-    state_.outbox.Ask({peer, DirectoryId()}, question.request_id, ProbeRequest{});
+    SendProbe(state_.outbox, FoundingQuestion{peer, question.request_id});
   }
 }
 
 void FoundingSurvey::PeerConnected(NodeId peer) {
   const auto question = questions_.find(peer);
-  if (question != questions_.end())
-    state_.outbox.Ask({peer, DirectoryId()}, question->second.request_id, ProbeRequest{});
+  if (question != questions_.end()) SendProbe(state_.outbox, FoundingQuestion{peer, question->second.request_id});
 }
 
 void FoundingSurvey::On(const Message& message, const ProbeResponse& response) {

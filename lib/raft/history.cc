@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "quorate/limits.h"
+#include "raft/probes.h"
 #include "raft/quorum_notes.h"
 
 namespace quorate::raft {
@@ -26,8 +27,9 @@ bool AreInConflict(const Standing& a, const Standing& b) {
 }
 
 // Messages of earlier releases and requests for a repair have no standing, but can show a history too.
-bool ShowsHistory(const MessageBody& body) {
-  if (const auto* probe = std::get_if<ProbeRequest>(&body)) return probe->repair.size() > 0;
+bool ShowsHistory(const Message& message) {
+  if (ProbeAs<RepairProbe>(message).has_value()) return true;
+  const MessageBody& body = message.body;
   if (const auto* vote = std::get_if<VoteRequest>(&body)) return vote->log_end.end > kFoundingEnd;
   if (const auto* fetch = std::get_if<FetchRequest>(&body)) return fetch->fetch_offset > kFoundingEnd;
   const auto* push = std::get_if<FetchResponse>(&body);
@@ -133,7 +135,7 @@ void History::Settle() {
   if (caught_up_at_ == kNoOffset || state_.log.durable_end() < caught_up_at_) return;
   StoredStanding next{.history = state_.stored.history, .superseded = state_.stored.superseded};
   if (next.history.is_zero() && !state_.history().is_zero()) {
-    next.history = NotesIn(state_.log.voter_history().AsOf(state_.high_watermark).removed).history;
+    next.history = state_.log.voter_history().NotesAsOf(state_.high_watermark).history;
   }
   Store(next);
 }
@@ -147,9 +149,9 @@ bool History::IsFounding() const {
 void History::Campaigns() {
   if (!state_.stored.blank || !state_.log_is_empty()) return;
   state_.stored.founding = DrawHistoryId(HistoryOrigin::kFounded, state_.random);
-  // These processes are older than the id. A probe with the receiver's own incarnation tells it so.
+  // These processes are older than the id.
   for (const auto& [node, process] : processes_) {
-    state_.outbox.Answer({process.key, process.incarnation, state_.outbox.NewRequestId()}, ProbeRequest{});
+    SendProbe(state_.outbox, FounderNotice{process.key, process.incarnation});
   }
 }
 
@@ -157,7 +159,8 @@ void History::Campaigns() {
 void History::WitnessFounding(const Message& message) {
   if (state_.voters_in_force().FindById(message.from.id) == nullptr) return;
   processes_[message.from.id] = Asker::Of(message);
-  if (std::holds_alternative<ProbeRequest>(message.body) && message.request_incarnation == state_.config.incarnation) {
+  const std::optional<FounderNotice> notice = ProbeAs<FounderNotice>(message);
+  if (notice.has_value() && notice->process == state_.config.incarnation) {
     witnessed_[message.from.id] = message.standing->founding;
   }
   StoredStanding next = state_.stored;
@@ -186,7 +189,7 @@ bool History::RefusesVote(const Message& message, const LogPosition& candidate_e
 
 bool History::Screen(const Message& message) {
   if (!message.standing.has_value()) {
-    if (state_.stored.blank && ShowsHistory(message.body)) HearOfHistory();
+    if (state_.stored.blank && ShowsHistory(message)) HearOfHistory();
     return true;
   }
   const Standing& peer = *message.standing;
@@ -230,10 +233,10 @@ void History::NoteDisk(const Message& message) {
 // that history's voters probe this node by its id.
 bool History::IsReachedByOldQuorum(const Message& message) const {
   const ReplicaKey& self = state_.config.self;
-  return std::holds_alternative<ProbeRequest>(message.body) && message.to.id == self.id &&
-         state_.config.initial_voters.size() == 1 && state_.voters_in_force().IsSoleVoter(self) &&
-         !state_.stored.blank && OriginOf(state_.history()) != HistoryOrigin::kRecovered &&
-         AreInConflict(state_.standing(), *message.standing);
+  const std::optional<HistoryCheck> check = ProbeAs<HistoryCheck>(message);
+  return check.has_value() && check->to == self.id && state_.config.initial_voters.size() == 1 &&
+         state_.voters_in_force().IsSoleVoter(self) && !state_.stored.blank &&
+         OriginOf(state_.history()) != HistoryOrigin::kRecovered && AreInConflict(state_.standing(), *message.standing);
 }
 
 // Two foundings write different batches at the same epoch and offset, so comparing positions wouldn't remove this one.
@@ -320,8 +323,7 @@ void History::RunTimers() {
   const bool rests = state_.config.links_are_monitored && conflicts_.empty();
   const bool probes = std::exchange(peers_changed_, false) || !rests;
   for (const auto& [peer, address] : state_.peers.addresses()) {
-    if (probes && NeedsCheck(peer, address))
-      state_.outbox.Ask({peer, DirectoryId()}, state_.outbox.NewRequestId(), ProbeRequest{});
+    if (probes && NeedsCheck(peer, address)) SendProbe(state_.outbox, HistoryCheck{peer});
   }
   const bool is_alone = conflicts_.empty() && state_.peers.addresses().empty();
   check_at_ = is_alone || rests ? Instant::Infinite() : state_.now + state_.timing.HistoryCheck();
