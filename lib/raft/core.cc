@@ -462,6 +462,7 @@ void CoreImpl::TransferLeadership(Instant now, uint64_t id, std::optional<NodeId
 Effects CoreImpl::TakeEffects() {
   if (state_.life != Life::kHalted) {
     if (state_.config.keeps_history) {
+      if (Leader* role = state_.As<Leader>()) protocol_.leading.StepReadmissions(*role);
       protocol_.history.Settle();
       const Seat seat = protocol_.joining.seat();
       state_.effects.history_changed |= std::exchange(seat_, seat) != seat;
