@@ -14,7 +14,8 @@ std::string ReplayCommand(const Arguments& arguments, uint64_t seed) {
                       arguments.mutant.empty() ? "" : absl::StrCat(" --mutant ", arguments.mutant),
                       arguments.canary ? " --canary" : "", arguments.lasting ? " --lasting" : "",
                       arguments.sessions ? " --sessions" : "", arguments.disasters ? " --disasters" : "",
-                      arguments.static_voters ? " --static" : "", arguments.database ? " --database" : "", " --trace");
+                      arguments.static_voters ? " --static" : "", arguments.database ? " --database" : "",
+                      arguments.members ? " --members" : "", " --trace");
 }
 
 void PrintFailure(const SimulationPlan& plan, const RunResult& failed, const Arguments& arguments,
