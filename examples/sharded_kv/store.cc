@@ -25,6 +25,10 @@ std::string RecordsFrom(const ShardLog& log, size_t from) {
   return lines;
 }
 
+std::filesystem::path AsidePath(std::filesystem::path path) {
+  return path += absl::StrCat(".stray-", absl::ToUnixNanos(absl::Now()));
+}
+
 }  // namespace
 
 // ---- The leader ----
@@ -115,6 +119,8 @@ void Store::OnFetched(const q::ShardPtr& shard, const absl::StatusOr<std::string
   int64_t end = 0;
   if (words.size() == 3 && words[0] == kDiverging && absl::SimpleAtoi(words[1], &epoch) &&
       absl::SimpleAtoi(words[2], &end)) {
+    if (q::TruncationMayLoseRecords(log.Outline(), shard->info()))
+      std::filesystem::copy_file(PathOf(shard->id()), AsidePath(PathOf(shard->id())));
     log.Truncate(static_cast<size_t>(q::TruncationPoint(log.Outline(), {q::Epoch(epoch), q::Offset(end)}).value()));
     return Fetch(shard);
   }
@@ -137,8 +143,9 @@ ShardLog& Store::LogOf(const q::PartitionId& id) { return logs_.try_emplace(id, 
 
 std::optional<q::EpochEnds> Store::DescribeLog(const q::PartitionId& id) {
   const std::lock_guard lock(mutex_);
-  if (!std::filesystem::exists(PathOf(id))) return std::nullopt;
-  return LogOf(id).Outline();
+  if (std::filesystem::exists(PathOf(id))) return LogOf(id).Outline();
+  logs_.erase(id);  // what is left of it in memory isn't durable
+  return std::nullopt;
 }
 
 void Store::OnRemoved(const q::PartitionId& id) {
@@ -162,7 +169,7 @@ std::vector<q::PartitionId> Store::ListLogs() {
 void Store::OnStray(const q::PartitionId& id) {
   const std::lock_guard lock(mutex_);
   logs_.erase(id);
-  std::filesystem::rename(PathOf(id), PathOf(id) += absl::StrCat(".stray-", absl::ToUnixMillis(absl::Now())));
+  std::filesystem::rename(PathOf(id), AsidePath(PathOf(id)));
 }
 
 }  // namespace kv

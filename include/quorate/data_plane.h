@@ -57,6 +57,9 @@ struct FollowerProgress {
 
 // Where a follower with the log `own` must cut it.
 [[nodiscard]] Offset TruncationPoint(const EpochEnds& own, LogPosition diverging);
+// Whether that cut may remove the last copy of acknowledged records, because a lossy election has come after them. Keep
+// a copy of them then. `partition` is Shard::info().
+[[nodiscard]] bool TruncationMayLoseRecords(const EpochEnds& own, const PartitionInfo& partition);
 
 // This node's part in one partition, for one leader epoch. Thread-safe; it may outlive the node.
 //
@@ -85,7 +88,8 @@ class Shard {
   // a store outside it must still check the token.
   [[nodiscard]] virtual bool HoldsLease(absl::Duration at_least = absl::ZeroDuration()) const = 0;
 
-  // Asks for another leader, because this one can't serve. The shard ends as usual once another node can take over.
+  // A leader asks for another one, because it can't serve. The shard ends as usual once another node can take over.
+  // A follower leaves the ISR and the eligible leader replicas, which may end the shard. It returns by acknowledging.
   virtual absl::Status Resign() = 0;
 
   // ---- For replicated topics: on the leader ----
@@ -95,7 +99,8 @@ class Shard {
   // The leader's own log is durable up to `end`.
   virtual absl::Status ReportDurable(Offset end) = 0;
   // Counts a follower's Acknowledge. Report each follower's in their order: a lower position means lost records. Fails
-  // if the sender has restarted since, belongs to another leader epoch, or is no replica any more.
+  // if the sender has restarted since, belongs to another leader epoch, or is no replica any more. If the follower has
+  // committed records that this leader lacks, the call fails and ends the shard.
   virtual absl::StatusOr<FollowerProgress> Report(absl::string_view acknowledgement) = 0;
   // Completes with OK when every in-sync replica has the log up to `end` on disk. After an error, the next leader may
   // still commit those records.
@@ -115,6 +120,9 @@ class Shard {
   // reply. Waits for that node and its shard until the timeout. A message arrives at most once, possibly after its
   // timeout, and may overtake another that has no reply yet. kOverloaded: 64 MiB already wait for that node.
   virtual absl::Status Send(NodeId to, std::string message, absl::Duration timeout, Reply done) = 0;
+  // The log has lost records that were durable. A follower resigns. A leader's shard and lease end at once, even if no
+  // other node can take over yet. From now on, describe and acknowledge only the intact beginning of the log.
+  virtual absl::Status ReportLostRecords() { return Resign(); }
 };
 
 using ShardPtr = std::shared_ptr<Shard>;
@@ -136,7 +144,7 @@ class DataPlane {
   // ---- For replicated topics ----
 
   // Syncs and describes the partition's log, while it has no shard. nullopt: this node has nothing of it, not even an
-  // empty log.
+  // empty log. A replica that describes less than it has acknowledged leads only if no other has a better log.
   virtual std::optional<EpochEnds> DescribeLog(const PartitionId& /*id*/) { return std::nullopt; }
   // This node is a follower. Tell the leader where the log ends, with Shard::Acknowledge.
   virtual void OnFollow(const ShardPtr& /*shard*/) {}

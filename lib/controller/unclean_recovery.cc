@@ -114,9 +114,12 @@ std::optional<Verdict> CompareMembers(const MetadataImage& image, const LogRepor
   if (best == nullptr) return std::nullopt;
   if (!target.confirmed.empty()) return Verdict{std::move(target), {}};
 
-  bool is_compared = heard.size() > 1;
+  const bool is_journal = image.KindOf(id.topic) == TopicKind::kRecords;
+  // An application may have created an empty log on a blank volume, so two of them don't vouch for each other.
+  const bool may_be_blank = !is_journal && best->log.end == 0 && !awaited.empty();
+  bool is_compared = heard.size() > 1 && !may_be_blank;
   // An application's doubt comes with every start, and is no sign of a failure.
-  bool are_all_torn = image.KindOf(id.topic) == TopicKind::kRecords;
+  bool are_all_torn = is_journal;
   for (const LogReports::Report* report : heard) {
     if (report->log == best->log) target.confirmed.push_back(report->broker);
     is_compared = is_compared && report->log <= best->log;
@@ -148,14 +151,17 @@ Verdict Judge(const MetadataImage& image, const LogReports& reports, const Parti
 // Handles a replica on `broker` whose directory has failed. The replica may have lost records, so it leaves the ISR and
 // the list of eligible leader replicas (ELR). But if it is the partition's only replica, it stays in the ISR, because
 // no other copy exists.
+//
+// An application's replica that `resigns` is still running. If it is the only one, it leads again by a lossy election.
 std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& image, const LogReports& reports,
                                                            const PartitionId& id, const PartitionInfo& partition,
-                                                           NodeId broker, ElectionMode mode) {
+                                                           NodeId broker, ElectionMode mode, bool resigns) {
   PartitionTarget target{partition.isr, mode, std::nullopt};
-  if (partition.replicas.size() > 1) target.distrusted = broker;
+  const bool is_sole = partition.replicas.size() == 1;
+  if (!is_sole || resigns) target.distrusted = broker;
   target.best_log = reports.BestActive(image, id, partition);
   const auto can_lead = [&](NodeId replica) {
-    return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
+    return (replica != broker || is_sole) && IsActive(image, replica) && !reports.IsOffline(image, id, replica);
   };
   auto record = BuildPartitionChange(id, partition, target, can_lead, RulesOf(image, id.topic));
   // Put the leader's id into the record even if the leader stays the same, because this bumps the leader epoch. In the
@@ -251,9 +257,13 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
       continue;
     }
     if (reported.offline) {
-      reports.AddOffline(request.broker, request.epoch, id);
-      if (auto record = TakeOffline(image, reports, id, *current, request.broker, unclean.ModeOf(id.topic))) {
-        failed.Add(image, id, absl::StrCat("a data directory of broker ", request.broker.value(), " has failed"));
+      // A failed directory stays offline until its broker restarts, but an application's replica may catch up again.
+      const bool resigns = image.KindOf(id.topic) == TopicKind::kReplicated;
+      if (!resigns) reports.AddOffline(request.broker, request.epoch, id);
+      if (auto record = TakeOffline(image, reports, id, *current, request.broker, unclean.ModeOf(id.topic), resigns)) {
+        failed.Add(image, id,
+                   resigns ? absl::StrCat("the replica on broker ", request.broker.value(), " has resigned")
+                           : absl::StrCat("a data directory of broker ", request.broker.value(), " has failed"));
         draft.Add(*std::move(record));
       }
       continue;

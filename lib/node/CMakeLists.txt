@@ -16,6 +16,6 @@ quorate_room(node
           ../test_cluster/test_properties.cc ../test_cluster/test_security.cc
           ../transfer/import_checks.cc ../transfer/partition_export.cc ../transfer/partition_import.cc
           ../transfer/replica_importer.cc ../transfer/stopped_node.cc ../transfer/stored_metadata.cc
-  SEEDED_SOURCES ../shards/shard_table.cc
+  SEEDED_SOURCES ../shards/log_memory.cc ../shards/shard_table.cc
   DEPENDS quorate::broker quorate::client quorate::config quorate::controller quorate::groups quorate::grpc quorate::journal
           quorate::http quorate::kafka quorate::metadata quorate::oauth quorate::quorum quorate::requests quorate::storage)

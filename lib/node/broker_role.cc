@@ -34,6 +34,8 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
         metadata::FeatureOf(options_.hosts_kafka_topics ? metadata::Hosting::kBoth : metadata::Hosting::kApplication));
     log_reporters_.push_back(std::make_shared<LogReporter>(options_.id, dependencies_.clock, parts_.executor,
                                                            parts_.requests, parts_.shards));
+    parts_.shards->SetReporter(log_reporters_.back());
+    broker.features.push_back({std::string(shards::kAcknowledgementFeature), 0, shards::kAcknowledgementVersionMax});
   }
   if (const std::optional<Endpoint>& own = options_.data_plane_endpoint; own.has_value())
     broker.endpoints.push_back({{std::string(kDataPlaneListener), own->host, own->port}});

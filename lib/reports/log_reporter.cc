@@ -40,6 +40,7 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
   image_ = image;
   if (delta.everything) {
     watched_ = offline_;
+    watched_.insert(resigning_.begin(), resigning_.end());
     if (const metadata::Holdings* held = topics.holdings.Find(self_); held != nullptr) {
       held->replicates.ForEachFrom(0, [&](metadata::Slot slot) {
         mutex_.AssertHeld();
@@ -60,7 +61,7 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
       topic = slot.has_value() ? &topics.topics[*slot] : nullptr;
     }
     if (topic != nullptr && id.partition < topic->partition_count &&
-        MustWatch(*image, topics.partitions[topic->SlotOf(id.partition)])) {
+        (resigning_.contains(id) || MustWatch(*image, topics.partitions[topic->SlotOf(id.partition)]))) {
       watched_.insert(id);
       changed = true;
     } else {
@@ -86,6 +87,18 @@ void LogReporter::WatchOfflineReplicas() {
   for (const PartitionId& id : logs_->ListOffline()) offline_.insert(id);
   watched_.insert(offline_.begin(), offline_.end());
   ReportSoonLocked();
+}
+
+void LogReporter::SetResigning(const PartitionId& id, bool resigns) {
+  const MutexLock lock(mutex_);
+  if (resigns) {
+    resigning_.insert(id);
+    watched_.insert(id);
+    return ReportSoonLocked();
+  }
+  resigning_.erase(id);
+  const std::optional<PartitionInfo> partition = image_->FindPartition(id.topic, id.partition);
+  if (!partition.has_value() || !HasRoleOrMayGetOne(*partition, self_)) watched_.erase(id);
 }
 
 void LogReporter::Stop() {
@@ -144,7 +157,7 @@ void LogReporter::OnLogRead(const PartitionId& id, const PartitionInfo& partitio
     const metadata::LogDoubt doubt = knows_doubts ? reading->doubt : metadata::LogDoubt::kNone;
     const controller::ReplicaLog& log = reading->log;
     if (partition.leader == kNoNode || log.intact_end < log.end || doubt == metadata::LogDoubt::kLost)
-      batch_->request.partitions.push_back({id, partition.leader_epoch, log, false, doubt});
+      batch_->request.partitions.push_back({id, partition.leader_epoch, log, reading->offline, doubt});
   }
   FinishReadLocked();
 }

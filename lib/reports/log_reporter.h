@@ -1,10 +1,11 @@
 // File: reports/log_reporter.h
 //
 // Reports the state of this broker's logs to the active controller, which uses the reports to choose leaders
-// (controller/unclean_recovery.h). A log is reported in three cases:
+// (controller/unclean_recovery.h). A log is reported in four cases:
 //   - Its partition has no leader.
 //   - The log is damaged or lost, and the partition lists this broker as an eligible leader replica (ELR).
 //   - The log is in a failed directory.
+//   - An application's replica resigns (shards/log_memory.h).
 // A broker has one reporter for each LogSource.
 //
 // The reporter works in rounds. One round reports all these logs, in as many consecutive requests as it takes. The
@@ -42,6 +43,8 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void SetBrokerEpoch(BrokerEpoch epoch);
   void OnDirectoryFailed();
+  // A replica that resigns is read in every round, whatever its role.
+  void SetResigning(const PartitionId& id, bool resigns);
   void Stop();
 
  private:
@@ -72,11 +75,12 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   Mutex mutex_;
   MetadataImagePtr image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
-  // The partitions that may need a report. Each of them has no leader, is in a failed directory, or lists this broker
-  // in its ELR.
+  // The partitions that may need a report. Each of them has no leader, is in a failed directory, resigns, or lists
+  // this broker in its ELR.
   absl::btree_set<PartitionId> watched_ QUORATE_GUARDED_BY(mutex_);
   // The replicas in failed directories. They stay in watched_, because each new controller needs the report again.
   absl::btree_set<PartitionId> offline_ QUORATE_GUARDED_BY(mutex_);
+  absl::btree_set<PartitionId> resigning_ QUORATE_GUARDED_BY(mutex_);
   std::optional<Batch> batch_ QUORATE_GUARDED_BY(mutex_);  // set during a round
   Backoff backoff_ QUORATE_GUARDED_BY(mutex_){absl::Milliseconds(100), absl::Seconds(8)};
   Executor::TimerId timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;

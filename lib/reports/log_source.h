@@ -21,6 +21,7 @@ class LogSource {
   struct Reading {
     controller::ReplicaLog log = {};
     metadata::LogDoubt doubt = metadata::LogDoubt::kNone;
+    bool offline = false;  // the replica gives up every role, and `log` says nothing
   };
   // nullopt: the log must not be reported now.
   using Done = absl::AnyInvocable<void(std::optional<Reading>) &&>;

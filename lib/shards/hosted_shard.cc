@@ -21,6 +21,10 @@ Offset TruncationPoint(const EpochEnds& own, LogPosition diverging) {
   return std::clamp(diverging.end, Offset(0), std::max(common, Offset(0)));
 }
 
+bool TruncationMayLoseRecords(const EpochEnds& own, const PartitionInfo& partition) {
+  return !own.empty() && own.back().epoch.value() < partition.lossy_leader_epoch;
+}
+
 }  // namespace quorate
 
 namespace quorate::shards {
@@ -31,31 +35,33 @@ constexpr size_t kCommitWaitersMax = 65'536;
 constexpr Offset kShardOffsetMax{int64_t{1} << 60};
 // Replica takes 2^31 offsets at a time, so one report's step is bounded.
 constexpr int64_t kShardStepMax = int64_t{1} << 46;
+constexpr absl::Duration kNoticeInterval = absl::Seconds(1);
 
 // docs/internals/shards.md has the bytes.
 struct Acknowledgement {
-  static constexpr uint8_t kVersion = 1;
-
   PartitionId id;
   int32_t token = 0;
   NodeId replica;
   BrokerEpoch broker_epoch;
   LogPosition end;
+  std::optional<Offset> committed;  // only version 2 has it
 
   [[nodiscard]] std::string Encode() const {
     std::string bytes;
-    AppendLittleEndian(kVersion, &bytes);
+    AppendLittleEndian(static_cast<uint8_t>(committed.has_value() ? 2 : 1), &bytes);
     AppendLittleEndian(id.topic.value().high(), &bytes);
     AppendLittleEndian(id.topic.value().low(), &bytes);
     for (const int32_t number : {id.partition, token, replica.value(), end.epoch.value()})
       AppendLittleEndian(number, &bytes);
     for (const int64_t number : {broker_epoch.value(), end.end.value()}) AppendLittleEndian(number, &bytes);
+    if (committed.has_value()) AppendLittleEndian(committed->value(), &bytes);
     return bytes;
   }
 
   static std::optional<Acknowledgement> Decode(absl::string_view bytes) {
     ByteReader in(bytes);
-    if (in.Take<uint8_t>() != kVersion) return std::nullopt;
+    const auto version = in.Take<uint8_t>();
+    if (version < 1 || version > kAcknowledgementVersionMax) return std::nullopt;
     Acknowledgement ack;
     const auto high = in.Take<uint64_t>();
     ack.id.topic = TopicId(Uuid(high, in.Take<uint64_t>()));
@@ -65,10 +71,36 @@ struct Acknowledgement {
     ack.end.epoch = Epoch(in.Take<int32_t>());
     ack.broker_epoch = BrokerEpoch(in.Take<int64_t>());
     ack.end.end = Offset(in.Take<int64_t>());
+    if (version >= 2) ack.committed = Offset(in.Take<int64_t>());
     const bool is_valid = in.ok() && bytes.size() == ack.Encode().size() && ack.broker_epoch >= BrokerEpoch(0);
     return is_valid ? std::optional(ack) : std::nullopt;
   }
 };
+
+struct LeaderNotice {
+  LogPosition leader_began;
+  Offset committed;
+
+  [[nodiscard]] std::string Encode() const {
+    std::string bytes;
+    AppendLittleEndian(leader_began.epoch.value(), &bytes);
+    for (const Offset offset : {leader_began.end, committed}) AppendLittleEndian(offset.value(), &bytes);
+    return bytes;
+  }
+
+  // A later release may append fields.
+  static std::optional<LeaderNotice> Decode(absl::string_view bytes) {
+    ByteReader in(bytes);
+    const LeaderNotice notice{{Epoch(in.Take<int32_t>()), Offset(in.Take<int64_t>())}, Offset(in.Take<int64_t>())};
+    return in.ok() ? std::optional(notice) : std::nullopt;
+  }
+};
+
+bool ReadsCommitted(const BrokerInfo* leader) {
+  return leader != nullptr && std::ranges::any_of(leader->features, [](const FeatureRange& feature) {
+           return feature.name == kAcknowledgementFeature && feature.max >= 2;
+         });
+}
 
 absl::Status BadCall(absl::string_view why) { return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, why); }
 
@@ -107,13 +139,16 @@ absl::Status CheckEpochEnds(const EpochEnds& log, int64_t epoch_end) {
 }
 
 HostedShard::HostedShard(std::shared_ptr<ShardContext> context, PartitionId id, std::shared_ptr<const ShardTopic> topic,
-                         BrokerEpoch broker_epoch, const PartitionInfo& info)
+                         BrokerEpoch broker_epoch, const PartitionInfo& info, std::shared_ptr<LogMemory> memory,
+                         const BrokerInfo* leader)
     : context_(std::move(context)),
       id_(id),
       topic_(std::move(topic)),
       broker_epoch_(broker_epoch),
       token_(info.leader_epoch),
-      leader_(info.leader) {
+      leader_(info.leader),
+      memory_(std::move(memory)),
+      leader_reads_committed_(ReadsCommitted(leader)) {
   if (!is_replicated() || leader_ != context_->options.self) return;
   replica_ = std::make_unique<partition::Replica>(
       partition::ReplicaOptions{.self = leader_,
@@ -135,6 +170,7 @@ absl::Status HostedShard::Handle(Event event) {
     const Instant now = context_->clock->Now();
     result = event(now, &effects);
     if (replica_ != nullptr) {
+      memory_->OnCommitted(token_, replica_->high_watermark());
       waiting_.Reach(replica_->high_watermark(), &effects.finished);
       waiting_.Expire(now, &effects.finished);
       Complete(effects.finished);
@@ -215,11 +251,19 @@ void HostedShard::Open(const EpochEnds& log) {
   for (const LogPosition& epoch : log) starts.push_back({epoch.epoch.value(), std::exchange(end, epoch.end)});
   Handle([&](Instant now, partition::Effects* out) {
     mutex_.AssertHeld();
+    began_ = EndOfLog(log);
     replica_->OnOpened(now, {Offset(0), Offset(0), end, partition::EpochList(std::move(starts)), {}}, out);
     // No process leads in the epoch of an earlier one (ShardTable::may_lead_), so the epoch's start needn't be stored.
     replica_->OnEpochDurable(now, token_, out);
     return absl::OkStatus();
   }).IgnoreError();
+}
+
+void HostedShard::OnNotice(absl::string_view bytes) {
+  const std::optional<LeaderNotice> notice = LeaderNotice::Decode(bytes);
+  if (!notice.has_value()) return;
+  memory_->OnAccepted(token_, notice->leader_began);
+  memory_->OnCommitted(token_, notice->committed);
 }
 
 void HostedShard::Supersede() {
@@ -260,14 +304,29 @@ Offset HostedShard::committed() const {
 }
 
 absl::Status HostedShard::Resign() {
-  if (!leads())
-    return BadCall("only the leader can resign; a follower leaves the ISR by acknowledging what it has left");
+  if (!leads()) return Withdraw("the application has resigned");
   return Handle([this](Instant now, partition::Effects* out) {
     mutex_.AssertHeld();
     resigns_ = out->isr = true;
     if (replica_ != nullptr) replica_->Resign(now, out);
     return absl::OkStatus();
   });
+}
+
+absl::Status HostedShard::ReportLostRecords() {
+  const absl::Status replicated = CheckReplicated(leads());
+  return replicated.ok() ? Withdraw("the application has reported lost records") : replicated;
+}
+
+absl::Status HostedShard::Withdraw(absl::string_view cause) {
+  if (!is_current_) return Superseded(Outcome::kNotApplied);
+  memory_->Resign(cause);
+  if (leads()) {
+    Supersede();
+    EndLease();
+  }
+  context_->touch(id_);
+  return absl::OkStatus();
 }
 
 absl::Status HostedShard::CheckWritable() const {
@@ -302,6 +361,7 @@ absl::Status HostedShard::ReportDurable(Offset end) {
     absl::Status extended = ExtendLog(now, end, out);
     // A leader that stalls takes no appends, and needs this report to recover.
     if (ReasonOf(extended) == Reason::kInvalidArgument) return extended;
+    if (end > began_.end) memory_->Promise({Epoch(token_), end});
     replica_->OnDurable(now, end, out);
     extended = ExtendLog(now, end, out);
     replica_->OnDurable(now, end, out);
@@ -309,11 +369,29 @@ absl::Status HostedShard::ReportDurable(Offset end) {
   });
 }
 
+// Whether a divergence below `committed` would prove that this leader lacks records. Its outline may leave out the
+// epochs of a snapshot. A follower that ends in such an epoch then diverges, although the leader has all its records.
+bool HostedShard::CanJudge(Epoch last_epoch, Offset committed) const {
+  return began_.end < committed || last_epoch > began_.epoch ||
+         replica_->epochs().StartOf(last_epoch.value()).has_value();
+}
+
+void HostedShard::NotifyIfDue(Instant now, const partition::FollowerFetch& accepted) {
+  const Offset committed = std::min(replica_->high_watermark(), accepted.from);
+  SentNotice& last = notices_[accepted.replica];
+  const bool is_first = last.follower_epoch != accepted.epoch;
+  if (!is_first && (committed == last.committed || now - last.at < kNoticeInterval)) return;
+  last = {accepted.epoch, committed, now};
+  if (const std::shared_ptr<Messenger> messenger = context_->messenger.lock())
+    messenger->Notify(accepted.replica, id_, token_, LeaderNotice{began_, committed}.Encode());
+}
+
 absl::StatusOr<FollowerProgress> HostedShard::Report(absl::string_view acknowledgement) {
   const std::optional<Acknowledgement> ack = Acknowledgement::Decode(acknowledgement);
   if (!ack.has_value() || ack->id != id_) return BadCall("these bytes are no acknowledgement for this partition");
   if (absl::Status valid = CheckPosition(ack->end, ack->token); !valid.ok()) return valid;
   FollowerProgress progress{ack->replica, ack->end};
+  bool lacks_records = false;
   const absl::Status counted = HandleAsLeader([&](Instant now, partition::Effects* out) {
     mutex_.AssertHeld();
     const auto outdated = [&](absl::string_view why) {
@@ -327,18 +405,23 @@ absl::StatusOr<FollowerProgress> HostedShard::Report(absl::string_view acknowled
     if (!is_empty && ack->end.epoch == Epoch(token_)) {
       if (absl::Status extended = ExtendLog(now, ack->end.end, out); !extended.ok()) return extended;
     }
+    const Offset committed = ack->committed.value_or(kNoOffset);
     const partition::FollowerFetch fetch{.replica = ack->replica,
                                          .epoch = ack->broker_epoch,
                                          .from = ack->end.end,
                                          .start = Offset(0),
                                          .leader_epoch = token_,
-                                         .last_epoch = is_empty ? -1 : ack->end.epoch.value()};
+                                         .last_epoch = is_empty ? -1 : ack->end.epoch.value(),
+                                         .high_watermark = CanJudge(ack->end.epoch, committed) ? committed : kNoOffset};
     const partition::ReadPlan plan = replica_->PlanFollowerRead(fetch);
     if (plan.error != wire::kNone) return outdated(" has restarted since");
     if (plan.diverging.has_value()) progress.diverging = {Epoch(plan.diverging->epoch), plan.diverging->end};
     replica_->OnFollowerFetch(now, fetch, out);
-    return absl::OkStatus();
+    lacks_records = replica_->role() != partition::Replica::Role::kLeader;
+    if (!plan.diverging.has_value()) NotifyIfDue(now, fetch);
+    return lacks_records ? Superseded(Outcome::kNotApplied) : absl::OkStatus();
   });
+  if (lacks_records) Withdraw("a follower has committed records that this leader lacks").IgnoreError();
   if (!counted.ok()) return counted;
   return progress;
 }
@@ -359,9 +442,12 @@ absl::Status HostedShard::AwaitCommitted(Offset end, absl::Duration timeout, Don
 absl::StatusOr<std::string> HostedShard::Acknowledge(LogPosition end) const {
   absl::Status status = CheckReplicated(/*as_leader=*/false);
   if (status.ok()) status = CheckPosition(end, token_);
+  const MutexLock lock(mutex_);
   if (status.ok() && !is_current_) status = Superseded(Outcome::kNotApplied);
   if (!status.ok()) return status;
-  return Acknowledgement{id_, token_, context_->options.self, broker_epoch_, end}.Encode();
+  Acknowledgement ack{id_, token_, context_->options.self, broker_epoch_, end, memory_->Acknowledge(end)};
+  if (!leader_reads_committed_) ack.committed.reset();
+  return ack.Encode();
 }
 
 absl::Status HostedShard::Send(NodeId to, std::string message, absl::Duration timeout, Reply done) {

@@ -3,6 +3,9 @@
 // The Shard that the application gets. A leader of a replicated partition runs the broker's own partition::Replica,
 // which sees only offsets anyway: the application's reports take the place of appends and fetches.
 //
+// The leader's answers are the application's own bytes, so a follower's node can't read them. The leader's node tells
+// it in a *notice* what a broker's follower learns from a fetch: that its log is accepted, and how much is committed.
+//
 // Thread-safe. Completions are posted while the lock is held, so none is left over once Supersede has returned.
 #ifndef QUORATE_SHARDS_HOSTED_SHARD_H_
 #define QUORATE_SHARDS_HOSTED_SHARD_H_
@@ -20,6 +23,7 @@
 #include "broker/replication/isr_proposals.h"
 #include "partition/replica.h"
 #include "quorate/data_plane.h"
+#include "shards/log_memory.h"
 #include "shards/shard_context.h"
 
 namespace quorate::shards {
@@ -33,19 +37,26 @@ struct ShardTopic {
   friend bool operator==(const ShardTopic&, const ShardTopic&) = default;
 };
 
+// A node registers the newest version of acknowledgements that it reads, as a feature that is never finalized.
+inline constexpr absl::string_view kAcknowledgementFeature = "quorate.shard.acknowledgement";
+inline constexpr uint8_t kAcknowledgementVersionMax = 2;
+
 // Fails unless the epochs and offsets ascend, and the last epoch is below `epoch_end`.
 absl::Status CheckEpochEnds(const EpochEnds& log, int64_t epoch_end);
 
 class HostedShard final : public Shard, public broker::IsrSource, public std::enable_shared_from_this<HostedShard> {
  public:
+  // `memory` is null for an ownership topic, and `leader` if that broker isn't registered.
   HostedShard(std::shared_ptr<ShardContext> context, PartitionId id, std::shared_ptr<const ShardTopic> topic,
-              BrokerEpoch broker_epoch, const PartitionInfo& info);
+              BrokerEpoch broker_epoch, const PartitionInfo& info, std::shared_ptr<LogMemory> memory,
+              const BrokerInfo* leader);
 
   // ---- For the table ----
   // The metadata of the shard's own leader epoch.
   void Update(const ShardTopic& topic, PartitionInfo info, std::vector<partition::Peer> peers);
   // A replicated leader begins with this log, which has passed CheckEpochEnds.
   void Open(const EpochEnds& log);
+  void OnNotice(absl::string_view bytes);
   // Fails all that waits. The lease is renewed no more, but runs on.
   void Supersede();
   void EndLease() { lease_nanos_ = 0; }
@@ -74,6 +85,7 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   [[nodiscard]] Offset committed() const override;
   [[nodiscard]] absl::StatusOr<std::string> Acknowledge(LogPosition end) const override;
   absl::Status Send(NodeId to, std::string message, absl::Duration timeout, Reply done) override;
+  absl::Status ReportLostRecords() override;
 
   // ---- broker::IsrSource ----
   void Poll(Polled done) override;
@@ -81,6 +93,11 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
 
  private:
   using Event = absl::FunctionRef<absl::Status(Instant now, partition::Effects* out)>;
+  struct SentNotice {
+    BrokerEpoch follower_epoch = kNoBrokerEpoch;
+    Offset committed;
+    Instant at;
+  };
 
   // Runs `event` with the lock held, unless the shard is superseded, and then performs its effects.
   absl::Status Handle(Event event);
@@ -88,6 +105,10 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   absl::Status HandleAsLeader(Event event);
   [[nodiscard]] absl::Status CheckReplicated(bool as_leader) const;
   absl::Status ExtendLog(Instant now, Offset end, partition::Effects* out) QUORATE_REQUIRES(mutex_);
+  [[nodiscard]] bool CanJudge(Epoch last_epoch, Offset committed) const QUORATE_REQUIRES(mutex_);
+  void NotifyIfDue(Instant now, const partition::FollowerFetch& accepted) QUORATE_REQUIRES(mutex_);
+  // Gives up the replica's place. `cause` is a literal.
+  absl::Status Withdraw(absl::string_view cause);
   void Complete(const std::vector<partition::Finished>& finished) QUORATE_REQUIRES(mutex_);
   void ArmTimer() QUORATE_REQUIRES(mutex_);
   void OnTimer(Instant when);
@@ -98,6 +119,8 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   const BrokerEpoch broker_epoch_;
   const int32_t token_;
   const NodeId leader_;
+  const std::shared_ptr<LogMemory> memory_;
+  const bool leader_reads_committed_;
 
   std::atomic<bool> is_current_{true};  // changes under mutex_
   std::atomic<int64_t> lease_nanos_{0};
@@ -108,6 +131,8 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   int32_t min_isr_ QUORATE_GUARDED_BY(mutex_) = 1;
   bool resigns_ QUORATE_GUARDED_BY(mutex_) = false;
   std::unique_ptr<partition::Replica> replica_ QUORATE_GUARDED_BY(mutex_);  // of a replicated leader
+  LogPosition began_ QUORATE_GUARDED_BY(mutex_);                            // the end of that leader's first log
+  std::map<NodeId, SentNotice> notices_ QUORATE_GUARDED_BY(mutex_);         // the last to each follower
   partition::WaitingWrites waiting_ QUORATE_GUARDED_BY(mutex_);
   std::map<uint64_t, Done> completions_ QUORATE_GUARDED_BY(mutex_);  // by the tokens of waiting_
   uint64_t last_completion_ QUORATE_GUARDED_BY(mutex_) = 0;

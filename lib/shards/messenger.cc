@@ -165,6 +165,13 @@ bool Messenger::has_releases() const {
   return releases_ > 0;
 }
 
+void Messenger::Notify(NodeId to, const PartitionId& id, int32_t token, std::string notice) {
+  ShardMessage message = MessageAbout(kNoticeMessage, id, token);
+  message.payload = std::move(notice);
+  const MutexLock lock(mutex_);
+  if (!stopped_) Enqueue(to, {std::move(message), context_->clock->Now() + kReplyLifetime});
+}
+
 void Messenger::Stop() {
   const MutexLock lock(mutex_);
   stopped_ = true;

@@ -1,13 +1,13 @@
 // File: shards/messenger.h
 //
-// Carries the shards' messages between nodes, in ShardMessages requests. There are three kinds: an application's
-// *call*, its *reply*, and the *release* of a lease.
+// Carries the shards' messages between nodes, in ShardMessages requests. There are four kinds: an application's
+// *call*, its *reply*, the *release* of a lease, and a leader's *notice* to a follower (hosted_shard.h).
 //
 // Each peer has one queue and at most one request in flight, so many small messages share a request. The receiver
 // responds without waiting for its application, and replies travel in its own requests. So a slow call delays no other.
 //
-// A message is sent again, until its deadline, if it certainly hasn't arrived or its receiver isn't ready. Replies and
-// releases are idempotent, so they are also repeated after a broken connection.
+// A message is sent again, until its deadline, if it certainly hasn't arrived or its receiver isn't ready. All but
+// calls are idempotent, so they are also repeated after a broken connection.
 //
 // Thread-safe. The channel is used only on the table's thread.
 #ifndef QUORATE_SHARDS_MESSENGER_H_
@@ -34,7 +34,7 @@ namespace quorate::shards {
 using ShardMessage = wire::ShardMessagesRequest::ShardMessage;
 
 // The numbers of both enums are on the wire.
-enum MessageKind : int8_t { kCallMessage = 0, kReplyMessage = 1, kReleaseMessage = 2 };
+enum MessageKind : int8_t { kCallMessage = 0, kReplyMessage = 1, kReleaseMessage = 2, kNoticeMessage = 3 };
 enum Verdict : int32_t { kTaken = 0, kNotYet = 1, kOutdated = 2 };
 
 class Messenger : public std::enable_shared_from_this<Messenger> {
@@ -48,6 +48,8 @@ class Messenger : public std::enable_shared_from_this<Messenger> {
   // Tells `to` that no lease of this leader epoch or an earlier one holds any more.
   void Release(NodeId to, const PartitionId& id, int32_t token, absl::Duration timeout);
   [[nodiscard]] bool has_releases() const;
+  // A node of release 0.4 drops it as outdated.
+  void Notify(NodeId to, const PartitionId& id, int32_t token, std::string notice);
 
   // Returns the callback with which the application replies, or null if too many calls have no reply yet.
   Shard::Reply Admit(NodeId from, const ShardMessage& call);

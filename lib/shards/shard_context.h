@@ -49,6 +49,7 @@ struct ShardContext : broker::BrokerContext {
   Guard guard;
   std::weak_ptr<broker::IsrProposals> proposals;
   std::weak_ptr<Messenger> messenger;
+  std::function<void(const PartitionId&)> touch;  // has the table look at the partition again
   // When the newest read barrier was sent whose metadata the table has acted on. All leases count from then.
   SharedMoment confirmed{Moment::Never()};
   std::atomic<int64_t> renewals{0};

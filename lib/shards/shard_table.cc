@@ -41,6 +41,9 @@ std::shared_ptr<ShardTable> ShardTable::Make(Parts parts) {
     own->renewer_->Confirm(own->image_->provenance().end, own->handled_ + own->touched_.size(), own->handled_);
     own->CheckLeases();
   });
+  table->context_->touch = [weak = table->weak_from_this()](const PartitionId& id) {
+    if (const auto own = weak.lock()) own->Post([id](ShardTable& self) { self.Touch(id); });
+  };
   return table;
 }
 
@@ -237,11 +240,16 @@ Verdict ShardTable::Take(NodeId from, ShardMessage message) {
     OnReleased(id, message.token);
     return kTaken;
   }
-  if (message.kind != kCallMessage || info->leader_epoch > message.token) return kOutdated;
+  const bool is_notice = message.kind == kNoticeMessage && from == info->leader;
+  if ((message.kind != kCallMessage && !is_notice) || info->leader_epoch > message.token) return kOutdated;
   const auto found = entries_.find(id);
   if (found == entries_.end() || found->second.topic->kind != TopicKind::kReplicated) return kNotYet;
   Entry& entry = found->second;
   const bool has_shard = entry.shard != nullptr && entry.shard->is_current();
+  if (is_notice) {
+    if (has_shard) entry.shard->OnNotice(message.payload);
+    return kTaken;
+  }
   Shard::Reply reply = has_shard || entry.claim.has_value() ? messenger_->Admit(from, message) : nullptr;
   if (reply == nullptr) return kNotYet;
   Delivery delivery{from, std::move(message.payload), std::move(reply)};
@@ -349,13 +357,15 @@ void ShardTable::Reconcile(const PartitionId& id) {
   Entry& entry = found->second;
   if (topic != topics_.end()) entry.topic = topic->second.settings;
   entry.has_log = entry.has_log || is_replicated;
-  // A restarted broker has left every ISR that has a leader before it is unfenced.
-  if (is_replicated && may_lead_ && info->leader != kNoNode && info->InIsr(self)) entry.is_doubted = false;
+  if (is_replicated && entry.memory == nullptr) entry.memory = std::make_shared<LogMemory>();
+  if (entry.memory != nullptr && known.has_value()) entry.memory->OnMetadata(*known, self, may_lead_);
 
   UpdateClaim(id, entry, known.has_value() ? &*known : nullptr);
   if (entry.shard != nullptr && entry.shard->is_current()) UpdateShard(entry, info);
+  if (entry.memory != nullptr) UpdateResignation(id, entry, info);
   if (info == nullptr || info->leader != kNoNode) {
-    for (Done& read : std::exchange(entry.reads, {})) std::move(read)(std::nullopt);
+    for (Done& read : std::exchange(entry.reads, {}))
+      std::move(read)(entry.resigns ? entry.memory->ReportResignation() : std::nullopt);
   }
   if (!entry.is_calling) TakeStep(id, entry, info);
   SendReleases(id, entry);
@@ -399,6 +409,17 @@ void ShardTable::UpdateShard(Entry& entry, const PartitionInfo* info) {
   shard.Update(*entry.topic, *info, std::move(peers));
 }
 
+void ShardTable::UpdateResignation(const PartitionId& id, Entry& entry, const PartitionInfo* info) {
+  const absl::string_view cause = info != nullptr ? entry.memory->resignation() : absl::string_view();
+  if (entry.resigns == !cause.empty()) return;
+  entry.resigns = !cause.empty();
+  if (const auto reporter = reporter_.lock()) reporter->SetResigning(id, entry.resigns);
+  if (!entry.resigns) return;
+  parts_.log_sink->Write(LogLevel::kWarning, "shards",
+                         absl::StrCat("event=replica_resigns topic=", entry.topic->name, " partition=", id.partition,
+                                      " cause=\"", cause, "\""));
+}
+
 // True for a topic without leases.
 bool ShardTable::HasLease(const TopicId& topic) {
   Topic& known = topics_.at(topic);
@@ -418,6 +439,8 @@ void ShardTable::TakeStep(const PartitionId& id, Entry& entry, const PartitionIn
     return CallPlane(id, entry, "the data plane's OnRemoved", [this, id] { parts_.plane->OnRemoved(id); });
   }
   if (!entry.reads.empty()) return ReadLog(id, entry, *info);
+  // A follower would begin a new log, which a restart couldn't tell from the one that has earned the place.
+  if (entry.resigns) return;
   const bool acquires = entry.claim.has_value() && entry.claim->free_at <= parts_.clock->Now() && HasLease(id.topic);
   const bool follows =
       entry.topic->kind == TopicKind::kReplicated && info->leader != kNoNode && info->leader != parts_.options.self;
@@ -448,22 +471,38 @@ std::optional<std::optional<EpochEnds>> ShardTable::DescribeLog(const PartitionI
   return std::nullopt;
 }
 
+bool ShardTable::OpenLog(const std::shared_ptr<HostedShard>& shard, LogMemory& memory) {
+  if (!shard->leads() && !memory.has_inherited_place()) return true;
+  const auto log = DescribeLog(shard->id(), shard->topic(), int64_t{shard->token()} + (shard->leads() ? 0 : 1));
+  if (!log.has_value()) return false;
+  if (memory.MayBegin(shard->token(), *log)) {
+    if (shard->leads()) shard->Open(log->value_or(EpochEnds()));
+    return true;
+  }
+  shard->Supersede();
+  shard->EndLease();
+  // The application has never seen the lease, so the successor needn't wait for it.
+  Post([shard](ShardTable& self) {
+    Entry& entry = self.entries_.at(shard->id());
+    if (entry.claim.has_value()) entry.claim->may_release |= entry.claim->epoch == shard->token();
+    for (Claim& claim : entry.former_claims) claim.may_release |= claim.epoch == shard->token();
+  });
+  return false;
+}
+
 void ShardTable::BeginShard(const PartitionId& id, Entry& entry, const PartitionInfo& info) {
-  const auto shard = entry.shard = std::make_shared<HostedShard>(context_, id, entry.topic, epoch_, info);
+  const auto shard = entry.shard = std::make_shared<HostedShard>(context_, id, entry.topic, epoch_, info, entry.memory,
+                                                                 image_->FindBroker(info.leader));
   entry.hands_over = false;
   ++(shard->leads() ? led_ : followed_);
   if (entry.claim.has_value()) entry.claim->may_release = false;
   UpdateShard(entry, &info);
-  CallPlane(id, entry, shard->leads() ? "the data plane's OnAcquired" : "the data plane's OnFollow", [this, shard] {
-    if (!shard->is_current()) return;
-    if (shard->leads() && shard->is_replicated()) {
-      const auto log = DescribeLog(shard->id(), shard->topic(), shard->token());
-      if (!log.has_value()) return;
-      shard->Open(log->value_or(EpochEnds()));
-    }
-    shard->is_shown = true;
-    shard->leads() ? parts_.plane->OnAcquired(shard) : parts_.plane->OnFollow(shard);
-  });
+  CallPlane(id, entry, shard->leads() ? "the data plane's OnAcquired" : "the data plane's OnFollow",
+            [this, shard, memory = entry.memory] {
+              if (!shard->is_current() || (memory != nullptr && !OpenLog(shard, *memory))) return;
+              shard->is_shown = true;
+              shard->leads() ? parts_.plane->OnAcquired(shard) : parts_.plane->OnFollow(shard);
+            });
   for (Delivery& delivery : std::exchange(entry.early, {})) Deliver(shard, std::move(delivery));
 }
 
@@ -476,20 +515,12 @@ void ShardTable::Deliver(const std::shared_ptr<HostedShard>& shard, Delivery del
 }
 
 void ShardTable::ReadLog(const PartitionId& id, Entry& entry, const PartitionInfo& info) {
-  // A sole replica has nothing to be compared with.
-  const bool is_doubted = entry.is_doubted;
-  const bool is_sole = info.replicas.size() == 1;
   CallPlane(id, entry, "the data plane's DescribeLog",
-            [this, id, topic = entry.topic, epoch = info.leader_epoch, is_doubted, is_sole,
+            [this, id, topic = entry.topic, epoch = info.leader_epoch, memory = entry.memory,
              reads = std::exchange(entry.reads, {})]() mutable {
               const auto described = DescribeLog(id, topic->name, int64_t{epoch} + 1);
               if (!described.has_value()) return;
-              const std::optional<EpochEnds>& log = *described;
-              Reading reading;
-              if (log.has_value() && !log->empty())
-                reading.log = {log->back().epoch.value(), log->back().end.value(), log->back().end.value()};
-              if (is_doubted && !is_sole) reading.doubt = metadata::kDoubtOfApplications;
-              if (is_doubted && !log.has_value()) reading.doubt = metadata::LogDoubt::kLost;
+              const std::optional<Reading> reading = memory->Report(epoch, *described);
               for (Done& read : reads) std::move(read)(reading);
             });
 }

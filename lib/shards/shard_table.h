@@ -26,6 +26,7 @@
 
 #include "absl/container/btree_set.h"
 #include "base/metrics_builder.h"
+#include "reports/log_reporter.h"
 #include "reports/log_source.h"
 #include "shards/hosted_shard.h"
 #include "shards/lease_renewer.h"
@@ -54,6 +55,8 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
 
   static std::shared_ptr<ShardTable> Make(Parts parts);
 
+  // The reporter of this source, which also carries resignations. Call it before OnMetadata.
+  void SetReporter(std::weak_ptr<node::LogReporter> reporter) { reporter_ = std::move(reporter); }
   // In log order.
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   // `leading` is kNoBrokerEpoch while the broker may propose no ISR change.
@@ -97,12 +100,13 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
     std::optional<Claim> claim;
     std::vector<Claim> former_claims;  // whose successors wait for a release
     std::shared_ptr<HostedShard> shard;
-    bool is_calling = false;      // a callback is queued or runs
-    bool hands_over = false;      // OnHandOver was called for `shard`
-    bool has_log = false;         // the application may have stored something
-    bool is_doubted = true;       // this process hasn't been in sync with a leader yet
-    std::vector<Done> reads;      // wait until the log has no shard
-    std::vector<Delivery> early;  // messages that wait for the shard of `claim`
+    std::shared_ptr<LogMemory> memory;  // of a replicated partition
+    bool is_calling = false;            // a callback is queued or runs
+    bool hands_over = false;            // OnHandOver was called for `shard`
+    bool has_log = false;               // the application may have stored something
+    bool resigns = false;               // as the reporter knows it
+    std::vector<Done> reads;            // wait until the log has no shard
+    std::vector<Delivery> early;        // messages that wait for the shard of `claim`
   };
   struct Topic {
     std::shared_ptr<const ShardTopic> settings;
@@ -138,6 +142,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   void Reconcile(const PartitionId& id);
   void UpdateClaim(const PartitionId& id, Entry& entry, const PartitionInfo* info);
   void UpdateShard(Entry& entry, const PartitionInfo* info);
+  void UpdateResignation(const PartitionId& id, Entry& entry, const PartitionInfo* info);
   void TakeStep(const PartitionId& id, Entry& entry, const PartitionInfo* info);
   void EndShard(const PartitionId& id, Entry& entry);
   void BeginShard(const PartitionId& id, Entry& entry, const PartitionInfo& info);
@@ -151,6 +156,8 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   // On the plane's thread. The outer nullopt means that the description is invalid, and the node halts.
   std::optional<std::optional<EpochEnds>> DescribeLog(const PartitionId& id, const std::string& topic,
                                                       int64_t epoch_end);
+  // On the plane's thread. Returns false if the application must not get the shard.
+  bool OpenLog(const std::shared_ptr<HostedShard>& shard, LogMemory& memory);
   void SayLost(const std::shared_ptr<HostedShard>& shard);
 
   const Parts parts_;
@@ -158,6 +165,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   const std::shared_ptr<broker::IsrProposals> proposals_;
   const std::shared_ptr<Messenger> messenger_;
   std::shared_ptr<LeaseRenewer> renewer_;
+  std::weak_ptr<node::LogReporter> reporter_;
   std::atomic<bool> is_stopped_{false};
   std::atomic<bool> is_abandoned_{false};
   std::atomic<bool> is_stuck_{false};

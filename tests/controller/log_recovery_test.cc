@@ -253,6 +253,40 @@ TEST_CASE("an eligible replica with a torn write leads only after a comparison")
   CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
 }
 
+TEST_CASE("two empty logs of an application wait for the third member's") {
+  ProofCluster c("2");
+  for (const int broker : {4, 5, 6}) {
+    BrokerRegistrationRequest request = Registration(broker, 1);
+    request.features.push_back(metadata::FeatureOf(metadata::Hosting::kApplication));
+    REQUIRE(c.Take(c.controller().RegisterBroker(request, c.ctx())).ok());
+    REQUIRE_FALSE(c.Send(c.Beat(broker)).is_fenced);
+  }
+  c.id = {c.Create({"own", -1, -1, {{0, Nodes({4, 5, 6})}}, {{"quorate.data.plane", "replicated"}}}).id, 0};
+  c.CutPower();
+  for (const int broker : {4, 5, 6}) REQUIRE_FALSE(c.Send(c.Beat(broker)).is_fenced);
+  c.Report(4, {}, metadata::kDoubtOfApplications);
+  CHECK(absl::StrContains(c.Report(5, {}, metadata::kDoubtOfApplications), "one of these brokers: 6"));
+  const bool has_records = GENERATE(true, false);
+  c.Report(6, has_records ? ReplicaLog{0, 5, 5} : ReplicaLog(), metadata::kDoubtOfApplications);
+  CHECK(c.At(c.id).isr == (has_records ? Nodes({6}) : Nodes({4, 5, 6})));
+  CHECK(c.At(c.id).lossy_leader_epoch == -1);
+}
+
+TEST_CASE("a follower isn't admitted for what it acknowledged before its restart") {
+  ProofCluster c("2");
+  c.Stop({3});
+  const PartitionInfo now = c.At(c.id);
+  const AlterPartitionRequest::Partition grown{c.id,
+                                               now.leader_epoch,
+                                               {{NodeId(1)}, {NodeId(2)}, {NodeId(3), c.Beat(3).epoch}},
+                                               LeaderRecoveryState::kRecovered,
+                                               now.partition_epoch};
+  c.Restart(3, false);
+  REQUIRE(c.At(c.id).partition_epoch == now.partition_epoch);
+  REQUIRE(c.Take(c.controller().AlterPartition({NodeId(1), c.Beat(1).epoch, {grown}}, c.ctx())).ok());
+  CHECK(c.At(c.id).isr == Nodes({1, 2}));
+}
+
 TEST_CASE("a crashed broker doesn't inherit partitions from a dead leader whose sweep is unfinished") {
   ControllerConfig config = TestConfig();
   config.slice_records = 4;

@@ -33,7 +33,7 @@ struct Behavior {
   std::function<void(int node)> on_acquired = [](int) {};
   std::function<void(Task)> on_hand_over = [](Task release) { std::move(release)(); };
   std::function<void(const std::string&, Shard::Reply)> on_message = [](const std::string&, Shard::Reply) {};
-  std::map<int, EpochEnds> logs;  // by node, for all its partitions
+  std::map<int, std::optional<EpochEnds>> logs;  // by node, for all its partitions
 };
 
 class Planes {
@@ -93,8 +93,9 @@ class Planes {
     Plane(Planes* all, int id) : all_(all), id_(id) {}
 
     void OnAcquired(const ShardPtr& shard) override {
+      const Behavior before = behavior();  // a test may change it as soon as it sees the shard
       OnFollow(shard);
-      behavior().on_acquired(id_);
+      before.on_acquired(id_);
     }
     void OnFollow(const ShardPtr& shard) override {
       const std::lock_guard lock(all_->mutex_);

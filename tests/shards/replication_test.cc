@@ -3,32 +3,12 @@
 #include <future>
 
 #include "quorate/kafka_errors.h"
-#include "shards/planes.h"
+#include "shards/logs.h"
 
 namespace quorate::shards_test {
 namespace {
 
 constexpr absl::Duration kLongEnough = absl::Seconds(40);
-
-LogPosition At(int32_t epoch, int64_t end) { return {Epoch(epoch), Offset(end)}; }
-
-// One partition, which node 1 leads.
-void CreateLog(Planes& planes) {
-  RequireOk(planes->CreateTopic(
-      {.name = "log",
-       .assignments = {{NodeId(1), NodeId(2), NodeId(3)}},
-       .configs = {{"quorate.data.plane", "replicated"}, {"quorate.lease.ms", "0"}, {"min.insync.replicas", "2"}}}));
-  REQUIRE(Soon([&] { return planes.ShardOf(1) && planes.ShardOf(2) && planes.ShardOf(3); }));
-}
-
-// Fails while the two nodes have no shards of the same epoch.
-absl::StatusOr<FollowerProgress> Acknowledge(Planes& planes, int follower, int leader, LogPosition end) {
-  const ShardPtr from = planes.ShardOf(follower);
-  const ShardPtr to = planes.ShardOf(leader);
-  if (from == nullptr || to == nullptr) return absl::UnavailableError("no shard");
-  const absl::StatusOr<std::string> bytes = from->Acknowledge(end);
-  return bytes.ok() ? to->Report(*bytes) : bytes.status();
-}
 
 absl::StatusOr<std::string> Ask(Shard& shard, int to, std::string message, absl::Duration timeout = kLongEnough) {
   auto answer = std::make_shared<std::promise<absl::StatusOr<std::string>>>();
@@ -65,7 +45,7 @@ TEST_CASE("Records commit when the whole ISR has them, and a returning replica i
   RequireOk(planes->Start(3));
   REQUIRE(Soon([&] { return Acknowledge(planes, 3, 1, At(0, 0)).ok(); }));
   CHECK(ReasonOf(leader->Report(before_restart).status()) == Reason::kEpochMismatch);
-  planes.Change([](Behavior& b) { b.logs[2] = {At(0, 5)}; });
+  planes.Change([](Behavior& b) { b.logs[2] = EpochEnds{At(0, 5)}; });
   RequireOk(planes->Stop(1));
   REQUIRE(planes.ComesTo({0, 1, 0}));
   CHECK(KafkaErrorOf(planes.ShardOf(2)->CheckWritable()) == kafka_errors::kNotEnoughReplicas);
@@ -87,7 +67,6 @@ TEST_CASE("Wrong calls of a shard fail, and drop their callbacks") {
   const auto never = [](const auto&) { FAIL_CHECK("a refused call has completed"); };
   CHECK_FALSE(leader->HoldsLease());
   CHECK_FALSE(follower->ReportDurable(Offset(1)).ok());
-  CHECK_FALSE(follower->Resign().ok());
   CHECK_FALSE(follower->Acknowledge(At(1, 1)).ok());
   CHECK_FALSE(leader->Acknowledge(At(0, 1)).ok());
   CHECK_FALSE(leader->Report("rubbish").ok());
@@ -125,7 +104,7 @@ TEST_CASE("A message gets its reply, the receiver's error, or a timeout") {
 
 TEST_CASE("A log with an epoch from the future halts its node") {
   Planes planes;
-  planes.Change([](Behavior& b) { b.logs[1] = {At(7, 5)}; });
+  planes.Change([](Behavior& b) { b.logs[1] = EpochEnds{At(7, 5)}; });
   // Node 1 may halt before it responds.
   planes.Admin()
       ->CreateTopics({{"log", -1, -1, {{NodeId(1)}}, {{"quorate.data.plane", "replicated"}}}}, false)
