@@ -23,7 +23,7 @@ if(QUORATE_SANITIZE)
   set(seeds 30)
 endif()
 set(QUORATE_SIMULATOR_SEEDS ${seeds} CACHE STRING "Fresh seeds that the test `simulator_long` runs")
-simulator_test(simulator TIMEOUT 900 ARGUMENTS --fresh 30 --lasting)
+simulator_test(simulator TIMEOUT 900 ARGUMENTS --seeds 1..30 --lasting)
 simulator_test(simulator_long TIMEOUT 900 ARGUMENTS --fresh ${QUORATE_SIMULATOR_SEEDS} --lasting --jobs 2
   PROPERTIES PROCESSORS 2)
 simulator_test(simulator_members TIMEOUT 900 ARGUMENTS --seeds 1..30 --members)
