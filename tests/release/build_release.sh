@@ -1,13 +1,13 @@
 #!/bin/bash
 # build_release.sh [--quick] COMMIT FOLDER TARGET…: builds the given targets of an earlier release. It clones this
 # repository into FOLDER and checks out COMMIT there. If FOLDER already has a build, that build is reused. --quick
-# builds without optimisation, tests and examples, and with clang if it is installed.
+# builds without optimisation, tests and benchmarks, and with clang if it is installed.
 set -eu
 options=()
 if [ "$1" = --quick ]; then
   shift
   options=(-DCMAKE_BUILD_TYPE=Debug "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -fvisibility-inlines-hidden"
-    -DQUORATE_{BUILD_TESTS,BUILD_BENCH,BUILD_EXAMPLES,INSTALL,WERROR}"=OFF")
+    -DQUORATE_{BUILD_TESTS,BUILD_BENCH,INSTALL,WERROR}"=OFF")
   if command -v clang++ >/dev/null; then options+=(-DCMAKE_CXX_COMPILER=clang++); fi
 fi
 commit=$1 folder=$2

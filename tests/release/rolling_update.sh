@@ -13,32 +13,34 @@ if [ "${1:-}" = --last ]; then
   shift
 fi
 folder=${1:-${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/quorate-releases}
-(setup_build quorate)
+(setup_build quorate replicated_kv)
 mkdir -p "$folder"
 work=$(mktemp -d "$folder/build-XXXXXX")
 trap 'rm -rf "$work"' EXIT
 
-# provide RELEASE [--quick]: sets `old` to that release's program. A kept program is built again if it no longer runs,
-# as after an update of the system's libraries.
+# provide RELEASE TARGET [--quick]: sets `old` to that release's program. A kept program is built again if it lacks a
+# library, as after an update of the system.
 provide() {
   local commit
   commit=$(sed -n "s/^$1 //p" "$here/releases.txt")
-  old=$folder/$commit/quorate
-  "$old" --version >/dev/null 2>&1 && return
+  old=$folder/$commit/$2
+  [[ -x $old && $(ldd "$old" 2>&1) != *"not found"* ]] && return
   echo "Building $old"
-  "$here/build_release.sh" "${@:2}" "$commit" "$work/$commit" quorate
+  "$here/build_release.sh" "${@:3}" "$commit" "$work/$commit" "$2"
   mkdir -p "$folder/$commit"
-  mv "$(find "$work/$commit/build/release" -name quorate -type f -perm -u+x -print -quit)" "$old"
+  mv "$(find "$work/$commit/build/release" -name "$2" -type f -perm -u+x -print -quit)" "$old"
 }
 
-provide 0.4.0 --quick
+provide 0.4.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
+provide 0.4.0 replicated_kv --quick
+"$SETUP_PYTHON" -B "$here/../operations/mixed_quorum.py" "$SETUP_BUILD/examples/replicated_kv/replicated_kv" "$old"
 if $only_last; then exit 0; fi
-provide 0.3.0 --quick
+provide 0.3.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
-provide 0.2.0
+provide 0.2.0 quorate
 "$SETUP_PYTHON" -B "$here/../operations/upgrade.py" "$SETUP_BUILD/bin/quorate" "$old"
-provide 0.1.0
+provide 0.1.0 quorate
 setup_packages java
 setup_java_client
 (setup_build test_cluster)
