@@ -119,7 +119,7 @@ void Store::OnFetched(const q::ShardPtr& shard, const absl::StatusOr<std::string
   int64_t end = 0;
   if (words.size() == 3 && words[0] == kDiverging && absl::SimpleAtoi(words[1], &epoch) &&
       absl::SimpleAtoi(words[2], &end)) {
-    if (q::TruncationMayLoseRecords(log.Outline(), shard->info()))
+    if (q::TruncationMayLoseRecords(log.Outline(), shard->info()) && std::filesystem::exists(PathOf(shard->id())))
       std::filesystem::copy_file(PathOf(shard->id()), AsidePath(PathOf(shard->id())));
     log.Truncate(static_cast<size_t>(q::TruncationPoint(log.Outline(), {q::Epoch(epoch), q::Offset(end)}).value()));
     return Fetch(shard);
