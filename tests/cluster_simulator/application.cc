@@ -52,6 +52,10 @@ Application::Hosted* Application::Find(const ShardPtr& shard) {
   return found != hosted_.end() && found->second.shard == shard ? &found->second : nullptr;
 }
 
+bool Application::HasLostSince(const ShardPtr& shard, int losses) {
+  return Find(shard) != nullptr && Find(shard)->losses != losses;
+}
+
 // Timers end with the process, whereas a Lane's destructor runs posted tasks.
 void Application::After(absl::Duration delay, const ShardPtr& shard, Task task) {
   thread_.PostAt(parts_.scheduler->Now() + delay, [this, shard, task = std::move(task)]() mutable {
@@ -61,8 +65,8 @@ void Application::After(absl::Duration delay, const ShardPtr& shard, Task task) 
 
 void Application::Sync(const ShardPtr& shard, Task done) {
   const size_t end = parts_.logs->at(shard->id()).records.size();
-  disk_.PostAt(Instant(), [this, shard, end, done = std::move(done)]() mutable {
-    if (Find(shard) == nullptr) return;
+  disk_.PostAt(Instant(), [this, shard, end, losses = Find(shard)->losses, done = std::move(done)]() mutable {
+    if (Find(shard) == nullptr || HasLostSince(shard, losses)) return;
     ShardLog& log = parts_.logs->at(shard->id());
     log.durable = std::max(log.durable, end);
     std::move(done)();
@@ -115,6 +119,22 @@ std::vector<PartitionId> Application::ListLogs() {
   std::vector<PartitionId> ids;
   for (const auto& [id, log] : *parts_.logs) ids.push_back(id);
   return ids;
+}
+
+void Application::LoseLogs(Random& random) {
+  for (auto& [id, hosted] : hosted_) {
+    const auto log = parts_.logs->find(id);
+    if (log == parts_.logs->end() || (hosted.shard->leads() && random.Below(2) == 0)) continue;
+    const size_t kept = random.Below(2) == 0 ? 0 : random.Below(log->second.durable + 1);
+    parts_.report->Trace(absl::StrCat("a log of partition ", id.partition, " is cut to ", kept, " records"));
+    parts_.report->Count("shard logs lost while running");
+    log->second.records.resize(log->second.durable = kept);
+    if (kept == 0 && random.Below(4) != 0) parts_.logs->erase(log);
+    ++hosted.losses;
+    hosted.waiting.clear();
+    if (hosted.shard->leads() || random.Below(4) == 0) hosted.shard->ReportLostRecords().IgnoreError();
+    if (!hosted.shard->leads()) FetchAfter(absl::Seconds(Pick(random, {0, 3, 3})), hosted.shard);
+  }
 }
 
 // ---- Leading ----
@@ -192,15 +212,24 @@ void Application::OnFollow(const ShardPtr& shard) {
   Sync(shard, [this, shard] { Fetch(shard); });
 }
 
+void Application::FetchAfter(absl::Duration delay, const ShardPtr& shard) {
+  if (Find(shard) == nullptr) return;
+  After(delay, shard, [this, shard, losses = Find(shard)->losses] {
+    if (!HasLostSince(shard, losses)) Fetch(shard);
+  });
+}
+
 void Application::Fetch(const ShardPtr& shard) {
-  const ShardLog& log = parts_.logs->at(shard->id());
+  if (parts_.scheduler->Now() < fetches_from_) return FetchAfter(kFetchWait, shard);
+  const ShardLog& log = (*parts_.logs)[shard->id()];
   const Epoch last(log.records.empty() ? -1 : log.records.back().epoch);
   absl::StatusOr<std::string> acknowledgement = shard->Acknowledge({last, EndOf(log.records.size())});
   if (!acknowledgement.ok()) return;
   shard
       ->Send(shard->leader(), *std::move(acknowledgement), kCallTimeout,
-             [this, shard](const absl::StatusOr<std::string>& reply) {
-               if (!reply.ok()) return After(absl::Milliseconds(100), shard, [this, shard] { Fetch(shard); });
+             [this, shard, losses = Find(shard)->losses](const absl::StatusOr<std::string>& reply) {
+               if (HasLostSince(shard, losses)) return;
+               if (!reply.ok()) return FetchAfter(absl::Milliseconds(100), shard);
                OnFetched(shard, *reply);
              })
       .IgnoreError();

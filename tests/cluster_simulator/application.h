@@ -16,12 +16,6 @@
 
 namespace quorate::cluster_simulator {
 
-struct ShardLog {
-  std::vector<ShardRecord> records;
-  size_t durable = 0;  // the records that survive a power loss
-};
-using ShardLogs = std::map<PartitionId, ShardLog>;
-
 class Application final : public DataPlane {
  public:
   // The pointers must outlive the application.
@@ -40,6 +34,9 @@ class Application final : public DataPlane {
   // Checks each lease, and begins some writes. Does nothing while the process is paused.
   void Work();
   void ResignOne(Random& random);
+  // Some logs lose their ends, or vanish. A leader reports that. A follower may say nothing, and fetch only later.
+  void LoseLogs(Random& random);
+  void DelayFetches(absl::Duration delay) { fetches_from_ = parts_.scheduler->Now() + delay; }
 
   void OnAcquired(const ShardPtr& shard) override;
   void OnHandOver(const ShardPtr& shard, Task release) override;
@@ -56,22 +53,26 @@ class Application final : public DataPlane {
     ShardPtr shard;
     bool is_replicated = false;
     bool has_timer = false;
+    int losses = 0;                                                  // each voids the syncs and fetches under way
     std::map<NodeId, std::pair<size_t, Shard::Reply>> waiting = {};  // followers at the log's end, with that offset
   };
 
   void Begin(const ShardPtr& shard, bool is_replicated);
   // Null once the shard is lost.
   Hosted* Find(const ShardPtr& shard);
+  bool HasLostSince(const ShardPtr& shard, int losses);
   void After(absl::Duration delay, const ShardPtr& shard, Task task);
   void Sync(const ShardPtr& shard, Task done);
   void Write(Hosted& hosted);
   void AnswerFollowers(Hosted& hosted);
+  void FetchAfter(absl::Duration delay, const ShardPtr& shard);
   void Fetch(const ShardPtr& shard);
   void OnFetched(const ShardPtr& shard, const std::string& reply);
 
   const Parts parts_;
   const uint32_t process_;
   std::map<PartitionId, Hosted> hosted_;
+  Instant fetches_from_;
   Lane thread_;
   Lane disk_;
 };

@@ -71,6 +71,7 @@ Machine::Machine(int id, const Plan& plan, Scheduler* scheduler, Network* networ
       watch_(id, metadata, report) {
   if (plan.shards) clock_rate_.percent = Pick(random_, {100, 100, 104, 110, 110});
   options_.id = NodeId(id);
+  shards->AddDisk(options_.id, &shard_logs_);
   options_.is_broker = id <= plan.brokers();
   options_.is_controller = plan.shape != Shape::kDedicated || !options_.is_broker;
   options_.controller_listener_names = {"CONTROLLER"};
@@ -244,10 +245,7 @@ void Machine::ReplaceDirectory(size_t index, bool keep_directory_id) {
   Heal();
   disk_.RemoveTree(kDataPaths[index]);
   copies().OnReplaced(index);
-  if (index == 0) {
-    shard_logs_.clear();
-    shards_->OnDataDestroyed();
-  }
+  if (index == 0) ReplaceShardVolume();
   if (kDataPaths[index] == metadata_path()) watch_.state() = {};
   if (!keep_directory_id) data_directories_[index] = next_data_directory_++;
   Format(kDataPaths[index], data_directories_[index]);
@@ -263,6 +261,11 @@ void Machine::ReplaceMetadataDisk(bool keep_directory_id) {
   Format(kMetadataPath, metadata_directory_);
 }
 
+void Machine::ReplaceShardVolume() {
+  shard_logs_.clear();
+  shards_->OnDataDestroyed();
+}
+
 void Machine::Restore(const Backup& backup) {
   report_->Trace(absl::StrCat("node ", id(), " is restored"));
   disk_.Load(backup.disk);
@@ -275,7 +278,7 @@ void Machine::Restore(const Backup& backup) {
 void Machine::RollBackRecords(const Backup& earlier) {
   disk_.RollBackRecords(earlier.disk);
   shard_logs_ = earlier.shard_logs;
-  shards_->OnWritesForgotten();
+  shards_->OnWritesForgotten(options_.id);
 }
 
 void Machine::FailDisk(std::optional<size_t> directory) {

@@ -54,6 +54,8 @@ class Machine final : private Clock, private ExecutorFactory {
   // The same for a controller's metadata disk. It is formatted as a container with the plan's VoterSetup formats
   // itself.
   void ReplaceMetadataDisk(bool keep_directory_id);
+  // The same for the application's logs alone.
+  void ReplaceShardVolume();
   Backup BackUp() { return {disk_.Save(), data_directories_, watch_.state(), shard_logs_}; }
   // The process must not be running.
   void Restore(const Backup& backup);

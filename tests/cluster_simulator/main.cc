@@ -85,13 +85,18 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
   return arguments;
 }
 
-Verdict RunSeed(uint64_t seed, const Arguments& arguments) {
+Plan PlanOf(uint64_t seed, const Arguments& arguments) {
   Plan plan = DrawPlan(seed);
-  plan.shards = arguments.shards || arguments.shards_only;
+  if (arguments.shards || arguments.shards_only) AddShards(&plan);
   if (arguments.shards_only) plan.has_kafka_clients = plan.transactions = false;
   if (arguments.shares || arguments.shares_only) AddShareGroup(&plan);
   if (arguments.moves) AddDirectoryMoves(&plan);
   plan.ends_after_recovery = arguments.shards_only || arguments.shares_only;
+  return plan;
+}
+
+Verdict RunSeed(uint64_t seed, const Arguments& arguments) {
+  Plan plan = PlanOf(seed, arguments);
   const auto is_left_out = [&](const Event& event) {
     return arguments.without.contains(std::string(NameOf(event.kind)));
   };
@@ -125,7 +130,7 @@ int RunSeeds(const Arguments& arguments) {
       const auto is_wanted = [&](const Event& event) {
         return arguments.with.contains(std::string(NameOf(event.kind)));
       };
-      if (!arguments.with.empty() && std::ranges::none_of(DrawPlan(seed).events, is_wanted)) continue;
+      if (!arguments.with.empty() && std::ranges::none_of(PlanOf(seed, arguments).events, is_wanted)) continue;
       ++total;
       const Verdict verdict = RunSeed(seed, arguments);
       for (const auto& [name, count] : verdict.counts) counts[name] += count;

@@ -130,6 +130,8 @@ absl::string_view NameOf(EventKind kind) {
                                                  "forget-writes",
                                                  "move-replicas",
                                                  "interrupt-move",
+                                                 "lose-shard-logs",
+                                                 "blank-shard-volumes",
                                                  "blank-volume",
                                                  "blank-and-restart",
                                                  "flip-metadata",
@@ -155,6 +157,16 @@ Plan DrawPlan(uint64_t seed) {
   AddEnvironmentEvents(&plan);
   FitSettingsToEvents(&plan);
   return plan;
+}
+
+void AddShards(Plan* plan) {
+  using enum EventKind;
+  Xoshiro random(plan->seed * 0x9e3779b97f4a7c15 + 6);
+  plan->shards = true;
+  for (int left = Pick(random, {0, 1, 1, 2}); left > 0; --left) {
+    const int node = 1 + static_cast<int>(random.Below(static_cast<uint64_t>(plan->brokers())));
+    InsertEvent(Pick(random, {kLoseShardLogs, kLoseShardLogs, kBlankShardVolumes}), node, random, plan);
+  }
 }
 
 void AddShareGroup(Plan* plan) {

@@ -83,6 +83,9 @@ enum class EventKind : uint8_t {
   // Only AddDirectoryMoves inserts these two.
   kMoveReplicas,
   kInterruptMove,
+  // Only AddShards inserts these two.
+  kLoseShardLogs,
+  kBlankShardVolumes,
   // The kinds below hit the metadata log, and come from a fourth generator.
   kBlankVolume,
   kBlankAndRestart,
@@ -134,6 +137,8 @@ struct Plan {
 Plan DrawPlan(uint64_t seed);
 // The same without the events after kHeal.
 Plan DrawBasicPlan(uint64_t seed);
+// Sets `shards`, and inserts the events.
+void AddShards(Plan* plan);
 // Sets `shares`, and draws the settings of share groups.
 void AddShareGroup(Plan* plan);
 // Sets `moves`, gives each broker several directories, and inserts the events.

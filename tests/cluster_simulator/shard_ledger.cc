@@ -56,15 +56,26 @@ void ShardLedger::OnAcknowledged(const Shard& shard, size_t offset, ShardRecord 
     history.writes.push_back(write);
 }
 
+// A replica that is being added may not have been one at the election.
+bool ShardLedger::HasCopy(const Write& write, const Term& term) const {
+  return std::ranges::any_of(term.info.replicas, [&](NodeId replica) {
+    const ShardLogs& logs = *disks_.at(replica);
+    const auto log = logs.find(term.shard->id());
+    return log != logs.end() && write.offset < log->second.durable &&
+           log->second.records[write.offset] == write.record &&
+           std::ranges::count(term.info.adding_replicas, replica) == 0;
+  });
+}
+
 bool ShardLedger::CheckKept(const Write& write, const Term& later) {
   if (later.shard->token() <= write.record.epoch) return true;
   if (write.offset < later.first_log.size() && later.first_log[write.offset] == write.record) return true;
-  if (has_forgetting_ && later.info.replicas.size() == 1) {
+  if (forgetful_.contains(later.shard->leader()) && later.info.replicas.size() == 1) {
     report_->Count("shard writes forgotten by a sole replica's disk");
     return false;
   }
-  if (has_destruction_ && later.info.lossy_leader_epoch > write.record.epoch) {
-    report_->Count("shard writes lost by a lossy election");
+  if (has_destruction_ && later.info.lossy_leader_epoch > write.record.epoch && !HasCopy(write, later)) {
+    report_->Count("shard writes lost with all their copies");
     return false;
   }
   report_->Violate("shards-durable", absl::StrCat(TermText(*later.shard), " lacks the record at offset ", write.offset,
@@ -77,10 +88,6 @@ void ShardLedger::OnRestored() {
   has_destruction_ = true;
   for (auto& [id, history] : histories_)
     history.terms.erase(history.terms.lower_bound(kRecoveredEpochMin), history.terms.end());
-}
-
-void ShardLedger::OnRecovery() {
-  for (auto& [id, history] : histories_) history.writes.clear();
 }
 
 bool ShardLedger::HasLeaseHolder(const PartitionId& id) const {

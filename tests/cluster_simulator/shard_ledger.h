@@ -1,10 +1,12 @@
-// The safety checker for the application's topics (quorate/data_plane.h). It hears only what applications hear.
+// The safety checker for the application's topics (quorate/data_plane.h). It hears what applications hear, and sees
+// their logs.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_SHARD_LEDGER_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_SHARD_LEDGER_H_
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "cluster_simulator/report.h"
@@ -18,11 +20,19 @@ struct ShardRecord {
   friend bool operator==(const ShardRecord&, const ShardRecord&) = default;
 };
 
+struct ShardLog {
+  std::vector<ShardRecord> records;
+  size_t durable = 0;  // the records that survive a power loss
+};
+using ShardLogs = std::map<PartitionId, ShardLog>;
+
 class ShardLedger {
  public:
   ShardLedger(Scheduler* scheduler, Report* report) : scheduler_(scheduler), report_(report) {}
 
   uint32_t NewId() { return ++last_id_; }
+  // `logs` must stay valid while applications run.
+  void AddDisk(NodeId node, const ShardLogs* logs) { disks_[node] = logs; }
 
   void OnAcquired(const ShardPtr& shard, uint32_t process, const std::vector<ShardRecord>& log);
   // HoldsLease has been true for `span` of the simulator's own time.
@@ -33,11 +43,14 @@ class ShardLedger {
   // Without a lost disk, even an election that is marked as lossy must keep all records.
   void OnDataDestroyed() { has_destruction_ = true; }
   // Nothing can expose a sole replica whose disk has forgotten synced writes.
-  void OnWritesForgotten() { has_destruction_ = has_forgetting_ = true; }
+  void OnWritesForgotten(NodeId node) {
+    has_destruction_ = true;
+    forgetful_.insert(node);
+  }
   // A backup may lack an earlier recovery. The next one then draws its epochs from the same range.
   void OnRestored();
-  // Excuses the loss of all records so far.
-  void OnRecovery();
+  // The recovered metadata may assign a partition to nodes that have given it up.
+  void OnRecovery() { has_destruction_ = true; }
 
   [[nodiscard]] bool HasLeaseHolder(const PartitionId& id) const;
   [[nodiscard]] uint64_t AcknowledgedIn(const PartitionId& id) const;
@@ -62,13 +75,15 @@ class ShardLedger {
 
   // Returns false if the write is lost, with or without an excuse.
   bool CheckKept(const Write& write, const Term& later);
+  [[nodiscard]] bool HasCopy(const Write& write, const Term& term) const;
 
   Scheduler* const scheduler_;
   Report* const report_;
   std::map<PartitionId, History> histories_;
   uint32_t last_id_ = 0;
   bool has_destruction_ = false;
-  bool has_forgetting_ = false;
+  std::set<NodeId> forgetful_;
+  std::map<NodeId, const ShardLogs*> disks_;
 };
 
 }  // namespace quorate::cluster_simulator

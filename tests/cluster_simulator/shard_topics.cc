@@ -65,6 +65,40 @@ void ShardTopics::Accompany(const Event& event) {
   }
 }
 
+void ShardTopics::LoseLogs(Machine& broker, bool hits_two, Random& random) {
+  using enum EventKind;
+  const int next = broker.id() % cluster_->plan().brokers() + 1;
+  const int third = next % cluster_->plan().brokers() + 1;
+  for (Machine* machine : {&broker, hits_two ? &cluster_->At(next) : nullptr}) {
+    if (machine == nullptr || machine->application() == nullptr) continue;
+    cluster_->shards().OnWritesForgotten(NodeId(machine->id()));
+    machine->application()->LoseLogs(random);
+  }
+  cluster_->RunFor(absl::Milliseconds(Pick(random, {0, 0, 20, 500})));
+  if (random.Below(4) == 0) return;
+  events_->Apply({Pick(random, {kGracefulStop, kCrash, kIsolate}), hits_two ? third : Pick(random, {next, third})});
+  cluster_->RunFor(absl::Seconds(Pick(random, {0, 2})));
+}
+
+void ShardTopics::BlankVolumesBeside(Machine& survivor, Random& random) {
+  // Under this minimum, both become eligible even if they are fenced one after the other.
+  const bool needs_all = random.Below(2) == 0;
+  if (needs_all) admin_.Configure(kReplicatedTopic, {{"min.insync.replicas", "3"}});
+  std::vector<Machine*> others = events_->Shuffled(random);
+  std::erase_if(others, [&](const Machine* machine) { return machine == &survivor || !machine->is_broker(); });
+  for (Machine* machine : others) machine->Kill();
+  for (Machine* machine : others) {
+    machine->ReplaceShardVolume();
+    if (machine->Start().ok()) machine->application()->DelayFetches(absl::Seconds(Pick(random, {0, 15, 15, 15})));
+  }
+  const auto is_active = [this](const Machine* machine) { return cluster_->IsActive(*machine); };
+  cluster_->Await([&] { return std::ranges::all_of(others, is_active); }, absl::Seconds(12));
+  survivor.Kill();
+  cluster_->RunFor(absl::Seconds(Pick(random, {1, 5})));
+  survivor.Start().IgnoreError();
+  if (needs_all) admin_.Configure(kReplicatedTopic, {{"min.insync.replicas", "2"}});
+}
+
 void ShardTopics::ExpectWrites() {
   for (const PartitionHistory& partition : Partitions())
     acknowledged_before_[partition.id] = cluster_->shards().AcknowledgedIn(partition.id);

@@ -1,4 +1,4 @@
-// What the operator does with the application's topics, and what a healed cluster owes them.
+// What the operator and faults do to the application's topics, and what a healed cluster owes them.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_SHARD_TOPICS_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_SHARD_TOPICS_H_
 
@@ -8,17 +8,24 @@
 #include <vector>
 
 #include "cluster_simulator/admin.h"
+#include "cluster_simulator/events.h"
 
 namespace quorate::cluster_simulator {
 
 // All methods do nothing unless Plan::shards is set.
 class ShardTopics {
  public:
-  ShardTopics(Cluster* cluster, Ledger* ledger) : cluster_(cluster), admin_(cluster, ledger) {}
+  ShardTopics(Cluster* cluster, Ledger* ledger, Events* events)
+      : cluster_(cluster), events_(events), admin_(cluster, ledger) {}
 
   void Create();
   // Sometimes adds a step of the operator's or the application's to the event.
   void Accompany(const Event& event);
+  // The running broker's logs shrink or vanish, and perhaps the next broker's too. Then the third broker may fail.
+  void LoseLogs(Machine& broker, bool hits_two, Random& random);
+  // The other brokers restart with their nodes' directories, but without the application's logs. Before they have
+  // caught up, the survivor crashes for a while.
+  void BlankVolumesBeside(Machine& survivor, Random& random);
 
   // From now on, MissingService also waits for a new write in each partition.
   void ExpectWrites();
@@ -30,6 +37,7 @@ class ShardTopics {
   std::vector<PartitionHistory> Partitions();
 
   Cluster* const cluster_;
+  Events* const events_;
   Admin admin_;
   std::map<PartitionId, uint64_t> acknowledged_before_;
 };

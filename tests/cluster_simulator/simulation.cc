@@ -40,7 +40,7 @@ class Simulation {
         events_(&cluster_, &ledger_, &workload_),
         volumes_(&cluster_, &ledger_, &events_),
         disasters_(&cluster_, &ledger_, &workload_, &events_, &volumes_),
-        shards_(&cluster_, &ledger_),
+        shards_(&cluster_, &ledger_, &events_),
         moves_(&cluster_, &ledger_),
         report_(cluster_.report()) {}
   ~Simulation() { cluster_.Stop(); }
@@ -125,6 +125,9 @@ class Simulation {
       case EventKind::kMoveReplicas:
       case EventKind::kInterruptMove:
         return moves_.Apply(event.kind, machine.is_broker() ? machine : cluster_.At(1), random);
+      case EventKind::kLoseShardLogs:
+      case EventKind::kBlankShardVolumes:
+        return LoseShardLogs(event.kind, machine.is_broker() ? machine : cluster_.At(1), random);
       case EventKind::kBlankVolume:
         volumes_.Blank(machine, random);
         return;
@@ -143,8 +146,21 @@ class Simulation {
   void ForgetWrites(const Event& event) {
     if (cluster_.has_damage()) return;
     EndFaults();
+    CheckShards();
     events_.Apply(event);
     EndFaults();
+  }
+
+  // Restarts may hide the loss of only one replica. So earlier losses heal first, and a loss of two heals at once.
+  void LoseShardLogs(EventKind kind, Machine& broker, Random& random) {
+    events_.Heal();
+    CheckShards();
+    if (kind == EventKind::kBlankShardVolumes) return shards_.BlankVolumesBeside(broker, random);
+    const bool hits_two = random.Below(3) == 0;
+    shards_.LoseLogs(broker, hits_two, random);
+    if (!hits_two) return;
+    events_.Heal();
+    CheckShards();
   }
 
   void ApplyDisaster(EventKind kind, Machine& voter, Random& random) {
