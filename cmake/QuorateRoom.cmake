@@ -79,8 +79,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
   # False alarms of gcc 12 about code of the standard library that it inlined (GCC bugs 105651 and 105562).
   target_compile_options(quorate_build_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
 elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # Later releases still raise this one for an empty std::optional of a container.
-  target_compile_options(quorate_build_flags INTERFACE -Wno-maybe-uninitialized)
+  # Later releases raise these for an empty std::optional, and for the inline buffer of a long std::string.
+  target_compile_options(quorate_build_flags INTERFACE -Wno-maybe-uninitialized -Wno-array-bounds -Wno-stringop-overflow)
 endif()
 if(QUORATE_SANITIZE)
   target_compile_definitions(quorate_build_flags INTERFACE _GLIBCXX_ASSERTIONS)

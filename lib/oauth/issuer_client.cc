@@ -28,7 +28,7 @@ namespace {
 
 constexpr size_t kDocumentBytesMax = 1u << 20;
 // Boost.Beast throws at a field of 64 KiB.
-constexpr uint32_t kHeaderBytesMax = 32u << 10;
+constexpr uint32_t kHttpHeaderBytesMax = 32u << 10;
 constexpr char kTooLarge[] = "the response is larger than 1 MiB";
 
 // One request and its response.
@@ -58,7 +58,7 @@ class IssuerExchange {
   IssuerClient::Document ReadResponse() try {
     namespace beast = boost::beast::http;
     beast::response_parser<beast::string_body> parser;
-    parser.header_limit(kHeaderBytesMax);
+    parser.header_limit(kHttpHeaderBytesMax);
     parser.body_limit(kDocumentBytesMax);
     boost::beast::error_code error;
     while (problem_.empty() && !error && !parser.is_done()) {
