@@ -69,6 +69,10 @@ endfunction()
 add_library(quorate_build_flags INTERFACE)
 # -pthread for everybody: precompiled headers fit only what is compiled with the same flags.
 target_compile_options(quorate_build_flags INTERFACE -pthread -Wall -Wextra $<$<BOOL:${QUORATE_WERROR}>:-Werror>)
+if(QUORATE_WERROR AND absl_VERSION VERSION_GREATER 20220623)
+  # A later Abseil deprecates functions whose replacements the oldest supported one lacks.
+  target_compile_options(quorate_build_flags INTERFACE -Wno-error=deprecated-declarations)
+endif()
 # clang checks the lock annotations of base/mutex.h.
 target_compile_options(quorate_build_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
 # Position-independent code may be inlined, too: nobody replaces a function of ours when a program is loaded.
