@@ -85,6 +85,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
 elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # Later releases raise these for an empty std::optional, and for the inline buffer of a long std::string.
   target_compile_options(quorate_build_flags INTERFACE -Wno-maybe-uninitialized -Wno-array-bounds -Wno-stringop-overflow)
+  # They don't see that SendScope's destructor clears the pointer to it.
+  target_compile_options(quorate_build_flags INTERFACE $<$<BOOL:${QUORATE_WERROR}>:-Wno-error=dangling-pointer>)
 endif()
 if(QUORATE_SANITIZE)
   target_compile_definitions(quorate_build_flags INTERFACE _GLIBCXX_ASSERTIONS)

@@ -26,7 +26,7 @@
 namespace quorate {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 class NodeWithTls {
  public:

@@ -122,12 +122,12 @@ TEST_CASE("Startup fails with advice if the stored users are damaged or quorate.
   CHECK_FALSE(FormatScramUsers(&member.files, member.path, {UserCalled("late")}).ok());
   FormatWithUsers(member, {UserCalled("admin")});
   member.options.quorate_version_max = 4;
-  CHECK_THAT(std::string(cluster.Start(1).message()), Catch::Contains("raise quorate.version.max"));
+  CHECK_THAT(std::string(cluster.Start(1).message()), matchers::Contains("raise quorate.version.max"));
   const std::string path = member.path + "/scram-users";
   std::string bytes = storage::ReadFile(&member.files, path, 4096).value_or("");
   bytes.at(GENERATE(0, 9, 30)) ^= 1;
   REQUIRE(storage::WriteFile(&member.files, path, bytes).ok());
-  CHECK_THAT(std::string(cluster.Start(1).message()), Catch::Contains("scram-users is damaged"));
+  CHECK_THAT(std::string(cluster.Start(1).message()), matchers::Contains("scram-users is damaged"));
 }
 
 }  // namespace

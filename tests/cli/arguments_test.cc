@@ -11,7 +11,7 @@
 namespace quorate::cli::arguments {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 CommandResult RunLine(FakeCluster* cluster, const std::string& line) {
   return Run(cluster, absl::StrSplit("quorate " + line, ' '));

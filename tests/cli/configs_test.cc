@@ -11,7 +11,7 @@
 namespace quorate::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 using Json = nlohmann::json;
 
 CommandResult Configs(FakeCluster* cluster, std::vector<std::string> args) {

@@ -12,7 +12,7 @@
 namespace quorate::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 GroupDescription ExampleGroup() {
   GroupDescription group;
@@ -203,8 +203,8 @@ TEST_CASE("consumer-groups waits only once for an offline partition that many gr
   const CommandResult described = RunGroupsTool(&cluster, {"--describe", "--all-groups"});
   CHECK(described.exit_code == 0);
   CHECK_THAT(described.err, Contains("the lag of 1 partition(s) is unknown; t-1: the partition has no leader"));
-  CHECK_THAT(described.out,
-             Catch::Matches(R"([\s\S]*b +t +0 +3 +10 +7 .*\nb +t +1 +4 +- +- [\s\S]*c +t +0 +7 +10 +3 .*\n)"));
+  CHECK_THAT(described.out, Catch::Matchers::Matches(
+                                R"([\s\S]*b +t +0 +3 +10 +7 .*\nb +t +1 +4 +- +- [\s\S]*c +t +0 +7 +10 +3 .*\n)"));
   CHECK(cluster.offline_lookups == 1);
 
   const CommandResult reset = RunGroupsTool(

@@ -10,7 +10,7 @@
 namespace quorate::cli::hidden_topics {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 // A cluster in which broker 2 has the only replica of the topic "orders". The user "ops" may do everything to the
 // cluster resource, to groups and to the topic "seen".

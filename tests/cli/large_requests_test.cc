@@ -14,7 +14,7 @@
 namespace quorate::cli::large_requests {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 constexpr ptrdiff_t kCount = limits::kRecordsPerOperationMax + 1;
 

@@ -16,7 +16,7 @@
 namespace quorate::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 using Json = nlohmann::json;
 
 constexpr char kMembershipCluster[] = "p8fFEbKGQ22B6M_Da_vCBw";
@@ -111,7 +111,7 @@ TEST_CASE("Who is about to depend on two voters is told that both must be alive"
     cluster.quorum.voters.resize(voters);
     const CommandResult result = Quorum(&cluster, std::move(arguments));
     CHECK(result.exit_code == 0);
-    CHECK_THAT(result.out, !Catch::Matchers::Contains("two voters"));
+    CHECK_THAT(result.out, !matchers::Contains("two voters"));
     return result.err.find("both must be alive from then on") != std::string::npos;
   };
   const std::vector<std::string> add = {"--command-config", node.config, "add-controller"};

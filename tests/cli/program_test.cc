@@ -9,7 +9,7 @@
 namespace quorate::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 TEST_CASE("A link with one of Kafka's names is that tool", "[cli]") {
   CHECK(SubcommandForProgramName("/opt/kafka-tools/kafka-topics.sh") == "topics");
@@ -222,7 +222,7 @@ TEST_CASE("dev refuses a directory whose ~ the shell didn't expand", "[cli]") {
   FakeCluster cluster;
   const CommandResult result = Run(&cluster, {"quorate", "dev", "--port", "0", "--dir", "~/x"});
   CHECK(result.exit_code == 1);
-  CHECK_THAT(result.err, Catch::Contains("'~' isn't expanded"));
+  CHECK_THAT(result.err, matchers::Contains("'~' isn't expanded"));
 }
 
 TEST_CASE("An empty value is refused where it would widen a selection", "[cli]") {

@@ -8,7 +8,7 @@
 namespace quorate::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 using Json = nlohmann::json;
 
 const absl::Time kNow = absl::FromUnixMillis(1'700'000'000'000);

@@ -35,11 +35,12 @@ TEST_CASE("an invalid reassignment file is refused, and the error names the caus
   }));
   const TempDir dir;
   const std::string path = dir.Write("plan.json", "\xEF\xBB\xBF{\"partitions\": [" + entries + "]}");
-  CHECK_THAT(RefusalOf({"reassign-partitions", "--execute", "--reassignment-json-file", path}), Catch::Contains(cause));
+  CHECK_THAT(RefusalOf({"reassign-partitions", "--execute", "--reassignment-json-file", path}),
+             matchers::Contains(cause));
 }
 
 TEST_CASE("the reassignment commands refuse missing or conflicting options", "[cli]") {
-  using Catch::Contains;
+  using matchers::Contains;
   CHECK_THAT(RefusalOf({"reassign-partitions", "--list", "--verify"}), Contains("exactly one action"));
   CHECK_THAT(RefusalOf({"reassign-partitions", "--execute"}), Contains("--reassignment-json-file"));
   CHECK_THAT(RefusalOf({"reassign-partitions", "--list", "--throttle", "5"}), Contains("--execute only"));
@@ -58,9 +59,9 @@ TEST_CASE("the warning about unregistering a broker names its partitions, and sa
                           {1, kNoNode, 0, 0, {NodeId(1)}, {}},
                           {2, NodeId(2), 0, 0, {NodeId(2)}, {NodeId(2)}}};
   CHECK_THAT(DescribeStranded(NodeId(1), topics),
-             Catch::Contains("a replica of t-0, t-1. No other replica is in sync for t-1. "));
+             matchers::Contains("a replica of t-0, t-1. No other replica is in sync for t-1. "));
   CHECK_THAT(DescribeStranded(NodeId(1), topics),
-             Catch::Contains("only replica of t-1: start it again, or delete these topics. Then run: quorate"));
+             matchers::Contains("only replica of t-1: start it again, or delete these topics. Then run: quorate"));
   CHECK(DescribeStranded(NodeId(3), topics).empty());
 }
 
@@ -99,7 +100,7 @@ TEST_CASE("decommission drops a replica only if it may, and never the last one",
 }
 
 TEST_CASE("commands about records skip an application's topic, and plans keep it on its hosts", "[cli]") {
-  using Catch::Contains;
+  using matchers::Contains;
   FakeCluster cluster;
   cluster.brokers_run = true;
   const auto run = [&](std::vector<std::string> args) {
@@ -133,7 +134,8 @@ TEST_CASE("the list of brokers marks a cordoned broker", "[cli]") {
   cluster.dead_broker = "2";
   const CommandResult table = Run(&cluster, {"quorate", "brokers", "--bootstrap-server", "localhost:9092"});
   CHECK(table.exit_code == 0);
-  CHECK_THAT(table.out, Catch::Matches("BrokerId.*\n1\\s+running\\s.*\n2\\s+running\\s.*\n3\\s+cordoned\\s.*\n"));
+  CHECK_THAT(table.out,
+             Catch::Matchers::Matches("BrokerId.*\n1\\s+running\\s.*\n2\\s+running\\s.*\n3\\s+cordoned\\s.*\n"));
 }
 
 // A cluster in which t-0 is moving from broker 1 to broker 2, until the move is cancelled.
@@ -199,9 +201,9 @@ TEST_CASE("decommission --cancel clears the throttles of the cancelled reassignm
   const std::vector<std::string> args = {"quorate",    "brokers", "decommission", "1", "--cancel", "--bootstrap-server",
                                          "localhost:1"};
   CHECK(RunProgram(args, &context) == 0);
-  CHECK_THAT(out.str(), Catch::Contains("Cancelled 1 move(s)"));
+  CHECK_THAT(out.str(), matchers::Contains("Cancelled 1 move(s)"));
   CHECK(cluster.configs[{ConfigResource::Type::kTopic, "other"}] == operators_own);
-  CHECK_THAT(out.str(), Catch::Contains("topics that this command didn't move: moved."));
+  CHECK_THAT(out.str(), matchers::Contains("topics that this command didn't move: moved."));
   CHECK(of_topic.empty());
   CHECK(of_broker.empty());
 }
@@ -212,7 +214,7 @@ TEST_CASE("decommission refuses an unknown broker, also with --cancel", "[cli]")
   if (GENERATE(false, true)) args.emplace_back("--cancel");
   const CommandResult result = Run(&cluster, args);
   CHECK(result.exit_code == 1);
-  CHECK_THAT(result.err, Catch::Contains("there is no broker 9"));
+  CHECK_THAT(result.err, matchers::Contains("there is no broker 9"));
 }
 
 TEST_CASE("if the broker is also a voter, decommission says how to remove it from the quorum", "[cli]") {
@@ -222,8 +224,8 @@ TEST_CASE("if the broker is also a voter, decommission says how to remove it fro
   const auto decommission = [&](const char* id) {
     return Run(&cluster, {"quorate", "brokers", "decommission", id, "--bootstrap-server", "h:1"}).out;
   };
-  CHECK_THAT(decommission("2"), Catch::Contains("remove-controller --controller-id 2 --controller-directory-id "));
-  CHECK_THAT(decommission("3"), Catch::Contains("unregister --id 3") && !Catch::Contains("remove-controller"));
+  CHECK_THAT(decommission("2"), matchers::Contains("remove-controller --controller-id 2 --controller-directory-id "));
+  CHECK_THAT(decommission("3"), matchers::Contains("unregister --id 3") && !matchers::Contains("remove-controller"));
 }
 
 // A clock that advances by several minutes whenever it is read.
@@ -247,7 +249,7 @@ TEST_CASE("a command stops waiting for its reassignment if the metadata stays st
   const CommandResult result = Run(&cluster, {"quorate", "topics", "--bootstrap-server", "h:1", "--alter", "--topic",
                                               "t", "--replication-factor", "2"});
   CHECK(result.exit_code == 1);
-  CHECK_THAT(result.err, Catch::Contains("the metadata is stale") && Catch::Contains("again to resume"));
+  CHECK_THAT(result.err, matchers::Contains("the metadata is stale") && matchers::Contains("again to resume"));
 }
 
 TEST_CASE("reassign-partitions sets and clears throttles while a broker is down", "[cli]") {
@@ -268,11 +270,11 @@ TEST_CASE("reassign-partitions sets and clears throttles while a broker is down"
     return result;
   };
   const auto& of_broker = cluster.configs[{ConfigResource::Type::kBroker, "1"}];
-  CHECK_THAT(run({"--execute", "--throttle", "1000"}).err, Catch::Contains("moves to it can't complete"));
+  CHECK_THAT(run({"--execute", "--throttle", "1000"}).err, matchers::Contains("moves to it can't complete"));
   CHECK(of_broker.size() == 2);
   for (const char* action : {"--verify", "--cancel"}) {
     const CommandResult result = run({action});
-    CHECK_THAT(result.out, Catch::Contains("Clearing broker-level throttles on brokers 1,2\n"));
+    CHECK_THAT(result.out, matchers::Contains("Clearing broker-level throttles on brokers 1,2\n"));
     CHECK(result.err == "warning: broker 3 isn't running, so its throttles are unchanged.\n");
   }
   CHECK(of_broker.empty());
@@ -299,7 +301,8 @@ TEST_CASE("a change of the replication factor fails if the topic is deleted mean
   const CommandResult result = Run(&cluster, {"quorate", "topics", "--bootstrap-server", "h:1", "--alter", "--topic",
                                               "t", "--replication-factor", "2"});
   CHECK(result.exit_code == (cluster.moves_delete_topic ? 1 : 0));
-  CHECK_THAT(result.out + result.err, Catch::Contains(cluster.moves_delete_topic ? "deleted meanwhile" : "of t is 2"));
+  CHECK_THAT(result.out + result.err,
+             matchers::Contains(cluster.moves_delete_topic ? "deleted meanwhile" : "of t is 2"));
 }
 
 TEST_CASE("if the cluster is too old for reassignments, the error has no irrelevant hints", "[cli]") {
@@ -326,7 +329,7 @@ TEST_CASE("a low replication factor for an internal topic comes with a warning",
   cluster.topics[name].partitions = {{0, NodeId(1), 0, 0, {NodeId(1), NodeId(2)}, {NodeId(1), NodeId(2)}}};
   const CommandResult result = Run(&cluster, {"quorate", "topics", "--bootstrap-server", "h:1", "--alter", "--topic",
                                               name, "--replication-factor", "1"});
-  CHECK_THAT(result.err, Catch::Contains("warning: the controller may add replicas"));
+  CHECK_THAT(result.err, matchers::Contains("warning: the controller may add replicas"));
 }
 
 TEST_CASE("decommission keeps the replication factor if another move starts while it reads the cluster", "[cli]") {
@@ -346,7 +349,7 @@ TEST_CASE("decommission keeps the replication factor if another move starts whil
   const CommandResult result =
       Run(&cluster, {"quorate", "brokers", "decommission", "2", "--dry-run", "--bootstrap-server", "h:1"});
   CHECK(result.exit_code == 0);
-  CHECK_THAT(result.out, Catch::Matches(R"([\s\S]*t-0\s+4,2\s+4,3\s[\s\S]*)"));
+  CHECK_THAT(result.out, Catch::Matchers::Matches(R"([\s\S]*t-0\s+4,2\s+4,3\s[\s\S]*)"));
 }
 
 }  // namespace

@@ -20,7 +20,7 @@
 namespace quorate::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 using RecordProperties = std::vector<ClientProperty>;
 
 TEST_CASE("An input line is a value, optionally preceded by headers and a key", "[cli]") {

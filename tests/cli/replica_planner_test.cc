@@ -120,7 +120,7 @@ TEST_CASE("an evacuation moves replicas off an unregistered broker, and fails if
   layout.partitions = {{{"t", 0}, {NodeId(9), NodeId(1), NodeId(2)}}};
   REQUIRE(PlanEvacuation({NodeId(9)}, &layout).ok());
   CHECK(layout.partitions[0].replicas == std::vector{NodeId(3), NodeId(1), NodeId(2)});
-  CHECK_THAT(std::string(PlanEvacuation({NodeId(1)}, &layout).message()), Catch::Contains("3 replica(s) of t-0"));
+  CHECK_THAT(std::string(PlanEvacuation({NodeId(1)}, &layout).message()), matchers::Contains("3 replica(s) of t-0"));
 }
 
 TEST_CASE("a new replication factor keeps the preferred leaders, and spreads the replicas over racks") {
@@ -189,8 +189,8 @@ TEST_CASE("If too few brokers would remain for an internal topic, the error says
     layout.partitions.push_back({{topic, 0}, {NodeId(1), NodeId(2)}, {NodeId(1), NodeId(2)}});
     return std::string(PlanEvacuation({NodeId(2)}, &layout).message());
   };
-  CHECK_THAT(refusal("__consumer_offsets"), Catch::Contains("cordoned.log.dirs"));
-  CHECK_THAT(refusal("mail"), Catch::Contains("too few brokers") && !Catch::Contains("cordoned.log.dirs"));
+  CHECK_THAT(refusal("__consumer_offsets"), matchers::Contains("cordoned.log.dirs"));
+  CHECK_THAT(refusal("mail"), matchers::Contains("too few brokers") && !matchers::Contains("cordoned.log.dirs"));
 }
 
 }  // namespace

@@ -17,7 +17,7 @@
 namespace quorate::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 class AdminLog final : public LogSink {
  public:

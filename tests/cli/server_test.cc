@@ -110,7 +110,7 @@ TEST_CASE("A variable's value may come from a file, and its name may follow 'exp
 
   environment = {{"KAFKA_CLIENT_PASSWORDS_FILE", dir / "none"}};
   CHECK_THAT(ReadFileVariables(PosixFileSystem(), &environment).ToString(),
-             Catch::Contains("KAFKA_CLIENT_PASSWORDS_FILE: the file"));
+             matchers::Contains("KAFKA_CLIENT_PASSWORDS_FILE: the file"));
 }
 
 TEST_CASE("KAFKA_ variables become configuration keys, unless they belong to the JVM or to Kubernetes", "[cli]") {

@@ -14,8 +14,8 @@
 namespace quorate::cli {
 namespace {
 
-using Catch::Matchers::Contains;
 using Catch::Matchers::StartsWith;
+using matchers::Contains;
 using Json = nlohmann::json;
 
 constexpr char kCluster[] = "p8fFEbKGQ22B6M_Da_vCBw";

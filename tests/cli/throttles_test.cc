@@ -7,7 +7,7 @@
 namespace quorate::cli::throttles {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 std::string DynamicConfigs(const RealCluster& cluster) {
   return cluster.Output("configs --describe --entity-type brokers") + cluster.Output("configs --describe --topic t");

@@ -9,7 +9,7 @@
 namespace quorate::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 using Json = nlohmann::json;
 
 CommandResult Topics(FakeCluster* cluster, std::vector<std::string> args) {

@@ -16,7 +16,7 @@ CommandResult RunTransactions(FakeCluster* cluster, std::vector<std::string> arg
 }
 
 TEST_CASE("A hanging transaction is found and aborted", "[cli]") {
-  using Catch::Matchers::Contains;
+  using matchers::Contains;
   FakeCluster cluster;
   cluster.topics["t"].name = "t";
   cluster.topics["t"].partitions.resize(1);
@@ -52,12 +52,12 @@ TEST_CASE("find-hanging reports an offline partition, and still searches the oth
   cluster.producers = {{.producer_id = 2, .transaction_start = 4711}};
   const CommandResult result = RunTransactions(&cluster, {"find-hanging"});
   CHECK(result.exit_code == 1);
-  CHECK_THAT(result.out, Catch::Matchers::Contains("4711"));
+  CHECK_THAT(result.out, matchers::Contains("4711"));
   CHECK(result.err == "error: down-0 wasn't searched: it has no leader.\n");
 }
 
 TEST_CASE("transactions list and find-hanging fail while some transactions have no coordinator", "[cli]") {
-  using Catch::Matchers::Contains;
+  using matchers::Contains;
   FakeCluster cluster;
   cluster.topics["t"].name = "t";
   cluster.topics["t"].partitions.resize(1);

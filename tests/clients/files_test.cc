@@ -183,7 +183,7 @@ TEST_CASE("An import copies a partition's directory completely, or not at all", 
   INFO(imported.text);
   REQUIRE(imported.exit_code == 0);
   CHECK(absl::StrContains(imported.text, "into ours-0: offsets 0 to 5000."));
-  using Catch::Matchers::Contains;
+  using matchers::Contains;
   CHECK_THAT(imported.text, Contains("warning: Kafka's log start offset is unknown"));
   std::ofstream(elsewhere + "/log-start-offset-checkpoint") << "0\n1\ntheirs 0 777\n";
   std::filesystem::create_directory_symlink(elsewhere + "/theirs-0", elsewhere + "/link-0");
@@ -257,7 +257,7 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
     std::ifstream in(path, std::ios::binary);
     return std::string(std::istreambuf_iterator<char>(in), {});
   };
-  using Catch::Matchers::Contains;
+  using matchers::Contains;
   CHECK_THAT(run(directory, "orders"), Contains("in use"));
   node.cluster.Kill(1);  // Recent records are only in the journal (the write-ahead log).
   CHECK_THAT(run(directory, "orders"), Contains("is no partition's directory"));
@@ -323,7 +323,7 @@ TEST_CASE("An export of a partition whose records are all deleted gives Kafka it
   std::ofstream(directory + "/00000000000000000000.log") << "";
   const CommandOutput output = RunCommand({Program(), "storage", "export-partition", directory, "-c",
                                            node.cluster.config(1), "--topic", "orders", "--partition", "0"});
-  CHECK_THAT(output.text, Catch::Matchers::Contains("offsets 2000 to 2000."));
+  CHECK_THAT(output.text, matchers::Contains("offsets 2000 to 2000."));
   CHECK(std::filesystem::exists(directory + "/00000000000000002000.log"));
   CHECK_FALSE(std::filesystem::exists(directory + "/00000000000000000000.log"));
 }
@@ -341,7 +341,7 @@ TEST_CASE("An import warns if Kafka's checkpoint files show that the first or la
     std::ofstream(kafka + "/replication-offset-checkpoint") << "0\n1\nold 0 " << high_watermark << "\n";
     return node.Import(kafka + "/old-0", topic).text;
   };
-  using Catch::Matchers::Contains;
+  using matchers::Contains;
   CHECK_THAT(import("complete", 2000, 2000), Contains("offsets 2000 to 2000.") && !Contains("warning"));
   CHECK_THAT(import("incomplete", 1900, 2500), Contains("100 offsets are missing before the first segment") &&
                                                    Contains("500 committed offsets are missing at the end"));
@@ -365,7 +365,7 @@ TEST_CASE("An export refuses to write into a quorate node's directory, and warns
                        "orders", "--partition", "0"})
         .text;
   };
-  using Catch::Matchers::Contains;
+  using matchers::Contains;
   CHECK_THAT(export_to(cluster.data(1) + "/other-0"), Contains("belongs to a quorate node"));
   CHECK_THAT(export_to(cluster.path("kafka/orders-0")),
              Contains("offsets 0 to 1.") && Contains("had other in-sync replicas when this node stopped (brokers 1)"));
@@ -394,7 +394,7 @@ TEST_CASE("After a graceful shutdown, an export warns only if its replica has le
     run("import-partition", kafka + "/old-0");
     return run("export-partition", kafka + "/orders-0");
   };
-  using Catch::Matchers::Contains;
+  using matchers::Contains;
   CHECK_THAT(export_from(3), Contains("wasn't in the ISR") && Contains("These brokers had all committed records: "));
   CHECK_THAT(export_from(1), !Contains("warning"));
 }

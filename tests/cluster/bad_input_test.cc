@@ -13,7 +13,7 @@
 namespace quorate::testing {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 // Starts a server that is expected to refuse, and checks how.
 CommandOutput Refused(const std::string& config, const std::vector<std::string>& more = {}) {

@@ -13,7 +13,7 @@
 namespace quorate::testing {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 int Count(const std::string& text, const std::string& part) {
   int count = 0;

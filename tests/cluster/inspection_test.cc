@@ -16,7 +16,7 @@
 namespace quorate::testing {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 using Json = nlohmann::json;
 
 CommandOutput Ask(const Cluster& cluster, const std::string& command, std::vector<std::string> more) {

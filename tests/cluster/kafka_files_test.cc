@@ -16,7 +16,7 @@
 namespace quorate::testing {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 // A quorate node whose whole configuration comes from a Kafka properties file.
 class Borrowed {

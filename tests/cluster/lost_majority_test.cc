@@ -12,7 +12,7 @@
 namespace quorate::testing {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 class LostMajority : public Cluster {
  public:

@@ -22,7 +22,7 @@
 namespace quorate::testing {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 using Json = nlohmann::json;
 
 constexpr absl::Duration kPatience = absl::Seconds(60);

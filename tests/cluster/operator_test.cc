@@ -11,7 +11,7 @@
 namespace quorate::testing {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 using Json = nlohmann::json;
 
 constexpr absl::Duration kOperatorPatience = absl::Seconds(60);

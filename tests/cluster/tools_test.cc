@@ -18,7 +18,7 @@
 namespace quorate::testing {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 class Shell {
  public:

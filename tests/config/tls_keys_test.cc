@@ -12,7 +12,7 @@
 namespace quorate {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 constexpr char kTlsNode[] = R"(process.roles=broker
 node.id=1

@@ -66,7 +66,7 @@ TEST_CASE("invalid requests to add partitions are refused with Kafka's errors") 
       {{"t", INT32_MAX}, kInvalidPartitions},
       {{"t", 20'000}, kPolicyViolation},
       {{"t", 5, {{Nodes({1})}}}, kInvalidReplicaAssignment},
-      {{"t", 4, {{}}}, kInvalidReplicaAssignment},
+      {{"t", 4, std::vector<std::vector<NodeId>>()}, kInvalidReplicaAssignment},
       {{"t", 4, {{Nodes({1, 2})}}}, kInvalidReplicaAssignment},
       {{"t", 4, {{Nodes({3})}}}, kInvalidReplicaAssignment},
       {{"t", 4, {{Nodes({9})}}}, kInvalidReplicaAssignment},

@@ -303,9 +303,9 @@ TEST_CASE("a broker that is refused at its own former address is told that it on
   const auto refusal = [&] {
     return std::string(cluster.controller().RegisterBroker(request, cluster.ctx()).status().message());
   };
-  CHECK_THAT(refusal(), Catch::Contains("registers when that session expires"));
+  CHECK_THAT(refusal(), matchers::Contains("registers when that session expires"));
   request.endpoints[0].address.host = "elsewhere";
-  CHECK_THAT(refusal(), Catch::Contains("is alive") && !Catch::Contains("expires"));
+  CHECK_THAT(refusal(), matchers::Contains("is alive") && !matchers::Contains("expires"));
 }
 
 TEST_CASE("F-B02: who comes back with its directory needn't wait until its former session ends") {

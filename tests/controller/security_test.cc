@@ -186,7 +186,7 @@ TEST_CASE("ACLs, SCRAM users and quotas need quorate.version 5") {
         controller.AlterScramUsers({}, cluster.ctx()).status(),
         controller.AlterClientQuotas({}, cluster.ctx()).status()}) {
     CHECK(KafkaErrorOf(status) == kUnsupportedVersion);
-    CHECK_THAT(std::string(status.message()), Catch::Contains("needs level 5 of quorate.version"));
+    CHECK_THAT(std::string(status.message()), matchers::Contains("needs level 5 of quorate.version"));
   }
 }
 

@@ -98,7 +98,8 @@ TEST_CASE("members join, leave, and change their subscriptions") {
   world.Pass(absl::Seconds(1));
   CHECK(b.Beat() == "5 u:0,1");
   CHECK(b.Beat({.owns = "u:0,1"}) == "6 u:0,1,2");
-  CHECK(b.Beat({.topics = {{}}}) == "6 nothing");  // unsubscribing revokes the partitions immediately
+  CHECK(b.Beat({.topics = std::vector<std::string>()}) ==
+        "6 nothing");  // unsubscribing revokes the partitions immediately
   CHECK(b.Leave() == "-1");
   CHECK(world.State() == "Empty 8 8");
   CHECK(a.Join({"u"}) == "9 u:0,1,2");

@@ -304,7 +304,7 @@ TEST_CASE("If journal files are missing, the error message has no byte position"
   }
   const absl::Status refusal = machine.Start();
   CHECK(ReasonOf(refusal) == Reason::kCorruption);
-  CHECK_THAT(std::string(refusal.message()), !Catch::Matchers::Contains("at byte"));
+  CHECK_THAT(std::string(refusal.message()), !matchers::Contains("at byte"));
 }
 
 TEST_CASE("If a partition is unknown, the error message includes the partition's number", "[journal]") {

@@ -246,7 +246,7 @@ TEST_CASE("F-P12: a snapshot with a record that doesn't belong there is refused,
   const absl::Status status = LoadImage(records, kPosition).status();
   CHECK(ReasonOf(status) == Reason::kCorruption);
   CHECK_THAT(std::string(status.message()),
-             Catch::Matchers::Contains("record " + std::to_string(number) + " of the snapshot at offset 77"));
+             matchers::Contains("record " + std::to_string(number) + " of the snapshot at offset 77"));
 }
 
 TEST_CASE("F-H07: what the reader says about the disk is what the loader says") {

@@ -23,7 +23,7 @@
 namespace quorate::net {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 using quorate::testing::TestAuthority;
 
 constexpr char kSampleSubject[] =

@@ -35,7 +35,7 @@
 namespace quorate::net {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 using quorate::testing::TestAuthority;
 using quorate::testing::WaitUntil;
 

@@ -15,7 +15,7 @@
 namespace quorate::quorum {
 namespace {
 
-using Catch::Matchers::Contains;
+using matchers::Contains;
 
 class EmptyDisks : public QuorumCluster {
  public:

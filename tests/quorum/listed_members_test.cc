@@ -58,7 +58,7 @@ TEST_CASE("A listed member that an operator has removed isn't ready until it is 
   for (const int id : {1, 2, 3}) cluster.Restart(id, 3);
   for (const int id : {2, 3}) {
     CHECK_FALSE(cluster.ComesToVote(id));
-    CHECK_THAT(cluster.WhyNotReady(id), Catch::Contains("was removed") && Catch::Contains("AddVoter"));
+    CHECK_THAT(cluster.WhyNotReady(id), matchers::Contains("was removed") && matchers::Contains("AddVoter"));
     CHECK(cluster.AddVoter(1, id).ok());
     CHECK(cluster.ComesToVote(id));
   }

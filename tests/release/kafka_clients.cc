@@ -67,13 +67,13 @@ void CheckRefusal(Cluster& cluster) {
         return absl::StrContains(said, "refused: ") && absl::StrContains(said, "quorate.version");
       },
       absl::Seconds(60));
-  CHECK_THAT(said, Catch::Matchers::Contains("refused: ") && Catch::Matchers::Contains("quorate.version"));
+  CHECK_THAT(said, matchers::Contains("refused: ") && matchers::Contains("quorate.version"));
 }
 
 void CheckService(Cluster& cluster) {
   Create(cluster, "new", 3);
   const std::vector<std::string> topics = {"old", "new"};
-  CHECK_THAT(RunJava("AdminCalls", {ServersOf(cluster), "old", "new"}), Catch::Matchers::Contains("ok: 2 topics"));
+  CHECK_THAT(RunJava("AdminCalls", {ServersOf(cluster), "old", "new"}), matchers::Contains("ok: 2 topics"));
   SteadyProducer to_old(cluster, "old", kRate);
   SteadyProducer to_new(cluster, "new", kRate);
   const std::unique_ptr<AdminClient> admin = cluster.Admin({1, 2, 3});

@@ -34,7 +34,7 @@ std::string RecordText(absl::string_view bytes) {
   return std::visit(
       Overloaded{[](const raft::LeaderChange& change) { return absl::StrCat("leader ", change.leader.value()); },
                  [](const raft::KRaftVersion& version) { return absl::StrCat("kraft.version ", version.version); },
-                 [](const raft::VotersRecord& record) { return absl::StrCat("voters ", Words::Of(record.voters)); }},
+                 [](const raft::VotersRecord& set) { return absl::StrCat("voters ", Words::Of(set.voters)); }},
       *record);
 }
 

@@ -117,7 +117,7 @@ TEST_CASE("A callback that hangs or throws costs its node the partitions") {
   CHECK(Soon([&] { return planes.Shares()[1] + planes.Shares()[2] == 6; }));
   may_return = true;
   if (throws) {
-    CHECK_THAT(std::string(planes->node(1)->status().fault.message()), Catch::Contains("no such mailbox"));
+    CHECK_THAT(std::string(planes->node(1)->status().fault.message()), matchers::Contains("no such mailbox"));
   } else {
     CHECK(planes.ComesTo({2, 2, 2}));
   }
@@ -140,7 +140,7 @@ TEST_CASE("Each kind of topic is placed only on nodes that can host it") {
   REQUIRE(planes.ComesTo({0, 2, 2}));
   CHECK_FALSE(Move(*admin, 0, 1).ok());
   for (const auto& file : std::filesystem::recursive_directory_iterator(directory))
-    CHECK_THAT(file.path().filename().string(), !Catch::Contains("journal") && !Catch::Contains("orders"));
+    CHECK_THAT(file.path().filename().string(), !matchers::Contains("journal") && !matchers::Contains("orders"));
 
   SECTION("and health asks for no more replicas than there are hosts") {
     RequireOk(planes->CreateTopic({"__consumer_offsets", 1, 2}));
@@ -157,7 +157,7 @@ TEST_CASE("Each kind of topic is placed only on nodes that can host it") {
     const std::unique_ptr<Producer> producer = *Producer::Create(planes->node(1), {});
     producer->Send({.topic = "jobs", .value = "x"},
                    [&](const absl::StatusOr<RecordPosition>& result) { sent.set_value(result.status()); });
-    CHECK_THAT(std::string(sent.get_future().get().message()), Catch::Contains("data plane"));
+    CHECK_THAT(std::string(sent.get_future().get().message()), matchers::Contains("data plane"));
   }
 }
 

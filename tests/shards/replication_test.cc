@@ -110,7 +110,7 @@ TEST_CASE("A log with an epoch from the future halts its node") {
       ->CreateTopics({{"log", -1, -1, {{NodeId(1)}}, {{"quorate.data.plane", "replicated"}}}}, false)
       .IgnoreError();
   REQUIRE(Soon([&] { return !planes->node(1)->status().fault.ok(); }));
-  CHECK_THAT(std::string(planes->node(1)->status().fault.message()), Catch::Contains("epoch 7"));
+  CHECK_THAT(std::string(planes->node(1)->status().fault.message()), matchers::Contains("epoch 7"));
   CHECK(planes.ShardOf(1) == nullptr);
 }
 

@@ -306,7 +306,7 @@ TEST_CASE("a state that was too large to keep isn't reported as empty", "[simula
   StateTable states;
   CHECK(states.Note(Offset(5), nullptr, "node 1", {"same", std::string(size_t{64} << 20, 'x')}));
   CHECK_FALSE(states.Note(Offset(5), nullptr, "node 2", {"same"}));
-  CHECK_THAT(states.difference(), Catch::Matchers::Contains("node 2 differs from node 1. The records can't be shown"));
+  CHECK_THAT(states.difference(), matchers::Contains("node 2 differs from node 1. The records can't be shown"));
 }
 
 }  // namespace

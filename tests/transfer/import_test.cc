@@ -37,7 +37,7 @@ std::string Letters(int64_t base, int32_t epoch, absl::string_view letters, int6
   return builder.Build();
 }
 
-auto Says(const std::string& text) { return Catch::Matchers::Contains(text); }
+auto Says(const std::string& text) { return matchers::Contains(text); }
 
 // Each node's disk also holds /kafka, the log directory of the Kafka broker that the node replaces.
 class MovingCluster : public RecordsCluster {

@@ -24,8 +24,8 @@
 namespace quorate::transport_test {
 namespace {
 
-using Catch::Matchers::Contains;
 using Catch::Matchers::StartsWith;
+using matchers::Contains;
 using quorate::testing::TestAuthority;
 
 constexpr char kWhoMethod[] = "/test.Tls/Who";

@@ -94,7 +94,7 @@ TEST_CASE("decoding refuses a well-formed message whose arrays would exceed the 
   // Metadata version 1 with 2^20 empty topic names, each of which takes two bytes in the frame.
   const std::string body = std::string("\x00\x10\x00\x00", 4) + std::string(size_t{2} << 20, '\0');
   CHECK_THAT(std::string(Decode<MetadataRequest>(body, 1).status().message()),
-             Catch::Matchers::Contains("has too many elements"));
+             matchers::Contains("has too many elements"));
 }
 
 }  // namespace
