@@ -100,8 +100,9 @@ def bitnami(nodes: Nodes) -> Clients:
 def issue(folder: Path, name: str, authority: str | None) -> None:
     """Makes NAME.key, NAME.crt and NAME.p12."""
     path = folder / name
-    signer = [] if authority is None else ["-CA", f"{folder / authority}.crt", "-CAkey", f"{folder / authority}.key",
-                                           "-addext", "basicConstraints=CA:FALSE"]
+    signer = ["-addext", "keyUsage=keyCertSign,digitalSignature"] if authority is None else [
+        "-CA", f"{folder / authority}.crt", "-CAkey", f"{folder / authority}.key",
+        "-addext", "basicConstraints=CA:FALSE"]
     Nodes.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
               "-subj", f"/O=io.strimzi/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1",
               "-keyout", f"{path}.key", "-out", f"{path}.crt", *signer)

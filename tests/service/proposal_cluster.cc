@@ -95,18 +95,14 @@ ProposalCluster::~ProposalCluster() {
 
 int ProposalCluster::Leader() {
   int leader = -1;
-  const bool found = testing::WaitUntil(
+  // All that live know of it. On a busy machine, the leader may change before they do.
+  const bool known = testing::WaitUntil(
       [&] {
+        leader = -1;
         for (int i = 0; i < kSize; ++i) {
           if (members_[i].node != nullptr && members_[i].node->Describe().role == ReplicaRole::kLeader) leader = i;
         }
-        return leader >= 0;
-      },
-      absl::Seconds(60));
-  REQUIRE(found);
-  // All that live know of it.
-  const bool known = testing::WaitUntil(
-      [&] {
+        if (leader < 0) return false;
         for (const Member& member : members_) {
           if (member.node != nullptr && member.node->Describe().leader != NodeId(leader)) return false;
         }

@@ -136,6 +136,8 @@ TEST_CASE("a state machine that isn't a function of its records is found (I-17, 
     // And the record that did it, with what the states have since: or, where snapshots forget it, what is answered.
     const std::string& difference = result.failure->first_difference;
     CHECK(result.failure->report.find(difference) != std::string::npos);
+    // Chance may also strike first in the copy that is made from a snapshot.
+    if (flaw == Tally::Flaw::kRandom && difference.starts_with("Looked at after each record: ")) continue;
     const bool forgets = flaw == Tally::Flaw::kForgetsField || flaw == Tally::Flaw::kForgetsRecord;
     CHECK(difference.find(forgets ? "Looked at after each record: "
                                   : "The first record after which two states differ is that at offset ") == 0);

@@ -12,6 +12,7 @@
 #include "quorate/testing/transport_conformance.h"
 #include "quorate/transport_adapters.h"
 #include "support/catch.h"
+#include "support/wait.h"
 
 namespace quorate::deficient {
 namespace {
@@ -94,7 +95,10 @@ struct FlawedHarness final : testing::TransportHarness, FlawedWorld {
     std::unique_ptr<Transport> running;
   };
   std::unique_ptr<testing::TransportHost> MakeHost() override { return std::make_unique<Host>(this); }
-  bool WaitFor(absl::FunctionRef<bool()> condition) override { return Run(condition); }
+  // One check sends from a second thread, so an idle executor isn't the end.
+  bool WaitFor(absl::FunctionRef<bool()> condition) override {
+    return testing::WaitUntil([&] { return Run(condition); }, absl::Seconds(60));
+  }
   std::unique_ptr<InProcessNetwork> network = InProcessNetwork::Create(&executor, &clock);
   uint16_t hosts = 0;
 };
