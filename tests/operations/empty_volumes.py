@@ -336,7 +336,7 @@ def one_boot_without_the_volume(nodes: Containers) -> None:
     wait_until("the volume votes again", lambda: nodes.votes(3))
     await_topic(nodes, "orders", *IDS)
     nodes.tool("metadata-quorum", "remove-controller", "-i", 3, "-d", nodes.directory_id(3))
-    wait_until("health reports the removed node", lambda: "controller_not_voting" in nodes.health(1).stdout)
+    wait_until("health reports the removed node", lambda: "controller_not_voting" in nodes.health(1).stderr)
     require_never(nodes, "the removed node votes again", lambda: nodes.votes(3))
     nodes.await_ready(3)
 
