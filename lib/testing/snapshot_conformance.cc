@@ -323,14 +323,6 @@ absl::Status ReplacedInPlace(SnapshotStoreFixture& fixture) {
   return CheckHolds(*store, At(5), before);
 }
 
-// Release 0.1 left open what Create does with an id that exists, and no method says whether a store knows the rule.
-absl::Status ReplacesIfItCan(SnapshotStoreFixture& fixture) {
-  const absl::Status status = ReplacedInPlace(fixture);
-  if (status.ok()) return status;
-  return MissingFeature(absl::StrCat("atomic replacement of a snapshot (", status.message(), ")"),
-                        "writing a snapshot again may fail, or lose it in a crash");
-}
-
 // A node calls CheckSome until it says true, and only then Finish.
 absl::Status CheckedInSteps(SnapshotStoreFixture& fixture) {
   std::unique_ptr<SnapshotStore> store = fixture.Make();
@@ -397,7 +389,7 @@ std::vector<ConformanceCase<SnapshotStoreFixture>> SnapshotStoreConformance(cons
       {"what can't be a snapshot is refused", Refusals},
       {"snapshots and what was received are found again", FoundAgain},
       {"a snapshot of no bytes", NoBytesAtAll},
-      {"a snapshot is replaced in place, atomically", ReplacesIfItCan},
+      {"a snapshot is replaced in place, atomically", ReplacedInPlace},
       {"a received snapshot is checked in steps", CheckedInSteps},
       {"an own snapshot and a received one of the same id don't mix", OwnBesideReceived},
       {"the owner is known before Open, and stays", SnapshotOwnerStays},

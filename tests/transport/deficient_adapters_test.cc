@@ -240,6 +240,7 @@ TEST_CASE("the storage suites catch deficient stores", "[transport][deficient]")
   CheckCaught<FlawedLogFixture>(log, Flaw::kRebuildsBatches, "control batches");
   CheckCaught<FlawedLogFixture>(log, Flaw::kCallsBackInside, "inside the call");
   CheckCaught<FlawedElectionFixture>(testing::ElectionStateConformance(), Flaw::kSkipsSameEpoch, "within an epoch");
+  CheckCaught<FlawedSnapshotFixture>(testing::SnapshotStoreConformance(), Flaw::kRemovesBeforeReplacing, "in place");
 }
 
 TEST_CASE("an adapter of an earlier release fails only if later features are required", "[transport][deficient]") {
@@ -249,7 +250,6 @@ TEST_CASE("an adapter of an earlier release fails only if later features are req
                             {"OnIntroduction", "OnIntroduction"});
   CheckLacks<FlawedHarness>(testing::TransportConformanceChecks, Flaw::kDropsHostVersion, {"both versions"});
   CheckLacks<FlawedElectionFixture>(testing::ElectionStateConformance, Flaw::kOfRelease01, {"keeps_standing", "owner"});
-  CheckLacks<FlawedSnapshotFixture>(testing::SnapshotStoreConformance, Flaw::kRemovesBeforeReplacing, {"replacement"});
 }
 
 }  // namespace
