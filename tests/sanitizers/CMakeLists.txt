@@ -55,11 +55,14 @@ if(QUORATE_SANITIZE MATCHES "thread")
   # The excluded case has 450 replicas, which take minutes in this build.
   short_test(multiraft test_multiraft ONLY quorum_host thread_pool WITHOUT_CASE "Hosts spread*")
 else()
-  list(REMOVE_ITEM quorum_stems history large_snapshot)
+  # The excluded files run whole quorums for long, which takes minutes in this build. The preset asan has them.
+  list(REMOVE_ITEM quorum_stems applying database empty_disks history large_snapshot lasting_trouble quorum_node repair
+    snapshot_recovery waiting_calls)
   short_test(storage test_quorum ONLY ${storage_stems})
   short_test(quorum test_quorum ONLY ${quorum_stems})
   # UBSan needs a pipe to check an object's type, and reports a false error when the process has no descriptor left.
-  short_test(raft test_raft EXCEPT random slow_link WITHOUT_CASE "a directory can be synced without a free*")
+  short_test(raft test_raft WITHOUT_CASE "a directory can be synced without a free*"
+    EXCEPT apply_stall arithmetic election lasting_trouble log_start random slow_link snapshot transfer)
   short_test(net test_transport ONLY ${net_stems} WITHOUT_CASE "the port survives running out of descriptors")
   short_test(multiraft test_multiraft WITHOUT_CASE "Hosts spread*")
 endif()
