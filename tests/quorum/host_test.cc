@@ -98,6 +98,8 @@ struct Host {
     REQUIRE(created.ok());
     node = *std::move(created);
   }
+  // use_count orders nothing. Dropping a copy does, so the node's last steps happen before the caller's next ones.
+  bool OwnsSinkAlone() const { return std::shared_ptr<const void>(lines).use_count() == 2; }
   void Lead() {
     Create();
     REQUIRE(node->Start().ok());
@@ -270,7 +272,7 @@ TEST_CASE("after a callback destroys its node, the node stops and no longer call
   const int calls = gone.get_future().get();
   (void)pending.get_future().get();  // the pending proposal's callback must still run
   // The log sink is the last thing that a node releases. When the test is the sink's only owner, the node has ended.
-  CHECK(testing::WaitUntil([&] { return host.lines.use_count() == 1; }, kPatience));
+  CHECK(testing::WaitUntil([&] { return host.OwnsSinkAlone(); }, kPatience));
   CHECK(host.machine.calls <= calls);
 }
 
@@ -301,7 +303,7 @@ TEST_CASE("a callback may hold the last reference to its node", "[quorum][host]"
   }
   node.reset();
   release.set_value();
-  CHECK(testing::WaitUntil([&] { return host.lines.use_count() == 1; }, kPatience));
+  CHECK(testing::WaitUntil([&] { return host.OwnsSinkAlone(); }, kPatience));
 }
 
 TEST_CASE("F-H02: no success callback runs while Apply is stuck", "[quorum][host]") {
