@@ -218,7 +218,12 @@ absl::StatusOr<Offset> Calls::ProposeOnStrand(std::vector<std::string> records, 
   const Offset base_offset = waiter->base_offset;
   if (absl::Status full = proposals_.Add(std::move(waiter), context_.options.pending_bytes_max); !full.ok())
     return full;
+  GuardPromises();
   return base_offset;
+}
+
+void Calls::GuardPromises() {
+  context_.core->HoldControlRecords(proposals_.has_promises() && !context_.core->holds_proposals());
 }
 
 Offset Calls::NextOffset() const { return context_.core->log_end().end + proposals_.queued_records(); }

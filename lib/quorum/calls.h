@@ -80,6 +80,8 @@ class Calls {
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);
   // The offset that the first record of the next ProposeOnStrand gets.
   [[nodiscard]] Offset NextOffset() const;
+  // Keeps the core's own records off the promised offsets, and lets them go once those are in the log.
+  void GuardPromises();
   void ReadBarrier(absl::Duration timeout, ReadDone done);
   void ChangeVoters(const VoterChange& change, VoterChangeOptions options, CallDone done);
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);

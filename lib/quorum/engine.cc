@@ -483,6 +483,7 @@ void Engine::HaltBroken(absl::Status broken) {
 }
 
 raft::Effects Engine::TakeEffects() {
+  calls_.GuardPromises();
   raft::Effects effects = context_.core->TakeEffects();
   // Nothing leaves that a broken core says: once halted, it wants nothing.
   if (HaltIfBroken()) effects = context_.core->TakeEffects();

@@ -59,6 +59,7 @@ class PendingProposals {
 
   [[nodiscard]] bool empty() const { return queued_.empty() && appended_.empty(); }
   [[nodiscard]] bool has_queued() const { return !queued_.empty(); }
+  [[nodiscard]] bool has_promises() const { return promises_ && has_queued(); }
   [[nodiscard]] size_t bytes() const { return total_bytes_; }
   [[nodiscard]] size_t queued_bytes() const { return queued_bytes_; }
   [[nodiscard]] int64_t queued_records() const { return queued_records_; }

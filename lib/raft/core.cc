@@ -106,6 +106,9 @@ class CoreImpl final : public Core {
     Leader* const role = state_.As<Leader>();
     (role != nullptr ? role->level : state_.founding_level) = level;
   }
+  void HoldControlRecords(bool hold) override {
+    if (Leader* role = state_.As<Leader>()) role->holds_control_records = hold;
+  }
   void OfferSnapshot(const SnapshotInfo& info) override { protocol_.snapshots.Offer(info); }
   bool asleep() const override { return protocol_.sleeping.asleep(); }
   size_t TrimTail(Offset end) override { return state_.log.TrimTail(end); }

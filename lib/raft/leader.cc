@@ -169,7 +169,7 @@ void Leading::On(const Message& message, const FetchRequest& request) {
 
 void Leading::StepReadmissions(Leader& role) {
   if (role.held_fetches.empty()) return;
-  if (state_.log.end_offset() < role.barrier_end) {
+  if (state_.log.end_offset() < role.barrier_end && !role.holds_control_records) {
     // This record changes nothing, and every release reads it.
     const std::string record = EncodeControlRecord(KRaftVersion{kKRaftVersion});
     const absl::StatusOr<Offset> appended = AppendAsLeader(role, BatchKind::kControl, {record}, /*wall_ms=*/0);

@@ -141,7 +141,9 @@ void Membership::BeginChange(Leader& role) {
 
 void Membership::StepVoterChange(Leader& role) {
   if (role.change.has_value()) ExpireChangeAskers(role);
-  if (role.change.has_value()) {
+  if (role.change.has_value() && role.change->is_held) {
+    AppendVoters(role);
+  } else if (role.change.has_value()) {
     switch (role.change->phase) {
       case Phase::kProbing:
         StepProbe(role);
@@ -159,7 +161,7 @@ void Membership::StepVoterChange(Leader& role) {
     QUORATE_MARK("C-14");
     return roles_.BecomeResigned(role, /*requested=*/true);
   }
-  UpdateNotes(role);
+  if (!role.holds_control_records) UpdateNotes(role);
   NameContestedSeat(role);
   UpdateSelf(role);
 }
@@ -266,6 +268,11 @@ void Membership::StepCatchUp(Leader& role) {
 
 void Membership::AppendVoters(Leader& role) {
   if (transfers_.transferring()) return;  // the log has to stand still
+  role.change->is_held = role.holds_control_records;
+  if (role.change->is_held) {
+    if (role.change->phase == Phase::kProbing) role.change->phase = Phase::kCatchingUp;
+    return;
+  }
   VoterChange recorded = role.change->change;
   // A host deletes a replaced replica that returns, and joins with a new one. The old one must not vote meanwhile.
   if (state_.config.links_are_monitored) recorded.automatic = false;

@@ -37,6 +37,7 @@ std::vector<ChangeAsker> RunningChange::TakeExpired(Instant now) {
 Instant RunningChange::Deadline() const {
   Instant next = Instant::Infinite();
   for (const ChangeAsker& asker : askers) next = std::min(next, asker.deadline);
+  if (is_held) return next;
   if (phase == Phase::kProbing) next = std::min({next, probe_until, probe_resend_at});
   if (phase == Phase::kCatchingUp && QUORATE_INVARIANT(catch_up.has_value(), "voter=", change.voter.key.id.value())) {
     next = std::min(next, catch_up->Deadline());

@@ -38,6 +38,32 @@ TEST_CASE("a proposal that lost its promised place gives back its room in the qu
   }
 }
 
+TEST_CASE("a voter change takes no promised offset, and isn't starved by promises", "[quorum][engine]") {
+  SoleVoter node(/*pending_bytes_max=*/4096);
+  int kept = 0;
+  int kept_before_change = -1;
+  // Each commit brings another proposal, so that some are always waiting.
+  std::function<void()> propose = [&] {
+    const auto done = [&, promised = node.engine().NextOffset()](const absl::StatusOr<Proposed>& proposed) {
+      CHECK(proposed.status() == absl::OkStatus());
+      if (proposed.ok() && proposed->base_offset == promised && ++kept < 20) propose();
+    };
+    REQUIRE(node.engine().ProposeOnStrand({"a"}, absl::Seconds(5), done).ok());
+  };
+  node.engine().RunOnStrandAndWait(propose);
+  node.engine().RunOnStrandAndWait(propose);
+
+  VoterChange change;
+  change.kind = VoterChange::Kind::kUpdate;
+  change.voter = {{NodeId(1), DirectoryId(Uuid(5, 1))}, {{"CONTROLLER", "moved", 9093}}, 0, 1};
+  node.engine().ChangeVoters(change, {}, [&](const absl::Status& status) {
+    if (status.ok()) kept_before_change = kept;
+  });
+  node.Sync();
+  CHECK(kept == 21);
+  CHECK((kept_before_change >= 0 && kept_before_change < 5));
+}
+
 // The tests' own hook would end the program, as it should for a bug.
 TEST_CASE("a broken invariant stops the node, and the process goes on", "[quorum][engine][invariant]") {
   SoleVoter node(/*pending_bytes_max=*/4096);

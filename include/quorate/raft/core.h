@@ -370,6 +370,9 @@ class Core {
   // All voters and observers know `level`. A leader raises the quorum to it. Any other replica uses it only if it
   // founds the quorum.
   virtual void AgreeOnLevel(int16_t /*level*/) {}
+  // Leader: while `hold` is set, the quorum's own records wait. A driver that promises offsets to queued proposals sets
+  // it until they are appended, but not while holds_proposals.
+  virtual void HoldControlRecords(bool /*hold*/) {}
 };
 
 }  // namespace quorate::raft
