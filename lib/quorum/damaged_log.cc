@@ -5,8 +5,19 @@
 
 #include "absl/strings/str_cat.h"
 #include "raft/control_records.h"
+#include "raft/quorum_notes.h"
 
 namespace quorate::quorum {
+namespace {
+
+NodeId LeaderNamedIn(const Batch& batch) {
+  if (batch.kind() != BatchKind::kControl) return kNoNode;
+  const auto record = raft::DecodeControlRecord(batch.Records().front());
+  const auto* change = record.ok() ? std::get_if<raft::LeaderChange>(&*record) : nullptr;
+  return change != nullptr ? change->leader : kNoNode;
+}
+
+}  // namespace
 
 std::string DescribeGap(const LogGap& gap) {
   return absl::StrCat("the records from offset ", gap.begin.value(), " to ", gap.end.value(), " can't be read (",
@@ -21,7 +32,8 @@ absl::Status DamagedLog::Visit(const Batch& batch) {
   const auto sets = raft::VoterSetsIn(batch);
   if (!sets.ok()) return sets.status();
   for (const auto& [offset, voters] : *sets) NoteVoters(voters.StoredAt(offset));
-  if (runs_.empty() || runs_.back().epoch != batch.epoch()) runs_.push_back({batch.epoch(), batch.base_offset(), {}});
+  if (runs_.empty() || runs_.back().epoch != batch.epoch())
+    runs_.push_back({batch.epoch(), batch.base_offset(), {}, LeaderNamedIn(batch)});
   runs_.back().end = batch.end_offset();
   return absl::OkStatus();
 }
@@ -91,14 +103,30 @@ std::vector<ReplicaKey> DamagedLog::Witnesses(NodeId self) const {
 
 // The voter that the last change before the gap has removed may still lead, and commit the gap with this member's old
 // acknowledgement. That does no harm among two voters, because no election then succeeds without the other holder.
-std::optional<ReplicaKey> DamagedLog::LeavingVoter() const {
+std::optional<ReplicaKey> DamagedLog::LeavingVoter(Epoch last_epoch) const {
   const auto set = VotersBeforeGap();
-  if (set->first < survey.begin || set->second.voters.size() < 3) return std::nullopt;
+  if (set->second.voters.size() < 3) return std::nullopt;
+  const auto has_left = [&](const ReplicaKey& key) {
+    return std::ranges::none_of(set->second.voters, [&](const Voter& voter) { return voter.key.id == key.id; });
+  };
+  if (set->first < survey.begin) {
+    // A snapshot doesn't tell what the last change was, and the last removal may be years old.
+    const std::vector<ReplicaKey> removed = raft::WithoutNotes(set->second.removed);
+    if (removed.empty() || !has_left(removed.back()) || !MayStillLead(removed.back().id, last_epoch))
+      return std::nullopt;
+    return removed.back();
+  }
   for (const Voter& former : std::prev(set)->second.voters) {
-    const auto is_former = [&](const Voter& voter) { return voter.key.id == former.key.id; };
-    if (std::ranges::none_of(set->second.voters, is_former)) return former.key;
+    if (has_left(former.key)) return former.key;
   }
   return std::nullopt;
+}
+
+// A removed voter resigns at its first commit, so it no longer leads an epoch that reaches into the snapshot.
+bool DamagedLog::MayStillLead(NodeId removed, Epoch epoch) const {
+  if (epoch <= survey.start_epoch) return false;
+  const NodeId leader = !runs_.empty() && runs_.back().epoch == epoch ? runs_.back().leader : kNoNode;
+  return leader == kNoNode || leader == removed;
 }
 
 std::optional<DamagedLog::GiveUp> DamagedLog::Judge(const std::map<ReplicaKey, RepairResponse>& answers, NodeId self,
@@ -116,17 +144,19 @@ std::optional<DamagedLog::GiveUp> DamagedLog::Judge(const std::map<ReplicaKey, R
   const auto give_up = [&](LogPosition best, const std::string& why) {
     return GiveUp{gap.legible ? std::nullopt : std::make_optional(std::min(best, end().value_or(best))), why};
   };
+  const Epoch last_epoch = end().has_value() ? end()->epoch : epoch;
   for (const auto& [peer, answer] : answers) {
     if (!denies(answer)) continue;
     // This peer has all that was committed with this member's help (leader completeness).
-    if (answer.log_end->epoch > (end().has_value() ? end()->epoch : epoch) || (answer.leads && answer.epoch >= epoch)) {
+    if (answer.log_end->epoch > last_epoch || (answer.leads && answer.epoch >= epoch)) {
       return give_up(*answer.log_end, absl::StrCat("the log of node ", peer.id.value(), " replaces them"));
     }
   }
   // A sole voter commits alone. And a change that is hidden in a gap can be committed without any known voter,
   // unless there were at least three.
   std::vector<ReplicaKey> witnesses = Witnesses(self);
-  if (const auto leaving = LeavingVoter(); leaving.has_value() && leaving->id != self) witnesses.push_back(*leaving);
+  if (const auto leaving = LeavingVoter(last_epoch); leaving.has_value() && leaving->id != self)
+    witnesses.push_back(*leaving);
   if (witnesses.empty() || std::any_of(VotersBeforeGap(), voter_sets_.end(), is_alone)) return std::nullopt;
   if (!IsLegible() && VotersBeforeGap()->second.voters.size() < 3) return std::nullopt;
   LogPosition best;

@@ -59,10 +59,12 @@ class DamagedLog {
     Epoch epoch;
     Offset begin;
     Offset end;
+    NodeId leader;  // kNoNode if the epoch's first batch can't be read
   };
 
   [[nodiscard]] std::map<Offset, VotersAt>::const_iterator VotersBeforeGap() const;
-  [[nodiscard]] std::optional<ReplicaKey> LeavingVoter() const;
+  [[nodiscard]] std::optional<ReplicaKey> LeavingVoter(Epoch last_epoch) const;
+  [[nodiscard]] bool MayStillLead(NodeId removed, Epoch epoch) const;
 
   std::vector<EpochRun> runs_;  // ascending; a run includes the gaps between its batches
   std::map<Offset, VotersAt> voter_sets_ = {{kNoOffset, {kNoOffset, {}, {}}}};  // kNoOffset: the initial voters

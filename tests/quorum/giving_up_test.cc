@@ -8,6 +8,7 @@
 
 #include "quorum/damaged_log.h"
 #include "quorum/quorum_cluster.h"
+#include "raft/control_records.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {
@@ -146,6 +147,36 @@ TEST_CASE("R-11: a deposed leader's log replaces nothing", "[quorum]") {
   answer.leads = true;
   const auto verdict = LogWithGap(3, /*legible=*/true).Judge({{ReplicaKey{NodeId(2)}, answer}}, NodeId(1), Epoch(2));
   CHECK(verdict.has_value() == (epoch == 3));
+}
+
+TEST_CASE("R-11: a voter whose removal is in the snapshot is a witness if it may lead the gap's epoch", "[quorum]") {
+  const ReplicaKey removed{NodeId(4)};
+  DamagedLog log = LogWithGap(3, /*legible=*/true);
+  DamagedLog::VotersAt set = log.voter_sets().rbegin()->second;
+  set.removed = {removed};
+  log.NoteVoters(set);
+  log.survey.begin = Offset(4);
+  log.survey.start_epoch = Epoch(1);
+  bool is_witness = true;
+  SECTION("the gap begins the epoch") {}
+  SECTION("the log names the leader") {
+    const NodeId leader(GENERATE(2, 4));
+    const std::string record = raft::EncodeControlRecord(raft::LeaderChange{leader, {}, {}});
+    REQUIRE(
+        log.Visit(*Batch::Make({.base_offset = Offset(4), .epoch = Epoch(2), .kind = BatchKind::kControl}, {record}))
+            .ok());
+    is_witness = leader == removed.id;
+  }
+  SECTION("the epoch has a commit") {
+    log.survey.start_epoch = Epoch(2);
+    is_witness = false;
+  }
+
+  std::map<ReplicaKey, RepairResponse> answers;
+  for (const int id : {2, 3}) answers[ReplicaKey{NodeId(id)}] = DenialIn(Epoch(2));
+  CHECK(log.Judge(answers, NodeId(1), Epoch(2)).has_value() == !is_witness);
+  answers[removed] = DenialIn(Epoch(2));
+  CHECK(log.Judge(answers, NodeId(1), Epoch(2)).has_value());
 }
 
 TEST_CASE("R-11: of two voters, one can't deny a gap that may hide a voter change", "[quorum]") {
