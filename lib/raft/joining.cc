@@ -71,6 +71,8 @@ void Joining::NoteLeader(const std::optional<Standing>& standing, Offset high_wa
     state_.peers.Recheck();
   }
   if (heard_.committed <= Offset(0)) heard_.committed = high_watermark;
+  if (high_watermark > Offset(0))
+    committed_at_start_ = std::min(committed_at_start_.value_or(high_watermark), high_watermark);
   // A replica that catches up passes through voter sets that have ended long ago.
   if (inherits_seat_ || heard_.committed <= Offset(0) || state_.high_watermark < heard_.committed) return;
   const Voter* const holder = state_.voters_in_force().FindById(state_.config.self.id);
@@ -78,10 +80,16 @@ void Joining::NoteLeader(const std::optional<Standing>& standing, Offset high_wa
   if (inherits_seat_) state_.peers.Recheck();
 }
 
+// The records that this replica has missed may have given its seat to another directory.
+bool Joining::IsCatchingUp() const {
+  return state_.As<Follower>() != nullptr && state_.log.end_offset() < committed_at_start_.value_or(Offset(0));
+}
+
 Seat Joining::seat() const {
   const ReplicaKey& self = state_.config.self;
   if (!state_.config.may_vote) return Seat::kSettled;
   if (state_.is_voter()) {
+    if (IsCatchingUp()) return Seat::kAwaited;
     const VoterSet* before = state_.log.voters_before(state_.high_watermark);
     return before != nullptr && !before->Contains(self) ? Seat::kAwaited : Seat::kSettled;
   }
@@ -92,6 +100,7 @@ Seat Joining::seat() const {
 }
 
 std::string Joining::DescribeWait() const {
+  if (state_.is_voter() && IsCatchingUp()) return "is catching up with what was committed while it was down";
   if (state_.is_voter() || wish_.change.has_value()) return "doesn't vote yet: it has asked the leader to add it";
   if (const Voter* lost = state_.voters_in_force().FindById(state_.config.self.id)) {
     return absl::StrCat("doesn't vote, because the voter set has its other directory ", lost->key.directory.ToString(),
@@ -105,7 +114,7 @@ std::string Joining::DescribeWait() const {
   }
   return "is configured as a voter, but isn't in the voter set, so it only observes: add it (quorate "
          "metadata-quorum add-controller, or AddVoter), or restart the voters with the same list if they have a static "
-         "one";
+         "one, or stop it if it is retired";
 }
 
 void Joining::UpdateWish() {

@@ -58,6 +58,7 @@ class Joining {
   };
 
   const Voter* ListedSelf() const;
+  bool IsCatchingUp() const;
   bool MayClaim(const Voter& listed) const;
   std::optional<VoterChange> WishedChange() const;
 
@@ -66,7 +67,8 @@ class Joining {
 
   Wish wish_;
   HeardLeader heard_;
-  bool inherits_seat_ = false;  // this process has seen another disk of its node in the current voter set
+  std::optional<Offset> committed_at_start_;  // the lowest high watermark that this process was sent
+  bool inherits_seat_ = false;                // this process has seen another disk of its node in the current voter set
 };
 
 }  // namespace quorate::raft

@@ -79,6 +79,24 @@ TEST_CASE("A volume that missed one boot votes again, unless an operator has rem
   CHECK(VotersOf(cluster, 1) == std::vector<int>{1, 2, 3});
 }
 
+TEST_CASE("A volume that has lost its seat isn't ready while it catches up", "[quorum]") {
+  ListedMembers cluster;
+  const auto volume = cluster.TakeVolume(3);
+  cluster.Pause();
+  const std::string zero(500'000, '0');
+  for (int each = 0; each < 24; ++each) REQUIRE(cluster.Propose(cluster.AwaitLeader(), {zero}).ok());
+  cluster.Restart(3, 3);
+  REQUIRE(cluster.ComesToVote(3));
+  cluster.Crash(3);
+  cluster.At(3).key = volume.first;
+  cluster.At(3).files.LoadDisk(volume.second);
+  cluster.Restart(3, 3);
+  cluster.At(3).threads.Keep("quorate-log");
+  CHECK(cluster.Await([&] { return cluster.WhyNotReady(3).find("is catching up") != std::string::npos; }));
+  cluster.At(3).threads.LetGo();
+  CHECK(cluster.ComesToVote(3));
+}
+
 TEST_CASE("M-50: a retired member that starts empty votes only once the leader lists it", "[quorum]") {
   ListedMembers cluster;
   cluster.Retire(3);
