@@ -5,7 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/little_endian.h"
 #include "quorate/limits.h"
+#include "quorate/quorum_level.h"
 #include "quorate/status.h"
+#include "raft/quorum_notes.h"
 
 namespace quorate::raft {
 namespace {
@@ -14,6 +16,7 @@ constexpr uint16_t kVersion = 0;
 constexpr uint16_t kLeaderChangeType = 2;
 constexpr uint16_t kKRaftVersionType = 5;
 constexpr uint16_t kVotersType = 6;
+constexpr uint16_t kVotersAtLevelType = 50;
 
 absl::Status Corrupt(absl::string_view what) {
   return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat("not a valid control record: ", what));
@@ -141,7 +144,10 @@ absl::StatusOr<ControlRecord> TakeVoters(ByteReader* in) {
 
 uint16_t TypeOf(const LeaderChange&) { return kLeaderChangeType; }
 uint16_t TypeOf(const KRaftVersion&) { return kKRaftVersionType; }
-uint16_t TypeOf(const VotersRecord&) { return kVotersType; }
+// Release 0.4 would overlook the level's note, but stops at a type that it doesn't know (M-51).
+uint16_t TypeOf(const VotersRecord& record) {
+  return NotesIn(record.removed).level > kQuorumLevelMin ? kVotersAtLevelType : kVotersType;
+}
 
 }  // namespace
 
@@ -168,10 +174,14 @@ absl::StatusOr<ControlRecord> DecodeControlRecord(absl::string_view bytes) {
   const auto type = in.Take<uint16_t>();
   if (!in.ok()) return Corrupt(absl::StrCat("it has ", bytes.size(), " bytes"));
   if (version != kVersion) return Unsupported(absl::StrCat("version ", version, ", this build reads version 0"));
-  absl::StatusOr<ControlRecord> record = Unsupported(absl::StrCat("type ", type, ", this build knows 2, 5 and 6"));
+  absl::StatusOr<ControlRecord> record = Unsupported(absl::StrCat("type ", type, ", this build knows 2, 5, 6 and 50"));
   if (type == kLeaderChangeType) record = TakeLeaderChange(&in);
   if (type == kKRaftVersionType) record = TakeKRaftVersion(&in);
-  if (type == kVotersType) record = TakeVoters(&in);
+  if (type == kVotersType || type == kVotersAtLevelType) {
+    record = TakeVoters(&in);
+    if (record.ok() && type != TypeOf(std::get<VotersRecord>(*record)))
+      return Corrupt(absl::StrCat("type ", type, " doesn't fit the level that it notes"));
+  }
   if (record.ok() && !in.AtEnd())
     return Corrupt(absl::StrCat("type ", type, " is cut short or has bytes behind its end"));
   return record;

@@ -9,6 +9,8 @@
 //   (removed) replica key      i32 id, u64 directory high, u64 directory low endpoint         u16 length, listener; u16
 //   length, host; u16 port
 //
+// Type 50 is quorate's own. It stands for type 6 when the record notes a quorum level above the first.
+//
 // Not protobuf: the core links nothing but Abseil, and these bytes are part of the log for ever. Decoding is
 // strict: an unknown version or type, a count over a limit, an id twice, or one byte too many is refused, never
 // skipped (F-P12), because a voter record that two nodes read differently is a split cluster. An unknown record has a

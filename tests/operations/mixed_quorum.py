@@ -74,6 +74,18 @@ def take_snapshots(members: MixedMembers, writer: Writer) -> None:
         require(answer.startswith("snapshot at"), f"member {node} takes no snapshot: {answer}")
 
 
+def refuses_its_directory(members: MixedMembers, new: str, old: str) -> None:
+    members.stop(3)
+    members.programs[3] = old
+    members.start(3)
+    wait_until("the old release exits", lambda: members.processes[3].poll() is not None)
+    require("type 50" in members.log(3, members.log_offsets[3]), "the old release doesn't name the record")
+    del members.processes[3]
+    members.programs[3] = new
+    members.start(3)
+    members.leader()
+
+
 def run(members: MixedMembers, writer: Writer, new: str, old: str) -> None:
     roll(members, writer, new, 1)
     replace_disks(members, writer, old)
@@ -93,7 +105,10 @@ def run(members: MixedMembers, writer: Writer, new: str, old: str) -> None:
     members.holds_level = False
     roll(members, writer, new, *IDS)
     wait_until("the level rises", lambda: members.are_at(NEW_LEVEL))
-    members.stop(3)
+    refuses_its_directory(members, new, old)
+    take_snapshots(members, writer)
+    refuses_its_directory(members, new, old)
+    members.wipe(3)
     members.programs[3] = old
     members.start(3)
     refusal = f"this quorum is at level {NEW_LEVEL}"

@@ -63,7 +63,7 @@ std::vector<Foreign> ForeignRecords() {
   std::string version = EncodeControlRecord(SomeVoters());
   version[0] = 1;
   return {
-      {type, "type 9, this build knows 2, 5 and 6"},
+      {type, "type 9, this build knows 2, 5, 6 and 50"},
       {version, "version 1, this build reads version 0"},
       {EncodeControlRecord(KRaftVersion{2}), "kraft.version 2 is in force from here on, this build supports up to 1"}};
 }
