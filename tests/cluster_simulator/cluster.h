@@ -74,6 +74,7 @@ class Cluster {
   Scheduler& scheduler() { return scheduler_; }
   Network& network() { return network_; }
   Report& report() { return report_; }
+  MetadataLedger& metadata_ledger() { return metadata_; }
   ShardLedger& shards() { return shards_; }
 
  private:

@@ -107,14 +107,13 @@ void Ledger::RefreshElection(PartitionHistory* partition, const PartitionInfo& i
   if (std::exchange(partition->lossy_epoch, info.lossy_leader_epoch) == info.lossy_leader_epoch) return;
   const bool is_allowed = partition->unclean_requests > 0 ||
                           Setting(image, partition->id.topic, "unclean.leader.election.enable", "") == "true";
-  if (is_allowed || !partition->impaired.empty()) ForgetLogStart(partition);
-  // A recovery marks the partition as lossy too, but elects nobody.
-  const bool is_current = info.leader_epoch == info.lossy_leader_epoch;
-  if (!is_allowed || (is_current && info.leader == kNoNode)) return;
-  cluster_->report().Count("unclean elections");
-  ++data_losses_;
-  // If the leader has changed again already, any replica may have been the winner.
-  for (const NodeId winner : is_current ? ReplicaList{info.leader} : info.replicas) {
+  if (!partition->impaired.empty()) ForgetLogStart(partition);
+  const ReplicaList winners = cluster_->metadata_ledger().TakeLossyWinners(partition->id, image);
+  if (!is_allowed) return;
+  for (const NodeId winner : winners) {
+    cluster_->report().Count("unclean elections");
+    ++data_losses_;
+    ForgetLogStart(partition);
     for (const RecordId id : partition->records) {
       if (!cluster_->At(winner.value()).copies().HoldsIntact(id, partition->name)) Excuse(id);
     }

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/record_codec.h"
 
 namespace quorate::cluster_simulator {
 
@@ -24,6 +25,31 @@ void MetadataLedger::OnImage(int node, const MetadataImage& image) {
 void MetadataLedger::BeginHistory() {
   epochs_.clear();
   digests_.clear();
+  lossy_elections_.clear();
+}
+
+void MetadataLedger::OnAppended(const Batch& batch) {
+  if (batch.kind() != BatchKind::kData || !read_batches_.emplace(batch.base_offset(), batch.crc()).second) return;
+  for (const absl::string_view bytes : batch.Records()) {
+    const absl::StatusOr<metadata::Record> record = metadata::DecodeRecord(bytes);
+    const auto* change = record.ok() ? std::get_if<metadata::PartitionChangeRecord>(&*record) : nullptr;
+    if (change == nullptr || !change->lossy_leader_epoch.has_value()) continue;
+    if (const NodeId winner = change->leader.value_or(kNoNode); winner != kNoNode)
+      lossy_elections_[change->id].push_back({batch.base_offset(), batch.epoch(), winner});
+  }
+}
+
+ReplicaList MetadataLedger::TakeLossyWinners(const PartitionId& id, const MetadataImage& image) {
+  ReplicaList winners;
+  std::erase_if(lossy_elections_[id], [&](const LossyElection& election) {
+    if (election.offset >= image.provenance().end) return false;
+    // A node may apply a record before its own disk has it.
+    const auto stored = epochs_.find(election.offset);
+    const Epoch committed = stored == epochs_.end() ? image.provenance().epoch : stored->second;
+    if (election.epoch == committed) winners.push_back(election.winner);
+    return true;
+  });
+  return winners;
 }
 
 void MetadataWatch::OnStep(const raft::Core& core, const raft::Effects& effects) {
@@ -32,6 +58,8 @@ void MetadataWatch::OnStep(const raft::Core& core, const raft::Effects& effects)
   Offset kept = state_.log_end;
   for (const raft::LogOperation& operation : effects.log) {
     if (const auto* cut = std::get_if<raft::TruncateLog>(&operation)) kept = std::min(kept, cut->new_end);
+    const auto* append = std::get_if<raft::AppendLog>(&operation);
+    if (append != nullptr && !state_.is_foreign) ledger_->OnAppended(append->batch);
   }
   // A damaged batch at the end is no intact copy, so the node may drop it.
   while (kept < state_.committed_end && state_.damaged_batches.contains(state_.committed_end)) {

@@ -3,7 +3,11 @@
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_METADATA_LEDGER_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_METADATA_LEDGER_H_
 
+#include <cstdint>
 #include <map>
+#include <set>
+#include <utility>
+#include <vector>
 
 #include "cluster_simulator/report.h"
 #include "quorate/metadata.h"
@@ -19,10 +23,23 @@ class MetadataLedger {
   void OnImage(int node, const MetadataImage& image);
   void BeginHistory();
 
+  // An image may skip an election, so the lossy ones are read from the log.
+  void OnAppended(const Batch& batch);
+  // Returns the winners of the partition's lossy elections up to `image`, each election only once.
+  ReplicaList TakeLossyWinners(const PartitionId& id, const MetadataImage& image);
+
  private:
+  struct LossyElection {
+    Offset offset;  // of its batch
+    Epoch epoch;
+    NodeId winner;
+  };
+
   Report* const report_;
   std::map<Offset, Epoch> epochs_;
-  std::map<Offset, MetadataDigest> digests_;  // by the image's end
+  std::map<Offset, MetadataDigest> digests_;            // by the image's end
+  std::set<std::pair<Offset, uint32_t>> read_batches_;  // by base offset and CRC
+  std::map<PartitionId, std::vector<LossyElection>> lossy_elections_;
 };
 
 // Watches the metadata log on one volume, across the restarts of its node.
