@@ -2,7 +2,7 @@ add_library(quorate_cluster_simulator STATIC
   admin.cc application.cc cluster.cc consumer.cc copies.cc directory_moves.cc disasters.cc disk.cc events.cc fencing.cc
   group_member.cc health.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc plan.cc producer.cc
   repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc simulation.cc
-  transaction_batches.cc transaction_ledger.cc transaction_loops.cc volume_faults.cc workload.cc)
+  transaction_ledger.cc transaction_loops.cc unmarked_batches.cc volume_faults.cc workload.cc)
 target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate_cluster_simulator PUBLIC quorate::node quorate::testing quorate_build_flags)
 

@@ -1,6 +1,7 @@
 #include "cluster_simulator/share_ledger.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -13,20 +14,24 @@ int ShareLedger::delivery_limit() const {
       config::BrokerNumber(cluster_->plan().options.properties, "group.share.delivery.count.limit"));
 }
 
-// The disks don't recognize the state's records, so the state counts as lost if it may be.
-bool ShareLedger::IsStateAtRisk(const PartitionHistory& log) {
-  const bool was_elected_lossily = std::exchange(lossy_epoch_, log.lossy_epoch) != log.lossy_epoch;
-  return was_elected_lossily || cluster_->awaits_history() ||
-         std::ssize(log.impaired) >= std::min(log.min_isr, log.replicas);
+// Whether the record has a confirmed acknowledgement that must hold. Each batch has a partition's whole state, and
+// replaces the earlier ones. So the acknowledgement is in the batches that were written after its request.
+bool ShareLedger::Stands(const Record& record, const PartitionId& id) const {
+  if (record.confirmed_at == 0) return false;
+  const std::optional<RecordId> lost = batches_->LastLostShareState(id);
+  if (!lost.has_value()) return true;
+  const auto batch = records_.find(*lost);
+  return batch != records_.end() && batch->second.noted_at <= record.requested_at;
 }
 
 uint64_t ShareLedger::Now() {
   ++now_;
   for (const PartitionHistory* history : ledger_->LivePartitions()) {
-    if (history->topic == kShareStateTopic && IsStateAtRisk(*history)) state_lost_at_ = now_;
     Partition& partition = partitions_[history->id];
     for (; partition.known_records < history->records.size(); ++partition.known_records) {
-      records_[history->records[partition.known_records]].blind_fetches = partition.blind_fetches;
+      Record& record = records_[history->records[partition.known_records]];
+      record.noted_at = now_;
+      record.blind_fetches = partition.blind_fetches;
     }
   }
   return now_;
@@ -46,7 +51,7 @@ void ShareLedger::OnDelivered(const Delivery& delivery, uint64_t requested_at) {
   const std::string what =
       absl::StrCat(delivery.partition->name, " delivers offset ", delivery.offset, " with the count ", delivery.count);
   if (delivery.count < 1 || delivery.count > delivery_limit()) report.Violate("counts-rise", what);
-  if (record.confirmed_at > state_lost_at_ && record.confirmed_at < requested_at) {
+  if (Stands(record, delivery.partition->id) && record.confirmed_at < requested_at) {
     if (record.is_finished) report.Violate("accept-stands", what + ", although it is finished");
     if (delivery.count <= record.confirmed_deliveries) {
       report.Violate("counts-rise",
@@ -66,10 +71,10 @@ void ShareLedger::OnAcknowledging(const Delivery& delivery, shares::Acknowledgem
 void ShareLedger::OnConfirmed(const Delivery& delivery, shares::Acknowledgement type, uint64_t requested_at) {
   const uint64_t now = Now();
   Record& record = records_[delivery.id];
-  if (requested_at <= state_lost_at_ || record.offset != delivery.offset || type == shares::Acknowledgement::kRenew)
-    return;
+  if (record.offset != delivery.offset || type == shares::Acknowledgement::kRenew) return;
   cluster_->report().Count("acknowledgements confirmed");
-  if (record.confirmed_at > state_lost_at_ && record.is_finished) return;
+  if (Stands(record, delivery.partition->id) && record.is_finished) return;
+  record.requested_at = requested_at;
   record.confirmed_at = now;
   record.confirmed_deliveries = delivery.count;
   record.is_finished = type != shares::Acknowledgement::kRelease || delivery.count == delivery_limit();

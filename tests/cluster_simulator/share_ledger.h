@@ -8,6 +8,7 @@
 #include <string>
 
 #include "cluster_simulator/ledger.h"
+#include "cluster_simulator/unmarked_batches.h"
 #include "shares/window.h"
 
 namespace quorate::cluster_simulator {
@@ -21,10 +22,11 @@ struct Delivery {
 
 class ShareLedger {
  public:
-  ShareLedger(Cluster* cluster, Ledger* ledger) : cluster_(cluster), ledger_(ledger) {}
+  ShareLedger(Cluster* cluster, Ledger* ledger, const UnmarkedBatches* batches)
+      : cluster_(cluster), ledger_(ledger), batches_(batches) {}
 
-  // Notes new records, and faults that may have destroyed the group's state. Returns a time of the checker's own, which
-  // rises with each call. A worker takes it when it sends a request.
+  // Notes new records. Returns a time of the checker's own, which rises with each call. A worker takes it when it sends
+  // a request.
   uint64_t Now();
 
   void OnDelivered(const Delivery& delivery, uint64_t requested_at);
@@ -38,12 +40,14 @@ class ShareLedger {
 
  private:
   struct Record {
+    uint64_t noted_at = 0;
     int64_t offset = -1;    // of its last delivery
     int deliveries = 0;     // the count of its last delivery
     int blind_fetches = 0;  // the partition's, at that time
     int excuses = 0;        // the ledger's count, at that time
     bool may_be_finished = false;
     // The last confirmed acknowledgement.
+    uint64_t requested_at = 0;
     uint64_t confirmed_at = 0;
     int confirmed_deliveries = 0;
     bool is_finished = false;
@@ -53,16 +57,15 @@ class ShareLedger {
     size_t known_records = 0;
   };
 
-  [[nodiscard]] bool IsStateAtRisk(const PartitionHistory& log);
+  [[nodiscard]] bool Stands(const Record& record, const PartitionId& id) const;
   [[nodiscard]] int delivery_limit() const;
 
   Cluster* const cluster_;
   Ledger* const ledger_;
+  const UnmarkedBatches* const batches_;
   std::map<RecordId, Record> records_;
   std::map<PartitionId, Partition> partitions_;
   uint64_t now_ = 0;
-  uint64_t state_lost_at_ = 0;
-  int32_t lossy_epoch_ = -1;  // of the state's log
 };
 
 }  // namespace quorate::cluster_simulator

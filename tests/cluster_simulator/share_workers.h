@@ -16,7 +16,8 @@ namespace quorate::cluster_simulator {
 
 class ShareWorkers {
  public:
-  ShareWorkers(Cluster* cluster, Ledger* ledger) : cluster_(cluster), ledger_(ledger), checker_(cluster, ledger) {}
+  ShareWorkers(Cluster* cluster, Ledger* ledger, const UnmarkedBatches* batches)
+      : cluster_(cluster), ledger_(ledger), checker_(cluster, ledger, batches) {}
 
   // Configures the group. Call it while the cluster is healthy.
   void Start();

@@ -232,10 +232,7 @@ class Simulation {
   // Whether the partition is allowed to stay unavailable. That is the case when the only copy of a record is damaged,
   // because an operator must then decide how to continue.
   bool MayBeStuck(const PartitionHistory& partition) {
-    // The ledger doesn't follow a share group's state, so that topic counts once all its replicas have lost data.
-    const bool may_lack_state = partition.topic == kShareStateTopic && cluster_.IsDamaged(partition.name) &&
-                                std::ssize(partition.impaired) >= partition.replicas;
-    return !ledger_.HasIntactReplica(partition) || partition.lacks_whole_copy || may_lack_state;
+    return !ledger_.HasIntactReplica(partition) || partition.lacks_whole_copy;
   }
 
   bool MustBeWritable(const PartitionHistory& partition) {

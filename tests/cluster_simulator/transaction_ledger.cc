@@ -16,10 +16,6 @@ namespace {
 std::string NameOfOutput(size_t output) { return absl::StrCat(kOutputs[output].topic, "-", kOutputs[output].index); }
 }  // namespace
 
-void TransactionLedger::WatchDisks() {
-  for (const auto& machine : cluster_->machines()) machine->disk().Watch(&batches_, machine->id());
-}
-
 SentTransaction* TransactionLedger::Begin(const std::string& loop, int64_t input, std::vector<size_t> outputs) {
   transactions_.push_back({transactions_.size(), loop, input, std::move(outputs)});
   return &transactions_.back();
@@ -27,7 +23,7 @@ SentTransaction* TransactionLedger::Begin(const std::string& loop, int64_t input
 
 void TransactionLedger::OnEnded(SentTransaction* transaction, bool committed) {
   cluster_->report().Count(committed ? "transactions committed" : "transactions aborted");
-  batches_.OnEnded(transaction->loop, transaction->number);
+  batches_->OnEnded(transaction->loop, transaction->number);
   (committed ? transaction->committed : transaction->aborted) = true;
   if (committed && transaction->fenced) {
     Violate(*transaction, "fenced",
@@ -49,7 +45,7 @@ int TransactionLedger::LeaderOf(NamedPartition partition) {
 
 void TransactionLedger::Violate(const SentTransaction& transaction, const std::string& property,
                                 const std::string& detail) {
-  if (transaction.number < batches_.FirstExcused(transaction.loop)) cluster_->report().Violate(property, detail);
+  if (transaction.number < batches_->FirstExcused(transaction.loop)) cluster_->report().Violate(property, detail);
 }
 
 void TransactionLedger::Rewind(size_t output) { readers_[output] = {.generation = readers_[output].generation + 1}; }
@@ -138,7 +134,7 @@ std::string TransactionLedger::PartialTransaction(const std::string& loop,
   int64_t next_input = 0;
   for (const SentTransaction& transaction : transactions_) {
     if (transaction.loop != loop || !transaction.committed) continue;
-    if (transaction.number >= batches_.FirstExcused(loop)) break;
+    if (transaction.number >= batches_->FirstExcused(loop)) break;
     for (const size_t output : transaction.outputs) {
       if (readers_[output].offsets.contains(transaction.number)) continue;
       return absl::StrCat(NameOfOutput(output), " lacks the committed transaction ", transaction.number);

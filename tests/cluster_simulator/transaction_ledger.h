@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "cluster_simulator/ledger.h"
-#include "cluster_simulator/transaction_batches.h"
+#include "cluster_simulator/unmarked_batches.h"
 #include "wire/messages/fetch.h"
 
 namespace quorate::cluster_simulator {
@@ -41,17 +41,16 @@ struct SentTransaction {
 
 class TransactionLedger {
  public:
-  TransactionLedger(Cluster* cluster, Ledger* ledger) : cluster_(cluster), batches_(ledger) {}
+  TransactionLedger(Cluster* cluster, UnmarkedBatches* batches) : cluster_(cluster), batches_(batches) {}
 
-  void WatchDisks();
-  void OnProducerId(const std::string& loop, int64_t producer_id) { batches_.OnProducerId(loop, producer_id); }
+  void OnProducerId(const std::string& loop, int64_t producer_id) { batches_->OnProducerId(loop, producer_id); }
   SentTransaction* Begin(const std::string& loop, int64_t input, std::vector<size_t> outputs);
   void OnEnded(SentTransaction* transaction, bool committed);
   // Returns the leader's id, or 0 if the partition has no leader or doesn't exist.
   int LeaderOf(NamedPartition partition);
 
   // Whether faults have destroyed a batch that the loop's next transactions depend on.
-  [[nodiscard]] bool IsExcused(const std::string& loop) const { return batches_.FirstExcused(loop) != SIZE_MAX; }
+  [[nodiscard]] bool IsExcused(const std::string& loop) const { return batches_->FirstExcused(loop) != SIZE_MAX; }
   // Reports nothing if the transaction depends on a destroyed batch.
   void Violate(const SentTransaction& transaction, const std::string& property, const std::string& detail);
 
@@ -77,7 +76,7 @@ class TransactionLedger {
   void OnRecord(size_t output, int64_t offset, absl::string_view value);
 
   Cluster* const cluster_;
-  TransactionBatches batches_;
+  UnmarkedBatches* const batches_;
   std::deque<SentTransaction> transactions_;
   std::array<Reader, kOutputs.size()> readers_;
 };

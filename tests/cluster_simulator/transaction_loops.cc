@@ -278,17 +278,16 @@ class TransactionLoops::Process {
   bool needs_new_epoch_ = false;
 };
 
-TransactionLoops::TransactionLoops(Cluster* cluster, Ledger* ledger)
+TransactionLoops::TransactionLoops(Cluster* cluster, Ledger* ledger, UnmarkedBatches* batches)
     : cluster_(cluster),
       records_(ledger),
-      ledger_(cluster, ledger),
+      ledger_(cluster, batches),
       random_(cluster->plan().seed ^ 0x7478),
       loops_{{"old-protocol", false}, {"new-protocol", true}} {}
 
 TransactionLoops::~TransactionLoops() = default;
 
 void TransactionLoops::Start() {
-  ledger_.WatchDisks();
   Admin admin(cluster_, records_);
   const auto replicas = static_cast<int16_t>(cluster_->plan().brokers());
   const Admin::Setting two_copies("min.insync.replicas", replicas > 1 ? "2" : "1");

@@ -19,7 +19,7 @@ namespace quorate::cluster_simulator {
 
 class TransactionLoops {
  public:
-  TransactionLoops(Cluster* cluster, Ledger* ledger);
+  TransactionLoops(Cluster* cluster, Ledger* ledger, UnmarkedBatches* batches);
   ~TransactionLoops();
 
   // Creates the output topics. The offsets topic must exist already.

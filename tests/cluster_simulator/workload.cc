@@ -5,7 +5,14 @@
 namespace quorate::cluster_simulator {
 
 Workload::Workload(Cluster* cluster, Ledger* ledger)
-    : cluster_(cluster), ledger_(ledger), transactions_(cluster, ledger), shares_(cluster, ledger) {
+    : cluster_(cluster),
+      ledger_(ledger),
+      batches_(ledger),
+      transactions_(cluster, ledger, &batches_),
+      shares_(cluster, ledger, &batches_) {
+  if (cluster->plan().transactions || cluster->plan().shares) {
+    for (const auto& machine : cluster->machines()) machine->disk().Watch(&batches_, machine->id());
+  }
   cluster->OnImage([this, ledger] {
     for (PartitionHistory* partition : ledger->Refresh()) {
       if (!IsOrdinaryTopic(partition->topic)) continue;
@@ -24,7 +31,7 @@ void Workload::WorkOnShards() {
 
 void Workload::Tick() {
   cluster_->scheduler().After(absl::Milliseconds(50), [this] { Tick(); });
-  shares_.Tick(traffic_);  // first, so that its checker sees each loss before the repair
+  shares_.Tick(traffic_);
   if (++ticks_ % 5 == 0) ledger_->NoteRepairs();
   if (!traffic_) return;
   WorkOnShards();

@@ -39,6 +39,7 @@ class Workload {
   Ledger* const ledger_;
   std::deque<Clients> clients_;
   std::deque<GroupMember> members_;
+  UnmarkedBatches batches_;
   TransactionLoops transactions_;
   ShareWorkers shares_;
   int ticks_ = 0;

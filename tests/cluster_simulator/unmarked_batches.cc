@@ -1,4 +1,4 @@
-#include "cluster_simulator/transaction_batches.h"
+#include "cluster_simulator/unmarked_batches.h"
 
 #include <algorithm>
 #include <optional>
@@ -8,27 +8,48 @@
 #include "base/little_endian.h"
 #include "journal/file_names.h"
 #include "journal/wal/frame_codec.h"
+#include "shares/records.h"
 #include "transactions/records.h"
 #include "wire/records.h"
 
 namespace quorate::cluster_simulator {
 
-TransactionBatches::TransactionBatches(Ledger* ledger) : ledger_(ledger) {
+namespace {
+
+std::set<PartitionId> ShareStatesIn(const wire::Batch& batch) {
+  std::set<PartitionId> partitions;
+  wire::RecordReader records(batch.records());
+  while (const std::optional<wire::RecordView> record = records.Next()) {
+    if (const auto key = shares::DecodeStateKey(record->key.value_or("")); key.ok()) partitions.insert(key->id);
+  }
+  return partitions;
+}
+
+}  // namespace
+
+UnmarkedBatches::UnmarkedBatches(Ledger* ledger) : ledger_(ledger) {
   ledger->OnExcuse([this](RecordId id) {
     for (const auto& [loop, number] : first_dependent_[id]) first_excused_[loop] = std::min(FirstExcused(loop), number);
+    for (const PartitionId& partition : share_states_[id])
+      lost_share_states_[partition] = std::max(lost_share_states_[partition], id);
   });
 }
 
-void TransactionBatches::OnEnded(const std::string& loop, size_t transaction) {
+void UnmarkedBatches::OnEnded(const std::string& loop, size_t transaction) {
   last_ended_[loop] = std::max(last_ended_[loop], transaction);
 }
 
-size_t TransactionBatches::FirstExcused(const std::string& loop) const {
+size_t UnmarkedBatches::FirstExcused(const std::string& loop) const {
   const auto found = first_excused_.find(loop);
   return found == first_excused_.end() ? SIZE_MAX : found->second;
 }
 
-std::vector<RecordId> TransactionBatches::Identify(const std::string& path, absl::string_view bytes) {
+std::optional<RecordId> UnmarkedBatches::LastLostShareState(const PartitionId& id) const {
+  const auto found = lost_share_states_.find(id);
+  return found == lost_share_states_.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::vector<RecordId> UnmarkedBatches::Identify(const std::string& path, absl::string_view bytes) {
   std::vector<RecordId> ids;
   if (IsJournalFile(path)) {
     AddJournalBatches(bytes, &ids);
@@ -41,7 +62,7 @@ std::vector<RecordId> TransactionBatches::Identify(const std::string& path, absl
   return ids;
 }
 
-void TransactionBatches::AddJournalBatches(absl::string_view bytes, std::vector<RecordId>* ids) {
+void UnmarkedBatches::AddJournalBatches(absl::string_view bytes, std::vector<RecordId>* ids) {
   constexpr absl::string_view kMagic = "QRF2";
   constexpr size_t kPositionAt = 8;
   for (size_t at = bytes.find(kMagic); at != absl::string_view::npos; at = bytes.find(kMagic, at + 1)) {
@@ -58,8 +79,8 @@ void TransactionBatches::AddJournalBatches(absl::string_view bytes, std::vector<
   }
 }
 
-void TransactionBatches::AddBatches(PartitionHistory* partition, absl::string_view bytes, bool are_rewritten,
-                                    std::vector<RecordId>* ids) {
+void UnmarkedBatches::AddBatches(PartitionHistory* partition, absl::string_view bytes, bool are_rewritten,
+                                 std::vector<RecordId>* ids) {
   if (IsOrdinaryTopic(partition->topic)) return;
   constexpr size_t kMagicAt = 16;
   while (bytes.size() >= wire::kBatchHeaderBytes) {
@@ -82,8 +103,10 @@ void TransactionBatches::AddBatches(PartitionHistory* partition, absl::string_vi
       ids_.try_emplace(key, original->second);
     if (!ids_.contains(key)) {
       const std::vector<std::string> loops = LoopsOf(*partition, *batch);
-      if (loops.empty()) continue;
+      const bool is_share_state = partition->topic == kShareStateTopic;
+      if (loops.empty() && !is_share_state) continue;
       const RecordId id = ids_[key] = ledger_->NewRecord(partition);
+      if (is_share_state) share_states_[id] = ShareStatesIn(*batch);
       // A transaction's markers and final state follow the response to its EndTxn request.
       for (const std::string& loop : loops) first_dependent_[id][loop] = last_ended_[loop];
     }
@@ -91,8 +114,7 @@ void TransactionBatches::AddBatches(PartitionHistory* partition, absl::string_vi
   }
 }
 
-std::vector<std::string> TransactionBatches::LoopsOf(const PartitionHistory& partition,
-                                                     const wire::Batch& batch) const {
+std::vector<std::string> UnmarkedBatches::LoopsOf(const PartitionHistory& partition, const wire::Batch& batch) const {
   if (partition.topic != kTransactionsTopic) {
     const auto loop = loops_by_producer_.find(batch.header.producer_id);
     if (loop == loops_by_producer_.end()) return {};

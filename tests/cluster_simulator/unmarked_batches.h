@@ -4,12 +4,16 @@
 //
 // If faults destroy every copy of such a batch, its transaction loses its guarantees. So do the later transactions of
 // that transactional id, because they build on the lost sequence number, marker or state.
-#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_BATCHES_H_
-#define QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_BATCHES_H_
+//
+// The batches of a share group's state are followed in the same way.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_UNMARKED_BATCHES_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_UNMARKED_BATCHES_H_
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -20,14 +24,16 @@
 
 namespace quorate::cluster_simulator {
 
-class TransactionBatches final : public BatchWatcher {
+class UnmarkedBatches final : public BatchWatcher {
  public:
-  explicit TransactionBatches(Ledger* ledger);
+  explicit UnmarkedBatches(Ledger* ledger);
 
   void OnProducerId(const std::string& loop, int64_t producer_id) { loops_by_producer_[producer_id] = loop; }
   void OnEnded(const std::string& loop, size_t transaction);
   // The number of the loop's first transaction without guarantees, or SIZE_MAX.
   [[nodiscard]] size_t FirstExcused(const std::string& loop) const;
+  // The newest excused batch that holds the share group's state in this partition.
+  [[nodiscard]] std::optional<RecordId> LastLostShareState(const PartitionId& id) const;
 
   std::vector<RecordId> Identify(const std::string& path, absl::string_view bytes) override;
   void OnStored(int broker, RecordId id) override { ledger_->OnBatchStored(broker, id); }
@@ -45,10 +51,12 @@ class TransactionBatches final : public BatchWatcher {
   std::map<int64_t, std::string> loops_by_producer_;
   std::map<Key, RecordId> ids_;
   std::map<RecordId, Transactions> first_dependent_;
+  std::map<RecordId, std::set<PartitionId>> share_states_;  // the partitions whose states each batch holds
+  std::map<PartitionId, RecordId> lost_share_states_;
   Transactions last_ended_;
   Transactions first_excused_;
 };
 
 }  // namespace quorate::cluster_simulator
 
-#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_BATCHES_H_
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_UNMARKED_BATCHES_H_
