@@ -1,6 +1,7 @@
 #include "cluster_simulator/shard_ledger.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -56,25 +57,39 @@ void ShardLedger::OnAcknowledged(const Shard& shard, size_t offset, ShardRecord 
     history.writes.push_back(write);
 }
 
+bool ShardLedger::Holds(NodeId replica, const PartitionId& id, const Write& write) const {
+  const ShardLogs& logs = *disks_.at(replica);
+  const auto log = logs.find(id);
+  return log != logs.end() && write.offset < log->second.durable && log->second.records[write.offset] == write.record;
+}
+
+void ShardLedger::NoteRepairs(const MetadataImage& image) {
+  for (auto& entry : histories_) {
+    const PartitionId& id = entry.first;
+    const std::optional<PartitionInfo> info = image.FindPartition(id.topic, id.partition);
+    if (!info.has_value()) continue;
+    for (Write& write : entry.second.writes) {
+      if (std::ranges::all_of(info->replicas, [&](NodeId replica) { return Holds(replica, id, write); }))
+        write.survived = losses_;
+    }
+  }
+}
+
 // A replica that is being added may not have been one at the election.
 bool ShardLedger::HasCopy(const Write& write, const Term& term) const {
   return std::ranges::any_of(term.info.replicas, [&](NodeId replica) {
-    const ShardLogs& logs = *disks_.at(replica);
-    const auto log = logs.find(term.shard->id());
-    return log != logs.end() && write.offset < log->second.durable &&
-           log->second.records[write.offset] == write.record &&
-           std::ranges::count(term.info.adding_replicas, replica) == 0;
+    return Holds(replica, term.shard->id(), write) && std::ranges::count(term.info.adding_replicas, replica) == 0;
   });
 }
 
 bool ShardLedger::CheckKept(const Write& write, const Term& later) {
   if (later.shard->token() <= write.record.epoch) return true;
   if (write.offset < later.first_log.size() && later.first_log[write.offset] == write.record) return true;
-  if (forgetful_.contains(later.shard->leader()) && later.info.replicas.size() == 1) {
+  if (forgotten_in_[later.shard->leader()] > write.survived && later.info.replicas.size() == 1) {
     report_->Count("shard writes forgotten by a sole replica's disk");
     return false;
   }
-  if (has_destruction_ && later.info.lossy_leader_epoch > write.record.epoch && !HasCopy(write, later)) {
+  if (losses_ > write.survived && later.info.lossy_leader_epoch > write.record.epoch && !HasCopy(write, later)) {
     report_->Count("shard writes lost with all their copies");
     return false;
   }
@@ -85,7 +100,7 @@ bool ShardLedger::CheckKept(const Write& write, const Term& later) {
 
 void ShardLedger::OnRestored() {
   constexpr int32_t kRecoveredEpochMin = 1 << 24;
-  has_destruction_ = true;
+  ++losses_;
   for (auto& [id, history] : histories_)
     history.terms.erase(history.terms.lower_bound(kRecoveredEpochMin), history.terms.end());
 }

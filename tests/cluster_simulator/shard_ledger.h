@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <vector>
 
 #include "cluster_simulator/report.h"
@@ -41,16 +40,15 @@ class ShardLedger {
   void OnAcknowledged(const Shard& shard, size_t offset, ShardRecord record);
 
   // Without a lost disk, even an election that is marked as lossy must keep all records.
-  void OnDataDestroyed() { has_destruction_ = true; }
+  void OnDataDestroyed() { ++losses_; }
   // Nothing can expose a sole replica whose disk has forgotten synced writes.
-  void OnWritesForgotten(NodeId node) {
-    has_destruction_ = true;
-    forgetful_.insert(node);
-  }
+  void OnWritesForgotten(NodeId node) { forgotten_in_[node] = ++losses_; }
   // A backup may lack an earlier recovery. The next one then draws its epochs from the same range.
   void OnRestored();
   // The recovered metadata may assign a partition to nodes that have given it up.
-  void OnRecovery() { has_destruction_ = true; }
+  void OnRecovery() { ++losses_; }
+  // The faults so far no longer excuse the loss of a write that all replicas have.
+  void NoteRepairs(const MetadataImage& image);
 
   [[nodiscard]] bool HasLeaseHolder(const PartitionId& id) const;
   [[nodiscard]] uint64_t AcknowledgedIn(const PartitionId& id) const;
@@ -66,6 +64,7 @@ class ShardLedger {
   struct Write {
     size_t offset = 0;
     ShardRecord record;
+    int survived = 0;  // losses_, when all replicas last had the write
   };
   struct History {
     std::map<int32_t, Term> terms;  // by their tokens
@@ -75,14 +74,15 @@ class ShardLedger {
 
   // Returns false if the write is lost, with or without an excuse.
   bool CheckKept(const Write& write, const Term& later);
+  [[nodiscard]] bool Holds(NodeId replica, const PartitionId& id, const Write& write) const;
   [[nodiscard]] bool HasCopy(const Write& write, const Term& term) const;
 
   Scheduler* const scheduler_;
   Report* const report_;
   std::map<PartitionId, History> histories_;
   uint32_t last_id_ = 0;
-  bool has_destruction_ = false;
-  std::set<NodeId> forgetful_;
+  int losses_ = 0;                      // numbers the faults that may have destroyed a copy
+  std::map<NodeId, int> forgotten_in_;  // the last of them that has shortened the node's logs
   std::map<NodeId, const ShardLogs*> disks_;
 };
 

@@ -242,7 +242,7 @@ class Simulation {
       return replica.value() != faulty_node_ &&
              (faulty_node_ == 0 || !cluster_.At(replica.value()).IsDamaged(partition.name));
     });
-    return healthy >= partition.min_isr;
+    return healthy >= std::min(partition.min_isr, partition.replicas);
   }
 
   // Whether the controller has made the faulty node the partition's leader. That can happen with kRejectingLinks:
@@ -284,6 +284,7 @@ class Simulation {
       workload_.WorkOnShards();
       return shards_.MissingService();
     });
+    cluster_.shards().NoteRepairs(cluster_.image());
   }
 
   void CheckShares() {
@@ -444,7 +445,8 @@ class Simulation {
     TransactionLoops& loops = workload_.transactions();
     if (!cluster_.plan().transactions || report_.failed()) return;
     for (const PartitionHistory* partition : ledger_.LivePartitions()) {
-      if (!IsOrdinaryTopic(partition->topic) && !MustBeReadable(*partition)) return;
+      const bool is_needed = !IsOrdinaryTopic(partition->topic) && partition->topic != kShareStateTopic;
+      if (is_needed && !MustBeReadable(*partition)) return;
     }
     report_.Count("transaction checks");
     const auto holds = [&](const std::string& property, std::string (TransactionLoops::*problem)()) {
