@@ -93,6 +93,36 @@ std::string DescribeWinner(absl::string_view why, NodeId broker, const ReplicaLo
                       log.last_epoch, "; records from offset ", log.end, " on may be missing");
 }
 
+// Chooses among an application's replicas, if no member is beyond doubt. Any number of their logs may be old copies, so
+// they don't vouch for each other. The best of all logs has each acknowledged write that is left. An active replica
+// must have reported. `waits` is false once the election may do without the others.
+Verdict CompareAllReplicas(const MetadataImage& image, const LogReports& reports, const PartitionId& id,
+                           const PartitionInfo& partition, bool waits) {
+  const NodeId best = reports.BestActive(image, id, partition);
+  const ReplicaLog& best_log = *reports.Find(image, id, partition, best);
+  PartitionTarget target{partition.isr, ElectionMode::kOnline, std::nullopt};
+  ReplicaList awaited;
+  for (const NodeId replica : partition.replicas) {
+    if (image.FindBroker(replica) == nullptr) continue;  // the operator has given this broker up
+    const ReplicaLog* log = reports.Find(image, id, partition, replica);
+    if (log == nullptr || *log > best_log) {
+      awaited.push_back(replica);
+    } else if (*log == best_log && metadata::HasClaim(partition, replica) && IsActive(image, replica)) {
+      target.confirmed.push_back(replica);
+    }
+  }
+  if (waits && !awaited.empty()) {
+    return {std::nullopt,
+            absl::StrCat("a restart may hide that a log has shrunk; the election waits for these brokers: ",
+                         JoinBrokers(awaited), "; unregister those that are lost for good")};
+  }
+  const bool has_two_members = partition.isr.size() + partition.elr.size() > 1;
+  if (awaited.empty() && has_two_members && !target.confirmed.empty()) return {std::move(target), {}};
+  target.isr = target.confirmed = {best};
+  target.is_lossy = true;
+  return {std::move(target), DescribeWinner("no replica can prove that it is complete", best, best_log)};
+}
+
 // Chooses among the members of the ISR and the ELR. Returns nullopt if no active member has reported.
 std::optional<Verdict> CompareMembers(const MetadataImage& image, const LogReports& reports, const PartitionId& id,
                                       const PartitionInfo& partition, ElectionMode mode, Instant now) {
@@ -114,12 +144,12 @@ std::optional<Verdict> CompareMembers(const MetadataImage& image, const LogRepor
   if (best == nullptr) return std::nullopt;
   if (!target.confirmed.empty()) return Verdict{std::move(target), {}};
 
-  const bool is_journal = image.KindOf(id.topic) == TopicKind::kRecords;
-  // An application may have created an empty log on a blank volume, so two of them don't vouch for each other.
-  const bool may_be_blank = !is_journal && best->log.end == 0 && !awaited.empty();
-  bool is_compared = heard.size() > 1 && !may_be_blank;
-  // An application's doubt comes with every start, and is no sign of a failure.
-  bool are_all_torn = is_journal;
+  const bool has_waited = now - best->since >= kSecondReportWait;
+  if (image.KindOf(id.topic) == TopicKind::kReplicated)
+    return CompareAllReplicas(image, reports, id, partition, mode != ElectionMode::kUnclean || !has_waited);
+
+  bool is_compared = heard.size() > 1;
+  bool are_all_torn = true;
   for (const LogReports::Report* report : heard) {
     if (report->log == best->log) target.confirmed.push_back(report->broker);
     is_compared = is_compared && report->log <= best->log;
@@ -127,7 +157,7 @@ std::optional<Verdict> CompareMembers(const MetadataImage& image, const LogRepor
   }
   if (is_compared && !are_all_torn) return Verdict{std::move(target), {}};
   const bool may_lead_alone = best->doubt == LogDoubt::kCrashed || mode == ElectionMode::kUnclean;
-  if (!is_compared && !(may_lead_alone && now - best->since >= kSecondReportWait)) {
+  if (!is_compared && !(may_lead_alone && has_waited)) {
     return Verdict{std::nullopt,
                    absl::StrCat("broker ", best->broker.value(), " may have lost its last writes; the election waits ",
                                 may_lead_alone ? "up to a minute " : "", "for one of these brokers: ",

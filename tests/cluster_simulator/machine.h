@@ -111,6 +111,7 @@ class Machine final : private Clock, private ExecutorFactory {
   [[nodiscard]] size_t directories() const { return data_directories_.size(); }
   // One of several directories may have gone offline, and its disk works again.
   [[nodiscard]] bool needs_restart() const { return has_failed_directory_ && !disk_is_faulty_; }
+  ShardLogs& shard_logs() { return shard_logs_; }
   Disk& disk() { return disk_; }
   Copies& copies() { return disk_.copies(); }
 

@@ -130,6 +130,7 @@ absl::string_view NameOf(EventKind kind) {
                                                  "forget-writes",
                                                  "move-replicas",
                                                  "interrupt-move",
+                                                 "shorten-shard-logs",
                                                  "lose-shard-logs",
                                                  "blank-shard-volumes",
                                                  "blank-volume",
@@ -165,7 +166,8 @@ void AddShards(Plan* plan) {
   plan->shards = true;
   for (int left = Pick(random, {0, 1, 1, 2}); left > 0; --left) {
     const int node = 1 + static_cast<int>(random.Below(static_cast<uint64_t>(plan->brokers())));
-    InsertEvent(Pick(random, {kLoseShardLogs, kLoseShardLogs, kBlankShardVolumes}), node, random, plan);
+    InsertEvent(Pick(random, {kLoseShardLogs, kLoseShardLogs, kBlankShardVolumes, kShortenShardLogs}), node, random,
+                plan);
   }
 }
 

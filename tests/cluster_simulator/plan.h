@@ -83,7 +83,8 @@ enum class EventKind : uint8_t {
   // Only AddDirectoryMoves inserts these two.
   kMoveReplicas,
   kInterruptMove,
-  // Only AddShards inserts these two.
+  // Only AddShards inserts these.
+  kShortenShardLogs,
   kLoseShardLogs,
   kBlankShardVolumes,
   // The kinds below hit the metadata log, and come from a fourth generator.

@@ -65,6 +65,29 @@ void ShardTopics::Accompany(const Event& event) {
   }
 }
 
+void ShardTopics::ShortenLogsBeside(Machine& survivor, Random& random) {
+  std::vector<Machine*> brokers = events_->Shuffled(random);
+  std::erase_if(brokers, [](const Machine* machine) { return !machine->is_broker(); });
+  const EventKind stop = Pick(random, {EventKind::kCrash, EventKind::kGracefulStop});
+  for (const Machine* machine : brokers) events_->Apply({stop, machine->id()});
+  std::erase(brokers, &survivor);
+  for (Machine* machine : brokers) {
+    for (auto& [id, log] : machine->shard_logs()) {
+      const std::optional<PartitionInfo> info = cluster_->Find(id);
+      const auto kept = survivor.shard_logs().find(id);
+      if (!info.has_value() || !info->HasReplica(NodeId(survivor.id())) || kept == survivor.shard_logs().end())
+        continue;
+      const auto common = std::ranges::mismatch(log.records, kept->second.records).in1 - log.records.begin();
+      if (common == 0) continue;
+      log.records.resize(log.durable = random.Below(static_cast<uint64_t>(common)));
+      cluster_->shards().OnDataDestroyed();
+      cluster_->report().Count("shard logs shortened across a restart");
+    }
+    machine->Start().IgnoreError();
+  }
+  cluster_->RunFor(absl::Seconds(Pick(random, {0, 3, 12})));
+}
+
 void ShardTopics::LoseLogs(Machine& broker, bool hits_two, Random& random) {
   using enum EventKind;
   const int next = broker.id() % cluster_->plan().brokers() + 1;

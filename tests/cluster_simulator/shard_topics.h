@@ -21,6 +21,8 @@ class ShardTopics {
   void Create();
   // Sometimes adds a step of the operator's or the application's to the event.
   void Accompany(const Event& event);
+  // All brokers stop. The others return first, with logs that are shorter than the survivor's.
+  void ShortenLogsBeside(Machine& survivor, Random& random);
   // The running broker's logs shrink or vanish, and perhaps the next broker's too. Then the third broker may fail.
   void LoseLogs(Machine& broker, bool hits_two, Random& random);
   // The other brokers restart with their nodes' directories, but without the application's logs. Before they have

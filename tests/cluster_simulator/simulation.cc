@@ -125,6 +125,7 @@ class Simulation {
       case EventKind::kMoveReplicas:
       case EventKind::kInterruptMove:
         return moves_.Apply(event.kind, machine.is_broker() ? machine : cluster_.At(1), random);
+      case EventKind::kShortenShardLogs:
       case EventKind::kLoseShardLogs:
       case EventKind::kBlankShardVolumes:
         return LoseShardLogs(event.kind, machine.is_broker() ? machine : cluster_.At(1), random);
@@ -151,14 +152,18 @@ class Simulation {
     EndFaults();
   }
 
-  // Restarts may hide the loss of only one replica. So earlier losses heal first, and a loss of two heals at once.
+  // Nothing exposes a loss that restarts hide on all replicas. So earlier losses heal first, and a loss of two at once.
   void LoseShardLogs(EventKind kind, Machine& broker, Random& random) {
     events_.Heal();
     CheckShards();
     if (kind == EventKind::kBlankShardVolumes) return shards_.BlankVolumesBeside(broker, random);
-    const bool hits_two = random.Below(3) == 0;
-    shards_.LoseLogs(broker, hits_two, random);
-    if (!hits_two) return;
+    if (kind == EventKind::kShortenShardLogs) {
+      shards_.ShortenLogsBeside(broker, random);
+    } else {
+      const bool hits_two = random.Below(3) == 0;
+      shards_.LoseLogs(broker, hits_two, random);
+      if (!hits_two) return;
+    }
     events_.Heal();
     CheckShards();
   }

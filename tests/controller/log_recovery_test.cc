@@ -253,19 +253,57 @@ TEST_CASE("an eligible replica with a torn write leads only after a comparison")
   CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
 }
 
-TEST_CASE("two empty logs of an application wait for the third member's") {
-  ProofCluster c("2");
-  for (const int broker : {4, 5, 6}) {
-    BrokerRegistrationRequest request = Registration(broker, 1);
-    request.features.push_back(metadata::FeatureOf(metadata::Hosting::kApplication));
-    REQUIRE(c.Take(c.controller().RegisterBroker(request, c.ctx())).ok());
-    REQUIRE_FALSE(c.Send(c.Beat(broker)).is_fenced);
+// An application's topic on brokers 4, 5 and 6, which have all restarted.
+struct RestartedShards : ProofCluster {
+  explicit RestartedShards(bool has_6_left_isr = false) : ProofCluster("2") {
+    for (const int broker : {4, 5, 6}) {
+      BrokerRegistrationRequest request = Registration(broker, 1);
+      request.features.push_back(metadata::FeatureOf(metadata::Hosting::kApplication));
+      REQUIRE(Take(controller().RegisterBroker(request, ctx())).ok());
+      REQUIRE_FALSE(Send(Beat(broker)).is_fenced);
+    }
+    id = {Create({"own", -1, -1, {{0, Nodes({4, 5, 6})}}, {{"quorate.data.plane", "replicated"}}}).id, 0};
+    if (has_6_left_isr) Stop({6});
+    CutPower();
+    for (const int broker : {4, 5, 6}) REQUIRE_FALSE(Send(Beat(broker)).is_fenced);
   }
-  c.id = {c.Create({"own", -1, -1, {{0, Nodes({4, 5, 6})}}, {{"quorate.data.plane", "replicated"}}}).id, 0};
-  c.CutPower();
-  for (const int broker : {4, 5, 6}) REQUIRE_FALSE(c.Send(c.Beat(broker)).is_fenced);
+  std::string ReportEnd(int broker, int64_t end) {
+    return Report(broker, {0, end, end}, metadata::kDoubtOfApplications);
+  }
+};
+
+TEST_CASE("two restarted logs of an application don't vouch for each other") {
+  const bool has_left_isr = GENERATE(false, true);
+  RestartedShards c(has_left_isr);
+  c.ReportEnd(4, 3);
+  CHECK(absl::StrContains(c.ReportEnd(5, 3), "these brokers: 6"));
+  c.Pass(kSecondReportWait);
+  c.ReportEnd(4, 3);
+  REQUIRE(c.At(c.id).leader == kNoNode);
+  SECTION("the third has more") {
+    c.ReportEnd(6, 5);
+    CHECK(c.At(c.id).leader == NodeId(6));
+    CHECK(c.At(c.id).isr == Nodes({6}));
+    CHECK((c.At(c.id).lossy_leader_epoch >= 0) == has_left_isr);
+  }
+  SECTION("the third has as much") {
+    c.ReportEnd(6, 3);
+    CHECK(c.At(c.id).leader == NodeId(4));
+    CHECK(c.At(c.id).InIsr(NodeId(6)) == !has_left_isr);
+    CHECK(c.At(c.id).lossy_leader_epoch == -1);
+  }
+  SECTION("the topic allows unclean elections") {
+    REQUIRE(c.Configure({metadata::ConfigResourceType::kTopic, "own"}, "unclean.leader.election.enable", "true").ok());
+    c.ReportEnd(4, 3);
+    CHECK(c.At(c.id).leader == NodeId(4));
+    CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
+  }
+}
+
+TEST_CASE("two empty logs of an application wait for the third member's") {
+  RestartedShards c;
   c.Report(4, {}, metadata::kDoubtOfApplications);
-  CHECK(absl::StrContains(c.Report(5, {}, metadata::kDoubtOfApplications), "one of these brokers: 6"));
+  CHECK(absl::StrContains(c.Report(5, {}, metadata::kDoubtOfApplications), "these brokers: 6"));
   const bool has_records = GENERATE(true, false);
   c.Report(6, has_records ? ReplicaLog{0, 5, 5} : ReplicaLog(), metadata::kDoubtOfApplications);
   CHECK(c.At(c.id).isr == (has_records ? Nodes({6}) : Nodes({4, 5, 6})));

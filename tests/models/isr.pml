@@ -6,13 +6,14 @@
 // the timeout after a crash, reassignments and unclean elections aren't modelled.
 //
 // Properties, checked whenever a replica begins to lead:
-// * incomplete_leader: it lacks a committed record, although no election was marked as lossy.
+// * incomplete_leader: it lacks a committed record, although no election was marked as lossy. Two hidden losses excuse
+//   that, because they may have hit all members.
 // * lost_record: it lacks an acknowledged record that another replica still has, even after a lossy election.
 //
 // Assumptions:
 // * The metadata log is right, so the controller is one process that forgets nothing.
 // * A log loses a suffix, or all of itself. A leader's application reports that before it writes again.
-// * At most UNSEEN times, a log is shortened and a restart hides it. Any number of logs may vanish.
+// * At most UNSEEN times, a log is shortened and a restart hides it: by default, every time. Any number of logs may vanish.
 // * A deposed leader works on until it learns of that, but no longer than until its successor begins.
 //
 // With LATE=1, each node learns the metadata late, and may skip versions; otherwise all learn them at once. A leader hears
@@ -23,7 +24,7 @@
 // MIN_ISR is min.insync.replicas.
 //
 // small: RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1
-// large: RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2
+// large: RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=3
 // large: RECORDS=2 EPOCHS=2 LOSSES=1 RESTARTS=1
 // large: RECORDS=2 EPOCHS=3 LOSSES=0 RESTARTS=1 MIN_ISR=1
 // large: RECORDS=1 EPOCHS=4 LOSSES=1 RESTARTS=1
@@ -48,8 +49,8 @@
 //   test: tests/partition/isr_rules_test.cc: a deposed leader's record doesn't count for another one at its offset
 // breaks incomplete_leader: NO_BROKER_EPOCH RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=1
 //   test: tests/controller/log_recovery_test.cc: a follower isn't admitted for what it acknowledged before its restart
-// breaks incomplete_leader: UNSEEN=2 RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2
-//   test: tests/shards/lost_logs_test.cc: A leader steps down when a follower has committed records that it lacks
+// breaks lost_record: NO_THIRD_LOG RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2
+//   test: tests/controller/log_recovery_test.cc: two restarted logs of an application don't vouch for each other
 
 #ifndef MIN_ISR
 #define MIN_ISR 2
@@ -58,7 +59,7 @@
 #define LATE 0
 #endif
 #ifndef UNSEEN
-#define UNSEEN 1
+#define UNSEEN LOSSES
 #endif
 
 // A set of replicas is a bit mask.
@@ -161,17 +162,25 @@ inline find_best(set) {
 }
 
 #ifdef NO_COMPARISON
-#define COMPARED 1
+#define IS_COMPARED (reporters & PLACES)
 #else
-#define COMPARED 2
+#define IS_COMPARED (reporters == ALL)
 #endif
-#define MAY_ELECT (trusted & PLACES || SIZE(reporters & PLACES) >= COMPARED || (!PLACES && reporters == ALL))
+#ifdef NO_THIRD_LOG
+#define MAY_ELECT (trusted & PLACES || IS_COMPARED || SIZE(reporters & PLACES) > 1)
+#else
+#define MAY_ELECT (trusted & PLACES || IS_COMPARED)
+#endif
 
 inline elect() {
   if
   :: trusted & PLACES -> equals = trusted & PLACES
-  :: !PLACES -> find_best(ALL); lossy_epoch = epoch + 1; printf("  the election is lossy\n")
-  :: else -> find_best(reporters & PLACES)
+  :: else ->
+    find_best(reporters);
+    if
+    :: equals & PLACES && SIZE(PLACES) > 1 -> equals = equals & PLACES
+    :: else -> isr = 0; elr = 0; lossy_epoch = epoch + 1; printf("  the election is lossy\n")
+    fi
   fi;
   equals = (equals & isr -> equals & isr : BIT(FIRST(equals)));
   set_isr(equals);
@@ -237,7 +246,7 @@ inline report(r) {
 // ---- Leading and following ----
 
 inline lead(r) {
-  incomplete_leader = !HAS(last[r], committed) && lossy_epoch <= acting_epoch;
+  incomplete_leader = !HAS(last[r], committed) && lossy_epoch <= acting_epoch && unseen < 2;
   assert(!incomplete_leader);
   lost_record = answered & ~prefix[last[r]] & (prefix[last[0]] | prefix[last[1]] | prefix[last[2]]);
   assert(!lost_record);

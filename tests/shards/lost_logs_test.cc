@@ -139,12 +139,29 @@ TEST_CASE("A sole replica that reports lost records leads again by a lossy elect
   }));
 }
 
+TEST_CASE("Two replicas that restart with old copies wait for the third") {
+  FiveRecords planes("3");
+  for (const int node : {2, 3}) planes.Restart(node, EpochEnds{At(0, 3)});
+  RequireOk(planes->Stop(1));
+  REQUIRE(Soon([&] { return *planes.leaders != 0 || planes.ReportsOffline(2) || planes.ReportsOffline(3); }));
+  SECTION("until it returns") {
+    RequireOk(planes->Start(1));
+    CHECK(planes.IsLedBy(1));
+  }
+  SECTION("or an operator gives it up") {
+    RequireOk(planes.Admin()->UnregisterBroker(NodeId(1)));
+    CHECK(planes.IsLedBy(2));
+  }
+}
+
 TEST_CASE("A leader steps down when a follower has committed records that it lacks") {
   FiveRecords planes("3");
-  // Two restarts hide two losses, so the comparison of these logs elects an incomplete one.
+  // Two restarts hide two losses, and the third log can't be read during the comparison.
   for (const int node : {2, 3}) planes.Restart(node, EpochEnds{At(0, 3)});
+  planes.SetLog(1, std::nullopt);
   RequireOk(planes.ShardOf(1)->ReportLostRecords());
   REQUIRE(planes.IsLedBy(2));
+  planes.SetLog(1, EpochEnds{At(0, 5)});
   REQUIRE(planes.SeenBy(2).lossy_leader_epoch == -1);
   REQUIRE(Soon([&] {
     if (Acknowledge(planes, 1, 2, At(0, 5)).ok()) FAIL("the follower is told to cut committed records");
