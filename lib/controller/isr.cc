@@ -203,6 +203,7 @@ absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
   if (absl::Status status = CheckMembers(asked, *current, image, now, suspicions, name); !status.ok()) return status;
 
   PartitionTarget target{{}, ElectionMode::kOnline, asked.recovery};
+  target.by_leader = true;
   for (const IsrMember& member : asked.new_isr) target.isr.push_back(member.broker);
   // A leader resigns to the ELR because it lacks committed records, so it must not become eligible itself.
   if (target.isr.empty()) target.distrusted = request.broker;

@@ -8,6 +8,7 @@
 #include "controller/owners.h"
 #include "controller/recovery.h"
 #include "metadata/log_doubt.h"
+#include "metadata/shard_feature.h"
 
 namespace quorate::controller {
 namespace {
@@ -16,20 +17,15 @@ bool IsAmong(const ReplicaList& members, NodeId replica) {
   return std::find(members.begin(), members.end(), replica) != members.end();
 }
 
-// Whether the reassignment can end with this ISR. Dropping replicas must leave neither fewer in sync than the minimum,
-// nor fewer than there are among the original replicas, unless the whole target is in sync.
-bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr, NodeId leader, size_t min_isr) {
-  const ReplicaList& adding = current.adding_replicas;
-  const ReplicaList& removing = current.removing_replicas;
-  if (leader == kNoNode || (adding.empty() && removing.empty())) return false;
-  const auto is_awaited = [&](NodeId replica) { return !IsAmong(isr, replica) && !IsAmong(removing, replica); };
-  if (std::any_of(adding.begin(), adding.end(), is_awaited)) return false;
-  if (removing.empty()) return true;
-  const auto in_sync_beside = [&](const ReplicaList& others) {
-    return static_cast<size_t>(std::count_if(isr.begin(), isr.end(), [&](NodeId id) { return !IsAmong(others, id); }));
-  };
-  const size_t wanted = std::max(min_isr, in_sync_beside(adding));
-  return in_sync_beside(removing) >= std::min(wanted, current.replicas.size() - removing.size());
+// An application's replica can lose its log unseen, and keep its place. So before other copies go, a replica that stays
+// begins a leader epoch, which checks the logs. Returns that replica, or kNoNode if the reassignment can end now.
+NodeId LeaderToConfirmRemoval(const PartitionInfo& current, const PartitionTarget& target, const ReplicaList& isr,
+                              NodeId leader, const PartitionRules& rules) {
+  if (rules.kind != TopicKind::kReplicated || current.removing_replicas.empty()) return kNoNode;
+  // The replicas that stay come first.
+  const NodeId next = IsAmong(current.removing_replicas, leader) ? isr.front() : leader;
+  const bool has_confirmed = target.by_leader && next == current.leader && isr == current.isr;
+  return has_confirmed || !metadata::GuardsShardLogs(rules.image->FindBroker(next)) ? kNoNode : next;
 }
 
 // Ends the reassignment in `record`, and takes `dropped` out of the partition and of `isr`.
@@ -84,6 +80,20 @@ PartitionRules RulesOf(const MetadataImage& image, const TopicId& topic) {
           image.KindOf(topic)};
 }
 
+bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr, NodeId leader, size_t min_isr) {
+  const ReplicaList& adding = current.adding_replicas;
+  const ReplicaList& removing = current.removing_replicas;
+  if (leader == kNoNode || (adding.empty() && removing.empty())) return false;
+  const auto is_awaited = [&](NodeId replica) { return !IsAmong(isr, replica) && !IsAmong(removing, replica); };
+  if (std::any_of(adding.begin(), adding.end(), is_awaited)) return false;
+  if (removing.empty()) return true;
+  const auto in_sync_beside = [&](const ReplicaList& others) {
+    return static_cast<size_t>(std::count_if(isr.begin(), isr.end(), [&](NodeId id) { return !IsAmong(others, id); }));
+  };
+  const size_t wanted = std::max(min_isr, in_sync_beside(adding));
+  return in_sync_beside(removing) >= std::min(wanted, current.replicas.size() - removing.size());
+}
+
 ReplicaList InReplicaOrder(const ReplicaList& replicas, const ReplicaList& members) {
   ReplicaList ordered;
   ordered.reserve(members.size());
@@ -121,10 +131,12 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   // waits with an empty ISR, which release 0.2 understands, too.
   if (isr.empty() && (rules.level == 0 || (!has_elr && current.replicas.size() == 1))) isr = current.isr;
 
+  NodeId confirmer = kNoNode;
   if (target.cancels_reassignment) {
     EndReassignment(current, current.adding_replicas, isr, record);
   } else if (CompletesReassignment(current, isr, election.leader, rules.min_isr)) {
-    EndReassignment(current, current.removing_replicas, isr, record);
+    confirmer = LeaderToConfirmRemoval(current, target, isr, election.leader, rules);
+    if (confirmer == kNoNode) EndReassignment(current, current.removing_replicas, isr, record);
   }
   const ReplicaList& replicas = record.replicas.has_value() ? *record.replicas : current.replicas;
   // Replicas that are being added don't raise the minimum, or a growing partition would refuse writes.
@@ -140,6 +152,7 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
     if (lossy) record.lossy_leader_epoch = current.leader_epoch + 1;
   }
   if (election.leader != current.leader) record.leader = election.leader;
+  if (confirmer != kNoNode) record.leader = confirmer;
   // The leader must forget a removed replica's position, even if it sees the broker's return in the same image.
   if (record.replicas.has_value())
     record.leader = IsAmong(replicas, election.leader) || election.leader == kNoNode ? election.leader : isr.front();

@@ -16,7 +16,8 @@
 //   * a replica whose log is in doubt (metadata/log_doubt.h) neither leads nor stays beside a leader, unless the target
 //     confirms it;
 //   * a reassignment completes with the change that brings its last adding replica into the ISR, unless that would
-//     leave fewer replicas in sync than before. A leader that is removed hands over in the same record.
+//     leave fewer replicas in sync than before. A leader that is removed hands over in the same record. For an
+//     application's log, that change only begins a leader epoch, and the leader's unchanged ISR completes the removal.
 //
 // Ownership topics have simpler rules (owners.h).
 //
@@ -45,6 +46,7 @@ struct PartitionTarget {
   ReplicaList confirmed = {};         // replicas whose reports have settled their doubts
   bool is_lossy = false;              // the confirmed replicas may still lack committed records
   NodeId owner = kNoNode;             // of an ownership topic: the broker that the balance has chosen
+  bool by_leader = false;             // the leader has proposed this ISR
 };
 
 // The part of the metadata that the rules depend on.
@@ -61,6 +63,10 @@ PartitionRules RulesOf(const MetadataImage& image, const TopicId& topic);
 std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const PartitionId& id, const PartitionInfo& current,
                                                                     const PartitionTarget& target,
                                                                     Acceptable acceptable, const PartitionRules& rules);
+
+// Whether the reassignment can end with this ISR. Dropping replicas must leave neither fewer in sync than the minimum,
+// nor fewer than there are among the original replicas, unless the whole target is in sync.
+bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr, NodeId leader, size_t min_isr);
 
 // The record that begins to move the partition to the replicas `target`. It keeps its present replicas until the new
 // ones are in sync. A reassignment in progress is superseded, and its adding replicas stay marked as such, so that a

@@ -109,6 +109,12 @@ absl::Status CancelReassignment(const ReassignedPartition& partition, const LogR
         "can't be cancelled, because an added replica may have the only copy of some records; wait until an original "
         "replica is in sync, or reassign the partition again");
   }
+  // An application's original replicas must prove their logs first, as for any removal.
+  if (!current.adding_replicas.empty() && draft.image().KindOf(partition.id.topic) == TopicKind::kReplicated) {
+    ReplicaList originals = current.replicas;
+    for (const NodeId added : current.adding_replicas) std::erase(originals, added);
+    return StartReassignment(partition, originals, /*may_change_factor=*/true, reports, draft);
+  }
   PartitionTarget target{current.isr, ElectionMode::kOnline, std::nullopt};
   target.cancels_reassignment = true;
   AddChange(partition.id, current, target, reports, draft);

@@ -6,6 +6,7 @@
 #include "metadata/hosting.h"
 #include "metadata/log_doubt.h"
 #include "metadata/records.h"
+#include "metadata/shard_feature.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -35,7 +36,8 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
     log_reporters_.push_back(std::make_shared<LogReporter>(options_.id, dependencies_.clock, parts_.executor,
                                                            parts_.requests, parts_.shards));
     parts_.shards->SetReporter(log_reporters_.back());
-    broker.features.push_back({std::string(shards::kAcknowledgementFeature), 0, shards::kAcknowledgementVersionMax});
+    broker.features.push_back(
+        {std::string(metadata::kAcknowledgementFeature), 0, metadata::kAcknowledgementVersionMax});
   }
   if (const std::optional<Endpoint>& own = options_.data_plane_endpoint; own.has_value())
     broker.endpoints.push_back({{std::string(kDataPlaneListener), own->host, own->port}});

@@ -5,6 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/little_endian.h"
+#include "controller/partition_change.h"
+#include "metadata/shard_feature.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "shards/messenger.h"
@@ -61,7 +63,7 @@ struct Acknowledgement {
   static std::optional<Acknowledgement> Decode(absl::string_view bytes) {
     ByteReader in(bytes);
     const auto version = in.Take<uint8_t>();
-    if (version < 1 || version > kAcknowledgementVersionMax) return std::nullopt;
+    if (version < 1 || version > metadata::kAcknowledgementVersionMax) return std::nullopt;
     Acknowledgement ack;
     const auto high = in.Take<uint64_t>();
     ack.id.topic = TopicId(Uuid(high, in.Take<uint64_t>()));
@@ -95,12 +97,6 @@ struct LeaderNotice {
     return in.ok() ? std::optional(notice) : std::nullopt;
   }
 };
-
-bool ReadsCommitted(const BrokerInfo* leader) {
-  return leader != nullptr && std::ranges::any_of(leader->features, [](const FeatureRange& feature) {
-           return feature.name == kAcknowledgementFeature && feature.max >= 2;
-         });
-}
 
 absl::Status BadCall(absl::string_view why) { return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, why); }
 
@@ -148,7 +144,7 @@ HostedShard::HostedShard(std::shared_ptr<ShardContext> context, PartitionId id, 
       token_(info.leader_epoch),
       leader_(info.leader),
       memory_(std::move(memory)),
-      leader_reads_committed_(ReadsCommitted(leader)) {
+      leader_reads_committed_(metadata::GuardsShardLogs(leader)) {
   if (!is_replicated() || leader_ != context_->options.self) return;
   replica_ = std::make_unique<partition::Replica>(
       partition::ReplicaOptions{.self = leader_,
@@ -419,6 +415,7 @@ absl::StatusOr<FollowerProgress> HostedShard::Report(absl::string_view acknowled
     replica_->OnFollowerFetch(now, fetch, out);
     lacks_records = replica_->role() != partition::Replica::Role::kLeader;
     if (!plan.diverging.has_value()) NotifyIfDue(now, fetch);
+    if (ConfirmRemoval().has_value()) out->isr = true;
     return lacks_records ? Superseded(Outcome::kNotApplied) : absl::OkStatus();
   });
   if (lacks_records) Withdraw("a follower has committed records that this leader lacks").IgnoreError();
@@ -461,12 +458,30 @@ absl::Status HostedShard::Send(NodeId to, std::string message, absl::Duration ti
 
 // ---- ISR proposals ----
 
+// The controller removes replicas when a leader that stays proposes its ISR unchanged. This leader's log was checked
+// when the epoch began, and each member that stays must have acknowledged it since.
+std::optional<partition::IsrProposal> HostedShard::ConfirmRemoval() const {
+  if (info_.removing_replicas.empty() || replica_->role() != partition::Replica::Role::kLeader ||
+      !controller::CompletesReassignment(info_, info_.isr, leader_, static_cast<size_t>(min_isr_))) {
+    return std::nullopt;
+  }
+  partition::IsrProposal proposal{{}, token_, info_.partition_epoch};
+  for (const NodeId member : info_.isr) {
+    const partition::Follower* const follower = replica_->FindFollower(member);
+    const bool must_prove = follower != nullptr && !partition::Contains(info_.removing_replicas, member);
+    if (must_prove && follower->end < std::max(began_.end, replica_->high_watermark())) return std::nullopt;
+    proposal.isr.push_back({member, must_prove ? follower->epoch : kNoBrokerEpoch});
+  }
+  return proposal;
+}
+
 void HostedShard::Poll(Polled done) {
   std::optional<partition::IsrProposal> proposal;
   const absl::Status polled = Handle([&](Instant now, partition::Effects* out) {
     mutex_.AssertHeld();
     if (replica_ != nullptr) {
       proposal = replica_->ProposeIsr(now, out);
+      if (!proposal.has_value()) proposal = ConfirmRemoval();
     } else if (resigns_) {
       proposal = partition::IsrProposal{{}, token_, info_.partition_epoch};
     }
@@ -479,7 +494,9 @@ void HostedShard::Poll(Polled done) {
 void HostedShard::OnResponse(Instant /*now*/, const partition::IsrProposal& proposal, wire::ErrorCode error) {
   Handle([&](Instant now, partition::Effects* out) {
     mutex_.AssertHeld();
-    if (replica_ != nullptr) replica_->OnIsrResponse(now, proposal, error, out);
+    // The replica would take a confirmation's refusal for that of its own proposal.
+    const bool confirms = std::ranges::equal(proposal.isr, info_.isr, {}, &partition::IsrMember::id);
+    if (replica_ != nullptr && !confirms) replica_->OnIsrResponse(now, proposal, error, out);
     return absl::OkStatus();
   }).IgnoreError();
 }

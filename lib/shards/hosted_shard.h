@@ -37,10 +37,6 @@ struct ShardTopic {
   friend bool operator==(const ShardTopic&, const ShardTopic&) = default;
 };
 
-// A node registers the newest version of acknowledgements that it reads, as a feature that is never finalized.
-inline constexpr absl::string_view kAcknowledgementFeature = "quorate.shard.acknowledgement";
-inline constexpr uint8_t kAcknowledgementVersionMax = 2;
-
 // Fails unless the epochs and offsets ascend, and the last epoch is below `epoch_end`.
 absl::Status CheckEpochEnds(const EpochEnds& log, int64_t epoch_end);
 
@@ -106,6 +102,7 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   [[nodiscard]] absl::Status CheckReplicated(bool as_leader) const;
   absl::Status ExtendLog(Instant now, Offset end, partition::Effects* out) QUORATE_REQUIRES(mutex_);
   [[nodiscard]] bool CanJudge(Epoch last_epoch, Offset committed) const QUORATE_REQUIRES(mutex_);
+  [[nodiscard]] std::optional<partition::IsrProposal> ConfirmRemoval() const QUORATE_REQUIRES(mutex_);
   void NotifyIfDue(Instant now, const partition::FollowerFetch& accepted) QUORATE_REQUIRES(mutex_);
   // Gives up the replica's place. `cause` is a literal.
   absl::Status Withdraw(absl::string_view cause);

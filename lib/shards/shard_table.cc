@@ -472,7 +472,8 @@ std::optional<std::optional<EpochEnds>> ShardTable::DescribeLog(const PartitionI
 }
 
 bool ShardTable::OpenLog(const std::shared_ptr<HostedShard>& shard, LogMemory& memory) {
-  if (!shard->leads() && !memory.has_inherited_place()) return true;
+  const bool is_relied_on = shard->leads() || !shard->info().removing_replicas.empty();
+  if (!is_relied_on && !memory.has_inherited_place()) return true;
   const auto log = DescribeLog(shard->id(), shard->topic(), int64_t{shard->token()} + (shard->leads() ? 0 : 1));
   if (!log.has_value()) return false;
   if (memory.MayBegin(shard->token(), *log)) {

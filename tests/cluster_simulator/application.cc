@@ -121,17 +121,30 @@ std::vector<PartitionId> Application::ListLogs() {
   return ids;
 }
 
+void Application::CutLog(Hosted& hosted, Random& random) {
+  const PartitionId& id = hosted.shard->id();
+  const auto log = parts_.logs->find(id);
+  const size_t kept = random.Below(2) == 0 ? 0 : random.Below(log->second.durable + 1);
+  parts_.report->Trace(absl::StrCat("a log of partition ", id.partition, " is cut to ", kept, " records"));
+  parts_.report->Count("shard logs lost while running");
+  log->second.records.resize(log->second.durable = kept);
+  if (kept == 0 && random.Below(4) != 0) parts_.logs->erase(log);
+  ++hosted.losses;
+  hosted.waiting.clear();
+}
+
+bool Application::LoseFollowedLog(const PartitionId& id, Random& random) {
+  const auto hosted = hosted_.find(id);
+  if (hosted == hosted_.end() || hosted->second.shard->leads() || !parts_.logs->contains(id)) return false;
+  CutLog(hosted->second, random);
+  FetchAfter(absl::Seconds(3), hosted->second.shard);
+  return true;
+}
+
 void Application::LoseLogs(Random& random) {
   for (auto& [id, hosted] : hosted_) {
-    const auto log = parts_.logs->find(id);
-    if (log == parts_.logs->end() || (hosted.shard->leads() && random.Below(2) == 0)) continue;
-    const size_t kept = random.Below(2) == 0 ? 0 : random.Below(log->second.durable + 1);
-    parts_.report->Trace(absl::StrCat("a log of partition ", id.partition, " is cut to ", kept, " records"));
-    parts_.report->Count("shard logs lost while running");
-    log->second.records.resize(log->second.durable = kept);
-    if (kept == 0 && random.Below(4) != 0) parts_.logs->erase(log);
-    ++hosted.losses;
-    hosted.waiting.clear();
+    if (!parts_.logs->contains(id) || (hosted.shard->leads() && random.Below(2) == 0)) continue;
+    CutLog(hosted, random);
     if (hosted.shard->leads() || random.Below(4) == 0) hosted.shard->ReportLostRecords().IgnoreError();
     if (!hosted.shard->leads()) FetchAfter(absl::Seconds(Pick(random, {0, 3, 3})), hosted.shard);
   }

@@ -36,6 +36,8 @@ class Application final : public DataPlane {
   void ResignOne(Random& random);
   // Some logs lose their ends, or vanish. A leader reports that. A follower may say nothing, and fetch only later.
   void LoseLogs(Random& random);
+  // The same for one log, in silence. Returns false unless this node follows that partition.
+  bool LoseFollowedLog(const PartitionId& id, Random& random);
   void DelayFetches(absl::Duration delay) { fetches_from_ = parts_.scheduler->Now() + delay; }
 
   void OnAcquired(const ShardPtr& shard) override;
@@ -60,6 +62,7 @@ class Application final : public DataPlane {
   void Begin(const ShardPtr& shard, bool is_replicated);
   // Null once the shard is lost.
   Hosted* Find(const ShardPtr& shard);
+  void CutLog(Hosted& hosted, Random& random);
   bool HasLostSince(const ShardPtr& shard, int losses);
   void After(absl::Duration delay, const ShardPtr& shard, Task task);
   void Sync(const ShardPtr& shard, Task done);

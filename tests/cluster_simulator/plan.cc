@@ -133,6 +133,7 @@ absl::string_view NameOf(EventKind kind) {
                                                  "shorten-shard-logs",
                                                  "lose-shard-logs",
                                                  "blank-shard-volumes",
+                                                 "move-to-lost-log",
                                                  "blank-volume",
                                                  "blank-and-restart",
                                                  "flip-metadata",
@@ -166,8 +167,8 @@ void AddShards(Plan* plan) {
   plan->shards = true;
   for (int left = Pick(random, {0, 1, 1, 2}); left > 0; --left) {
     const int node = 1 + static_cast<int>(random.Below(static_cast<uint64_t>(plan->brokers())));
-    InsertEvent(Pick(random, {kLoseShardLogs, kLoseShardLogs, kBlankShardVolumes, kShortenShardLogs}), node, random,
-                plan);
+    InsertEvent(Pick(random, {kLoseShardLogs, kLoseShardLogs, kBlankShardVolumes, kShortenShardLogs, kMoveToLostLog}),
+                node, random, plan);
   }
 }
 

@@ -87,6 +87,7 @@ enum class EventKind : uint8_t {
   kShortenShardLogs,
   kLoseShardLogs,
   kBlankShardVolumes,
+  kMoveToLostLog,
   // The kinds below hit the metadata log, and come from a fourth generator.
   kBlankVolume,
   kBlankAndRestart,

@@ -122,6 +122,15 @@ void ShardTopics::BlankVolumesBeside(Machine& survivor, Random& random) {
   if (needs_all) admin_.Configure(kReplicatedTopic, {{"min.insync.replicas", "2"}});
 }
 
+// The ledger hears of no loss, because the leaders have all writes.
+void ShardTopics::MoveToLostLogs(Machine& broker, Random& random) {
+  for (const PartitionHistory& partition : Partitions()) {
+    if (broker.application() == nullptr || !broker.application()->LoseFollowedLog(partition.id, random)) continue;
+    admin_.Reassign(partition, std::vector{broker.id()});
+  }
+  cluster_->RunFor(absl::Seconds(1));
+}
+
 void ShardTopics::ExpectWrites() {
   for (const PartitionHistory& partition : Partitions())
     acknowledged_before_[partition.id] = cluster_->shards().AcknowledgedIn(partition.id);

@@ -28,6 +28,8 @@ class ShardTopics {
   // The other brokers restart with their nodes' directories, but without the application's logs. Before they have
   // caught up, the survivor crashes for a while.
   void BlankVolumesBeside(Machine& survivor, Random& random);
+  // The broker loses the logs that it follows, and is silent. The operator then removes their other replicas.
+  void MoveToLostLogs(Machine& broker, Random& random);
 
   // From now on, MissingService also waits for a new write in each partition.
   void ExpectWrites();

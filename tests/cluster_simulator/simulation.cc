@@ -128,6 +128,7 @@ class Simulation {
       case EventKind::kShortenShardLogs:
       case EventKind::kLoseShardLogs:
       case EventKind::kBlankShardVolumes:
+      case EventKind::kMoveToLostLog:
         return LoseShardLogs(event.kind, machine.is_broker() ? machine : cluster_.At(1), random);
       case EventKind::kBlankVolume:
         volumes_.Blank(machine, random);
@@ -159,6 +160,8 @@ class Simulation {
     if (kind == EventKind::kBlankShardVolumes) return shards_.BlankVolumesBeside(broker, random);
     if (kind == EventKind::kShortenShardLogs) {
       shards_.ShortenLogsBeside(broker, random);
+    } else if (kind == EventKind::kMoveToLostLog) {
+      shards_.MoveToLostLogs(broker, random);
     } else {
       const bool hits_two = random.Below(3) == 0;
       shards_.LoseLogs(broker, hits_two, random);

@@ -1,6 +1,8 @@
 #include "controller/cluster.h"
 #include "controller/configs.h"
 #include "controller/errors.h"
+#include "metadata/hosting.h"
+#include "metadata/shard_feature.h"
 
 namespace quorate::controller {
 namespace {
@@ -17,7 +19,7 @@ struct Reassigning : Cluster {
   // Alter, MoveTo, Cancel and Set return Kafka's error code.
   int Alter(std::optional<ReplicaList> target, bool may_change_factor = true) {
     const auto response =
-        Take(controller().AlterReassignments({{{"t", 0, std::move(target)}}, may_change_factor}, ctx()));
+        Take(controller().AlterReassignments({{{topic, 0, std::move(target)}}, may_change_factor}, ctx()));
     return KafkaErrorOf(response.ok() ? response->partitions.at(0).status : response.status());
   }
   int MoveTo(std::initializer_list<int> target) { return Alter(Nodes(target)); }
@@ -41,8 +43,55 @@ struct Reassigning : Cluster {
   }
   [[nodiscard]] PartitionInfo now_is() const { return At(id); }
 
+  std::string topic = "t";
   PartitionId id;
 };
+
+// The same for an application's log on brokers 5 and 6. Brokers 7 and 8 can host it too, and 8 runs release 0.4.
+struct ReassigningShard : Reassigning {
+  ReassigningShard() : Reassigning({1}) {
+    for (const int broker : {5, 6, 7, 8}) {
+      BrokerRegistrationRequest request = Registration(broker, 1);
+      request.features.push_back(metadata::FeatureOf(metadata::Hosting::kApplication));
+      if (broker != 8) request.features.push_back({std::string(metadata::kAcknowledgementFeature), 0, 2});
+      REQUIRE(Take(controller().RegisterBroker(request, ctx())).ok());
+      REQUIRE_FALSE(Send(Beat(broker)).is_fenced);
+    }
+    topic = "own";
+    id = {Create({topic, -1, -1, {{0, Nodes({5, 6})}}, {{"quorate.data.plane", "replicated"}}}).id, 0};
+  }
+};
+
+TEST_CASE("an application's replica is removed only when one that stays confirms it in a new epoch") {
+  ReassigningShard c;
+  const int stays = GENERATE(5, 6);
+  REQUIRE(c.MoveTo({stays, 7}) == 0);
+  c.SetIsr({5, 6, 7});
+  CHECK(c.now_is().replicas.size() == 3);
+  CHECK(c.now_is().leader == NodeId(stays));
+  CHECK(c.now_is().leader_epoch == 1);
+  c.Elect();
+  c.SetIsr({5, 6, 7});
+  CHECK(c.now_is().replicas == Nodes({stays, 7}));
+}
+
+TEST_CASE("a cancellation removes an application's added replica only after a confirmation") {
+  ReassigningShard c;
+  REQUIRE(c.MoveTo({7, 8}) == 0);
+  c.SetIsr({5, 6, 7});
+  REQUIRE(c.Cancel() == 0);
+  REQUIRE(c.now_is().replicas == Nodes({5, 6, 7, 8}));
+  c.SetIsr({5, 6, 7});
+  CHECK(c.now_is().replicas == Nodes({5, 6}));
+  CHECK_FALSE(metadata::IsExtended(c.now_is()));
+}
+
+TEST_CASE("a reassignment awaits no confirmation from a leader of release 0.4") {
+  ReassigningShard c;
+  REQUIRE(c.MoveTo({8}) == 0);
+  c.SetIsr({5, 6, 8});
+  CHECK(c.now_is().replicas == Nodes({8}));
+}
 
 TEST_CASE("a leader that is being removed steps down once the new replica is in sync, even after a failover") {
   Reassigning c({1, 2});

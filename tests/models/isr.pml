@@ -3,7 +3,8 @@
 //
 // The replicas are an application's, which can prove the least: a log can shrink or vanish while its node runs, and
 // every restart puts it in doubt. A broker's journal has the same leader and controller. Its proofs of an intact log,
-// the timeout after a crash, reassignments and unclean elections aren't modelled.
+// the timeout after a crash, added replicas and unclean elections aren't modelled. A reassignment removes replicas only
+// when one that stays has begun to lead, so the step "is preferred" and lost_record cover the removal of all others.
 //
 // Properties, checked whenever a replica begins to lead:
 // * incomplete_leader: it lacks a committed record, although no election was marked as lossy. Two hidden losses excuse
@@ -35,6 +36,8 @@
 //   test: tests/shards/log_memory_test.cc: A lower acknowledgement takes no promise back
 // breaks incomplete_leader: NO_BLANK_CHECK RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2 UNSEEN=0
 //   test: tests/shards/lost_logs_test.cc: Eligible replicas that restart without their logs lose their places
+// breaks lost_record: NO_CONFIRMED_REMOVAL RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=0
+//   test: tests/shards/lost_logs_test.cc: A reassignment removes no copy while a replica that stays has lost its log
 // breaks incomplete_leader: NO_COMPARISON RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1
 //   test: tests/controller/log_recovery_test.cc: an eligible replica with a torn write leads only after a comparison
 // breaks lost_record: NO_LAST_EPOCH RECORDS=2 EPOCHS=3 LOSSES=0 RESTARTS=1 MIN_ISR=1
@@ -245,11 +248,15 @@ inline report(r) {
 
 // ---- Leading and following ----
 
+inline keeps_records(r) {
+  lost_record = answered & ~prefix[last[r]] & (prefix[last[0]] | prefix[last[1]] | prefix[last[2]]);
+  assert(!lost_record)
+}
+
 inline lead(r) {
   incomplete_leader = !HAS(last[r], committed) && lossy_epoch <= acting_epoch && unseen < 2;
   assert(!incomplete_leader);
-  lost_record = answered & ~prefix[last[r]] & (prefix[last[0]] | prefix[last[1]] | prefix[last[2]]);
-  assert(!lost_record);
+  keeps_records(r);
   do :: !HAS(last[r], committed) -> committed = before[committed] :: else -> break od;
   answered = answered & prefix[last[r]];
   stop_leading();
@@ -385,6 +392,9 @@ inline step_of_replica() {
       epoch < EPOCHS && leader != NOBODY && leader != me && IN(isr, me) ->
       printf("%d is preferred\n", me); leader = me; begin_epoch()
     }
+#ifdef NO_CONFIRMED_REMOVAL
+  :: d_step { leader != NOBODY && leader != me && IN(isr, me) -> printf("only %d stays\n", me); keeps_records(me) }
+#endif
   :: else
   fi
 }

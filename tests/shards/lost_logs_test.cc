@@ -91,6 +91,23 @@ TEST_CASE("A partition whose running replicas have all lost their logs is offlin
   }
 }
 
+TEST_CASE("A reassignment removes no copy while a replica that stays has lost its log") {
+  FiveRecords planes;
+  const bool stays_alone = GENERATE(true, false);
+  const auto target = stays_alone ? std::vector{NodeId(2)} : std::vector{NodeId(1), NodeId(2)};
+  planes.SetLog(2, std::nullopt);
+  RequireOk(planes.Admin()->AlterReassignments({{{"log", 0}, target}}, true).status());
+  REQUIRE(Soon([&] { return !planes.SeenBy(2).InIsr(NodeId(2)) || planes.removed() > 0; }));
+  REQUIRE(planes.SeenBy(2).replicas.size() == 3);
+
+  planes.SetLog(2, EpochEnds{At(0, 5)});
+  REQUIRE(Soon([&] {
+    Acknowledge(planes, 2, 1, At(0, 5)).IgnoreError();
+    return planes.removed() == 3 - std::ssize(target);
+  }));
+  CHECK(planes.SeenBy(2).lossy_leader_epoch == -1);
+}
+
 TEST_CASE("Eligible replicas that restart without their logs lose their places") {
   FiveRecords planes("3");
   planes.Restart(2, EpochEnds{At(0, 5)});
