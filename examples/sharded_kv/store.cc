@@ -103,6 +103,9 @@ void Store::OnFollow(const q::ShardPtr& shard) {
 
 // The loop ends with the shard, whose calls then fail.
 void Store::Fetch(const q::ShardPtr& shard) {
+  // An acknowledgement speaks for the disk, not for the records in memory.
+  if (!std::filesystem::exists(PathOf(shard->id())) && logs_.erase(shard->id()) > 0)
+    shard->ReportLostRecords().IgnoreError();
   absl::StatusOr<std::string> acknowledgement = shard->Acknowledge(LogOf(shard->id()).end());
   if (!acknowledgement.ok()) return;
   const auto done = [this, shard](const absl::StatusOr<std::string>& reply) { OnFetched(shard, reply); };

@@ -442,6 +442,7 @@ absl::StatusOr<std::string> HostedShard::Acknowledge(LogPosition end) const {
   const MutexLock lock(mutex_);
   if (status.ok() && !is_current_) status = Superseded(Outcome::kNotApplied);
   if (!status.ok()) return status;
+  silent_since_ = context_->clock->Now().nanos();
   Acknowledgement ack{id_, token_, context_->options.self, broker_epoch_, end, memory_->Acknowledge(end)};
   if (!leader_reads_committed_) ack.committed.reset();
   return ack.Encode();

@@ -57,6 +57,8 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   void Supersede();
   void EndLease() { lease_nanos_ = 0; }
   [[nodiscard]] Instant lease_end() const;
+  // When the application last acknowledged, or else when the shard began.
+  [[nodiscard]] Instant silent_since() const { return Instant::FromNanos(silent_since_); }
   [[nodiscard]] BrokerEpoch broker_epoch() const { return broker_epoch_; }
   [[nodiscard]] bool is_replicated() const { return topic_->kind == TopicKind::kReplicated; }
 
@@ -121,6 +123,7 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
 
   std::atomic<bool> is_current_{true};  // changes under mutex_
   std::atomic<int64_t> lease_nanos_{0};
+  mutable std::atomic<int64_t> silent_since_{context_->clock->Now().nanos()};
   SharedMoment last_confirmed_{Moment::Always()};  // a later barrier says nothing about this shard
 
   mutable Mutex mutex_;

@@ -13,6 +13,8 @@ namespace {
 
 constexpr int kTouchedPerSlice = 500;
 constexpr absl::Duration kHandOverPoll = absl::Milliseconds(2);
+// The manual asks a follower for an acknowledgement about every second.
+constexpr absl::Duration kFollowerSilenceMin = absl::Seconds(2);
 
 }  // namespace
 
@@ -407,6 +409,21 @@ void ShardTable::UpdateShard(Entry& entry, const PartitionInfo* info) {
     if (broker != nullptr) peers.push_back({replica, broker->epoch, broker->active()});
   }
   shard.Update(*entry.topic, *info, std::move(peers));
+  if (!shard.leads() && info->InIsr(parts_.options.self)) WatchSilence(entry);
+}
+
+// An idle partition's leader can't tell whether a silent follower still has its log. Only a log without a shard can be
+// described, so the follower gets a new one. If its log is intact, it keeps its place.
+void ShardTable::WatchSilence(Entry& entry) {
+  const Instant now = parts_.clock->Now();
+  const Instant due = entry.shard->silent_since() + std::max(parts_.options.replica_lag_time_max, kFollowerSilenceMin);
+  if (due <= now) {
+    entry.was_silent = true;
+    entry.shard->Supersede();
+  } else if (entry.silence_timer <= now) {
+    entry.silence_timer = due;
+    TouchAt(due, entry.shard->id());
+  }
 }
 
 void ShardTable::UpdateResignation(const PartitionId& id, Entry& entry, const PartitionInfo* info) {
@@ -471,9 +488,9 @@ std::optional<std::optional<EpochEnds>> ShardTable::DescribeLog(const PartitionI
   return std::nullopt;
 }
 
-bool ShardTable::OpenLog(const std::shared_ptr<HostedShard>& shard, LogMemory& memory) {
+bool ShardTable::OpenLog(const std::shared_ptr<HostedShard>& shard, LogMemory& memory, bool was_silent) {
   const bool is_relied_on = shard->leads() || !shard->info().removing_replicas.empty();
-  if (!is_relied_on && !memory.has_inherited_place()) return true;
+  if (!is_relied_on && !was_silent && !memory.has_inherited_place()) return true;
   const auto log = DescribeLog(shard->id(), shard->topic(), int64_t{shard->token()} + (shard->leads() ? 0 : 1));
   if (!log.has_value()) return false;
   if (memory.MayBegin(shard->token(), *log)) {
@@ -499,8 +516,8 @@ void ShardTable::BeginShard(const PartitionId& id, Entry& entry, const Partition
   if (entry.claim.has_value()) entry.claim->may_release = false;
   UpdateShard(entry, &info);
   CallPlane(id, entry, shard->leads() ? "the data plane's OnAcquired" : "the data plane's OnFollow",
-            [this, shard, memory = entry.memory] {
-              if (!shard->is_current() || (memory != nullptr && !OpenLog(shard, *memory))) return;
+            [this, shard, memory = entry.memory, was_silent = std::exchange(entry.was_silent, false)] {
+              if (!shard->is_current() || (memory != nullptr && !OpenLog(shard, *memory, was_silent))) return;
               shard->is_shown = true;
               shard->leads() ? parts_.plane->OnAcquired(shard) : parts_.plane->OnFollow(shard);
             });

@@ -105,6 +105,8 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
     bool hands_over = false;            // OnHandOver was called for `shard`
     bool has_log = false;               // the application may have stored something
     bool resigns = false;               // as the reporter knows it
+    bool was_silent = false;            // the next shard begins with a check of the log
+    Instant silence_timer;              // when the last one that was set fires
     std::vector<Done> reads;            // wait until the log has no shard
     std::vector<Delivery> early;        // messages that wait for the shard of `claim`
   };
@@ -142,6 +144,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   void Reconcile(const PartitionId& id);
   void UpdateClaim(const PartitionId& id, Entry& entry, const PartitionInfo* info);
   void UpdateShard(Entry& entry, const PartitionInfo* info);
+  void WatchSilence(Entry& entry);
   void UpdateResignation(const PartitionId& id, Entry& entry, const PartitionInfo* info);
   void TakeStep(const PartitionId& id, Entry& entry, const PartitionInfo* info);
   void EndShard(const PartitionId& id, Entry& entry);
@@ -157,7 +160,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   std::optional<std::optional<EpochEnds>> DescribeLog(const PartitionId& id, const std::string& topic,
                                                       int64_t epoch_end);
   // On the plane's thread. Returns false if the application must not get the shard.
-  bool OpenLog(const std::shared_ptr<HostedShard>& shard, LogMemory& memory);
+  bool OpenLog(const std::shared_ptr<HostedShard>& shard, LogMemory& memory, bool was_silent);
   void SayLost(const std::shared_ptr<HostedShard>& shard);
 
   const Parts parts_;

@@ -10,7 +10,9 @@ namespace {
 
 // Node 1 leads, and all three replicas have five committed records.
 struct FiveRecords : Planes {
-  explicit FiveRecords(const std::string& min_isr = "2", const std::string& lease_ms = "0") {
+  explicit FiveRecords(const std::string& min_isr = "2", const std::string& lease_ms = "0",
+                       std::function<void(NodeOptions&)> configure = {})
+      : Planes(std::move(configure)) {
     CreateLog(*this, min_isr, lease_ms);
     id = ShardOf(1)->id();
     for (const int node : {1, 2, 3}) SetLog(node, EpochEnds{At(0, 5)});
@@ -73,6 +75,18 @@ TEST_CASE("A follower that has lost records doesn't lead, until it has them agai
   RequireOk(planes->Stop(3));
   REQUIRE(planes.IsLedBy(32));
   CHECK(planes.SeenBy(2).lossy_leader_epoch == -1);
+}
+
+TEST_CASE("A silent follower leaves an idle ISR only if it has lost its log") {
+  FiveRecords planes("2", "0", [](NodeOptions& options) { options.broker.replica_lag_time_max = absl::Seconds(3); });
+  const ShardPtr first = planes.ShardOf(2);
+  REQUIRE(Soon([&] {
+    const ShardPtr shard = planes.ShardOf(2);
+    return shard != nullptr && shard != first;
+  }));
+  CHECK(planes.SeenBy(2).isr == Members({1, 2, 3}));
+  planes.SetLog(2, std::nullopt);
+  CHECK(Soon([&] { return !planes.SeenBy(1).InIsr(NodeId(2)); }));
 }
 
 TEST_CASE("A partition whose running replicas have all lost their logs is offline") {
