@@ -72,12 +72,13 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
 }
 
 // Returns why the report costs the replica its place in the ISR or the ELR, or an empty string if it doesn't.
-absl::string_view LossOfClaim(const PartitionInfo& partition, NodeId broker,
+absl::string_view LossOfClaim(TopicKind kind, const PartitionInfo& partition, NodeId broker,
                               const ReportLogsRequest::Partition& reported) {
   if (!metadata::HasClaim(partition, broker)) return {};
   if (!partition.InIsr(broker) && reported.log.intact_end < reported.log.end) return "is damaged";
   if (!metadata::SuspendsClaim(reported.doubt, partition, broker)) return {};
   if (reported.doubt == LogDoubt::kLost) return "was in a directory that has lost records";
+  if (kind == TopicKind::kReplicated) return {};  // CompareAllReplicas needs the last member's log
   const bool is_last = partition.isr.size() + partition.elr.size() == 1;
   return reported.doubt == LogDoubt::kTorn && is_last ? "may lack its last write" : "";
 }
@@ -93,21 +94,47 @@ std::string DescribeWinner(absl::string_view why, NodeId broker, const ReplicaLo
                       log.last_epoch, "; records from offset ", log.end, " on may be missing");
 }
 
-// Chooses among an application's replicas, if no member is beyond doubt. Any number of their logs may be old copies, so
-// they don't vouch for each other. The best of all logs has each acknowledged write that is left. An active replica
-// must have reported. `waits` is false once the election may do without the others.
+// The entries for the same partition that follow `reported`, which is an element of the request.
+std::vector<ReplicaLog> EarlierEpochsOf(const ReportLogsRequest& request,
+                                        const ReportLogsRequest::Partition& reported) {
+  std::vector<ReplicaLog> earlier;
+  auto next = request.partitions.begin() + (&reported - request.partitions.data());
+  while (++next != request.partitions.end() && next->id == reported.id) earlier.push_back(next->log);
+  return earlier;
+}
+
+// Whether the reported log may begin with all of `other`. Nothing is known about the epochs before its first listed
+// one.
+bool MayContinue(const LogReports::Report& report, const ReplicaLog& other) {
+  const ReplicaLog& first = report.earlier.empty() ? report.log : report.earlier.front();
+  if (first.last_epoch > other.last_epoch) return first.end > other.end;
+  const auto covers = [&](const ReplicaLog& own) { return own.last_epoch == other.last_epoch && own.end >= other.end; };
+  return covers(report.log) || std::ranges::any_of(report.earlier, covers);
+}
+
+// Chooses among an application's replicas, if no member is beyond doubt. Any number of their logs may have shrunk, so
+// they don't vouch for each other, and a replica without a place may have more. But a log that diverges from a member's
+// has only a deposed leader's records from there on, however late their epoch is.
+//
+// `member` is the best report of an active member. `waits` is false once the election may do without the others.
 Verdict CompareAllReplicas(const MetadataImage& image, const LogReports& reports, const PartitionId& id,
-                           const PartitionInfo& partition, bool waits) {
-  const NodeId best = reports.BestActive(image, id, partition);
-  const ReplicaLog& best_log = *reports.Find(image, id, partition, best);
+                           const PartitionInfo& partition, const LogReports::Report& member, bool waits) {
+  const LogReports::Report* best = &member;
+  const auto is_better = [&](const LogReports::Report& report) {
+    return report.log > best->log && (metadata::HasClaim(partition, report.broker) || MayContinue(report, member.log));
+  };
+  for (const NodeId replica : partition.replicas) {
+    const LogReports::Report* report = reports.FindReport(image, id, partition, replica);
+    if (report != nullptr && IsActive(image, replica) && is_better(*report)) best = report;
+  }
   PartitionTarget target{partition.isr, ElectionMode::kOnline, std::nullopt};
   ReplicaList awaited;
   for (const NodeId replica : partition.replicas) {
     if (image.FindBroker(replica) == nullptr) continue;  // the operator has given this broker up
-    const ReplicaLog* log = reports.Find(image, id, partition, replica);
-    if (log == nullptr || *log > best_log) {
+    const LogReports::Report* report = reports.FindReport(image, id, partition, replica);
+    if (report == nullptr || is_better(*report)) {
       awaited.push_back(replica);
-    } else if (*log == best_log && metadata::HasClaim(partition, replica) && IsActive(image, replica)) {
+    } else if (report->log == best->log && metadata::HasClaim(partition, replica) && IsActive(image, replica)) {
       target.confirmed.push_back(replica);
     }
   }
@@ -118,9 +145,9 @@ Verdict CompareAllReplicas(const MetadataImage& image, const LogReports& reports
   }
   const bool has_two_members = partition.isr.size() + partition.elr.size() > 1;
   if (awaited.empty() && has_two_members && !target.confirmed.empty()) return {std::move(target), {}};
-  target.isr = target.confirmed = {best};
+  target.isr = target.confirmed = {best->broker};
   target.is_lossy = true;
-  return {std::move(target), DescribeWinner("no replica can prove that it is complete", best, best_log)};
+  return {std::move(target), DescribeWinner("no replica can prove that it is complete", best->broker, best->log)};
 }
 
 // Chooses among the members of the ISR and the ELR. Returns nullopt if no active member has reported.
@@ -146,7 +173,7 @@ std::optional<Verdict> CompareMembers(const MetadataImage& image, const LogRepor
 
   const bool has_waited = now - best->since >= kSecondReportWait;
   if (image.KindOf(id.topic) == TopicKind::kReplicated)
-    return CompareAllReplicas(image, reports, id, partition, mode != ElectionMode::kUnclean || !has_waited);
+    return CompareAllReplicas(image, reports, id, partition, *best, mode != ElectionMode::kUnclean || !has_waited);
 
   bool is_compared = heard.size() > 1;
   bool are_all_torn = true;
@@ -203,9 +230,11 @@ std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& 
 
 }  // namespace
 
-bool LogReports::Add(const BrokerInfo& sender, const ReportLogsRequest::Partition& reported, Instant now) {
+bool LogReports::Add(const BrokerInfo& sender, const ReportLogsRequest::Partition& reported, Instant now,
+                     std::vector<ReplicaLog> earlier) {
   const NodeId broker = sender.id;
-  Report report{broker, sender.epoch, reported.leader_epoch, reported.log, reported.doubt, sender.active(), now};
+  Report report{broker,          sender.epoch, reported.leader_epoch, reported.log, reported.doubt,
+                sender.active(), now,          std::move(earlier)};
   std::vector<Report>& known = reports_[reported.id];
   for (const Report& other : known) {
     if (other.broker == broker && other.broker_epoch == sender.epoch && other.leader_epoch == report.leader_epoch)
@@ -299,12 +328,14 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
       continue;
     }
     PartitionTarget target{current->isr, unclean.ModeOf(id.topic), std::nullopt};
-    if (const absl::string_view loss = LossOfClaim(*current, request.broker, reported); !loss.empty()) {
+    if (const absl::string_view loss = LossOfClaim(image.KindOf(id.topic), *current, request.broker, reported);
+        !loss.empty()) {
       target.distrusted = request.broker;
       target.best_log = reports.BestActive(image, id, *current);
       damaged.Add(image, id, absl::StrCat("the log of broker ", request.broker.value(), " ", loss));
     } else if (current->leader == kNoNode) {
-      const bool is_new = reports.Add(*image.FindBroker(request.broker), reported, now);
+      const bool is_new =
+          reports.Add(*image.FindBroker(request.broker), reported, now, EarlierEpochsOf(request, reported));
       Verdict verdict = Judge(image, reports, id, *current, target.mode, now);
       if (!verdict.target.has_value()) {
         if (is_new) offline.Add(image, id, verdict.cause);

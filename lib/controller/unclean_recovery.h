@@ -7,7 +7,8 @@
 // a deposed leader may have a long log that ends in uncommitted records.
 //
 // The reports also settle doubts about members of the ISR or the ELR (metadata/log_doubt.h). Each member once had all
-// committed records, so the better of two members' logs is complete unless both disks have failed.
+// committed records, so the better of two members' logs is complete unless both disks have failed. An application's
+// logs are all compared (docs/internals/protocol.md).
 //
 // If a data directory fails, the broker reports the replicas in that directory as offline. An offline replica loses its
 // leadership and leaves the ISR and the ELR. For the election above, an offline replica counts as not having reported
@@ -48,13 +49,15 @@ class LogReports {
     int32_t leader_epoch = -1;
     ReplicaLog log;
     metadata::LogDoubt doubt = metadata::LogDoubt::kNone;
-    bool is_active = false;  // the broker's state, which changes what the partition waits for
-    Instant since;           // when the broker first reported in these two epochs
+    bool is_active = false;                // the broker's state, which changes what the partition waits for
+    Instant since;                         // when the broker first reported in these two epochs
+    std::vector<ReplicaLog> earlier = {};  // where an application's log ends its last few epochs before `log`
     friend bool operator==(const Report&, const Report&) = default;
   };
 
   // Stores the report. Returns false if an identical report was already stored.
-  bool Add(const BrokerInfo& sender, const ReportLogsRequest::Partition& reported, Instant now);
+  bool Add(const BrokerInfo& sender, const ReportLogsRequest::Partition& reported, Instant now,
+           std::vector<ReplicaLog> earlier = {});
   void Forget(const PartitionId& id) { reports_.erase(id); }
   void ForgetTopic(const TopicId& topic);
   void Clear() {

@@ -1,5 +1,7 @@
 #include "reports/log_reporter.h"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
 #include "metadata/image_state.h"
@@ -8,6 +10,14 @@ namespace quorate::node {
 namespace {
 
 constexpr absl::Duration kReportTimeout = absl::Seconds(5);
+constexpr size_t kEarlierEpochsMax = 9;
+
+// The controller needs the earlier epochs of an application's replica that has no place. They follow its report as
+// further entries for the same partition, which release 0.4 skips.
+size_t EarlierEpochsToReport(TopicKind kind, const PartitionInfo& partition, NodeId self) {
+  const bool is_compared = kind == TopicKind::kReplicated && partition.leader == kNoNode;
+  return is_compared && !metadata::HasClaim(partition, self) ? kEarlierEpochsMax : 0;
+}
 
 bool NeedsLogReport(const metadata::PartitionState& partition, NodeId self, metadata::LogDoubt worst_doubt) {
   if (partition.leader() != kNoNode) return partition.InElr(self);
@@ -133,6 +143,8 @@ void LogReporter::ReadBatchLocked(const PartitionId& from) {
   for (size_t taken = 0; at != watched_.end() && taken < controller::kReportedLogsMax; ++at, ++taken) {
     std::optional<PartitionInfo> partition = image_->FindPartition(at->topic, at->partition);
     if (!partition.has_value()) continue;
+    taken += EarlierEpochsToReport(logs_->kind(), *partition, self_);
+    if (taken >= controller::kReportedLogsMax) break;
     if (offline_.contains(*at)) {
       if (HasRoleOrMayGetOne(*partition, self_))
         batch_->request.partitions.push_back({*at, partition->leader_epoch, {}, true});
@@ -158,6 +170,9 @@ void LogReporter::OnLogRead(const PartitionId& id, const PartitionInfo& partitio
     const controller::ReplicaLog& log = reading->log;
     if (partition.leader == kNoNode || log.intact_end < log.end || doubt == metadata::LogDoubt::kLost)
       batch_->request.partitions.push_back({id, partition.leader_epoch, log, reading->offline, doubt});
+    const size_t epochs = std::min(reading->earlier.size(), EarlierEpochsToReport(logs_->kind(), partition, self_));
+    for (const controller::ReplicaLog& earlier : std::span(reading->earlier).last(epochs))
+      batch_->request.partitions.push_back({id, partition.leader_epoch, earlier, false, doubt});
   }
   FinishReadLocked();
 }

@@ -21,7 +21,8 @@ class LogSource {
   struct Reading {
     controller::ReplicaLog log = {};
     metadata::LogDoubt doubt = metadata::LogDoubt::kNone;
-    bool offline = false;  // the replica gives up every role, and `log` says nothing
+    bool offline = false;                              // the replica gives up every role, and `log` says nothing
+    std::vector<controller::ReplicaLog> earlier = {};  // where an application's log ends each earlier epoch, ascending
   };
   // nullopt: the log must not be reported now.
   using Done = absl::AnyInvocable<void(std::optional<Reading>) &&>;

@@ -93,8 +93,12 @@ std::optional<node::LogSource::Reading> LogMemory::Report(int32_t epoch, const s
   if (epoch != epoch_) return std::nullopt;
   Check(log);
   node::LogSource::Reading reading;
-  if (log.has_value() && !log->empty())
-    reading.log = {log->back().epoch.value(), log->back().end.value(), log->back().end.value()};
+  if (log.has_value() && !log->empty()) {
+    for (const LogPosition& end : *log)
+      reading.earlier.push_back({end.epoch.value(), end.end.value(), end.end.value()});
+    reading.log = reading.earlier.back();
+    reading.earlier.pop_back();
+  }
   // A sole replica has nothing to be compared with.
   if (is_doubted_ && !is_sole_) reading.doubt = metadata::kDoubtOfApplications;
   if (resigns()) reading.doubt = metadata::LogDoubt::kLost;

@@ -300,6 +300,21 @@ TEST_CASE("two restarted logs of an application don't vouch for each other") {
   }
 }
 
+TEST_CASE("a later epoch beats a member's log only if it continues that log") {
+  RestartedShards c(/*has_6_left_isr=*/true);
+  const bool is_last_member = GENERATE(false, true);
+  if (is_last_member) c.Report(5, {}, LogDoubt::kLost);
+  c.ReportEnd(5, is_last_member ? 0 : 5);
+  for (int repeats = 0; repeats < 2; ++repeats) c.ReportEnd(4, 5);
+  const int64_t shared = GENERATE(4, 5);
+  const int32_t epoch = c.At(c.id).leader_epoch;
+  ReportLogsRequest request{NodeId(6), c.Beat(6).epoch};
+  for (const ReplicaLog& log : {ReplicaLog{1, 9, 9}, ReplicaLog{0, shared, shared}})
+    request.partitions.push_back({c.id, epoch, log, false, metadata::kDoubtOfApplications});
+  REQUIRE(c.Take(c.controller().ReportLogs(request, c.ctx())).ok());
+  CHECK(c.At(c.id).leader == NodeId(shared == 5 ? 6 : 4));
+}
+
 TEST_CASE("two empty logs of an application wait for the third member's") {
   RestartedShards c;
   c.Report(4, {}, metadata::kDoubtOfApplications);

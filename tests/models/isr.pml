@@ -9,11 +9,14 @@
 // Properties, checked whenever a replica begins to lead:
 // * incomplete_leader: it lacks a committed record, although no election was marked as lossy. Two hidden losses excuse
 //   that, because they may have hit all members.
-// * lost_record: it lacks an acknowledged record that another replica still has, even after a lossy election.
+// * lost_record: it lacks a record that another replica still has, and that a leader has committed together with one of
+//   its own. That holds even after a lossy election.
+// * replaced_record, checked at the election: it lacks any committed record that the best member has reported.
 //
 // Assumptions:
 // * The metadata log is right, so the controller is one process that forgets nothing.
 // * A log loses a suffix, or all of itself. A leader's application reports that before it writes again.
+// * A report lists all epochs of its log.
 // * At most UNSEEN times, a log is shortened and a restart hides it: by default, every time. Any number of logs may vanish.
 // * A deposed leader works on until it learns of that, but no longer than until its successor begins.
 //
@@ -27,7 +30,8 @@
 // small: RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1
 // large: RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=3
 // large: RECORDS=2 EPOCHS=2 LOSSES=1 RESTARTS=1
-// large: RECORDS=2 EPOCHS=3 LOSSES=0 RESTARTS=1 MIN_ISR=1
+// large: RECORDS=2 EPOCHS=4 LOSSES=0 RESTARTS=1 MIN_ISR=1
+// large: RECORDS=2 EPOCHS=3 LOSSES=1 RESTARTS=0 MIN_ISR=1
 // large: RECORDS=1 EPOCHS=4 LOSSES=1 RESTARTS=1
 // large: RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1 LATE=1
 // breaks incomplete_leader: NO_PROMISE_CHECK RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=0
@@ -40,7 +44,9 @@
 //   test: tests/shards/lost_logs_test.cc: A reassignment removes no copy while a replica that stays has lost its log
 // breaks incomplete_leader: NO_COMPARISON RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1
 //   test: tests/controller/log_recovery_test.cc: an eligible replica with a torn write leads only after a comparison
-// breaks lost_record: NO_LAST_EPOCH RECORDS=2 EPOCHS=3 LOSSES=0 RESTARTS=1 MIN_ISR=1
+// breaks replaced_record: NO_DIVERGENCE_CHECK RECORDS=2 EPOCHS=4 LOSSES=0 RESTARTS=1 MIN_ISR=1
+//   test: tests/shards/lost_logs_test.cc: A deposed leader's records don't replace older ones that its successor has committed
+// breaks lost_record: NO_LAST_EPOCH RECORDS=2 EPOCHS=3 LOSSES=1 RESTARTS=0 MIN_ISR=1
 //   test: tests/controller/log_recovery_test.cc: if all brokers may have lost data, the most complete log wins once all brokers have reported
 // breaks incomplete_leader: NO_STANDING_WATERMARK RECORDS=1 EPOCHS=2 LOSSES=0 RESTARTS=0
 //   test: tests/partition/isr_rules_test.cc: nothing commits while a replica outside the ISR is eligible
@@ -110,7 +116,7 @@ byte committed;
 byte answered;  // the set of records that were committed in their own epochs
 byte losses, restarts, unseen;
 byte me, learners;  // within one step
-hidden byte incomplete_leader, lost_record, i, best, equals, waits_for;
+hidden byte incomplete_leader, lost_record, replaced_record, i, best, member, rivals, equals, waits_for;
 
 // ---- The controller ----
 
@@ -179,7 +185,15 @@ inline elect() {
   if
   :: trusted & PLACES -> equals = trusted & PLACES
   :: else ->
-    find_best(reporters);
+    find_best(reporters & PLACES);
+    member = (equals -> reported[FIRST(equals)] : 0);
+    rivals = reporters;
+#ifndef NO_DIVERGENCE_CHECK
+    for (i : 0 .. 2) { if :: !IN(PLACES, i) && !HAS(reported[i], member) -> DROP(rivals, i) :: else fi }
+#endif
+    find_best(rivals);
+    replaced_record = prefix[committed] & prefix[member] & ~prefix[reported[FIRST(equals)]];
+    assert(!replaced_record);
     if
     :: equals & PLACES && SIZE(PLACES) > 1 -> equals = equals & PLACES
     :: else -> isr = 0; elr = 0; lossy_epoch = epoch + 1; printf("  the election is lossy\n")
@@ -241,7 +255,7 @@ inline learn(r) {
 inline report(r) {
   check_log(r);
   if
-  :: IN(resigning & PLACES, r) || (IN(doubted, r) && PLACES == BIT(r)) -> take_place(r)
+  :: IN(resigning & PLACES, r) -> take_place(r)
   :: else -> ADD(reporters, r); reported[r] = last[r]; trusted = trusted | (BIT(r) & ~doubted)
   fi
 }

@@ -201,6 +201,19 @@ TEST_CASE("A leader steps down when a follower has committed records that it lac
   CHECK(planes.IsLedBy(21));
 }
 
+TEST_CASE("A deposed leader's records don't replace older ones that its successor has committed") {
+  FiveRecords planes("1");
+  planes.SetLog(3, EpochEnds{At(0, 6)});
+  RequireOk(planes.ShardOf(1)->Resign());
+  REQUIRE(planes.IsLedBy(2));
+  planes.SetLog(2, EpochEnds{At(0, 5), At(planes.ShardOf(2)->token(), 9)});
+  RequireOk(planes.ShardOf(2)->Resign());
+  REQUIRE(planes.IsLedBy(23));
+  REQUIRE(planes.ShardOf(3)->committed() == Offset(6));
+  planes.Restart(3, EpochEnds{At(0, 6)});
+  CHECK(planes.IsLedBy(233));
+}
+
 TEST_CASE("A follower that has cut an uncommitted tail may lead") {
   FiveRecords planes;
   RequireOk(Acknowledge(planes, 3, 1, At(0, 7)).status());
