@@ -198,7 +198,8 @@ absl::Status CheckImage(const MetadataImage& image, CheckMoment moment) {
 
 namespace {
 
-absl::Status CheckChange(const PartitionId& id, const PartitionInfo& before, const PartitionInfo& after) {
+absl::Status CheckChange(const PartitionId& id, TopicKind kind, const PartitionInfo& before,
+                         const PartitionInfo& after) {
   const int32_t changes = after.partition_epoch - before.partition_epoch;
   const int32_t elections = after.leader_epoch - before.leader_epoch;
   const bool moved = before.leader != after.leader;
@@ -209,7 +210,9 @@ absl::Status CheckChange(const PartitionId& id, const PartitionInfo& before, con
   }
   const bool lost_replica = !std::all_of(before.replicas.begin(), before.replicas.end(),
                                          [&](NodeId replica) { return after.HasReplica(replica); });
-  if (changes == 1 && elections != (moved || lost_replica ? 1 : 0)) {
+  // An application's leader confirms a removal in an epoch of its own.
+  const bool may_confirm = kind == TopicKind::kReplicated && !after.removing_replicas.empty();
+  if (changes == 1 && !may_confirm && elections != (moved || lost_replica ? 1 : 0)) {
     return Broken(absl::StrCat("partition ", Show(id), " has leader epoch +", elections, " where its leader ",
                                moved ? "changed" : "stayed"));
   }
@@ -270,7 +273,7 @@ absl::Status HistoryChecker::Observe(const MetadataImagePtr& image, const Metada
           status = Broken(absl::StrCat("a recovery reuses an epoch of partition ", Show(id)));
         }
       } else if (before) {
-        status = CheckChange(id, *before, after);
+        status = CheckChange(id, image->KindOf(id.topic), *before, after);
       }
       return status.ok();
     });
