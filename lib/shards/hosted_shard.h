@@ -37,10 +37,6 @@ struct ShardTopic {
   friend bool operator==(const ShardTopic&, const ShardTopic&) = default;
 };
 
-// A node registers the newest version of acknowledgements that it reads, as a feature that is never finalized.
-inline constexpr absl::string_view kAcknowledgementFeature = "quorate.shard.acknowledgement";
-inline constexpr uint8_t kAcknowledgementVersionMax = 2;
-
 // Fails unless the epochs and offsets ascend, and the last epoch is below `epoch_end`.
 absl::Status CheckEpochEnds(const EpochEnds& log, int64_t epoch_end);
 
@@ -61,6 +57,8 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   void Supersede();
   void EndLease() { lease_nanos_ = 0; }
   [[nodiscard]] Instant lease_end() const;
+  // When the application last acknowledged, or else when the shard began.
+  [[nodiscard]] Instant silent_since() const { return Instant::FromNanos(silent_since_); }
   [[nodiscard]] BrokerEpoch broker_epoch() const { return broker_epoch_; }
   [[nodiscard]] bool is_replicated() const { return topic_->kind == TopicKind::kReplicated; }
 
@@ -106,6 +104,7 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   [[nodiscard]] absl::Status CheckReplicated(bool as_leader) const;
   absl::Status ExtendLog(Instant now, Offset end, partition::Effects* out) QUORATE_REQUIRES(mutex_);
   [[nodiscard]] bool CanJudge(Epoch last_epoch, Offset committed) const QUORATE_REQUIRES(mutex_);
+  [[nodiscard]] std::optional<partition::IsrProposal> ConfirmRemoval() const QUORATE_REQUIRES(mutex_);
   void NotifyIfDue(Instant now, const partition::FollowerFetch& accepted) QUORATE_REQUIRES(mutex_);
   // Gives up the replica's place. `cause` is a literal.
   absl::Status Withdraw(absl::string_view cause);
@@ -124,6 +123,7 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
 
   std::atomic<bool> is_current_{true};  // changes under mutex_
   std::atomic<int64_t> lease_nanos_{0};
+  mutable std::atomic<int64_t> silent_since_{context_->clock->Now().nanos()};
   SharedMoment last_confirmed_{Moment::Always()};  // a later barrier says nothing about this shard
 
   mutable Mutex mutex_;

@@ -83,9 +83,11 @@ enum class EventKind : uint8_t {
   // Only AddDirectoryMoves inserts these two.
   kMoveReplicas,
   kInterruptMove,
-  // Only AddShards inserts these two.
+  // Only AddShards inserts these.
+  kShortenShardLogs,
   kLoseShardLogs,
   kBlankShardVolumes,
+  kMoveToLostLog,
   // The kinds below hit the metadata log, and come from a fourth generator.
   kBlankVolume,
   kBlankAndRestart,

@@ -125,8 +125,10 @@ class Simulation {
       case EventKind::kMoveReplicas:
       case EventKind::kInterruptMove:
         return moves_.Apply(event.kind, machine.is_broker() ? machine : cluster_.At(1), random);
+      case EventKind::kShortenShardLogs:
       case EventKind::kLoseShardLogs:
       case EventKind::kBlankShardVolumes:
+      case EventKind::kMoveToLostLog:
         return LoseShardLogs(event.kind, machine.is_broker() ? machine : cluster_.At(1), random);
       case EventKind::kBlankVolume:
         volumes_.Blank(machine, random);
@@ -151,14 +153,20 @@ class Simulation {
     EndFaults();
   }
 
-  // Restarts may hide the loss of only one replica. So earlier losses heal first, and a loss of two heals at once.
+  // Nothing exposes a loss that restarts hide on all replicas. So earlier losses heal first, and a loss of two at once.
   void LoseShardLogs(EventKind kind, Machine& broker, Random& random) {
     events_.Heal();
     CheckShards();
     if (kind == EventKind::kBlankShardVolumes) return shards_.BlankVolumesBeside(broker, random);
-    const bool hits_two = random.Below(3) == 0;
-    shards_.LoseLogs(broker, hits_two, random);
-    if (!hits_two) return;
+    if (kind == EventKind::kShortenShardLogs) {
+      shards_.ShortenLogsBeside(broker, random);
+    } else if (kind == EventKind::kMoveToLostLog) {
+      shards_.MoveToLostLogs(broker, random);
+    } else {
+      const bool hits_two = random.Below(3) == 0;
+      shards_.LoseLogs(broker, hits_two, random);
+      if (!hits_two) return;
+    }
     events_.Heal();
     CheckShards();
   }
@@ -232,10 +240,7 @@ class Simulation {
   // Whether the partition is allowed to stay unavailable. That is the case when the only copy of a record is damaged,
   // because an operator must then decide how to continue.
   bool MayBeStuck(const PartitionHistory& partition) {
-    // The ledger doesn't follow a share group's state, so that topic counts once all its replicas have lost data.
-    const bool may_lack_state = partition.topic == kShareStateTopic && cluster_.IsDamaged(partition.name) &&
-                                std::ssize(partition.impaired) >= partition.replicas;
-    return !ledger_.HasIntactReplica(partition) || partition.lacks_whole_copy || may_lack_state;
+    return !ledger_.HasIntactReplica(partition) || partition.lacks_whole_copy;
   }
 
   bool MustBeWritable(const PartitionHistory& partition) {
@@ -245,7 +250,7 @@ class Simulation {
       return replica.value() != faulty_node_ &&
              (faulty_node_ == 0 || !cluster_.At(replica.value()).IsDamaged(partition.name));
     });
-    return healthy >= partition.min_isr;
+    return healthy >= std::min(partition.min_isr, partition.replicas);
   }
 
   // Whether the controller has made the faulty node the partition's leader. That can happen with kRejectingLinks:
@@ -287,6 +292,7 @@ class Simulation {
       workload_.WorkOnShards();
       return shards_.MissingService();
     });
+    cluster_.shards().NoteRepairs(cluster_.image());
   }
 
   void CheckShares() {
@@ -447,7 +453,8 @@ class Simulation {
     TransactionLoops& loops = workload_.transactions();
     if (!cluster_.plan().transactions || report_.failed()) return;
     for (const PartitionHistory* partition : ledger_.LivePartitions()) {
-      if (!IsOrdinaryTopic(partition->topic) && !MustBeReadable(*partition)) return;
+      const bool is_needed = !IsOrdinaryTopic(partition->topic) && partition->topic != kShareStateTopic;
+      if (is_needed && !MustBeReadable(*partition)) return;
     }
     report_.Count("transaction checks");
     const auto holds = [&](const std::string& property, std::string (TransactionLoops::*problem)()) {

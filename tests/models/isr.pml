@@ -3,16 +3,21 @@
 //
 // The replicas are an application's, which can prove the least: a log can shrink or vanish while its node runs, and
 // every restart puts it in doubt. A broker's journal has the same leader and controller. Its proofs of an intact log,
-// the timeout after a crash, reassignments and unclean elections aren't modelled.
+// the timeout after a crash, added replicas and unclean elections aren't modelled. A reassignment removes replicas only
+// when one that stays has begun to lead, so the step "is preferred" and lost_record cover the removal of all others.
 //
 // Properties, checked whenever a replica begins to lead:
-// * incomplete_leader: it lacks a committed record, although no election was marked as lossy.
-// * lost_record: it lacks an acknowledged record that another replica still has, even after a lossy election.
+// * incomplete_leader: it lacks a committed record, although no election was marked as lossy. Two hidden losses excuse
+//   that, because they may have hit all members.
+// * lost_record: it lacks a record that another replica still has, and that a leader has committed together with one of
+//   its own. That holds even after a lossy election.
+// * replaced_record, checked at the election: it lacks any committed record that the best member has reported.
 //
 // Assumptions:
 // * The metadata log is right, so the controller is one process that forgets nothing.
 // * A log loses a suffix, or all of itself. A leader's application reports that before it writes again.
-// * At most UNSEEN times, a log is shortened and a restart hides it. Any number of logs may vanish.
+// * A report lists all epochs of its log.
+// * At most UNSEEN times, a log is shortened and a restart hides it: by default, every time. Any number of logs may vanish.
 // * A deposed leader works on until it learns of that, but no longer than until its successor begins.
 //
 // With LATE=1, each node learns the metadata late, and may skip versions; otherwise all learn them at once. A leader hears
@@ -23,9 +28,10 @@
 // MIN_ISR is min.insync.replicas.
 //
 // small: RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1
-// large: RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2
+// large: RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=3
 // large: RECORDS=2 EPOCHS=2 LOSSES=1 RESTARTS=1
-// large: RECORDS=2 EPOCHS=3 LOSSES=0 RESTARTS=1 MIN_ISR=1
+// large: RECORDS=2 EPOCHS=4 LOSSES=0 RESTARTS=1 MIN_ISR=1
+// large: RECORDS=2 EPOCHS=3 LOSSES=1 RESTARTS=0 MIN_ISR=1
 // large: RECORDS=1 EPOCHS=4 LOSSES=1 RESTARTS=1
 // large: RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1 LATE=1
 // breaks incomplete_leader: NO_PROMISE_CHECK RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=0
@@ -34,9 +40,13 @@
 //   test: tests/shards/log_memory_test.cc: A lower acknowledgement takes no promise back
 // breaks incomplete_leader: NO_BLANK_CHECK RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2 UNSEEN=0
 //   test: tests/shards/lost_logs_test.cc: Eligible replicas that restart without their logs lose their places
+// breaks lost_record: NO_CONFIRMED_REMOVAL RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=0
+//   test: tests/shards/lost_logs_test.cc: A reassignment removes no copy while a replica that stays has lost its log
 // breaks incomplete_leader: NO_COMPARISON RECORDS=1 EPOCHS=2 LOSSES=1 RESTARTS=1
 //   test: tests/controller/log_recovery_test.cc: an eligible replica with a torn write leads only after a comparison
-// breaks lost_record: NO_LAST_EPOCH RECORDS=2 EPOCHS=3 LOSSES=0 RESTARTS=1 MIN_ISR=1
+// breaks replaced_record: NO_DIVERGENCE_CHECK RECORDS=2 EPOCHS=4 LOSSES=0 RESTARTS=1 MIN_ISR=1
+//   test: tests/shards/lost_logs_test.cc: A deposed leader's records don't replace older ones that its successor has committed
+// breaks lost_record: NO_LAST_EPOCH RECORDS=2 EPOCHS=3 LOSSES=1 RESTARTS=0 MIN_ISR=1
 //   test: tests/controller/log_recovery_test.cc: if all brokers may have lost data, the most complete log wins once all brokers have reported
 // breaks incomplete_leader: NO_STANDING_WATERMARK RECORDS=1 EPOCHS=2 LOSSES=0 RESTARTS=0
 //   test: tests/partition/isr_rules_test.cc: nothing commits while a replica outside the ISR is eligible
@@ -48,8 +58,8 @@
 //   test: tests/partition/isr_rules_test.cc: a deposed leader's record doesn't count for another one at its offset
 // breaks incomplete_leader: NO_BROKER_EPOCH RECORDS=1 EPOCHS=1 LOSSES=1 RESTARTS=1
 //   test: tests/controller/log_recovery_test.cc: a follower isn't admitted for what it acknowledged before its restart
-// breaks incomplete_leader: UNSEEN=2 RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2
-//   test: tests/shards/lost_logs_test.cc: A leader steps down when a follower has committed records that it lacks
+// breaks lost_record: NO_THIRD_LOG RECORDS=1 EPOCHS=2 LOSSES=2 RESTARTS=2
+//   test: tests/controller/log_recovery_test.cc: two restarted logs of an application don't vouch for each other
 
 #ifndef MIN_ISR
 #define MIN_ISR 2
@@ -58,7 +68,7 @@
 #define LATE 0
 #endif
 #ifndef UNSEEN
-#define UNSEEN 1
+#define UNSEEN LOSSES
 #endif
 
 // A set of replicas is a bit mask.
@@ -106,7 +116,7 @@ byte committed;
 byte answered;  // the set of records that were committed in their own epochs
 byte losses, restarts, unseen;
 byte me, learners;  // within one step
-hidden byte incomplete_leader, lost_record, i, best, equals, waits_for;
+hidden byte incomplete_leader, lost_record, replaced_record, i, best, member, rivals, equals, waits_for;
 
 // ---- The controller ----
 
@@ -161,17 +171,33 @@ inline find_best(set) {
 }
 
 #ifdef NO_COMPARISON
-#define COMPARED 1
+#define IS_COMPARED (reporters & PLACES)
 #else
-#define COMPARED 2
+#define IS_COMPARED (reporters == ALL)
 #endif
-#define MAY_ELECT (trusted & PLACES || SIZE(reporters & PLACES) >= COMPARED || (!PLACES && reporters == ALL))
+#ifdef NO_THIRD_LOG
+#define MAY_ELECT (trusted & PLACES || IS_COMPARED || SIZE(reporters & PLACES) > 1)
+#else
+#define MAY_ELECT (trusted & PLACES || IS_COMPARED)
+#endif
 
 inline elect() {
   if
   :: trusted & PLACES -> equals = trusted & PLACES
-  :: !PLACES -> find_best(ALL); lossy_epoch = epoch + 1; printf("  the election is lossy\n")
-  :: else -> find_best(reporters & PLACES)
+  :: else ->
+    find_best(reporters & PLACES);
+    member = (equals -> reported[FIRST(equals)] : 0);
+    rivals = reporters;
+#ifndef NO_DIVERGENCE_CHECK
+    for (i : 0 .. 2) { if :: !IN(PLACES, i) && !HAS(reported[i], member) -> DROP(rivals, i) :: else fi }
+#endif
+    find_best(rivals);
+    replaced_record = prefix[committed] & prefix[member] & ~prefix[reported[FIRST(equals)]];
+    assert(!replaced_record);
+    if
+    :: equals & PLACES && SIZE(PLACES) > 1 -> equals = equals & PLACES
+    :: else -> isr = 0; elr = 0; lossy_epoch = epoch + 1; printf("  the election is lossy\n")
+    fi
   fi;
   equals = (equals & isr -> equals & isr : BIT(FIRST(equals)));
   set_isr(equals);
@@ -229,18 +255,22 @@ inline learn(r) {
 inline report(r) {
   check_log(r);
   if
-  :: IN(resigning & PLACES, r) || (IN(doubted, r) && PLACES == BIT(r)) -> take_place(r)
+  :: IN(resigning & PLACES, r) -> take_place(r)
   :: else -> ADD(reporters, r); reported[r] = last[r]; trusted = trusted | (BIT(r) & ~doubted)
   fi
 }
 
 // ---- Leading and following ----
 
-inline lead(r) {
-  incomplete_leader = !HAS(last[r], committed) && lossy_epoch <= acting_epoch;
-  assert(!incomplete_leader);
+inline keeps_records(r) {
   lost_record = answered & ~prefix[last[r]] & (prefix[last[0]] | prefix[last[1]] | prefix[last[2]]);
-  assert(!lost_record);
+  assert(!lost_record)
+}
+
+inline lead(r) {
+  incomplete_leader = !HAS(last[r], committed) && lossy_epoch <= acting_epoch && unseen < 2;
+  assert(!incomplete_leader);
+  keeps_records(r);
   do :: !HAS(last[r], committed) -> committed = before[committed] :: else -> break od;
   answered = answered & prefix[last[r]];
   stop_leading();
@@ -376,6 +406,9 @@ inline step_of_replica() {
       epoch < EPOCHS && leader != NOBODY && leader != me && IN(isr, me) ->
       printf("%d is preferred\n", me); leader = me; begin_epoch()
     }
+#ifdef NO_CONFIRMED_REMOVAL
+  :: d_step { leader != NOBODY && leader != me && IN(isr, me) -> printf("only %d stays\n", me); keeps_records(me) }
+#endif
   :: else
   fi
 }

@@ -10,7 +10,9 @@ namespace {
 
 // Node 1 leads, and all three replicas have five committed records.
 struct FiveRecords : Planes {
-  explicit FiveRecords(const std::string& min_isr = "2", const std::string& lease_ms = "0") {
+  explicit FiveRecords(const std::string& min_isr = "2", const std::string& lease_ms = "0",
+                       std::function<void(NodeOptions&)> configure = {})
+      : Planes(std::move(configure)) {
     CreateLog(*this, min_isr, lease_ms);
     id = ShardOf(1)->id();
     for (const int node : {1, 2, 3}) SetLog(node, EpochEnds{At(0, 5)});
@@ -75,6 +77,18 @@ TEST_CASE("A follower that has lost records doesn't lead, until it has them agai
   CHECK(planes.SeenBy(2).lossy_leader_epoch == -1);
 }
 
+TEST_CASE("A silent follower leaves an idle ISR only if it has lost its log") {
+  FiveRecords planes("2", "0", [](NodeOptions& options) { options.broker.replica_lag_time_max = absl::Seconds(3); });
+  const ShardPtr first = planes.ShardOf(2);
+  REQUIRE(Soon([&] {
+    const ShardPtr shard = planes.ShardOf(2);
+    return shard != nullptr && shard != first;
+  }));
+  CHECK(planes.SeenBy(2).isr == Members({1, 2, 3}));
+  planes.SetLog(2, std::nullopt);
+  CHECK(Soon([&] { return !planes.SeenBy(1).InIsr(NodeId(2)); }));
+}
+
 TEST_CASE("A partition whose running replicas have all lost their logs is offline") {
   FiveRecords planes;
   for (const int node : {2, 3}) planes.SetLog(node, std::nullopt);
@@ -89,6 +103,23 @@ TEST_CASE("A partition whose running replicas have all lost their logs is offlin
     REQUIRE(planes.IsLedBy(2));
     CHECK(TruncationMayLoseRecords({At(0, 5)}, planes.SeenBy(2)));
   }
+}
+
+TEST_CASE("A reassignment removes no copy while a replica that stays has lost its log") {
+  FiveRecords planes;
+  const bool stays_alone = GENERATE(true, false);
+  const auto target = stays_alone ? std::vector{NodeId(2)} : std::vector{NodeId(1), NodeId(2)};
+  planes.SetLog(2, std::nullopt);
+  RequireOk(planes.Admin()->AlterReassignments({{{"log", 0}, target}}, true).status());
+  REQUIRE(Soon([&] { return !planes.SeenBy(2).InIsr(NodeId(2)) || planes.removed() > 0; }));
+  REQUIRE(planes.SeenBy(2).replicas.size() == 3);
+
+  planes.SetLog(2, EpochEnds{At(0, 5)});
+  REQUIRE(Soon([&] {
+    Acknowledge(planes, 2, 1, At(0, 5)).IgnoreError();
+    return planes.removed() == 3 - std::ssize(target);
+  }));
+  CHECK(planes.SeenBy(2).lossy_leader_epoch == -1);
 }
 
 TEST_CASE("Eligible replicas that restart without their logs lose their places") {
@@ -139,18 +170,48 @@ TEST_CASE("A sole replica that reports lost records leads again by a lossy elect
   }));
 }
 
+TEST_CASE("Two replicas that restart with old copies wait for the third") {
+  FiveRecords planes("3");
+  for (const int node : {2, 3}) planes.Restart(node, EpochEnds{At(0, 3)});
+  RequireOk(planes->Stop(1));
+  REQUIRE(Soon([&] { return *planes.leaders != 0 || planes.ReportsOffline(2) || planes.ReportsOffline(3); }));
+  SECTION("until it returns") {
+    RequireOk(planes->Start(1));
+    CHECK(planes.IsLedBy(1));
+  }
+  SECTION("or an operator gives it up") {
+    RequireOk(planes.Admin()->UnregisterBroker(NodeId(1)));
+    CHECK(planes.IsLedBy(2));
+  }
+}
+
 TEST_CASE("A leader steps down when a follower has committed records that it lacks") {
   FiveRecords planes("3");
-  // Two restarts hide two losses, so the comparison of these logs elects an incomplete one.
+  // Two restarts hide two losses, and the third log can't be read during the comparison.
   for (const int node : {2, 3}) planes.Restart(node, EpochEnds{At(0, 3)});
+  planes.SetLog(1, std::nullopt);
   RequireOk(planes.ShardOf(1)->ReportLostRecords());
   REQUIRE(planes.IsLedBy(2));
+  planes.SetLog(1, EpochEnds{At(0, 5)});
   REQUIRE(planes.SeenBy(2).lossy_leader_epoch == -1);
   REQUIRE(Soon([&] {
     if (Acknowledge(planes, 1, 2, At(0, 5)).ok()) FAIL("the follower is told to cut committed records");
     return *planes.leaders != 2;
   }));
   CHECK(planes.IsLedBy(21));
+}
+
+TEST_CASE("A deposed leader's records don't replace older ones that its successor has committed") {
+  FiveRecords planes("1");
+  planes.SetLog(3, EpochEnds{At(0, 6)});
+  RequireOk(planes.ShardOf(1)->Resign());
+  REQUIRE(planes.IsLedBy(2));
+  planes.SetLog(2, EpochEnds{At(0, 5), At(planes.ShardOf(2)->token(), 9)});
+  RequireOk(planes.ShardOf(2)->Resign());
+  REQUIRE(planes.IsLedBy(23));
+  REQUIRE(planes.ShardOf(3)->committed() == Offset(6));
+  planes.Restart(3, EpochEnds{At(0, 6)});
+  CHECK(planes.IsLedBy(233));
 }
 
 TEST_CASE("A follower that has cut an uncommitted tail may lead") {
