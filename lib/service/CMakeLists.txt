@@ -6,6 +6,7 @@ endif()
 # service: proposals and reads from outside of the quorum's processes, over gRPC: the server's and the client's end.
 if(QUORATE_GRPC)
   quorate_room(service
-    SOURCES grpc_member.cc proposal_client.cc proposal_codec.cc proposal_link.cc proposal_service.cc service_core.cc service_session.cc
+    SOURCES grpc_member.cc leader_poll.cc proposal_client.cc proposal_codec.cc proposal_link.cc proposal_service.cc
+            server_watch.cc service_core.cc service_session.cc
     DEPENDS quorate::grpc quorate::member)
 endif()

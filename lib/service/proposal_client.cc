@@ -1,12 +1,15 @@
 // The client of quorate/proposal_service.h: whom to ask, what to repeat, and when to give up.
 //
 // One attempt of a call is under way at a time, on the stream to the present target or as a unary call. Whom to ask
-// next is decided once for all calls: each attempt remembers the `generation` of the target that it was made with, so
+// next is decided once for all calls: each attempt remembers the target that it was made with, so
 // that a thousand failures at once change the target once. Calls between two attempts wait on the executor.
 //
 // Deadlines are kept by the servers, which know best what became of a call. For servers that don't answer, a sweep over
 // the open calls runs every few milliseconds while there are any: cheaper than a timer for each, and late by no more
 // than its interval.
+//
+// The sweep also watches the election (M-80). While a target is silent, it asks the members who leads, and takes the
+// calls away from a target that has been replaced. The result of an attempt that was given up is ignored.
 //
 // With exactly_once, a proposal gets its id before its first attempt. While there is no session, proposals wait for a
 // call of the client's own that opens one.
@@ -21,6 +24,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
+#include "base/succession.h"
 #include "base/voter_check.h"
 #include "net/tls_context.h"
 #include "quorate/limits.h"
@@ -28,8 +32,10 @@
 #include "quorate/system.h"
 #include "quorate/transport_adapters.h"
 #include "service/gate.h"
+#include "service/leader_poll.h"
 #include "service/proposal_codec.h"
 #include "service/proposal_link.h"
+#include "service/server_watch.h"
 #include "transport/byte_stream.h"
 
 namespace quorate {
@@ -38,6 +44,7 @@ namespace {
 using service::AnswerDone;
 using service::ProposalLink;
 using service::ProposedDone;
+using service::ServerWatch;
 
 constexpr absl::Duration kSweepInterval = absl::Milliseconds(20);
 constexpr absl::Duration kPauseMin = absl::Milliseconds(5);
@@ -50,6 +57,15 @@ constexpr absl::Duration kUnaryGrace = absl::Milliseconds(200);
 // Hints followed in a row without a pause. Two nodes that take each other for the leader shall not keep us busy.
 constexpr int kHopsMax = 3;
 
+// A server, for as long as the client stays with it or calls wait at it. Guarded by the client's mutex.
+struct Target {
+  Target(Endpoint server, std::optional<Epoch> epoch) : watch(std::move(server), epoch) {}
+
+  ServerWatch watch;
+  std::shared_ptr<ProposalLink> link;  // is set once, by the first attempt on a stream
+};
+using TargetPtr = std::shared_ptr<Target>;
+
 struct Call {
   bool is_read = false;
   std::vector<std::string> records;  // of a read: the query
@@ -61,18 +77,36 @@ struct Call {
 
   // Guarded by the client's mutex.
   bool done = false;
-  bool under_way = false;
-  uint64_t generation = 0;  // of the latest attempt's target
+  TargetPtr under_way;  // where the present attempt is; null between attempts
+  int attempts = 0;
   bool may_have_applied = false;
   absl::Status last_error;
   std::optional<ProposalId> id;  // changed only between attempts
   std::list<std::shared_ptr<Call>>::iterator place;
 
   // Of whoever is at it: the attempt, or what follows it.
-  int attempts = 0;
   int hops = 0;
 };
 using CallPtr = std::shared_ptr<Call>;
+
+// One attempt of a call.
+struct Try {
+  CallPtr call;
+  TargetPtr target;
+  int number = 0;
+};
+
+// What a sweep has decided with the mutex held, and does without it.
+struct Departures {
+  std::vector<std::pair<Endpoint, absl::Duration>> to_ask;  // with the interval
+  std::vector<Try> given_up;
+  std::vector<std::shared_ptr<ProposalLink>> to_retire;
+  std::vector<std::shared_ptr<ProposalLink>> to_cancel;
+};
+
+bool IsDialable(const Endpoint& endpoint) { return !endpoint.host.empty() && endpoint.port != 0; }
+std::optional<Epoch> EpochOf(const Proposed& proposed) { return proposed.epoch; }
+std::optional<Epoch> EpochOf(const ReadAnswer&) { return std::nullopt; }
 
 uint32_t MillisLeft(absl::Duration left) {
   return static_cast<uint32_t>(std::clamp<int64_t>(absl::ToInt64Milliseconds(left), 1, UINT32_MAX));
@@ -91,7 +125,8 @@ class ProposalClientImpl final : public ProposalClient {
       : options_(std::move(options)),
         executor_(options_.executors->MakeSerial("quorate-client")),
         streams_(transport::NewGrpcByteStreamClient(executor_.get(), options_.tls)),
-        target_(options_.servers.front()) {
+        poll_(options_.clock, options_.group, options_.connect_timeout, options_.tls),
+        target_(std::make_shared<Target>(options_.servers.front(), std::nullopt)) {
     GrpcRpcClientOptions rpc;
     rpc.connect_timeout = options_.connect_timeout;
     rpc.tls = options_.tls;
@@ -117,11 +152,15 @@ class ProposalClientImpl final : public ProposalClient {
   void OnSessionOpened(const absl::StatusOr<Proposed>& opened);
   bool LeaveExpiredSession(const CallPtr& call);
   void Attempt(const CallPtr& call);
-  void AttemptByStream(const CallPtr& call, absl::Duration left);
-  void AttemptByUnaryCall(const CallPtr& call, absl::Duration left, uint64_t generation, const Endpoint& target);
-  void OnFailure(const CallPtr& call, uint64_t generation, const absl::Status& error);
+  void AttemptByStream(const Try& attempt, absl::Duration left, const std::optional<ProposalId>& id);
+  void AttemptByUnaryCall(const Try& attempt, absl::Duration left, const std::optional<ProposalId>& id);
+  template <typename Result>
+  void OnResult(const Try& attempt, absl::StatusOr<Result> result);
+  static void EndAttempt(Call* call, const absl::Status& status);  // with mutex_ held
+  void OnFailure(const Try& attempt, const absl::Status& error);
   [[nodiscard]] bool MayRepeat(const Call& call, const absl::Status& error) const;
-  bool Redirect(uint64_t generation, const absl::Status& error);
+  bool Redirect(const TargetPtr& from, const absl::Status& error);
+  const Endpoint& NextServer();  // with mutex_ held
   void Finish(const CallPtr& call, absl::StatusOr<Proposed> result);
   void Finish(const CallPtr& call, absl::StatusOr<ReadAnswer> result);
   bool Claim(const CallPtr& call);  // true for the first who asks: it is to be answered
@@ -129,29 +168,31 @@ class ProposalClientImpl final : public ProposalClient {
   void Expire(const CallPtr& call);
   void Sweep();
   bool IsStalled(Instant now);  // with mutex_ held
+  void WatchElection();
+  void Review(const TargetPtr& target, Departures* out);  // with mutex_ held
+  [[nodiscard]] bool LeavesEarly(const Call& call, bool missed_election) const;
 
   const ProposalClientOptions options_;
-  service::Gate gate_;  // around every use of streams_ and rpc_
+  service::Gate gate_;  // around every use of streams_ and rpc_, and around WatchElection
   std::unique_ptr<Executor> executor_;
   std::unique_ptr<transport::ByteStreamClient> streams_;
   std::unique_ptr<RpcClient> rpc_;
+  service::LeaderPoll poll_;  // is asked only on executor_
   service::LinkCounters link_counters_;
   std::atomic<uint64_t> sent_{0};
   std::atomic<uint64_t> retries_{0};
   std::atomic<uint64_t> redirects_{0};
 
   std::mutex mutex_;
-  std::mutex closing_;                  // held by Close
-  bool closed_ = false;                 // guarded by mutex_
-  std::list<CallPtr> open_;             // guarded by mutex_
-  size_t open_bytes_ = 0;               // guarded by mutex_
-  Endpoint target_;                     // guarded by mutex_
-  size_t next_server_ = 0;              // guarded by mutex_; whom to try when nobody has a hint, one before
-  uint64_t generation_ = 0;             // guarded by mutex_; of target_
-  std::shared_ptr<ProposalLink> link_;  // guarded by mutex_; to target_
-  bool sweeping_ = false;               // guarded by mutex_
-  uint64_t stall_answered_ = 0;         // guarded by mutex_
-  Instant stall_since_;                 // guarded by mutex_
+  std::mutex closing_;           // held by Close
+  bool closed_ = false;          // guarded by mutex_
+  std::list<CallPtr> open_;      // guarded by mutex_
+  size_t open_bytes_ = 0;        // guarded by mutex_
+  TargetPtr target_;             // guarded by mutex_
+  size_t next_server_ = 0;       // guarded by mutex_; whom to try when nobody has a hint, one before
+  bool sweeping_ = false;        // guarded by mutex_
+  uint64_t stall_answered_ = 0;  // guarded by mutex_
+  Instant stall_since_;          // guarded by mutex_
 
   std::optional<SessionId> session_;       // guarded by mutex_
   CallPtr opening_;                        // guarded by mutex_; the call that opens a session, or null
@@ -305,81 +346,92 @@ void ProposalClientImpl::Attempt(const CallPtr& call) {
   if (left <= absl::ZeroDuration()) return Expire(call);
   if (options_.exactly_once && !call->is_read && !GiveId(call)) return;
   if (!gate_.Enter()) return;  // Close answers
-  Endpoint target;
-  uint64_t generation = 0;
-  bool open = false;
+  Try attempt{call, nullptr};
+  std::optional<ProposalId> id;  // a copy, because a sweep may start the next attempt before this one is sent
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     // Close has fixed the outcome of every open call, and may be about to report this one as not applied.
-    open = !closed_ && !call->done;
-    if (open) call->under_way = true;
-    generation = call->generation = generation_;
-    if (rpc_ != nullptr) target = target_;
+    if (!closed_ && !call->done) {
+      attempt.target = call->under_way = target_;
+      attempt.number = ++call->attempts;
+      id = call->id;
+      if (rpc_ == nullptr && target_->link == nullptr) {
+        target_->link =
+            ProposalLink::Open(streams_.get(), target_->watch.server(), service::MethodOf(options_.group, "Stream"),
+                               options_.connect_timeout, !options_.forwarding, &link_counters_);
+        stall_answered_ = 0;
+        stall_since_ = options_.clock->Now();
+      }
+    }
   }
-  if (open) {
+  if (attempt.target != nullptr) {
     sent_.fetch_add(1, std::memory_order_relaxed);
-    if (call->attempts++ > 0) retries_.fetch_add(1, std::memory_order_relaxed);
-    rpc_ == nullptr ? AttemptByStream(call, left) : AttemptByUnaryCall(call, left, generation, target);
+    if (attempt.number > 1) retries_.fetch_add(1, std::memory_order_relaxed);
+    rpc_ == nullptr ? AttemptByStream(attempt, left, id) : AttemptByUnaryCall(attempt, left, id);
   }
   gate_.Leave();
 }
 
-void ProposalClientImpl::AttemptByStream(const CallPtr& call, absl::Duration left) {
-  std::shared_ptr<ProposalLink> link;
-  uint64_t generation = 0;
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (link_ == nullptr) {
-      link_ = ProposalLink::Open(streams_.get(), target_, service::MethodOf(options_.group, "Stream"),
-                                 options_.connect_timeout, !options_.forwarding, &link_counters_);
-      stall_answered_ = 0;
-      stall_since_ = options_.clock->Now();
-    }
-    generation = call->generation = generation_;
-    link = link_;
-  }
+void ProposalClientImpl::AttemptByStream(const Try& attempt, absl::Duration left, const std::optional<ProposalId>& id) {
+  const CallPtr& call = attempt.call;
+  ProposalLink* const link = attempt.target->link.get();
   bool taken = false;
   if (call->is_read) {
-    AnswerDone done = [this, call, generation](absl::StatusOr<ReadAnswer> result) {
-      result.ok() ? Finish(call, std::move(result)) : OnFailure(call, generation, result.status());
-    };
+    AnswerDone done = [this, attempt](absl::StatusOr<ReadAnswer> result) { OnResult(attempt, std::move(result)); };
     taken = link->Read(call->records.front(), MillisLeft(left), &done);
   } else {
-    ProposedDone done = [this, call, generation](absl::StatusOr<Proposed> result) {
-      result.ok() ? Finish(call, std::move(result)) : OnFailure(call, generation, result.status());
-    };
-    taken = link->Propose(call->records, MillisLeft(left), call->options.expected_epoch, call->id, &done);
+    ProposedDone done = [this, attempt](absl::StatusOr<Proposed> result) { OnResult(attempt, std::move(result)); };
+    taken = link->Propose(call->records, MillisLeft(left), call->options.expected_epoch, id, &done);
   }
   if (!taken) {
-    OnFailure(call, generation,
-              MakeError(Reason::kUnreachable, Outcome::kNotApplied, "the stream to the node that was asked has ended"));
+    OnResult<Proposed>(attempt, MakeError(Reason::kUnreachable, Outcome::kNotApplied,
+                                          "the stream to the node that was asked has ended"));
   }
 }
 
-void ProposalClientImpl::AttemptByUnaryCall(const CallPtr& call, absl::Duration left, uint64_t generation,
-                                            const Endpoint& target) {
+void ProposalClientImpl::AttemptByUnaryCall(const Try& attempt, absl::Duration left,
+                                            const std::optional<ProposalId>& id) {
+  const CallPtr& call = attempt.call;
+  const Endpoint& target = attempt.target->watch.server();
   if (call->is_read) {
     const service::WireRead read{0, call->records.front(), MillisLeft(left)};
     rpc_->Call(target, service::MethodOf(options_.group, "Read"), service::EncodeRead(read), left + kUnaryGrace,
-               [this, call, generation](absl::StatusOr<std::string> reply) {
-                 absl::StatusOr<ReadAnswer> result =
-                     reply.ok() ? service::DecodeAnswer(*reply) : absl::StatusOr<ReadAnswer>(reply.status());
-                 result.ok() ? Finish(call, std::move(result)) : OnFailure(call, generation, result.status());
+               [this, attempt](absl::StatusOr<std::string> reply) {
+                 OnResult<ReadAnswer>(attempt, reply.ok() ? service::DecodeAnswer(*reply) : reply.status());
                });
     return;
   }
   service::WireProposal proposal;
   proposal.timeout_ms = MillisLeft(left);
   proposal.expected_epoch = call->options.expected_epoch;
-  proposal.proposal_id = call->id;
+  proposal.proposal_id = id;
   const std::vector<absl::string_view> records(call->records.begin(), call->records.end());
   rpc_->Call(target, service::MethodOf(options_.group, "Propose"),
              service::EncodePropose(proposal, records, !options_.forwarding), left + kUnaryGrace,
-             [this, call, generation](absl::StatusOr<std::string> reply) {
-               absl::StatusOr<Proposed> result =
-                   reply.ok() ? service::DecodeProposed(*reply) : absl::StatusOr<Proposed>(reply.status());
-               result.ok() ? Finish(call, std::move(result)) : OnFailure(call, generation, result.status());
+             [this, attempt](absl::StatusOr<std::string> reply) {
+               OnResult<Proposed>(attempt, reply.ok() ? service::DecodeProposed(*reply) : reply.status());
              });
+}
+
+template <typename Result>
+void ProposalClientImpl::OnResult(const Try& attempt, absl::StatusOr<Result> result) {
+  Call& call = *attempt.call;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    // Even a success is ignored once the attempt was given up. Otherwise the caller would go on while the repeat is
+    // under way, and the repeat could undo the caller's next write.
+    if (call.done || call.under_way == nullptr || call.attempts != attempt.number) return;
+    attempt.target->watch.OnResult(result.ok(), result.ok() ? EpochOf(*result) : std::nullopt);
+    EndAttempt(&call, result.status());
+  }
+  result.ok() ? Finish(attempt.call, std::move(result)) : OnFailure(attempt, result.status());
+}
+
+void ProposalClientImpl::EndAttempt(Call* call, const absl::Status& status) {
+  call->under_way = nullptr;
+  // A success counts too, because Close or the deadline may still answer the call first.
+  call->may_have_applied |= (status.ok() || OutcomeOf(status) == Outcome::kUnknown) && !call->is_read;
+  call->last_error = status;
 }
 
 // ---- What becomes of an attempt that failed --------------------------------------------------------
@@ -392,54 +444,55 @@ bool ProposalClientImpl::MayRepeat(const Call& call, const absl::Status& error) 
                       RetryCondition::kConnection});
 }
 
-void ProposalClientImpl::OnFailure(const CallPtr& call, uint64_t generation, const absl::Status& error) {
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (call->done) return;
-    call->under_way = false;
-    call->may_have_applied |= OutcomeOf(error) == Outcome::kUnknown && !call->is_read;
-    call->last_error = error;
-  }
+void ProposalClientImpl::OnFailure(const Try& attempt, const absl::Status& error) {
+  const CallPtr& call = attempt.call;
   if (ReasonOf(error) == Reason::kSessionExpired && LeaveExpiredSession(call)) {
     return executor_->Post([this, call] { Attempt(call); });
   }
   if (!MayRepeat(*call, error)) return Fail(call, error);
-  const bool elsewhere = ReasonOf(error) != Reason::kOverloaded && Redirect(generation, error);
+  const bool elsewhere = ReasonOf(error) != Reason::kOverloaded && Redirect(attempt.target, error);
   absl::Duration pause;
   if (!elsewhere || ++call->hops % kHopsMax == 0) {
-    pause = ExponentialBackoff(kPauseMin, kPauseMax, call->attempts);
+    pause = ExponentialBackoff(kPauseMin, kPauseMax, attempt.number);
     if (const auto detail = DetailOf(error); detail.has_value()) pause = std::max(pause, detail->retry_after);
   }
   executor_->PostAt(std::min(options_.clock->Now() + pause, call->deadline), [this, call] { Attempt(call); });
 }
 
 // True: the next attempt goes to another node than the one that gave this error.
-bool ProposalClientImpl::Redirect(uint64_t generation, const absl::Status& error) {
+bool ProposalClientImpl::Redirect(const TargetPtr& from, const absl::Status& error) {
   std::shared_ptr<ProposalLink> old;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (generation != generation_) return true;
+    if (from != target_) return true;
     const std::optional<LeaderHint> hint = options_.forwarding ? std::nullopt : LeaderHintFrom(error);
-    Endpoint next;
     // A node that couldn't be reached, or that is going, has nothing to say about others.
-    if (hint.has_value() && !hint->endpoint.host.empty() && hint->endpoint.port != 0) {
-      next = hint->endpoint;
-    } else {
-      next_server_ = (next_server_ + 1) % options_.servers.size();
-      next = options_.servers[next_server_];
-    }
-    const bool elsewhere = !SameAddress(next, target_);
-    const bool broken = link_ != nullptr && link_->down();
+    const bool follows_hint = hint.has_value() && IsDialable(hint->endpoint);
+    const Endpoint& next = follows_hint ? hint->endpoint : NextServer();
+    const bool elsewhere = !SameAddress(next, from->watch.server());
+    const bool broken = from->link != nullptr && from->link->down();
     if (!elsewhere && !broken) return false;
-    target_ = next;
-    ++generation_;
-    old = std::move(link_);
-    link_ = nullptr;
+    old = from->link;
+    target_ = std::make_shared<Target>(next, follows_hint ? std::optional(hint->epoch) : std::nullopt);
     redirects_.fetch_add(elsewhere ? 1 : 0, std::memory_order_relaxed);
     if (!elsewhere) return false;
   }
   if (old != nullptr) old->Retire();
   return true;
+}
+
+// Skips a server that doesn't say who leads, if there is another choice. It may be the frozen leader.
+const Endpoint& ProposalClientImpl::NextServer() {
+  const std::vector<Endpoint>& servers = options_.servers;
+  next_server_ = (next_server_ + 1) % servers.size();
+  for (size_t skipped = 0; skipped < servers.size(); ++skipped) {
+    const size_t index = (next_server_ + skipped) % servers.size();
+    if (poll_.IsOverdue(servers[index], service::kSilenceBeforePoll)) continue;
+    if (skipped > 0 && SameAddress(servers[index], target_->watch.server())) continue;
+    next_server_ = index;
+    break;
+  }
+  return servers[next_server_];
 }
 
 bool ProposalClientImpl::Claim(const CallPtr& call) {
@@ -479,7 +532,7 @@ void ProposalClientImpl::Expire(const CallPtr& call) {
   absl::Status last;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    under_way = call->under_way;
+    under_way = call->under_way != nullptr;
     last = call->last_error;
   }
   const std::string span = absl::FormatDuration(call->options.timeout);
@@ -494,9 +547,10 @@ void ProposalClientImpl::Expire(const CallPtr& call) {
 }
 
 void ProposalClientImpl::Sweep() {
+  WatchElection();
   std::vector<CallPtr> late;
   bool silent = false;
-  uint64_t generation = 0;
+  TargetPtr target;
   bool stalled = false;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -506,28 +560,89 @@ void ProposalClientImpl::Sweep() {
       if (call->deadline + kSweepInterval > now) continue;
       late.push_back(call);
       // A call that waits at an earlier target says nothing about the present one.
-      silent |= call->under_way && call->generation == generation_;
+      silent |= call->under_way == target_;
     }
     stalled = IsStalled(now);
-    generation = generation_;
+    target = target_;
     sweeping_ = !open_.empty() && !closed_;
     if (sweeping_) executor_->PostAt(now + kSweepInterval, [this] { Sweep(); });
   }
   // Whoever let a deadline pass may hang; the others know where the leader is.
-  if (stalled || silent) Redirect(generation, absl::OkStatus());
+  if (stalled || silent) Redirect(target, absl::OkStatus());
   // The callbacks run after the redirect, so that a caller's next call goes to the new target.
   for (const CallPtr& call : late) Expire(call);
 }
 
 bool ProposalClientImpl::IsStalled(Instant now) {
-  if (link_ == nullptr || !link_->has_open() || link_->answered() != stall_answered_) {
-    stall_answered_ = link_ == nullptr ? 0 : link_->answered();
+  const ProposalLink* const link = target_->link.get();
+  if (link == nullptr || !link->has_open() || link->answered() != stall_answered_) {
+    stall_answered_ = link == nullptr ? 0 : link->answered();
     stall_since_ = now;
     return false;
   }
   if (now - stall_since_ < kStall) return false;
   stall_since_ = now;
   return true;
+}
+
+// ---- Elections -------------------------------------------------------------------------------------
+
+void ProposalClientImpl::WatchElection() {
+  if (!gate_.Enter()) return;
+  Departures departures;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    std::vector<TargetPtr> reviewed;
+    for (const CallPtr& call : open_) {
+      if (call->under_way == nullptr || std::ranges::find(reviewed, call->under_way) != reviewed.end()) continue;
+      Review(reviewed.emplace_back(call->under_way), &departures);
+    }
+  }
+  for (const auto& link : departures.to_retire) link->Retire();
+  for (const auto& link : departures.to_cancel) link->Cancel(LeaderWasReplaced());
+  for (const Try& attempt : departures.given_up) OnFailure(attempt, LeaderWasReplaced());
+  for (const auto& [server, interval] : departures.to_ask) poll_.Ask(server, interval);
+  gate_.Leave();
+}
+
+void ProposalClientImpl::Review(const TargetPtr& target, Departures* out) {
+  const ServerWatch::Verdict verdict = target->watch.Judge(options_.clock->Now(), poll_, options_.servers);
+  if (!verdict.poll_interval.has_value()) return;
+  out->to_ask.emplace_back(target->watch.server(), service::kLifeSignInterval);
+  for (const Endpoint& server : options_.servers) {
+    if (!SameAddress(server, target->watch.server())) out->to_ask.emplace_back(server, *verdict.poll_interval);
+  }
+  if (!verdict.witness.has_value() || (!verdict.missed_election && verdict.mute_for < kReplacedLeaderGrace)) return;
+
+  if (target == target_) {
+    const LeaderHint& leader = verdict.witness->leader;
+    const bool goes_to_leader = !options_.forwarding && IsDialable(leader.endpoint);
+    target_ = std::make_shared<Target>(goes_to_leader ? leader.endpoint : verdict.witness->server, leader.epoch);
+    redirects_.fetch_add(1, std::memory_order_relaxed);
+    if (target->link != nullptr) out->to_retire.push_back(target->link);
+  }
+  const bool grace_is_over = verdict.missed_election && verdict.mute_for >= poll_.Grace(target->watch.has_served());
+  bool any_stays = false;
+  for (const CallPtr& call : open_) {
+    if (call->under_way != target) continue;
+    // After the grace, a stream ends its calls itself, because it knows which of them were never written.
+    if (LeavesEarly(*call, verdict.missed_election) || (grace_is_over && target->link == nullptr)) {
+      EndAttempt(call.get(), LeaderWasReplaced());
+      out->given_up.push_back({call, target, call->attempts});
+    } else {
+      any_stays = true;
+    }
+  }
+  if (target->link != nullptr && (grace_is_over || !any_stays)) out->to_cancel.push_back(target->link);
+}
+
+// Whether the call is repeated elsewhere although its target may still act on it.
+bool ProposalClientImpl::LeavesEarly(const Call& call, bool missed_election) const {
+  if (call.options.expected_epoch.has_value()) return false;  // a successor would only refuse it
+  if (call.is_read || options_.exactly_once) return true;
+  // A replaced leader can't commit its copy after the successor's. A server that forwards could pass its copy on when
+  // it wakes up, and so undo a later write.
+  return call.options.idempotent && missed_election && !options_.forwarding;
 }
 
 // ---- The end ---------------------------------------------------------------------------------------
@@ -539,10 +654,9 @@ void ProposalClientImpl::Close() {
     const std::lock_guard<std::mutex> lock(mutex_);
     closed_ = true;
     for (const CallPtr& call : open_) {
-      const bool open_fate = (call->under_way || call->may_have_applied) && !call->is_read;
+      const bool open_fate = (call->under_way != nullptr || call->may_have_applied) && !call->is_read;
       left.emplace_back(call, open_fate ? Outcome::kUnknown : Outcome::kNotApplied);
     }
-    link_ = nullptr;
   }
   for (const auto& [call, outcome] : left) {
     Fail(call, MakeError(Reason::kShuttingDown, outcome, "the client was closed before the answer came"));
@@ -551,6 +665,7 @@ void ProposalClientImpl::Close() {
   streams_.reset();
   rpc_.reset();
   executor_.reset();
+  poll_.Close();
 }
 
 ProposalClient::Counters ProposalClientImpl::counters() const {

@@ -349,6 +349,31 @@ absl::StatusOr<ReadAnswer> DecodeAnswer(absl::string_view bytes) {
   return out;
 }
 
+absl::StatusOr<LeaderHint> DecodeLeader(absl::string_view bytes) {
+  LeaderHint out;
+  WireReader in(bytes);
+  while (const uint32_t key = in.NextKey()) {
+    switch (key) {
+      case V(1):
+        out.epoch = Epoch(static_cast<int32_t>(in.TakeVarint(INT32_MAX)));
+        break;
+      case V(2):
+        out.id = NodeId(static_cast<int32_t>(in.TakeVarint(INT32_MAX)));
+        break;
+      case B(3):
+        out.endpoint.host = std::string(in.TakeBytes());
+        break;
+      case V(4):
+        out.endpoint.port = static_cast<uint16_t>(in.TakeVarint(UINT16_MAX));
+        break;
+      default:
+        in.Fail();
+    }
+  }
+  if (!in.ok()) return MalformedAnswer("LeaderResponse");
+  return out;
+}
+
 void AppendStreamProposed(uint64_t id, Offset base_offset, Epoch epoch, absl::Span<const std::string> results,
                           std::string* out) {
   const auto offset = static_cast<uint64_t>(base_offset.value());
@@ -396,6 +421,17 @@ std::string EncodeAnswer(Offset offset, absl::string_view answer) {
   out.reserve(16 + answer.size());
   AppendVarintField(1, static_cast<uint64_t>(offset.value()), &out);
   if (!answer.empty()) AppendBytesField(2, answer, &out);
+  return out;
+}
+
+std::string EncodeLeader(const LeaderHint& leader) {
+  std::string out;
+  AppendVarintField(1, static_cast<uint32_t>(leader.epoch.value()), &out);
+  if (leader.id == kNoNode) return out;
+  AppendVarint(V(2), &out);  // the field is optional, so node 0 is written too
+  AppendVarint(static_cast<uint32_t>(leader.id.value()), &out);
+  if (!leader.endpoint.host.empty()) AppendBytesField(3, leader.endpoint.host, &out);
+  AppendVarintField(4, leader.endpoint.port, &out);
   return out;
 }
 

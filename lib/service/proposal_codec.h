@@ -24,6 +24,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "quorate/proposal_client.h"
+#include "quorate/status.h"
 #include "quorate/types.h"
 
 namespace quorate::service {
@@ -105,6 +106,7 @@ std::string EncodeRead(const WireRead& read);
 absl::Status DecodeStreamResponse(absl::string_view bytes, StreamResponse* out);
 absl::StatusOr<Proposed> DecodeProposed(absl::string_view bytes);
 absl::StatusOr<ReadAnswer> DecodeAnswer(absl::string_view bytes);
+absl::StatusOr<LeaderHint> DecodeLeader(absl::string_view bytes);
 
 void AppendStreamProposed(uint64_t id, Offset base_offset, Epoch epoch, absl::Span<const std::string> results,
                           std::string* out);
@@ -114,6 +116,7 @@ void AppendStreamAnswer(uint64_t id, Offset offset, absl::string_view answer, st
 void AppendStreamReadFailed(uint64_t id, absl::string_view encoded, std::string* out);
 std::string EncodeProposed(const Proposed& proposed);
 std::string EncodeAnswer(Offset offset, absl::string_view answer);
+std::string EncodeLeader(const LeaderHint& leader);
 
 // ---- Wire format ----------------------------------------------------------------------------------------------------
 //

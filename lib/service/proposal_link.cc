@@ -64,7 +64,7 @@ bool ProposalLink::Propose(absl::Span<const std::string> records, uint32_t timeo
   proposal.proposer = proposer;
   AppendStreamProposal(proposal, views, OpenMessage(BytesOf(records) + proposer.size()));
   queue_.Appended(proposal.id);
-  open_[proposal.id].proposed = std::move(*done);
+  open_[proposal.id] = {std::move(*done), nullptr, proposal_id.has_value() && !expected_epoch.has_value()};
   Pump(&lock);
   return true;
 }
@@ -172,27 +172,35 @@ void ProposalLink::OnEnd(const absl::Status& status) {
   const absl::Status why = !status.ok() ? status
                                         : MakeError(Reason::kUnreachable, Outcome::kUnknown,
                                                     "the other side ended the stream before it had answered");
-  const absl::Status unwritten = MakeError(Reason::kUnreachable, Outcome::kNotApplied,
-                                           absl::StrCat("not sent, because the stream ended: ", why.message()));
-  std::vector<std::pair<uint64_t, Question>> left;
-  uint64_t last_written = 0;
   {
     std::unique_lock<std::mutex> lock(mutex_);
     down_ = true;
     idle_.wait(lock, [this] { return acting_ == 0; });
     stream_ = nullptr;
+  }
+  FailOpen(why);
+}
+
+void ProposalLink::FailOpen(const absl::Status& why) {
+  const absl::Status unwritten = MakeError(Reason::kUnreachable, Outcome::kNotApplied,
+                                           absl::StrCat("not sent, because the stream ended: ", why.message()));
+  std::vector<std::pair<uint64_t, Question>> left;
+  uint64_t last_written = 0;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
     left.assign(std::make_move_iterator(open_.begin()), std::make_move_iterator(open_.end()));
     open_.clear();
     last_written = queue_.last_taken();
     queue_.Drop();
   }
   std::sort(left.begin(), left.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
+  std::vector<Answered> failed;
   for (auto& [id, question] : left) {
-    Answered& out = taken_.emplace_back();
+    Answered& out = failed.emplace_back();
     out.question = std::move(question);
     out.status = id <= last_written ? why : unwritten;
   }
-  Deliver(&taken_);
+  Deliver(&failed);
 }
 
 void ProposalLink::Retire() {
@@ -201,10 +209,30 @@ void ProposalLink::Retire() {
   stream_->Cancel();
 }
 
-void ProposalLink::Cancel() {
+void ProposalLink::Cancel(const absl::Status& why) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    down_ = true;
+  }
+  // The answers don't wait for the stream's end, which a write to a frozen server can hold up.
+  FailOpen(why);
   const std::lock_guard<std::mutex> lock(mutex_);
-  down_ = true;
   if (stream_ != nullptr) stream_->Cancel();
+}
+
+void ProposalLink::GiveUpRepeatable(const absl::Status& why) {
+  std::vector<ProposedDone> given_up;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    std::vector<uint64_t> ids;
+    for (const auto& [id, question] : open_) {
+      if (question.is_repeatable) ids.push_back(id);
+    }
+    std::sort(ids.begin(), ids.end());
+    for (const uint64_t id : ids) given_up.push_back(std::move(open_.extract(id).mapped().proposed));
+    if (retiring_ && open_.empty() && stream_ != nullptr) stream_->Cancel();
+  }
+  for (ProposedDone& done : given_up) std::move(done)(why);
 }
 
 bool ProposalLink::down() const {

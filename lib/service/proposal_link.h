@@ -9,7 +9,7 @@
 // What was never written is not applied; what was may have been - unless the other side ended the stream in order
 // and said that whatever has no answer was never read.
 //
-// Thread-safe; answers come on gRPC's threads, one at a time, with no lock held.
+// Thread-safe; answers come on gRPC's threads or in Cancel and GiveUpRepeatable, with no lock held.
 #ifndef QUORATE_SERVICE_PROPOSAL_LINK_H_
 #define QUORATE_SERVICE_PROPOSAL_LINK_H_
 
@@ -65,8 +65,10 @@ class ProposalLink final : public transport::ByteStreamHandler, public std::enab
 
   // Takes nothing more, and ends the stream when everything is answered.
   void Retire();
-  // Ends the stream now; what has no answer gets what that means.
-  void Cancel();
+  // Ends the stream now. What was written and has no answer gets `why`; the rest is not applied.
+  void Cancel(const absl::Status& why);
+  // Answers with `why` the proposals that their callers can repeat at another leader, thanks to a client session.
+  void GiveUpRepeatable(const absl::Status& why);
   [[nodiscard]] bool down() const;
   // How many answers have come; to see whether anything comes at all.
   [[nodiscard]] uint64_t answered() const { return answered_.load(std::memory_order_relaxed); }
@@ -76,6 +78,7 @@ class ProposalLink final : public transport::ByteStreamHandler, public std::enab
   struct Question {
     ProposedDone proposed;
     AnswerDone answered;
+    bool is_repeatable = false;
   };
   struct Answered {
     Question question;
@@ -93,7 +96,8 @@ class ProposalLink final : public transport::ByteStreamHandler, public std::enab
   std::string* OpenMessage(size_t bytes);
   // Writes what waits, unless somebody does. `lock` is released while writing.
   void Pump(std::unique_lock<std::mutex>* lock);
-  void TakeAnswers();  // of response_, with mutex_ held
+  void TakeAnswers();                      // of response_, with mutex_ held
+  void FailOpen(const absl::Status& why);  // once down_ is set
   static void Deliver(std::vector<Answered>* answered);
 
   const bool no_forwarding_;

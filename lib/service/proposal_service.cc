@@ -56,6 +56,14 @@ void HandleRead(ServiceCore& core, const RpcRequest& request, RpcReply reply) {
             });
 }
 
+void HandleLeader(ServiceCore& core, const RpcRequest& request, RpcReply reply) {
+  if (!request.payload.empty()) {
+    return std::move(reply)(MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "not a valid LeaderRequest"));
+  }
+  const absl::StatusOr<LeaderHint> leader = core.Leader(request.principal);
+  leader.ok() ? std::move(reply)(service::EncodeLeader(*leader)) : std::move(reply)(leader.status());
+}
+
 class ProposalServiceImpl final : public ProposalService {
  public:
   explicit ProposalServiceImpl(ProposalServiceOptions options) {
@@ -68,6 +76,9 @@ class ProposalServiceImpl final : public ProposalService {
     });
     listener->Handle(service::MethodOf(group, "Read"), [core = core_](RpcRequest request, RpcReply reply) {
       HandleRead(*core, request, std::move(reply));
+    });
+    listener->Handle(service::MethodOf(group, "Leader"), [core = core_](RpcRequest request, RpcReply reply) {
+      HandleLeader(*core, request, std::move(reply));
     });
     transport::HandleStream(
         listener, service::MethodOf(group, "Stream"),

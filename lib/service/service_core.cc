@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/succession.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -45,6 +46,7 @@ ServiceCore::ServiceCore(ProposalServiceOptions options)
     : options_(std::move(options)),
       self_(options_.node->Describe().self.id),
       executor_(options_.executors->MakeSerial("quorate-serve")),
+      poll_(options_.clock, options_.group, kConnectTimeout, options_.tls),
       streams_(transport::NewGrpcByteStreamClient(executor_.get(), options_.tls)) {
   watch_ = options_.node->WatchLeadership([this](const Leadership& leadership) {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -150,6 +152,23 @@ absl::Status ServiceCore::Authorize(ProposalAccess::Operation operation, absl::s
                         absl::StrCat(absl::CHexEscape(principal.substr(0, kPrincipalShownMax)), " may not ", verb));
 }
 
+absl::StatusOr<LeaderHint> ServiceCore::Leader(absl::string_view caller) {
+  if (caller.empty()) caller = security::kAnonymous;
+  absl::Status allowed = Authorize(ProposalAccess::Operation::kPropose, caller);
+  if (!allowed.ok()) allowed = Authorize(ProposalAccess::Operation::kRead, caller);
+  if (!allowed.ok()) return allowed;
+  LeaderHint leader;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    leader = {leadership_.leader, leadership_.epoch, leadership_.endpoint};
+  }
+  if (!gate_.Enter()) return ShuttingDown(Outcome::kNotApplied);
+  // The application's leader_endpoint is only asked about other members. The caller knows where this one is.
+  leader.endpoint = leader.id == kNoNode || leader.id == self_ ? Endpoint() : ServiceOf(leader);
+  gate_.Leave();
+  return leader;
+}
+
 // ---- Proposals -------------------------------------------------------------------------------------
 
 void ServiceCore::Submit(Submission submission, ProposedDone done) {
@@ -210,7 +229,7 @@ void ServiceCore::Forward(uint64_t id, Submission submission, absl::string_view 
                           const Leadership& leadership) {
   const LeaderHint hint{leadership.leader, leadership.epoch, leadership.endpoint};
   const Endpoint leader = ServiceOf(hint);
-  const std::shared_ptr<ProposalLink> link = leader.host.empty() ? nullptr : LinkTo(leader);
+  const std::shared_ptr<ProposalLink> link = leader.host.empty() ? nullptr : LinkTo(hint.id, leader);
   Watch(id, submission.timeout);
   tally.forwarded.fetch_add(submission.proposals, std::memory_order_relaxed);
   ProposedDone done = [self = shared_from_this(), id](absl::StatusOr<Proposed> result) {
@@ -231,26 +250,55 @@ void ServiceCore::Forward(uint64_t id, Submission submission, absl::string_view 
                                                  leadership.leader.value(), ", to pass the proposal on")));
 }
 
-std::shared_ptr<ProposalLink> ServiceCore::LinkTo(const Endpoint& leader) {
+std::shared_ptr<ProposalLink> ServiceCore::LinkTo(NodeId id, const Endpoint& leader) {
   std::shared_ptr<ProposalLink> old;
   std::shared_ptr<ProposalLink> link;
-  const std::string address = leader.Address();
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (stopping_) return nullptr;
-    if (link_ != nullptr && link_address_ == address && !link_->down()) return link_;
+    Upstream* const last = upstreams_.empty() ? nullptr : &upstreams_.back();
+    const bool is_same = last != nullptr && last->leader == id && last->endpoint == leader;
+    if (is_same && !last->link->down()) {
+      last->replaced_at.reset();
+      return last->link;
+    }
     const Instant now = options_.clock->Now();
-    if (link_address_ == address && now < next_dial_) return nullptr;
-    old = std::move(link_);
+    if (is_same && now < next_dial_) return nullptr;
+    if (last != nullptr) old = last->link;
+    std::erase_if(upstreams_, [](const Upstream& upstream) { return upstream.link->down(); });
     // Opened under the lock, so that there is one: nothing is called back from here.
-    link_ = ProposalLink::Open(streams_.get(), leader, MethodOf(options_.group, "Stream"), kConnectTimeout,
-                               /*no_forwarding=*/true, &link_counters_);
-    link_address_ = address;
+    link = ProposalLink::Open(streams_.get(), leader, MethodOf(options_.group, "Stream"), kConnectTimeout,
+                              /*no_forwarding=*/true, &link_counters_);
+    upstreams_.push_back({link, id, leader});
     next_dial_ = now + kDialPause;
-    link = link_;
   }
   if (old != nullptr) old->Retire();
   return link;
+}
+
+void ServiceCore::LeaveReplacedLeaders() {
+  const Instant now = options_.clock->Now();
+  std::vector<Upstream> replaced;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (leadership_.leader == kNoNode) return;
+    for (Upstream& upstream : upstreams_) {
+      if (upstream.leader == leadership_.leader || !upstream.link->has_open()) {
+        upstream.replaced_at.reset();
+        continue;
+      }
+      if (!upstream.replaced_at.has_value()) upstream.replaced_at = now;
+      replaced.push_back(upstream);
+    }
+  }
+  for (const Upstream& upstream : replaced) {
+    upstream.link->GiveUpRepeatable(LeaderWasReplaced());
+    // A former leader that lives may still be applying the other proposals, and will tell their outcomes.
+    poll_.Ask(upstream.endpoint, kLifeSignInterval);
+    const std::optional<LeaderPoll::Report> life = poll_.ReportOf(upstream.endpoint, *upstream.replaced_at);
+    const absl::Duration mute_for = now - (life.has_value() ? life->at : *upstream.replaced_at);
+    if (mute_for >= poll_.Grace(upstream.link->answered() > 0)) upstream.link->Cancel(LeaderWasReplaced());
+  }
 }
 
 void ServiceCore::Watch(uint64_t id, absl::Duration timeout) {
@@ -269,6 +317,7 @@ void ServiceCore::ArmExpiry(Instant now) {
 }
 
 void ServiceCore::Expire() {
+  LeaveReplacedLeaders();
   std::vector<uint64_t> late;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -434,10 +483,11 @@ void ServiceCore::Stop(absl::Duration grace) {
     lock.unlock();
   }
   lock.lock();
-  const std::shared_ptr<ProposalLink> link = std::move(link_);
+  const std::vector<Upstream> upstreams = std::exchange(upstreams_, {});
   lock.unlock();
   streams_.reset();
   executor_.reset();
+  poll_.Close();
   lock.lock();
   stopped_ = true;
   changed_.notify_all();

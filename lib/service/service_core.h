@@ -23,6 +23,7 @@
 #include "absl/status/statusor.h"
 #include "quorate/proposal_service.h"
 #include "service/gate.h"
+#include "service/leader_poll.h"
 #include "service/proposal_link.h"
 #include "transport/byte_stream.h"
 
@@ -53,6 +54,8 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   // Both answer exactly once, perhaps before they return.
   void Submit(Submission submission, ProposedDone done);
   void Read(std::string query, absl::Duration timeout, absl::string_view caller, AnswerDone done);
+  // Who leads, with the endpoint of its service. The caller must be allowed to propose or to read.
+  absl::StatusOr<LeaderHint> Leader(absl::string_view caller);
   [[nodiscard]] const std::string& group() const { return options_.group; }
   void Stop(absl::Duration grace);
 
@@ -77,6 +80,14 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
     AnswerDone answered;
   };
 
+  // A stream to the leader, or to a former one.
+  struct Upstream {
+    std::shared_ptr<ProposalLink> link;
+    NodeId leader = kNoNode;
+    Endpoint endpoint = {};
+    std::optional<Instant> replaced_at = {};
+  };
+
   // Puts a call into the table; the refusal if there is no room for it. Takes `call` only when OK. `leadership`: gets
   // the present one if it is another node's, and may be null.
   absl::StatusOr<uint64_t> Admit(Call* call, std::optional<Leadership>* leadership);
@@ -99,7 +110,9 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   void Expire();
   void ArmExpiry(Instant now);
   // The stream to that leader, opened if there is none. Null: it broke a moment ago, or the service ends.
-  std::shared_ptr<ProposalLink> LinkTo(const Endpoint& leader);
+  std::shared_ptr<ProposalLink> LinkTo(NodeId id, const Endpoint& leader);
+  // Ends the proposals that wait at a leader which has been replaced (M-80).
+  void LeaveReplacedLeaders();
   // With the endpoint where the leader's service is reached.
   absl::Status Translate(const absl::Status& status) const;
   Endpoint ServiceOf(const LeaderHint& leader) const;
@@ -114,6 +127,7 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   uint64_t watch_ = 0;
   std::unique_ptr<Executor> executor_;
   LinkCounters link_counters_;
+  LeaderPoll poll_;  // is asked only on executor_
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;
@@ -124,8 +138,7 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   size_t proposals_ = 0;                                                 // guarded by mutex_; under way
   size_t bytes_ = 0;                                                     // guarded by mutex_; of them
   Leadership leadership_;                                                // guarded by mutex_
-  std::shared_ptr<ProposalLink> link_;                                   // guarded by mutex_
-  std::string link_address_;                                             // guarded by mutex_
+  std::vector<Upstream> upstreams_;                                      // guarded by mutex_; the last is in use
   Instant next_dial_;                                                    // guarded by mutex_
   std::set<std::pair<Instant, uint64_t>> watched_;                       // guarded by mutex_; deadline, id
   bool expiry_armed_ = false;                                            // guarded by mutex_

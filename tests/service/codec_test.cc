@@ -199,5 +199,20 @@ TEST_CASE("Varints are read as long as they may be, and no longer") {
   CHECK_FALSE(wide.ok());
 }
 
+TEST_CASE("A LeaderResponse has protobuf's bytes, and tells node 0 from no leader") {
+  for (const LeaderHint& leader : {LeaderHint{kNoNode, Epoch(4)}, LeaderHint{NodeId(0), Epoch(1)},
+                                   LeaderHint{NodeId(300), Epoch(INT32_MAX), {"", "host-1", 65535}}}) {
+    v1::LeaderResponse response;
+    response.set_epoch(leader.epoch.value());
+    if (leader.id != kNoNode) response.set_leader(leader.id.value());
+    response.set_host(leader.endpoint.host);
+    response.set_port(leader.endpoint.port);
+    CHECK(EncodeLeader(leader) == response.SerializeAsString());
+    CHECK(DecodeLeader(response.SerializeAsString()).value() == leader);
+    response.set_port(65536);
+    CHECK_FALSE(DecodeLeader(response.SerializeAsString()).ok());
+  }
+}
+
 }  // namespace
 }  // namespace quorate::service

@@ -14,6 +14,7 @@
 #include "service/proposal_codec.h"
 #include "service/proposal_link.h"
 #include "support/catch.h"
+#include "support/idle_node.h"
 #include "support/wait.h"
 
 namespace quorate::service_test {
@@ -244,10 +245,10 @@ TEST_CASE("A client is closed with calls under way, and answers them all before 
 
 // A real proposal service, in front of a node that fails every proposal with `error`. The service's leader_endpoint
 // appends to the listener's name, so a hint shows how often it was translated.
-class FailingMember final : public QuorumNode {
+class FailingMember final : public testing::IdleNode {
  public:
-  explicit FailingMember(absl::Status error, Leadership leadership = {})
-      : error_(std::move(error)), leadership_(std::move(leadership)) {
+  explicit FailingMember(absl::Status error, Leadership leadership = {}) : error_(std::move(error)) {
+    Learn(leadership);
     listener_ = GrpcListener::Create({.bind = {"", "127.0.0.1", 0}}).value();
     ProposalServiceOptions options;
     options.node = this;
@@ -268,26 +269,9 @@ class FailingMember final : public QuorumNode {
   void Propose(Proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override {
     std::move(done)(error_);
   }
-  uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override {
-    watcher(leadership_);
-    return 1;
-  }
-  void Unwatch(uint64_t) override {}
-  [[nodiscard]] QuorumDescription Describe() const override { return QuorumDescription(); }
-  absl::Status Start() override { return absl::OkStatus(); }
-  void ReadBarrier(absl::Duration, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&>) override {}
-  void ReadStale(absl::AnyInvocable<void(LogPosition) &&>) override {}
-  void AddVoter(Voter, VoterChangeOptions, absl::AnyInvocable<void(absl::Status) &&>) override {}
-  void RemoveVoter(ReplicaKey, VoterChangeOptions, absl::AnyInvocable<void(absl::Status) &&>) override {}
-  void TransferLeadership(std::optional<NodeId>, absl::Duration, absl::AnyInvocable<void(absl::Status) &&>) override {}
-  void SuspectLeader(NodeId) override {}
-  void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&>) override {}
-  absl::Status Shutdown(absl::Duration) override { return absl::OkStatus(); }
-  void ShutdownAsync(absl::Duration, absl::AnyInvocable<void(absl::Status) &&>) override {}
 
  private:
   const absl::Status error_;
-  const Leadership leadership_;
   std::unique_ptr<GrpcListener> listener_;
   std::unique_ptr<ProposalService> service_;
 };

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/succession.h"
 #include "quorate/limits.h"
 #include "service/proposal_codec.h"
 #include "support/catch.h"
@@ -24,7 +25,9 @@ class SlowLink final : public transport::ByteStreamClient, public transport::Byt
   }
   bool Propose() {
     const std::vector<std::string> records(1, "x");
-    ProposedDone done = [](const absl::StatusOr<Proposed>&) {};
+    ProposedDone done = [this](const absl::StatusOr<Proposed>& result) {
+      outcomes.push_back(OutcomeOf(result.status()));
+    };
     return link_->Propose(records, 5000, std::nullopt, std::nullopt, &done);
   }
   bool Query() {
@@ -37,6 +40,9 @@ class SlowLink final : public transport::ByteStreamClient, public transport::Byt
     for (size_t completed = 0; completed != messages_.size(); ++completed) handler.OnWritten(true);
     return messages_;
   }
+  ProposalLink& link() { return *link_; }
+
+  std::vector<Outcome> outcomes;  // of the proposals
 
  private:
   void Open(const Endpoint&, absl::string_view, absl::Duration, const transport::ByteStreamFactory& factory) override {
@@ -85,6 +91,16 @@ TEST_CASE("A proposal behind a read in one message keeps its no_forwarding flag"
     CHECK(request.proposals.size() == 1);
     CHECK(request.no_forwarding == no_forwarding);
   }
+}
+
+TEST_CASE("A cancelled link calls only its unwritten proposals not applied, and never writes them") {
+  SlowLink slow;
+  slow.Connect(/*no_forwarding=*/true);
+  REQUIRE(slow.Propose());
+  REQUIRE(slow.Propose());
+  slow.link().Cancel(LeaderWasReplaced());
+  CHECK(slow.outcomes == std::vector<Outcome>{Outcome::kUnknown, Outcome::kNotApplied});
+  CHECK(slow.Flush().size() == 1);
 }
 
 }  // namespace
