@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
+#include "base/succession.h"
 #include "base/text.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -17,6 +18,15 @@ namespace {
 
 constexpr absl::Duration kPauseMin = absl::Milliseconds(10);
 constexpr absl::Duration kPauseMax = absl::Milliseconds(200);
+
+// Whether a request waits a little for the response of a controller that has been replaced.
+bool GetsGrace(const ControllerCall& call) {
+  if (!call.mark) return false;  // a broker copes with any outcome
+  // These requests can cause the election themselves, so their response is probably on its way.
+  if (call.method == kRemoveController || call.method == kTransferLeadership) return true;
+  // Only a stamp keeps the first copy from undoing a later change, if its addressee is elected again.
+  return !call.idempotent || !call.cluster.has_value();
+}
 
 }  // namespace
 
@@ -196,9 +206,8 @@ void Forwarder::OnLeadership(const Leadership& leadership, bool active_here) {
     former_generation = generation_++;
     for (const auto& [id, pending] : pending_) {
       if (pending->waiting) ready.emplace_back(pending, pending->round);
-      // An admin request keeps waiting, because its caller needs the outcome.
       const bool is_replaced = leadership.leader != kNoNode && leadership.leader != pending->sent_to;
-      if (!pending->call.mark && pending->sent_to != kNoNode && is_replaced) {
+      if (pending->sent_to != kNoNode && is_replaced) {
         misdirected.emplace_back(pending, pending->attempt);
       }
     }
@@ -207,13 +216,24 @@ void Forwarder::OnLeadership(const Leadership& leadership, bool active_here) {
   for (auto& call : ready) {
     executor_->Post([self = shared_from_this(), call = std::move(call)] { self->Try(call.first, call.second); });
   }
-  for (auto& call : misdirected) {
-    executor_->Post([self = shared_from_this(), call = std::move(call), former_generation] {
-      if (!self->EndAttempt(call.first, call.second)) return;
-      self->OnAnswer(call.first, former_generation,
-                     MakeError(Reason::kUnreachable, Outcome::kUnknown, "the controller was replaced meanwhile"));
-    });
+  for (const auto& call : misdirected) {
+    Task abandon = [self = shared_from_this(), call, former_generation] {
+      self->Abandon(call.first, call.second, former_generation);
+    };
+    if (GetsGrace(call.first->call)) {
+      executor_->PostAt(clock_->Now() + kReplacedLeaderGrace, std::move(abandon));
+    } else {
+      executor_->Post(std::move(abandon));
+    }
   }
+}
+
+void Forwarder::Abandon(const PendingPtr& pending, uint64_t attempt, uint64_t generation) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (leadership_.leader == pending->sent_to) return;  // it was elected again, so it lives
+  }
+  if (EndAttempt(pending, attempt)) OnAnswer(pending, generation, LeaderWasReplaced());
 }
 
 void Forwarder::OnDeadline(const PendingPtr& pending) {

@@ -7,8 +7,8 @@
 // again only after an error that says "not applied" (or if it is idempotent); one whose answer got lost is reported
 // as unknown, never repeated behind the caller's back.
 //
-// A broker's own request doesn't wait for a deposed controller, which may hang: once another leader is known, it is
-// treated as if its connection had broken.
+// No request waits long for a deposed controller, which may hang (M-80). Once another leader is known, the attempt ends
+// as if its connection had broken: at once, or after a grace if the deposed controller's response is needed.
 //
 // A request travels at most one hop: it is marked when it is passed on, and who gets a marked one decides or refuses
 // (the service adds the client's identity). Two nodes that take each other for the leader thus can't play ping-pong.
@@ -110,6 +110,8 @@ class Forwarder : public std::enable_shared_from_this<Forwarder> {
   void OnAnswer(const PendingPtr& pending, uint64_t generation, absl::StatusOr<ControllerResponse> answer);
   // False: the attempt has ended before.
   bool EndAttempt(const PendingPtr& pending, uint64_t attempt);
+  // Ends an attempt that is still in flight to a controller which has been replaced.
+  void Abandon(const PendingPtr& pending, uint64_t attempt, uint64_t generation);
   void OnDeadline(const PendingPtr& pending);
   void Finish(const PendingPtr& pending, absl::StatusOr<ControllerResponse> answer);
   // Both with mutex_ held. False when too many wait already.

@@ -12,8 +12,10 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/succession.h"
 #include "quorate/status.h"
 #include "quorate/testing/manual_executor.h"
+#include "requests/methods.h"
 #include "requests/stamp.h"
 #include "support/catch.h"
 
@@ -87,11 +89,11 @@ struct Fixture {
 
   void Send(bool here_or_nowhere = false, bool idempotent = false, absl::Duration timeout = absl::Seconds(5)) {
     ControllerCall call;
-    call.method = "/m";
+    call.method = method;
     call.payload = [] { return std::string("p"); };
     call.timeout = timeout;
     call.here_or_nowhere = here_or_nowhere;
-    call.mark = !idempotent;
+    call.mark = !idempotent || all_are_admin;
     call.idempotent = idempotent;
     call.cluster = cluster;
     forwarder->Send(std::move(call), [this](absl::StatusOr<ControllerResponse> a) {
@@ -108,6 +110,8 @@ struct Fixture {
   }
 
   std::optional<ClusterId> cluster;
+  std::string method = "/m";
+  bool all_are_admin = false;  // otherwise, an idempotent request is a broker's
   ManualClock clock;
   ManualExecutor executor{&clock};
   std::deque<Sent> sent;
@@ -372,7 +376,7 @@ TEST_CASE("A timeout must be finite and lie ahead") {
   CHECK(ReasonOf(f.answers[1].status()) == Reason::kDeadlineExceeded);
 }
 
-TEST_CASE("A broker's request doesn't wait for a controller that has been replaced, and an admin request does") {
+TEST_CASE("A broker's request doesn't wait for a controller that has been replaced, and an admin request briefly") {
   Fixture f;
   f.Lead(2, 1);
   f.Send(/*here_or_nowhere=*/false, /*idempotent=*/true);
@@ -386,7 +390,8 @@ TEST_CASE("A broker's request doesn't wait for a controller that has been replac
   Sent again = f.Next();
   CHECK(again.to == "node-3:9093");
   std::move(of_broker.reply)(MakeError(Reason::kUnreachable, Outcome::kUnknown, "late"));
-  CHECK_FALSE(f.executor.RunUntilTrue([&] { return !f.sent.empty() || !f.answers.empty(); }, absl::Seconds(1)));
+  CHECK_FALSE(
+      f.executor.RunUntilTrue([&] { return !f.sent.empty() || !f.answers.empty(); }, 0.9 * kReplacedLeaderGrace));
   std::move(again.reply)(std::string("new"));
   std::move(of_admin.reply)(std::string("old"));
   CHECK(f.answers == std::vector<absl::StatusOr<std::string>>{"new", "old"});
@@ -432,6 +437,42 @@ TEST_CASE("An abandoned stamped request is refused once a later request has arri
   }
   CHECK(takes(f.Next(absl::Seconds(1)).payload));
   CHECK_FALSE(takes(first.payload));
+}
+
+TEST_CASE("M-80: an admin request at a replaced controller ends as unknown after the grace") {
+  Fixture f;
+  f.Lead(2, 1);
+  f.Send();
+  Sent first = f.Next();
+  f.executor.RunFor(absl::Seconds(2));  // slowness alone ends nothing
+  f.Lead(3, 2);
+  const bool returns = GENERATE(false, true);
+  if (returns) f.Lead(2, 3);
+  f.executor.RunFor(kReplacedLeaderGrace);
+  std::move(first.reply)(std::string("late"));
+  CHECK(f.sent.empty());
+  REQUIRE(f.answers.size() == 1);
+  REQUIRE(f.answers[0].ok() == returns);
+  if (!returns) CHECK(OutcomeOf(f.answers[0].status()) == Outcome::kUnknown);
+}
+
+TEST_CASE("M-80: a repeatable admin request follows the election") {
+  Fixture f;
+  f.all_are_admin = true;
+  const bool is_stamped = GENERATE(false, true);
+  const bool causes_elections = GENERATE(false, true);
+  if (is_stamped) f.cluster = ClusterId(Uuid(1, 2));
+  if (causes_elections) f.method = kRemoveController;
+  f.Lead(2, 1);
+  f.Send(/*here_or_nowhere=*/false, /*idempotent=*/true);
+  const Sent first = f.Next();
+  f.Lead(3, 2);
+  CHECK(f.sent.empty() == (!is_stamped || causes_elections));
+  Sent again = f.Next(kReplacedLeaderGrace);
+  CHECK(again.to == "node-3:9093");
+  std::move(again.reply)(MakeKafkaError(42, "refused"));
+  REQUIRE(f.answers.size() == 1);
+  CHECK(OutcomeOf(f.answers[0].status()) == Outcome::kUnknown);
 }
 
 }  // namespace
