@@ -7,10 +7,14 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/succession.h"
+#include "base/threads.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/system.h"
 #include "quorate/transport_adapters.h"
 #include "requests/methods.h"
 #include "requests/request_table.h"
@@ -27,6 +31,8 @@ using requests::Nothing;
 using requests::RemoveControllerRequest;
 using requests::Row;
 using requests::TransferLeadershipRequest;
+
+constexpr absl::Duration kLeaderCheckInterval = absl::Milliseconds(50);
 
 absl::Status Stopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this member is stopping"); }
 
@@ -66,15 +72,27 @@ class Core {
 
   void Stop() {
     const std::lock_guard<std::mutex> one_at_a_time(stopping_);
-    std::unique_ptr<RpcClient> rpc;  // destroyed after unlocking, because its destructor waits for pending RPCs
+    std::unique_ptr<RpcClient> rpc;      // destroyed after unlocking, because its destructor waits for pending RPCs
+    std::unique_ptr<Executor> executor;  // likewise, for a running task
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       node_ = nullptr;
       rpc = std::move(rpc_);
+      executor = std::move(executor_);
     }
   }
 
  private:
+  // A request that waits at the leader.
+  struct PassedOn {
+    const Row* row = nullptr;
+    RpcRequest call;  // as it came
+    Instant deadline;
+    NodeId leader = kNoNode;
+    std::shared_ptr<RacedCallback<std::string>> reply;
+    std::optional<Instant> replaced_at = {};
+  };
+
   absl::Status Authorize(const RpcRequest& call) {
     if (authorize_ == nullptr) return absl::OkStatus();
     const std::lock_guard<std::mutex> lock(mutex_);  // so that `authorize_` doesn't run after Stop
@@ -125,13 +143,51 @@ class Core {
           now.leader == kNoNode ? "no leader is known" : absl::StrCat("node ", now.leader.value(), " leads");
       return std::move(reply)(MakeError(detail, absl::StrCat("node ", now.self.id.value(), " doesn't lead; ", who)));
     }
-    requests::MarkForwarded(&call.payload);
+    std::string payload = call.payload;
+    requests::MarkForwarded(&payload);
     std::unique_lock<std::mutex> lock(mutex_);
     if (rpc_ == nullptr) {
       lock.unlock();
       return std::move(reply)(Stopped());
     }
-    rpc_->Call(to, row.method, std::move(call.payload), BeforeTheDeadline(call.timeout), std::move(reply));
+    try {
+      if (executor_ == nullptr) executor_ = ThreadExecutorFactory()->MakeSerial("quorate-admin");
+    } catch (const std::system_error& error) {
+      lock.unlock();
+      return std::move(reply)(NoThreadError(error));
+    }
+    const auto raced = std::make_shared<RacedCallback<std::string>>(std::move(reply));
+    rpc_->Call(to, row.method, std::move(payload), BeforeTheDeadline(call.timeout),
+               [raced](absl::StatusOr<std::string> response) { raced->Run(std::move(response)); });
+    const Instant deadline = SystemClock()->Now() + call.timeout;
+    CheckLeaderLater({&row, std::move(call), deadline, now.leader, raced});
+  }
+
+  // The caller holds mutex_.
+  void CheckLeaderLater(PassedOn request) {
+    executor_->PostAt(SystemClock()->Now() + kLeaderCheckInterval,
+                      [this, request = std::move(request)]() mutable { CheckLeader(std::move(request)); });
+  }
+
+  // Takes a request away from a leader that has been replaced (M-80). A change isn't repeated here, because it may have
+  // caused the election itself.
+  void CheckLeader(PassedOn request) {
+    const Instant now = SystemClock()->Now();
+    const bool is_read = request.row->tag == requests::TagOf<DescribeQuorumRequest>();
+    {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      if (node_ == nullptr || request.reply->taken() || now >= request.deadline) return;
+      const NodeId leader = node_->Describe().leader;
+      if (leader == kNoNode || leader == request.leader) {
+        request.replaced_at.reset();
+        return CheckLeaderLater(std::move(request));
+      }
+      if (!request.replaced_at.has_value()) request.replaced_at = now;
+      if (!is_read && now - *request.replaced_at < kReplacedLeaderGrace) return CheckLeaderLater(std::move(request));
+    }
+    if (!is_read) return request.reply->Run(LeaderWasReplaced());
+    request.call.timeout = request.deadline - now;
+    if (RpcReply reply = request.reply->Take()) Serve(*request.row, std::move(request.call), std::move(reply));
   }
 
   std::mutex stopping_;
@@ -140,6 +196,7 @@ class Core {
   const std::function<Endpoint(const LeaderHint&)> leader_endpoint_;
   const std::function<bool(const RpcRequest&)> authorize_;
   std::unique_ptr<RpcClient> rpc_;
+  std::unique_ptr<Executor> executor_;  // null until a request is passed on
 };
 
 class QuorumAdminImpl final : public QuorumAdmin {

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -15,7 +16,11 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/quorum_member.h"
 #include "quorate/system.h"
+#include "quorate/testing/manual_executor.h"
+#include "requests/admin_codec.h"
+#include "requests/methods.h"
 #include "support/catch.h"
+#include "support/idle_node.h"
 #include "support/temp_dir.h"
 #include "support/wait.h"
 
@@ -153,6 +158,45 @@ TEST_CASE("An application opens each member with one call, and an operator descr
   CHECK_FALSE(replaced.member->node()->Describe().is_voter);
   replaced.Stop().IgnoreError();
   for (Host& host : again) host.Stop().IgnoreError();
+}
+
+TEST_CASE("M-80: QuorumAdmin takes its requests away from a replaced leader", "[requests]") {
+  testing::ManualClock clock;  // stands still, so no call times out
+  testing::ManualExecutor executor(&clock);
+  const auto network = InProcessNetwork::Create(&executor, &clock);
+  const Endpoint here{"", "follower", 1}, first{"", "frozen", 1}, second{"", "successor", 1};
+  std::map<std::string, absl::StatusOr<std::string>> responses;
+  std::vector<RpcReply> held;
+  const auto follower = network->MakeRpcServer(here);
+  const auto frozen = network->MakeRpcServer(first);
+  const auto successor = network->MakeRpcServer(second);
+  const std::vector<std::string> methods = {requests::kDescribeQuorum, requests::kTransferLeadership};
+  for (const std::string& method : methods) {
+    frozen->Handle(method, [&](RpcRequest, RpcReply reply) { held.push_back(std::move(reply)); });
+    successor->Handle(method, [](RpcRequest, RpcReply reply) { std::move(reply)(std::string("new")); });
+  }
+  testing::IdleNode node;
+  node.Learn({Epoch(1), NodeId(1), first});
+  const auto admin = QuorumAdmin::Create({.node = &node, .listener = follower.get(), .rpc = network->MakeRpcClient()});
+  const auto client = network->MakeRpcClient();
+  for (const std::string& method : methods) {
+    const std::string payload = method == requests::kDescribeQuorum ? "" : requests::EncodeTransferLeadership({});
+    client->Call(here, method, payload, absl::Minutes(1), [&responses, method](absl::StatusOr<std::string> response) {
+      responses[method] = std::move(response);
+    });
+  }
+  executor.RunUntilIdle();
+  REQUIRE(held.size() == 2);
+
+  node.Learn({Epoch(2), NodeId(2), second});
+  const auto have_ended = [&] {
+    executor.RunUntilIdle();
+    return responses.size() == 2;
+  };
+  REQUIRE(testing::WaitUntil(have_ended, absl::Seconds(15)));
+  CHECK(responses[requests::kDescribeQuorum].value_or("") == "new");
+  CHECK(ReasonOf(responses[requests::kTransferLeadership].status()) == Reason::kLeadershipLost);
+  CHECK(OutcomeOf(responses[requests::kTransferLeadership].status()) == Outcome::kUnknown);
 }
 
 }  // namespace
