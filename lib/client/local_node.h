@@ -89,6 +89,7 @@ class LocalNode {
   // Auto-creates a topic, just as when a Kafka client requests a topic that doesn't exist.
   virtual void CreateTopic(std::string name, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
   virtual void InitProducerId(wire::InitProducerIdRequest request, Done<wire::InitProducerIdResponse> done) = 0;
+  // Produce, Fetch and ListOffsets each name exactly one partition, and fail early if another broker takes it over.
   // `request` doesn't own its record bytes, so `records` keeps them alive. Unlike in Kafka's protocol, a request with
   // acks=0 also gets a response.
   virtual void Produce(NodeId broker, wire::ProduceRequest request, std::shared_ptr<const void> records,

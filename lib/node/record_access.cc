@@ -14,6 +14,7 @@
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "wire/coordinator_key.h"
+#include "wire/record_batch.h"
 
 namespace quorate::node {
 namespace {
@@ -77,6 +78,7 @@ void RecordAccess::Close(const absl::Status& cause) {
     worker = std::move(worker_);
   }
   worker.reset();  // runs the worker's remaining tasks, which find that the node is closed
+  remote_.Clear();
 }
 
 absl::Status RecordAccess::Register(const std::shared_ptr<Client>& client) {
@@ -194,6 +196,10 @@ void RecordAccess::Produce(NodeId broker, wire::ProduceRequest request, std::sha
     }
     if (request.acks == 0) request.acks = 1;  // with acks=0 no response would complete the call
     const absl::Duration timeout = absl::Milliseconds(request.timeout_ms) + client::kResponseGrace;
+    const auto& topic = request.topic_data.front();
+    const auto& batch = topic.partition_data.front();
+    const bool is_idempotent = wire::ReadBatchHeader(batch.records->data()).producer_id >= 0;
+    remote_.Watch({broker, {TopicId(topic.topic_id), batch.index}, is_idempotent}, &done);
     using RequestAndRecords = std::pair<wire::ProduceRequest, std::shared_ptr<const void>>;
     const auto sent = std::make_shared<const RequestAndRecords>(std::move(request), std::move(records));
     node.channel->Produce(broker, {sent, &sent->first}, timeout, FromOtherBroker(&done));
@@ -206,6 +212,8 @@ void RecordAccess::Fetch(NodeId broker, wire::FetchRequest request, Done<wire::F
       return node.replicas->Fetch({}, kLocalFetchVersion, std::move(request), FromThisBroker(&done));
     }
     const absl::Duration timeout = absl::Milliseconds(request.max_wait_ms) + client::kResponseGrace;
+    const auto& topic = request.topics.front();
+    remote_.Watch({broker, {TopicId(topic.topic_id), topic.partitions.front().partition}, true}, &done);
     node.consumers->Read(broker, std::make_shared<const wire::FetchRequest>(std::move(request)), timeout,
                          FromOtherBroker(&done));
   });
@@ -217,6 +225,11 @@ void RecordAccess::ListOffsets(NodeId broker, wire::ListOffsetsRequest request, 
       return node.replicas->ListOffsets({}, kLocalListOffsetsVersion, std::move(request), FromThisBroker(&done));
     }
     const absl::Duration timeout = absl::Milliseconds(request.timeout_ms);
+    const auto& topic = request.topics.front();
+    const MetadataImagePtr image = parts_.image();
+    if (const std::optional<TopicInfo> info = image->FindTopic(topic.name)) {
+      remote_.Watch({broker, {info->id, topic.partitions.front().partition_index}, true}, &done);
+    }
     node.channel->ListOffsets(broker, std::make_shared<const wire::ListOffsetsRequest>(std::move(request)), timeout,
                               FromOtherBroker(&done));
   });
@@ -251,7 +264,10 @@ void RecordAccess::RouteToCoordinator(const std::string& key, const Request& req
     if (!info.has_value() || info->leader == kNoNode) {
       return std::move(*done)(NoCoordinator("there is no coordinator at the moment"));
     }
-    if (info->leader != parts_.self) return send(node.consumers, info->leader);
+    if (info->leader != parts_.self) {
+      remote_.Watch({info->leader, {topic->id, partition}}, done);
+      return send(node.consumers, info->leader);
+    }
     const int16_t version = wire::ApiOf(Request::kKey).max_version;
     auto respond = [done = std::move(*done)](auto response) mutable {
       std::move(done)(std::get<Response>(std::move(response)));

@@ -20,6 +20,7 @@
 #include "broker/replicas.h"
 #include "broker/replication/replica_channel.h"
 #include "client/local_node.h"
+#include "node/remote_requests.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 
@@ -118,6 +119,7 @@ class RecordAccess final : public client::LocalNode {
                           absl::FunctionRef<void(broker::ConsumerChannel*, NodeId)> send);
 
   const Parts parts_;
+  RemoteRequests remote_{this};
   Mutex mutex_;
   CondVar unused_;  // signalled when users_ reaches 0
   Running running_ QUORATE_GUARDED_BY(mutex_);
