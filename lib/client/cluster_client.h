@@ -103,6 +103,8 @@ class ClusterClient {
 
   [[nodiscard]] Deadline NewDeadline() const { return Deadline::After(timeout_); }
   ServerConnections& connections() { return connections_; }
+  // Makes the next call start at the next bootstrap server.
+  void LeaveServer() { first_server_ = (first_server_ + 1) % servers_.size(); }
 
   // Returns the response. Fails if the connection fails, or if the response has a top-level error_code.
   template <typename Response, typename Request>

@@ -68,11 +68,16 @@ class PollingOwnerClient final : public OwnerClient {
 
   absl::Status Ask() QUORATE_REQUIRES(asking_) {
     const Instant began = SystemClock()->Now();
-    const absl::StatusOr<std::vector<TopicDescription>> topics = admin_->DescribeTopics(std::vector{topic_});
+    absl::StatusOr<std::vector<TopicDescription>> topics = admin_->DescribeTopics(std::vector{topic_});
     const absl::StatusOr<ClusterDescription> cluster = topics.ok() ? admin_->DescribeCluster() : topics.status();
+    // The admin client leaves a server whose metadata is stale, so the second response may be from a better one.
+    if (cluster.ok() && !cluster->stale && std::ranges::any_of(*topics, &TopicDescription::stale)) {
+      topics = admin_->DescribeTopics(std::vector{topic_});
+    }
     const Instant now = SystemClock()->Now();
     next_poll_ = now + poll_interval_;
     if (!cluster.ok()) return cluster.status();
+    if (!topics.ok()) return topics.status();
     if (topics->empty()) return absl::InternalError("the server has described no topic");
     const TopicDescription& topic = topics->front();
     if (!topic.status.ok()) return topic.status;

@@ -11,8 +11,10 @@
 #include "absl/strings/match.h"
 #include "metadata/image_builder.h"
 #include "quorate/admin_client.h"
+#include "quorate/owner_client.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorate/transport_adapters.h"
 #include "requests/admin_codec.h"
 #include "requests/methods.h"
 #include "support/catch.h"
@@ -245,6 +247,42 @@ TEST_CASE("A call starts at the server that responded last") {
   dead_port = 2;
   for (int i = 0; i < 3; ++i) CHECK(admin->AddController(kVoter, {}).ok());
   CHECK(rpc->Calls(requests::kAddController) == 8);
+}
+
+// A server that names node `owner` as the leader of "jobs", in the leader epoch of the same number.
+std::unique_ptr<GrpcListener> ServeOwner(int owner, bool stale) {
+  const TopicId topic(Uuid(7, 1));
+  const ReplicaList replicas = {NodeId(owner)};
+  metadata::ImageBuilder builder(MetadataImage::Empty());
+  BrokerInfo broker;
+  broker.id = NodeId(owner);
+  broker.epoch = BrokerEpoch(1);
+  REQUIRE(builder.Replay(metadata::RegisterBrokerRecord{broker}).ok());
+  REQUIRE(builder.Replay(metadata::TopicRecord{topic, "jobs"}).ok());
+  REQUIRE(
+      builder.Replay(metadata::PartitionRecord{{topic, 0}, {replicas, replicas, NodeId(owner), owner, owner}}).ok());
+  const MetadataImagePtr image = std::move(builder).Build({Offset(9), Epoch(1)}).image;
+  std::unique_ptr<GrpcListener> listener = GrpcListener::Create({.bind = {"", "127.0.0.1", 0}}).value();
+  listener->Handle(requests::kDescribeTopics, [image, stale](RpcRequest call, RpcReply reply) {
+    std::move(reply)(requests::EncodeTopics(*image, *requests::DecodeDescribeTopics(call.payload), stale));
+  });
+  listener->Handle(requests::kDescribeCluster, [image, stale](RpcRequest, RpcReply reply) {
+    std::move(reply)(requests::EncodeCluster(*image, ClusterId(Uuid(7, 2)), NodeId(1), stale));
+  });
+  REQUIRE(listener->Start().ok());
+  return listener;
+}
+
+TEST_CASE("M-80: OwnerClient and AdminClient leave a server that is cut off from the quorum") {
+  const auto cut_off = ServeOwner(1, /*stale=*/true);
+  const auto current = ServeOwner(2, /*stale=*/false);
+  const std::vector<Endpoint> servers = {{"", "127.0.0.1", cut_off->port()}, {"", "127.0.0.1", current->port()}};
+  CHECK(OwnerClient::Create({.servers = servers, .topic = "jobs"}).value()->Find("key").node == NodeId(2));
+  CHECK(OwnerClient::Create({.servers = {servers[0]}, .topic = "jobs"}).value()->Find("key").node == NodeId(1));
+
+  const auto admin = AdminClient::Create({.servers = servers}).value();
+  REQUIRE(admin->DescribeCluster().ok());
+  for (int call = 0; call < 2; ++call) CHECK_FALSE(admin->DescribeCluster().value().stale);
 }
 
 }  // namespace

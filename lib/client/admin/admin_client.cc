@@ -2,6 +2,7 @@
 // calls.h.
 #include "quorate/admin_client.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -33,9 +34,9 @@ class KafkaAdminClient final : public AdminClient {
     return client::DeleteTopics(cluster_, names);
   }
   Results<TopicDescription> DescribeTopics(std::optional<std::vector<std::string>> names) override {
-    return client::DescribeTopics(cluster_, names);
+    return LeaveIfStale(client::DescribeTopics(cluster_, names));
   }
-  absl::StatusOr<TopicList> ListTopics() override { return client::ListTopics(cluster_); }
+  absl::StatusOr<TopicList> ListTopics() override { return LeaveIfStale(client::ListTopics(cluster_)); }
   Results<TopicResult> CreatePartitions(std::vector<NewPartitions> topics, bool validate_only) override {
     return client::CreatePartitions(cluster_, topics, validate_only);
   }
@@ -49,7 +50,7 @@ class KafkaAdminClient final : public AdminClient {
   }
   Results<ReassignmentDescription> ListReassignments() override { return client::ListReassignments(cluster_); }
   Results<ResourceDescription> DescribeConfigs(std::vector<ConfigResource> resources) override {
-    return client::DescribeConfigs(cluster_, resources);
+    return LeaveIfStale(client::DescribeConfigs(cluster_, resources));
   }
   Results<ResourceResult> AlterConfigs(std::vector<ResourceChange> changes, bool validate_only) override {
     return client::AlterConfigs(cluster_, changes, validate_only);
@@ -68,7 +69,9 @@ class KafkaAdminClient final : public AdminClient {
   }
 
   // ---- The cluster and its brokers ----
-  absl::StatusOr<ClusterDescription> DescribeCluster() override { return client::DescribeCluster(cluster_); }
+  absl::StatusOr<ClusterDescription> DescribeCluster() override {
+    return LeaveIfStale(client::DescribeCluster(cluster_));
+  }
   absl::StatusOr<std::string> ClusterName() override {
     const auto response = cluster_.Run<wire::DescribeClusterResponse>(
         Route::AnyNode().Once(), Effect::kNone, cluster_.NewDeadline(),
@@ -196,6 +199,21 @@ class KafkaAdminClient final : public AdminClient {
   }
 
  private:
+  template <typename Description>
+  static bool IsStale(const Description& description) {
+    return description.stale;
+  }
+  template <typename Description>
+  static bool IsStale(const std::vector<Description>& all) {
+    return std::ranges::any_of(all, &Description::stale);
+  }
+  // A server that is cut off from the quorum keeps responding, so no error would ever make the client leave it.
+  template <typename Result>
+  absl::StatusOr<Result> LeaveIfStale(absl::StatusOr<Result> result) {
+    if (result.ok() && IsStale(*result)) cluster_.LeaveServer();
+    return result;
+  }
+
   ClusterClient cluster_;
 };
 
