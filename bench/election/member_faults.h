@@ -38,6 +38,9 @@ class CuttableTransport final : public Transport, private PeerHandler {
 
  private:
   void OnMessage(Message message) override;
+  void OnPeerMessagePart(const PeerMessagePart& part) override {
+    if (!IsCut()) handler_->OnPeerMessagePart(part);
+  }
   void OnPeerDisconnected(NodeId peer) override { Changed(peer, false); }
   void OnPeerConnected(NodeId peer) override { Changed(peer, true); }
   void Changed(NodeId peer, bool connected);

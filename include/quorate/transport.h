@@ -11,6 +11,7 @@
 #ifndef QUORATE_TRANSPORT_H_
 #define QUORATE_TRANSPORT_H_
 
+#include <cstddef>
 #include <functional>
 #include <string>
 #include <vector>
@@ -41,6 +42,14 @@ struct PeerIntroduction {
 // lasts, from several threads. It must not block.
 using PeerAuthorizer = std::function<absl::Status(const PeerIntroduction& peer)>;
 
+// Some bytes of a message whose rest is still on its way.
+struct PeerMessagePart {
+  NodeId from = kNoNode;
+  IncarnationId from_incarnation = {};
+  bool is_response = false;  // it comes on a connection that we opened
+  size_t bytes = 0;          // that have arrived since the last report of this message
+};
+
 // Gets what a transport brings. Called from the transport's threads, possibly several at once; must
 // not block. Never called again after Transport::Stop returned. It may call Send, SetPeer and ForgetPeer, so the
 // transport holds no lock that these need while it calls.
@@ -65,6 +74,9 @@ class PeerHandler {
   virtual absl::Status OnIntroduction(const PeerIntroduction& introduction) {
     return OnPeerIntroduced(introduction.peer, introduction.quorate_version);
   }
+  // Optional for a transport: call it when a message has arrived in part, and about every 10 ms while more of it comes.
+  // Without it, a leader whose message takes longer than the followers' timeout seems silent, and is replaced.
+  virtual void OnPeerMessagePart(const PeerMessagePart& /*part*/) {}
 };
 
 struct TransportIdentity {

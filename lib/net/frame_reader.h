@@ -63,6 +63,8 @@ class FrameReader {
   [[nodiscard]] size_t memory() const { return capacity_; }
   // The current frame's announced length, or 0 until its length prefix is complete.
   [[nodiscard]] size_t frame_bytes() const { return buffer_ != nullptr ? length_ : 0; }
+  // How many of those bytes have arrived.
+  [[nodiscard]] size_t arrived_bytes() const { return buffer_ != nullptr ? arrived_ : 0; }
   // Whether the current frame is large enough to be read directly into its own buffer. Between two frames, the result
   // describes the previous frame.
   [[nodiscard]] bool has_large_frames() const;

@@ -43,6 +43,7 @@ constexpr size_t kReservedPerBuffered = 32;
 // How long a closing connection waits for its last responses to reach the peer, and how often it checks.
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
 constexpr absl::Duration kHangUpPoll = absl::Milliseconds(5);
+constexpr absl::Duration kPartReportInterval = absl::Milliseconds(10);
 // How long a stream stays open for sending after its input has ended. A peer that has gone looks the same as a peer
 // that has half-closed, so this time also bounds how long a dead connection keeps its descriptor.
 constexpr absl::Duration kHalfOpenMax = absl::Seconds(5);
@@ -105,6 +106,12 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
     uint64_t bytes_at_start = 0;
     uint64_t bytes_at_check = 0;
   };
+  // What FrameReceiver::OnFramePart has been told of a frame.
+  struct ReportedPart {
+    uint64_t frame = 0;
+    size_t bytes = 0;
+    Instant at = {};
+  };
 
   std::shared_ptr<StreamImpl> Self() { return std::static_pointer_cast<StreamImpl>(shared_from_this()); }
 
@@ -139,6 +146,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   bool HasBudget();
   void StopReading(Stop why);
   void WaitReadable();
+  void ReportPart(Instant now);
   void WaitWritable();
   void OnWritable();
   void WatchOutput();
@@ -170,6 +178,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::string backlog_;
   Stop stopped_ = Stop::kNone;
   uint64_t frames_ = 0;
+  ReportedPart reported_;
   absl::Duration waited_;               // how long the stream has waited for the bytes of the partly received frame
   Sender last_sender_ = Sender::kFast;  // how fast the previous frame arrived
   Executor::TimerId idle_timer_ = Executor::kNoTimer;
@@ -406,12 +415,21 @@ void StreamImpl::WaitReadable() {
     // A client that uses Nagle's algorithm holds back the rest of a small frame until the first part is acknowledged.
     // The kernel would delay that acknowledgement by 40 ms.
     if (!reader_.has_large_frames()) platform::AcknowledgeNow(socket_->native_handle());
+    ReportPart(*since);
   }
   socket_->async_wait(asio::posix::stream_descriptor::wait_read, [self = Self(), since](std::error_code error) {
     if (error) return;
     if (since.has_value()) self->waited_ += MonotonicNow() - *since;
     self->ReadTurn();
   });
+}
+
+void StreamImpl::ReportPart(Instant now) {
+  const size_t known = reported_.frame == frames_ ? reported_.bytes : 0;
+  const size_t arrived = reader_.arrived_bytes();
+  if (arrived == known || (known > 0 && now - reported_.at < kPartReportInterval)) return;
+  reported_ = {frames_, arrived, now};
+  receiver_->OnFramePart(arrived - known);
 }
 
 void StreamImpl::ReadTurn() {

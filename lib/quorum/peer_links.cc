@@ -82,6 +82,15 @@ void PeerLinks::OnMessage(Message message) {
   });
 }
 
+void PeerLinks::OnPeerMessagePart(const PeerMessagePart& part) {
+  if (!part.is_response) return;  // a member's requests are small
+  const InlineScope scope(context_.applies_inline);
+  context_.strand.Enter([this, part] {
+    if (context_.runs())
+      context_.core->ReceiveResponsePart(context_.Now(), part.from, part.from_incarnation, part.bytes);
+  });
+}
+
 void PeerLinks::OnPeerConnected(NodeId peer) {
   context_.RunUnlessStopped([this, peer] {
     connected_.insert(peer);

@@ -101,6 +101,7 @@ class PeerLinks final : public PeerHandler {
  private:
   // These methods implement PeerHandler. The transport calls them on its own threads.
   void OnMessage(Message message) override;
+  void OnPeerMessagePart(const PeerMessagePart& part) override;
   void OnPeerDisconnected(NodeId peer) override;
   void OnPeerConnected(NodeId peer) override;
   absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) override {

@@ -76,6 +76,7 @@ class RepairLink final : public PeerHandler {
 
  private:
   void OnMessage(Message message) override;
+  void OnPeerMessagePart(const PeerMessagePart& part) override { others_->OnPeerMessagePart(part); }
   void OnPeerDisconnected(NodeId peer) override { others_->OnPeerDisconnected(peer); }
   void OnPeerConnected(NodeId peer) override { others_->OnPeerConnected(peer); }
   absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) override {

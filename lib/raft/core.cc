@@ -38,6 +38,7 @@ class CoreImpl final : public Core {
   void Start(Instant now) override;
   void Tick(Instant now) override;
   void Receive(Instant now, const Message& message) override;
+  void ReceiveResponsePart(Instant now, NodeId from, IncarnationId process, size_t bytes) override;
   void PeerConnected(Instant now, NodeId peer) override;
   void PeerDisconnected(Instant now, NodeId peer) override;
   void ElectionStateStored(Instant now, uint64_t sequence) override;
@@ -278,6 +279,15 @@ void CoreImpl::Receive(Instant now, const Message& message) {
   }
   if (state_.config.links_are_monitored) protocol_.sleeping.On(message);
   protocol_.Deliver(message);
+}
+
+void CoreImpl::ReceiveResponsePart(Instant now, NodeId from, IncarnationId process, size_t bytes) {
+  if (!Begin(now)) return;
+  Follower* const role = state_.As<Follower>();
+  if (role == nullptr || !state_.leader.CountsPart(state_.now, from, process, bytes)) return;
+  // M-60. The session stays open, so the leader goes on counting this replica's fetches for check-quorum (M-09).
+  protocol_.link.HeardLeader(*role);
+  protocol_.snapshot_fetch.PostponeResend();
 }
 
 bool CoreImpl::HaltIfLeftBehind(const Message& message) {

@@ -43,7 +43,7 @@ void LeaderLink::SendFetch(Follower& role) {
 void LeaderLink::HeardLeader(Follower& role) {
   candidacy_.CancelLastResort();
   state_.leader.Heard(state_.now, /*connected=*/!state_.peers.unreachable().contains(state_.leader.id()));
-  const absl::Duration patience = std::max(state_.leader.patience(), state_.window.wait_min());
+  const absl::Duration patience = std::max(state_.leader.present_patience(), state_.window.wait_min());
   role.fetch_deadline = state_.now + (state_.leader.gone() ? state_.timing.Resend() : patience);
   if (QUORATE_BUGGIFY("early-fetch-timeout")) role.fetch_deadline = state_.now + state_.timing.RetryBackoff();
   if (!state_.leader.gone()) candidacy_.past_rounds().failed = 0;
@@ -52,6 +52,7 @@ void LeaderLink::HeardLeader(Follower& role) {
 void LeaderLink::MeasureLink(Epoch epoch, PeerError error, size_t bytes, bool in_session) {
   // Only the epoch's leader responds without an error.
   if (epoch != state_.epoch || error != PeerError::kNone) return;
+  state_.leader.ResponseEnded();
   state_.window.OnResponse(state_.now, bytes, in_session, state_.leader.patience());
   Follower* const role = state_.As<Follower>();
   if (role == nullptr || state_.leader.gone()) return;

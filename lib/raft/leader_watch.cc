@@ -79,6 +79,7 @@ void LeaderWatch::Found(const LeaderInfo& leader) {
   gone_ = false;
   heard_.reset();
   read_round_ = 0;
+  arriving_.Ended();
   silence_.Reset();
 }
 
@@ -97,13 +98,20 @@ void LeaderWatch::Heard(Instant now, bool connected) {
   silence_.Heard(now);
 }
 
+bool LeaderWatch::CountsPart(Instant now, NodeId peer, const IncarnationId& life, size_t bytes) {
+  // Bytes name no epoch, so they don't outweigh a goodbye or a broken connection.
+  if (peer != info_.id || gone_ || deposed_ || !arriving_.Grew(now, bytes)) return false;
+  Spoke(now, peer, life);
+  return true;
+}
+
 void LeaderWatch::IsSilent() {
   QUORATE_INVARIANT(info_.id != kNoNode && info_.id != self_, "leader=", info_.id.value(), " self=", self_.value());
   silent_ = info_.id;
 }
 
 bool LeaderWatch::IsInDoubt(Instant now) const {
-  return gone_ || !heard_.has_value() || now - *heard_ >= silence_.Timeout() / 2;
+  return gone_ || !heard_.has_value() || now - *heard_ >= present_patience() / 2;
 }
 
 void LeaderWatch::NoteGivenUp(Instant now) {

@@ -27,6 +27,7 @@
 #include "absl/time/time.h"
 #include "quorate/environment.h"
 #include "quorate/messages.h"
+#include "raft/arriving_message.h"
 #include "raft/timing.h"
 
 namespace quorate::raft {
@@ -82,6 +83,7 @@ class SilenceDetector {
   void Interrupted() { last_.reset(); }
 
   [[nodiscard]] absl::Duration Timeout() const { return timeout_; }
+  [[nodiscard]] absl::Duration longest() const { return longest_; }
 
  private:
   static constexpr int kSamplesMin = 8;
@@ -132,6 +134,9 @@ class LeaderWatch {
   // whether the connection from this replica to the leader is up. If it is down, the leader counts as gone despite the
   // message, because the leader may have died after sending it. If the leader is alive, this replica soon reconnects.
   void Heard(Instant now, bool connected);
+  // Records bytes of an unfinished response. Returns true if they show that the leader lives (arriving_message.h).
+  bool CountsPart(Instant now, NodeId peer, const IncarnationId& life, size_t bytes);
+  void ResponseEnded() { arriving_.Ended(); }
   void IsGone() { gone_ = true; }
   void IsBack() { gone_ = false; }
   void IsDeposed() { deposed_ = true; }
@@ -146,6 +151,11 @@ class LeaderWatch {
   [[nodiscard]] bool IsInDoubt(Instant now) const;
   // The failure-detection timeout: how long the leader may be silent.
   [[nodiscard]] absl::Duration patience() const { return silence_.Timeout(); }
+  // The timeout for the present silence. In the middle of a response it is the upper bound: a large message fills the
+  // link's queues until packets are dropped, and TCP then stalls for longer than any heartbeat has shown.
+  [[nodiscard]] absl::Duration present_patience() const {
+    return arriving_.is_under_way() ? silence_.longest() : patience();
+  }
   // Call it when this replica's own process was paused. The current silence then proves nothing about the leader.
   void Interrupted() { silence_.Interrupted(); }
 
@@ -167,6 +177,7 @@ class LeaderWatch {
   bool gone_ = false;
   bool deposed_ = false;
   uint64_t read_round_ = 0;
+  ArrivingMessage arriving_;
 
   NodeId silent_ = kNoNode;
   struct GivenUp {

@@ -2,10 +2,10 @@
 //
 // Lets a follower catch up over a slow link.
 //
-// A follower sees a message only when all of it has arrived. While a large message crosses a slow link, the leader
-// therefore seems silent. The follower times out and opens a new fetch session, so the leader sends the same records
-// again. The follower then drops the first copy, because that copy belongs to the old session. Three measures keep this
-// cycle from repeating:
+// While a large message crosses a slow link, the leader seems silent if the transport reports only whole messages, or
+// if the link is too slow for the parts to count (arriving_message.h). The follower times out and opens a new fetch
+// session, so the leader sends the same records again. The follower then drops the first copy, because that copy
+// belongs to the old session. Three measures keep this cycle from repeating:
 //
 //  - The window limits the bytes that the follower asks for. After a timeout the window is small. It then grows for as
 //    long as messages arrive quickly, as in TCP's slow start.

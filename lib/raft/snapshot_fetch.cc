@@ -21,6 +21,11 @@ void SnapshotFetch::ForgetRequest() {
   if (download_.has_value()) download_->question = PieceQuestion();
 }
 
+void SnapshotFetch::PostponeResend() {
+  if (!download_.has_value() || download_->question.request_id == 0) return;
+  download_->question.ask_at = std::max(download_->question.ask_at, state_.now + state_.timing.Fetch());
+}
+
 // ---- Asking -------------------------------------------------------------------------------------------
 
 void SnapshotFetch::OnSnapshotOffered(Follower& role, LogPosition id) {

@@ -58,6 +58,8 @@ class SnapshotFetch {
   void AbandonIfCommitted();
   // Cancels the request for the next chunk. Called when this replica's Raft role changes.
   void ForgetRequest();
+  // Call it while a response arrives. It may be the piece, and each repeated request would queue another copy.
+  void PostponeResend();
   // Call it when the leader offers a snapshot. The leader does so if it has already trimmed the records that this
   // replica needs.
   void OnSnapshotOffered(Follower& role, LogPosition id);

@@ -63,6 +63,9 @@ class PeerHub : public std::enable_shared_from_this<PeerHub> {
   // A message arrived, or something that isn't one; `inbound` is the stream that leads to us, or null for one that we
   // opened.
   void OnMessage(absl::StatusOr<Message> message, const StreamEnds& ends, InboundStream* inbound);
+  void OnMessagePart(const TransportIdentity& from, bool is_response, size_t bytes) {
+    context_.handler->OnPeerMessagePart({from.self.id, from.incarnation, is_response, bytes});
+  }
 
  private:
   std::shared_ptr<InboundStream> ReturnPathTo(const ReplicaKey& replica);

@@ -63,6 +63,10 @@ void OutboundStream::Deliver(absl::StatusOr<Message> message) {
   hub_->OnMessage(std::move(message), ends_, /*inbound=*/nullptr);
 }
 
+void OutboundStream::DeliverPart(size_t bytes) {
+  if (greeted_) hub_->OnMessagePart(ends_.remote, /*is_response=*/true, bytes);
+}
+
 void OutboundStream::End(absl::Status why, bool declined) {
   // The hub's reference to this stream, and ours to the hub, may be the last ones.
   const std::shared_ptr<PeerHub> hub = hub_;
@@ -106,6 +110,10 @@ absl::Status InboundStream::AcceptHello(absl::string_view bytes) {
 }
 
 void InboundStream::Deliver(absl::StatusOr<Message> message) { hub_->OnMessage(std::move(message), ends_, this); }
+
+void InboundStream::DeliverPart(size_t bytes) {
+  if (greeted_) hub_->OnMessagePart(ends_.remote, /*is_response=*/false, bytes);
+}
 
 void InboundStream::End() {
   // The last references to this stream, and to its owner, go with these.

@@ -73,6 +73,7 @@ class OutboundStream : public PeerStream {
   // The first message. False: the stream must end.
   bool AcceptHello(absl::string_view bytes);
   void Deliver(absl::StatusOr<Message> message);
+  void DeliverPart(size_t bytes);
   // May destroy the stream.
   void End(absl::Status why, bool declined = false);
   // For people: the endpoint, and which of its addresses was tried.
@@ -106,6 +107,7 @@ class InboundStream : public PeerStream, public std::enable_shared_from_this<Inb
   // The first message, to which it responds. An error is the refusal with which the stream must end.
   absl::Status AcceptHello(absl::string_view bytes);
   void Deliver(absl::StatusOr<Message> message);
+  void DeliverPart(size_t bytes);
   // May destroy the stream.
   void End();
 

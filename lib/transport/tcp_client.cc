@@ -142,6 +142,10 @@ bool TcpClient::OnFrame(net::Frame frame, net::BudgetShare /*share*/) {
   return why_.ok();
 }
 
+void TcpClient::OnFramePart(size_t bytes) {
+  if (ready_ && why_.ok()) user_->OnFramePart(bytes);
+}
+
 bool TcpClient::Handle(FrameType type, net::Frame body) {
   switch (type) {
     case FrameType::kLogin:

@@ -43,6 +43,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
     // Runs once, as the last call. `why` has Reason::kUnreachable, unless the cause is kRefused. If OnReady hasn't run,
     // `why` has Outcome::kNotApplied.
     virtual void OnEnd(Cause cause, absl::Status why) = 0;
+    virtual void OnFramePart(size_t /*bytes*/) {}  // as in net::FrameReceiver
 
    protected:
     ~User() = default;
@@ -61,6 +62,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
 
  private:
   bool OnFrame(net::Frame frame, net::BudgetShare share) override;
+  void OnFramePart(size_t bytes) override;
   void OnClosed(absl::Status why) override;
 
   void Begin(absl::Duration timeout);

@@ -46,6 +46,7 @@ class TcpOutboundStream final : public OutboundStream, private TcpClient::User {
     Deliver(MessageOf(std::move(body), ends_));
     return true;
   }
+  void OnFramePart(size_t bytes) override { DeliverPart(bytes); }
   void OnEnd(TcpClient::Cause cause, absl::Status why) override {
     closed_ = true;
     if (cause == TcpClient::Cause::kRejected) why = MakeError(Reason::kRefused, Outcome::kNotApplied, why.message());

@@ -25,6 +25,7 @@ class TcpInboundStream final : public InboundStream {
   // OnMessage and OnClosed run on the I/O thread. If OnMessage fails, the caller must end the connection with that
   // error.
   absl::Status OnMessage(net::Frame body);
+  void OnMessagePart(size_t bytes) { DeliverPart(bytes); }
   void OnClosed();
 
  private:

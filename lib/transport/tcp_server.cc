@@ -51,6 +51,9 @@ class TcpServer::Session final : public net::FrameReceiver, public std::enable_s
 
  private:
   bool OnFrame(net::Frame frame, net::BudgetShare share) override;
+  void OnFramePart(size_t bytes) override {
+    if (peer_ != nullptr) peer_->OnMessagePart(bytes);
+  }
   void OnClosed(absl::Status why) override;
 
   // An error ends the connection.

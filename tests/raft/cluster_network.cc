@@ -94,6 +94,7 @@ void ClusterNetwork::OnSend(DrivenCore& n, const Message& message) {
 Instant ClusterNetwork::Transmit(int from, int to, const Message& message) {
   const auto found = slow_.find({from, to});
   if (found == slow_.end() || searches_.contains({to, message.request_id})) return nodes_.now();
+  if (reports_parts_ && !message.IsResponse()) return nodes_.now();
   size_t bytes = 100;  // the header
   if (const auto* push = std::get_if<FetchResponse>(&message.body)) {
     for (const Batch& batch : push->batches) bytes += batch.size();
@@ -101,8 +102,21 @@ Instant ClusterNetwork::Transmit(int from, int to, const Message& message) {
     bytes += chunk->data.size();
   }
   SlowLink& link = found->second;
-  link.free_at = std::max(link.free_at, nodes_.now()) + absl::Seconds(bytes) / link.bytes_per_second;
+  const Instant begins = std::max(link.free_at, nodes_.now());
+  for (size_t sent = kPartBytes; reports_parts_ && sent < bytes; sent += kPartBytes) {
+    SendPart(from, to, message.from_incarnation, begins + absl::Seconds(sent) / link.bytes_per_second);
+  }
+  link.free_at = begins + absl::Seconds(bytes) / link.bytes_per_second;
   return link.free_at;
+}
+
+void ClusterNetwork::SendPart(int from, int to, IncarnationId process, Instant sent) {
+  nodes_.At(sent + latencies_[{from, to}], [=, this] {
+    if (cut_.contains({from, to})) return;
+    nodes_.OnNode(to, nodes_.at(to).life, [=, this](ClusterNode& n) {
+      n.core->ReceiveResponsePart(nodes_.now(), NodeId(from), process, kPartBytes);
+    });
+  });
 }
 
 void ClusterNetwork::Deliver(int to, const Message& message) {

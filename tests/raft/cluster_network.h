@@ -37,6 +37,8 @@ class ClusterNetwork {
   // From now on, when a node searches for the leader, the responses overtake the messages queued on a slow link. This
   // simulates a search that uses a second connection, to a bootstrap server.
   void LetSearchesOvertake() { searches_overtake_ = true; }
+  // From now on, a slow link reports the parts of a response, and requests have a connection of their own, as over TCP.
+  void ReportParts() { reports_parts_ = true; }
   // From now on, each message on the link arrives this much later.
   void AddLatency(int from, int to, absl::Duration latency) { latencies_[{from, to}] = latency; }
   // From now on, messages to a node's former addresses reach the node too. Voters that have moved can deadlock: they
@@ -45,6 +47,8 @@ class ClusterNetwork {
   void KeepFormerAddresses() { keep_former_addresses_ = true; }
 
  private:
+  static constexpr size_t kPartBytes = 1'500;
+
   struct SlowLink {
     uint64_t bytes_per_second = 0;
     Instant free_at;
@@ -52,6 +56,7 @@ class ClusterNetwork {
 
   // Returns the time at which the message's last byte has left the sender.
   Instant Transmit(int from, int to, const Message& message);
+  void SendPart(int from, int to, IncarnationId process, Instant sent);
   int NodeAt(const Endpoint& endpoint) const;  // returns the node's id, or 0 if no node has that address
   void ConnectLater(ClusterNode& n, NodeId peer, const Endpoint& endpoint);
   void Deliver(int to, const Message& message);
@@ -67,6 +72,7 @@ class ClusterNetwork {
   std::map<std::pair<int, int>, absl::Duration> latencies_;
   std::set<std::pair<int, uint64_t>> searches_;  // the sender and id of each request that searched for the leader
   bool searches_overtake_ = false;
+  bool reports_parts_ = false;
   uint16_t moves_ = 0;
   bool keep_former_addresses_ = false;
 };

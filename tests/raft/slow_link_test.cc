@@ -108,5 +108,49 @@ TEST_CASE("a voter that has caught up over a slow link notices a silent leader w
   CHECK(cluster.RunUntil(has_noticed, QuorumTimeouts().fetch + absl::Milliseconds(1)));
 }
 
+// The leader has begun to send a record of 1 MB over slow links that report its parts.
+struct LargeWrite : RunningCluster {
+  explicit LargeWrite(uint64_t bytes_per_second) {
+    RunFor(absl::Seconds(1));
+    network().ReportParts();
+    for (int nth = 0; nth < 2; ++nth) network().LimitBandwidth(leader, Follower(nth), bytes_per_second);
+    REQUIRE(Propose(leader, std::string(1'000'000, 'x')).ok());
+  }
+  bool IsReplacedWithin(absl::Duration time) {
+    return RunUntil([&] { return Leader() != 0 && Leader() != leader; }, time);
+  }
+  const int leader = Leader();
+};
+
+TEST_CASE("M-60: a write that takes many timeouts to arrive is sent once, and deposes nobody", "[unmonitored]") {
+  const uint64_t bytes_per_second = GENERATE(50'000, 1'000'000);
+  LargeWrite cluster(bytes_per_second);
+  const LogPosition end = cluster.core(cluster.leader).log_end();
+  cluster.RunFor(absl::Seconds(1'050'000) / bytes_per_second);
+  CHECK(cluster.core(cluster.leader).high_watermark() == end.end);
+  CHECK(cluster.core(cluster.leader).epoch() == end.epoch);
+
+  cluster.RunFor(absl::Seconds(2));
+  cluster.network().Isolate(cluster.leader);
+  CHECK(cluster.IsReplacedWithin(2 * QuorumTimeouts().silence_min));
+}
+
+TEST_CASE("M-60: a leader that turns deaf or mute in the middle of a message is replaced", "[unmonitored]") {
+  const bool is_deaf = GENERATE(false, true);
+  LargeWrite cluster(100'000);
+  REQUIRE_FALSE(cluster.IsReplacedWithin(absl::Seconds(2)));
+  for (const int other : {cluster.Follower(0), cluster.Follower(1)}) {
+    cluster.network().CutLink(is_deaf ? other : cluster.leader, is_deaf ? cluster.leader : other);
+  }
+  CHECK_FALSE(cluster.IsReplacedWithin(absl::Milliseconds(400)));  // TCP may be retransmitting
+  CHECK(cluster.IsReplacedWithin(absl::Milliseconds(400)));
+}
+
+TEST_CASE("M-60: a trickle of bytes doesn't keep a leader in place", "[unmonitored]") {
+  LargeWrite cluster(11'000);
+  CHECK_FALSE(cluster.IsReplacedWithin(absl::Seconds(3)));
+  CHECK(cluster.IsReplacedWithin(absl::Seconds(10)));
+}
+
 }  // namespace
 }  // namespace quorate::raft

@@ -370,6 +370,8 @@ class Core {
   // All voters and observers know `level`. A leader raises the quorum to it. Any other replica uses it only if it
   // founds the quorum.
   virtual void AgreeOnLevel(int16_t /*level*/) {}
+  // An event: `bytes` more of a response have arrived, and its rest is on its way (PeerHandler::OnPeerMessagePart).
+  virtual void ReceiveResponsePart(Instant /*now*/, NodeId /*from*/, IncarnationId /*process*/, size_t /*bytes*/) {}
 };
 
 }  // namespace quorate::raft
