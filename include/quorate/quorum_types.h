@@ -29,6 +29,9 @@ struct QuorumTimeouts {
   // stuck: it hands leadership over if there is a voter that isn't, doesn't stand for election, and ends calls whose
   // deadline passed on another thread than the apply thread. 0: never.
   absl::Duration apply_stall = absl::Seconds(30);  // quorate.quorum.apply.stall.ms
+  // Between distant members, those of `election`, `fetch`, `election_backoff_max` and `silence_min` that have their
+  // default value grow with the measured round trip. Any other value is obeyed.
+  bool grow_with_round_trip = true;  // quorate.quorum.timeouts.grow
 };
 
 // When a node writes snapshots of its own, and how fast it hands them out (KIP-630).

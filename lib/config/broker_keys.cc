@@ -98,6 +98,8 @@ constexpr KeyRow kQuorumKeys[] = {
         .Note("It stays if the other voters' disks are slow too."),
     Int("quorate.quorum.apply.stall.ms", kField<&QuorumTimeouts::apply_stall>, Bounds{0, kHour},
         "A leader hands its leadership over if applying records stalls for this long; 0: never."),
+    Boolean("quorate.quorum.timeouts.grow", kField<&QuorumTimeouts::grow_with_round_trip>,
+            "Whether election, fetch and silence timeouts that have their default value grow with the round trip."),
     Text("quorate.quorum.founding", kField<&NodeOptions::founding>, "majority, all",
          "Who must answer before empty controllers found a quorum: a majority of the voters, or every listed node.")
         .Note("`all` includes the bootstrap servers. See [empty disks](guarantees.md#empty-disks)."),

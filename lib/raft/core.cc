@@ -25,6 +25,7 @@
 #include "raft/epoch_gaps.h"
 #include "raft/protocol.h"
 #include "raft/roles.h"
+#include "raft/round_trips.h"
 
 namespace quorate::raft {
 
@@ -124,11 +125,14 @@ class CoreImpl final : public Core {
   void PriorityChanged(absl::Duration relief_in);
   void UpdatePeers();
   Peers::Addresses WantedPeers() const;
+  void TimeRequests();
+  void FitTimeouts();
 
   CoreState state_;
   Roles roles_{state_, protocol_};
   Protocol protocol_{state_, roles_};
   absl::Duration lost_;  // CoreConfig::time_lost at the last event
+  RoundTrips round_trips_;
 
   // As the driver last saw it, to tell whether leadership changed.
   struct Seen {
@@ -267,6 +271,8 @@ bool CoreImpl::IsForUs(const Message& message) const {
 void CoreImpl::Receive(Instant now, const Message& message) {
   if (!Begin(now) || !IsForUs(message) || protocol_.committed.is_halting()) return;
   if (HaltIfLeftBehind(message)) return;
+  const bool answers_us = message.IsResponse() && message.request_incarnation == state_.config.incarnation;
+  if (answers_us && round_trips_.Answered(state_.now, message)) FitTimeouts();
   if (state_.config.keeps_history) {
     const bool counts = protocol_.history.Screen(message);
     if (state_.stored.blank) protocol_.founding.Step();
@@ -337,6 +343,8 @@ void CoreImpl::PeerConnected(Instant now, NodeId peer) {
 
 void CoreImpl::PeerDisconnected(Instant now, NodeId peer) {
   if (!Begin(now)) return;
+  round_trips_.Forget(peer);
+  FitTimeouts();
   const Peers::Break broken = state_.peers.Disconnected(peer);
   if (broken == Peers::Break::kOurDoing) return;
   if (state_.config.links_are_monitored && protocol_.sleeping.PeerDisconnected(peer)) return;
@@ -487,6 +495,7 @@ Effects CoreImpl::TakeEffects() {
     state_.log.CheckCommitted(state_.high_watermark);
     state_.effects.log = state_.log.TakeOperations();
     state_.effects.send = state_.outbox.Take();
+    TimeRequests();
   } else {
     state_.effects.store.reset();
     state_.effects.read_log.clear();
@@ -513,6 +522,19 @@ void CoreImpl::UpdatePeers() {
   if (!state_.peers.TakeRecheck()) return;
   protocol_.joining.UpdateWish();
   state_.peers.Want(WantedPeers(), &state_.effects.peers);
+  for (const PeerAddress& changed : state_.effects.peers) round_trips_.Forget(changed.id);
+  FitTimeouts();  // the leader may have changed too
+}
+
+void CoreImpl::TimeRequests() {
+  // A host slows its cores' time down instead (CoreConfig::time_lost).
+  if (!state_.config.timeouts.grow_with_round_trip || state_.config.links_are_monitored) return;
+  for (const Message& message : state_.effects.send) round_trips_.Sent(state_.now, message);
+}
+
+void CoreImpl::FitTimeouts() {
+  state_.timing.SetRoundTrips(round_trips_.Longest(), round_trips_.To(state_.leader.id()));
+  state_.leader.SetBounds(state_.timing);
 }
 
 Peers::Addresses CoreImpl::WantedPeers() const {

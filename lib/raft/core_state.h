@@ -109,7 +109,7 @@ struct CoreState {
   void Reply(const Message& request, MessageBody body) { outbox.Answer(Asker::Of(request), std::move(body)); }
 
   const CoreConfig config;
-  const Timing timing;
+  Timing timing;
   Random* const random;
   const uint32_t initial_voters_digest;
   bool shutting_down = false;

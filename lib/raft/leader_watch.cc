@@ -19,6 +19,12 @@ absl::Duration Approach(absl::Duration value, absl::Duration sample) {
 SilenceDetector::SilenceDetector(absl::Duration shortest, absl::Duration longest, absl::Duration beat)
     : shortest_(std::min(shortest, longest)), longest_(longest), beat_(beat), timeout_(longest) {}
 
+void SilenceDetector::SetBounds(absl::Duration shortest, absl::Duration longest) {
+  shortest_ = std::min(shortest, longest);
+  longest_ = longest;
+  UpdateTimeout();
+}
+
 void SilenceDetector::Reset() {
   last_.reset();
   longest_gap_ = absl::ZeroDuration();
@@ -40,7 +46,7 @@ void SilenceDetector::Heard(Instant now) {
   longest_gap_ = absl::ZeroDuration();
 }
 
-absl::Duration SilenceDetector::RememberWorst(Instant now, absl::Duration late) {
+void SilenceDetector::RememberWorst(Instant now, absl::Duration late) {
   if (!worst_begun_.has_value()) worst_begun_ = now;
   if (now - *worst_begun_ >= kMemory) {
     worst_before_ = worst_;
@@ -48,12 +54,11 @@ absl::Duration SilenceDetector::RememberWorst(Instant now, absl::Duration late) 
     worst_begun_ = now;
   }
   worst_ = std::max(worst_, late);
-  return std::max(worst_, worst_before_);
 }
 
 void SilenceDetector::GaveUpTooSoon(Instant now, absl::Duration silence) {
   // With no patience that is allowed would we have waited for longer than this.
-  if (silence < longest_) (void)RememberWorst(now, std::max(silence - beat_, absl::ZeroDuration()));
+  if (silence < longest_) RememberWorst(now, std::max(silence - beat_, absl::ZeroDuration()));
 }
 
 void SilenceDetector::TakeSample(Instant now) {
@@ -61,10 +66,16 @@ void SilenceDetector::TakeSample(Instant now) {
   const absl::Duration error = late > mean_ ? late - mean_ : mean_ - late;
   deviation_ = Approach(deviation_, error);
   mean_ = Approach(mean_, late);
-  const absl::Duration worst = RememberWorst(now, late);
+  RememberWorst(now, late);
   samples_ = std::min(samples_ + 1, kSamplesMin);
   samples_of_leader_ = std::min(samples_of_leader_ + 1, kSamplesOfLeaderMin);
+  UpdateTimeout();
+}
+
+void SilenceDetector::UpdateTimeout() {
+  timeout_ = longest_;
   if (samples_ < kSamplesMin || samples_of_leader_ < kSamplesOfLeaderMin) return;
+  const absl::Duration worst = std::max(worst_, worst_before_);
   timeout_ = std::clamp(2 * beat_ + std::max(mean_ + 4 * deviation_, 2 * worst), shortest_, longest_);
 }
 

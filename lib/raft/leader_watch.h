@@ -72,6 +72,7 @@ class SilenceDetector {
  public:
   // The timeout stays within [shortest, longest]. `beat` is the heartbeat interval.
   SilenceDetector(absl::Duration shortest, absl::Duration longest, absl::Duration beat);
+  void SetBounds(absl::Duration shortest, absl::Duration longest);
 
   // Call when the leader changes. Keeps the estimate, but uses the upper bound until the new leader has been sampled.
   void Reset();
@@ -91,11 +92,12 @@ class SilenceDetector {
   static constexpr absl::Duration kMemory = absl::Minutes(5);
 
   void TakeSample(Instant now);
-  // Records a delay, and returns the worst delay of the current and the previous kMemory period.
-  absl::Duration RememberWorst(Instant now, absl::Duration late);
+  void UpdateTimeout();
+  // Records a delay for the current and the next kMemory period.
+  void RememberWorst(Instant now, absl::Duration late);
 
-  const absl::Duration shortest_;
-  const absl::Duration longest_;
+  absl::Duration shortest_;
+  absl::Duration longest_;
   const absl::Duration beat_;
   absl::Duration timeout_;
   std::optional<Instant> last_;
@@ -114,6 +116,7 @@ class LeaderWatch {
  public:
   LeaderWatch(NodeId self, const Timing& timing)
       : self_(self), silence_(timing.SilenceMin(), timing.Fetch(), timing.KeepAlive()) {}
+  void SetBounds(const Timing& timing) { silence_.SetBounds(timing.SilenceMin(), timing.Fetch()); }
 
   // ---- The leader's identity. -------------------------------------------------------------------------
   [[nodiscard]] NodeId id() const { return info_.id; }  // kNoNode if unknown

@@ -17,7 +17,22 @@ namespace quorate::raft {
 
 class Timing {
  public:
-  Timing(const QuorumTimeouts& timeouts, Random* random) : t_(timeouts), random_(random) {}
+  Timing(const QuorumTimeouts& timeouts, Random* random) : configured_(timeouts), t_(timeouts), random_(random) {}
+
+  // M-61: lets the default timeouts grow in proportion to the round trip to the farthest peer. A new leader, for one,
+  // needs two round trips to learn that its voters hear it, and resigns after Fetch() without that.
+  void SetRoundTrips(absl::Duration farthest, absl::Duration to_leader) {
+    const QuorumTimeouts defaults;
+    const int64_t millis = std::clamp(absl::ToInt64Milliseconds(farthest), kNearMillis, kFarMillis);
+    for (const auto field :
+         {&QuorumTimeouts::election, &QuorumTimeouts::fetch, &QuorumTimeouts::election_backoff_max}) {
+      if (configured_.*field == defaults.*field) t_.*field = defaults.*field * millis / kNearMillis;
+    }
+    // TCP pauses for a round trip whenever its window is full, and a voter doubts its leader after half of the timeout.
+    if (configured_.silence_min == defaults.silence_min) {
+      t_.silence_min = std::max(defaults.silence_min, 2 * (keep_alive_ + to_leader));
+    }
+  }
 
   // Uniform in [T, 2T): two voters that lost the same leader seldom wake together.
   [[nodiscard]] absl::Duration Election() const { return t_.election + Below(t_.election); }
@@ -85,7 +100,7 @@ class Timing {
   [[nodiscard]] absl::Duration Relief() const { return 2 * t_.fetch; }
   // A replica whose committed records wait so long to be applied is busy: as a leader, it would cost more than another
   // election does.
-  [[nodiscard]] absl::Duration ApplyLag() const { return t_.election; }
+  [[nodiscard]] absl::Duration ApplyLag() const { return configured_.election; }
   // A voter whose priority is below the highest lets those with a higher one go first: longer than the longest Stagger,
   // and by more the lower it is. No luck in it: it is the same each time, so that the higher one always wins.
   [[nodiscard]] absl::Duration PriorityStagger(int priority, absl::Duration round_trip) const {
@@ -108,7 +123,7 @@ class Timing {
   // An empty majority waits so long for silent members before it founds a quorum: one that runs answers in this time.
   [[nodiscard]] absl::Duration FoundingWait() const { return t_.election + t_.fetch; }
   // How often a voter asks its peers for their history, and a replica stores its committed position.
-  [[nodiscard]] absl::Duration HistoryCheck() const { return 3 * t_.fetch; }
+  [[nodiscard]] absl::Duration HistoryCheck() const { return 3 * configured_.fetch; }
   // A conflict of histories counts as over when the peer has been silent for so long.
   [[nodiscard]] absl::Duration ConflictExpiry() const { return 3 * HistoryCheck(); }
   // Between two events of a node that wasn't paused pass less than this (F-P06).
@@ -124,13 +139,17 @@ class Timing {
  private:
   static constexpr absl::Duration kBackoffBase = absl::Milliseconds(10);
   static constexpr absl::Duration kStaggerBase = absl::Milliseconds(10);
+  // The defaults suit round trips up to the first, and grow no further beyond the second.
+  static constexpr int64_t kNearMillis = 100;
+  static constexpr int64_t kFarMillis = 1000;
 
   [[nodiscard]] absl::Duration Below(absl::Duration range) const {
     const int64_t nanos = absl::ToInt64Nanoseconds(range);
     return nanos <= 0 ? absl::ZeroDuration() : absl::Nanoseconds(random_->Below(static_cast<uint64_t>(nanos)));
   }
 
-  const QuorumTimeouts t_;
+  const QuorumTimeouts configured_;
+  QuorumTimeouts t_;  // as they have grown
   Random* const random_;
   // Nearly every event asks for these, and to divide a duration takes arithmetic of 128 bits.
   const absl::Duration resend_ = t_.fetch / 6;

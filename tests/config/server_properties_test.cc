@@ -149,7 +149,7 @@ TEST_CASE("The auto-join, priority, snapshot and timeout keys set their options,
       "controller.quorum.auto.join.enable=true\nquorate.leader.priority=0\n"
       "metadata.log.max.record.bytes.between.snapshots=4096\n"
       "metadata.log.max.snapshot.interval.ms=0\n"
-      "quorate.snapshot.send.bytes.per.second=1000000\n"
+      "quorate.snapshot.send.bytes.per.second=1000000\nquorate.quorum.timeouts.grow=false\n"
       "quorate.quorum.silence.min.ms=90\nquorate.quorum.disk.stall.ms=5000\nquorate.quorum.apply.stall.ms=0\n"));
   INFO(result.options.status());
   REQUIRE(result.options.ok());
@@ -162,6 +162,7 @@ TEST_CASE("The auto-join, priority, snapshot and timeout keys set their options,
   CHECK(result.options->timeouts.silence_min == absl::Milliseconds(90));
   CHECK(result.options->timeouts.disk_stall == absl::Seconds(5));
   CHECK(result.options->timeouts.apply_stall == absl::ZeroDuration());
+  CHECK_FALSE(result.options->timeouts.grow_with_round_trip);
 }
 
 TEST_CASE("A short fetch timeout also lowers the default of quorate.quorum.silence.min.ms") {

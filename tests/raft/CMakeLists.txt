@@ -1,5 +1,5 @@
 quorate_test(raft
-  SOURCES one_core.cc readmission_test.cc tested_protocol.cc
+  SOURCES one_core.cc readmission_test.cc tested_protocol.cc distance_test.cc
           apply_stall_test.cc arithmetic_test.cc cluster_disks.cc cluster_network.cc control_records_test.cc
           core_cluster.cc core_driver.cc core_parts_test.cc deposed_leader_test.cc disk_wait_test.cc
           election_rules_test.cc election_test.cc endings_test.cc fetch_rules_test.cc invariants_test.cc
