@@ -71,6 +71,8 @@ inline constexpr MetricRow kMetricRows[] = {
     GaugeRow("quorate_quorum_epoch", "", "The leader epoch."),
     GaugeRow("quorate_quorum_voters", "", "The size of the voter set."),
     CounterRow("quorate_quorum_leader_changes_total", "", "New leaders that this node has seen."),
+    GaugeRow("quorate_quorum_silence_timeout_seconds", "",
+             "How long this follower waits for a silent leader; 0 in other roles."),
     GaugeRow("quorate_quorum_log_end_offset", "", "The end of this node's log."),
     GaugeRow("quorate_quorum_high_watermark", "", "The end of the committed records."),
     GaugeRow("quorate_quorum_applied_offset", "", "The end of the applied records."),

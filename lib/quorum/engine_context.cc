@@ -17,6 +17,7 @@ void QuorumMetrics::Collect(const QuorumDescription& quorum, MetricsBuilder* out
   out->Gauge("quorate_quorum_halted", !quorum.fault.ok());
   out->Gauge("quorate_quorum_epoch", quorum.epoch.value());
   out->Gauge("quorate_quorum_voters", quorum.voters.size());
+  out->Gauge("quorate_quorum_silence_timeout_seconds", absl::ToDoubleSeconds(quorum.silence_timeout));
   out->Gauge("quorate_quorum_log_end_offset", quorum.log_end.value());
   out->Gauge("quorate_quorum_high_watermark", quorum.high_watermark.value());
   out->Gauge("quorate_quorum_applied_offset", quorum.applied_end.value());
