@@ -27,6 +27,7 @@ simulator_test(simulator TIMEOUT 900 ARGUMENTS --seeds 1..30 --lasting)
 simulator_test(simulator_long TIMEOUT 900 ARGUMENTS --fresh ${QUORATE_SIMULATOR_SEEDS} --lasting --jobs 2
   PROPERTIES PROCESSORS 2)
 simulator_test(simulator_members TIMEOUT 900 ARGUMENTS --seeds 1..30 --members)
+simulator_test(simulator_far TIMEOUT 900 ARGUMENTS --seeds 1..12 --far)
 simulator_test(simulator_sessions TIMEOUT 900 ARGUMENTS --seeds 1..12 --sessions --static)
 simulator_test(simulator_database TIMEOUT 900 ARGUMENTS --seeds 80..95 --database)
 simulator_test(simulator_disasters TIMEOUT 900 ARGUMENTS --seeds 1..40 --disasters)

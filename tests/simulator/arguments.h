@@ -34,6 +34,7 @@ struct Arguments {
   bool sessions = false;
   bool database = false;
   bool members = false;
+  bool far_links = false;
   bool static_voters = false;
   bool disasters = false;
   uint64_t failures_max = 5;

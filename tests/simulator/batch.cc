@@ -58,6 +58,7 @@ class Batch {
       if (arguments_.lasting) DrawLasting(&plan);
       if (arguments_.sessions) DrawSessions(&plan);
       if (arguments_.database) DrawDatabase(&plan);
+      if (arguments_.far_links) DrawFarLinks(&plan);
       if (arguments_.trace) std::puts(PrintPlan(plan).c_str());
       Note(plan, RunOwn(plan, OptionsOf(arguments_)));
     }

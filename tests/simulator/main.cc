@@ -45,6 +45,7 @@ int Main(int argc, char** argv) {
   parser.Add("--sessions", &arguments.sessions, "clients repeat their proposals in sessions");
   parser.Add("--database", &arguments.database, "the state is on disk, as a DiskStateMachine; includes --sessions");
   parser.Add("--members", &arguments.members, "listed members retire, return, and boot without their volumes");
+  parser.Add("--far", &arguments.far_links, "long and narrow links, large records, and mostly no fault");
   parser.Add("--static", &arguments.static_voters, "the voters are static, and lose many disks");
   parser.Add("--disasters", &arguments.disasters, "volumes return empty, also most of them, and backups are restored");
   parser.Add("--lasting", &arguments.lasting, "in half of the seeds trouble stays while the quorum is asked to live");

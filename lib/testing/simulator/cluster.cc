@@ -37,6 +37,7 @@ NetworkConditions ConditionsOf(const SimulationConfig& config) {
   conditions.duplicate_permille = static_cast<uint32_t>(config.duplicate_permille);
   conditions.tamper_permille = static_cast<uint32_t>(config.tamper_permille);
   conditions.reorder = config.reorder != 0;
+  conditions.bytes_per_second = config.bytes_per_second;
   return conditions;
 }
 

@@ -109,6 +109,20 @@ constexpr absl::Duration kRetryMax = absl::Milliseconds(200);
 constexpr absl::Duration kKeepalive = absl::Seconds(4);
 // A repeated message may come this much later (F-N01).
 constexpr absl::Duration kLateDuplicate = absl::Minutes(2);
+constexpr size_t kPacketBytes = 1500;
+
+// Roughly what the message takes on the wire.
+size_t WireBytesOf(const Message& message) {
+  size_t bytes = 60;
+  if (const auto* push = std::get_if<FetchResponse>(&message.body)) {
+    for (const Batch& batch : push->batches) bytes += batch.size();
+  } else if (const auto* piece = std::get_if<SnapshotResponse>(&message.body)) {
+    bytes += piece->data.size();
+  } else if (const auto* probe = std::get_if<ProbeResponse>(&message.body)) {
+    bytes += probe->repair.size();
+  }
+  return bytes;
+}
 
 }  // namespace
 
@@ -229,6 +243,7 @@ void SimNetwork::Heal() {
   conditions_.delay = std::min(conditions_.delay, absl::Milliseconds(1));
   conditions_.tail_permille = conditions_.loss_permille = 0;
   conditions_.duplicate_permille = conditions_.tamper_permille = 0;
+  conditions_.bytes_per_second = 0;
   // What is on its way may take seconds yet, but nothing waits behind it.
   for (Link& link : links_) link = {.clogged_until = scheduler_->now(), .last_arrival = scheduler_->now()};
   for (auto& [address, node] : listeners_) node = owners_.at(address);
@@ -302,9 +317,7 @@ void SimNetwork::Transmit(int from, int to, Message message) {
     return;
   }
   const bool twice = random_.Below(1000) < conditions_.duplicate_permille;
-  Instant when = std::max(scheduler_->now(), way.clogged_until) + DrawDelay();
-  if (!conditions_.reorder) when = std::max(when, way.last_arrival + conditions_.spacing);
-  way.last_arrival = std::max(way.last_arrival, when);
+  const Instant when = conditions_.bytes_per_second > 0 ? Enqueue(from, to, message) : DrawArrival(way);
   std::shared_ptr<const Message> original;
   if (twice) original = std::make_shared<Message>(message);
   if (random_.Below(1000) < conditions_.tamper_permille) {
@@ -319,6 +332,37 @@ void SimNetwork::Transmit(int from, int to, Message message) {
   const absl::Duration later = random_.Below(4) == 0 ? kLateDuplicate : conditions_.delay * 20;
   Schedule(from, to, when + absl::Nanoseconds(random_.Below(static_cast<uint64_t>(later / absl::Nanoseconds(1)))),
            original);
+}
+
+Instant SimNetwork::DrawArrival(Link& way) {
+  Instant when = std::max(scheduler_->now(), way.clogged_until) + DrawDelay();
+  if (!conditions_.reorder) when = std::max(when, way.last_arrival + conditions_.spacing);
+  way.last_arrival = std::max(way.last_arrival, when);
+  return when;
+}
+
+Instant SimNetwork::Enqueue(int from, int to, const Message& message) {
+  Link& way = link(from, to);
+  Queue& queue = message.IsResponse() ? way.responses : way.requests;
+  queue.free_at = std::max({queue.free_at, scheduler_->now(), way.clogged_until});
+  const absl::Duration delay = DrawDelay();
+  const auto carry = [&](size_t bytes) {
+    queue.free_at = queue.free_at + absl::Seconds(bytes) / conditions_.bytes_per_second;
+    queue.last_arrival = std::max(queue.free_at + delay, queue.last_arrival + absl::Microseconds(1));
+    return queue.last_arrival;
+  };
+  const PeerMessagePart part{message.from.id, message.from_incarnation, message.IsResponse(), kPacketBytes};
+  size_t left = WireBytesOf(message);
+  for (; left > kPacketBytes; left -= kPacketBytes) {
+    scheduler_->At(carry(kPacketBytes), EventKind::kMessage, to,
+                   [this, from, to, part] { DeliverPart(from, to, part); });
+  }
+  return carry(left);
+}
+
+void SimNetwork::DeliverPart(int from, int to, const PeerMessagePart& part) {
+  const std::shared_ptr<Port> port = ports_[static_cast<size_t>(to)];
+  if (port != nullptr && !link(from, to).cut && !hooks_.is_paused(to)) port->handler->OnPeerMessagePart(part);
 }
 
 void SimNetwork::Schedule(int from, int to, Instant when, const std::shared_ptr<const Message>& message) {

@@ -35,6 +35,9 @@ struct NetworkConditions {
   bool reorder = false;  // false: a link keeps the order
   // Between two arrivals on such a link. With none, messages that arrive at one instant may swap.
   absl::Duration spacing = absl::ZeroDuration();
+  // Above 0, messages queue behind each other at this rate, and large ones arrive in parts. A link's requests and its
+  // responses have a connection each, as over TCP. A connection keeps the order.
+  int64_t bytes_per_second = 0;
 };
 
 struct NetworkCounters {
@@ -109,11 +112,17 @@ class SimNetwork {
     std::map<NodeId, Peer> peers;
     std::map<ReplicaKey, int> return_path;  // where a replica's newest request came from
   };
+  struct Queue {
+    Instant free_at = Instant::FromNanos(0);
+    Instant last_arrival = Instant::FromNanos(0);
+  };
   struct Link {
     bool cut = false;
     bool firewalled = false;
     Instant clogged_until = Instant::FromNanos(0);
     Instant last_arrival = Instant::FromNanos(0);
+    Queue requests = {};
+    Queue responses = {};
   };
 
   Link& link(int from, int to) { return links_[static_cast<size_t>(from) * nodes_ + to]; }
@@ -126,6 +135,10 @@ class SimNetwork {
 
   [[nodiscard]] int NodeAt(const std::string& address) const;  // -1: nobody
   void Transmit(int from, int to, Message message);
+  // Both return when the whole message arrives. Enqueue also schedules the arrival of its parts.
+  Instant DrawArrival(Link& way);
+  Instant Enqueue(int from, int to, const Message& message);
+  void DeliverPart(int from, int to, const PeerMessagePart& part);
   void Schedule(int from, int to, Instant when, const std::shared_ptr<const Message>& message);
   void Deliver(int from, int to, const std::shared_ptr<const Message>& message);
   void ScheduleAttempt(const std::shared_ptr<Port>& port, NodeId id, absl::Duration delay);

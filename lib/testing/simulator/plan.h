@@ -57,6 +57,9 @@ struct SimulationConfig {
   int64_t duplicate_permille = 0;
   int64_t tamper_permille = 0;
   int64_t reorder = 0;
+  int64_t bytes_per_second = 0;  // of each connection; 0: bytes take no time
+  int64_t record_bytes = 0;      // some records of the built-in workload are padded by up to this
+  int64_t one_leader = 0;        // 1: nothing in this plan excuses an election once a record is committed (I-27)
   // Disks and machines.
   int64_t disk_us = 500;
   int64_t disk_tail_permille = 0;
@@ -177,6 +180,8 @@ void DrawRot(SimulationPlan* plan);
 void DrawSessions(SimulationPlan* plan);
 // Puts the state on disk, with sessions, and with so many snapshots that followers need checkpoints.
 void DrawDatabase(SimulationPlan* plan);
+// Gives the plan long and narrow links, large records and the default timeouts. Two of three plans lose all faults.
+void DrawFarLinks(SimulationPlan* plan);
 // Makes the quorum static, and replaces many of its disks.
 void DrawStaticVoters(SimulationPlan* plan);
 

@@ -235,6 +235,25 @@ void DrawDatabase(SimulationPlan* plan) {
   if (plan->config.snapshot_log_bytes == 0) plan->config.snapshot_log_bytes = lots.Magnitude(1'000, 20'000);
 }
 
+void DrawFarLinks(SimulationPlan* plan) {
+  Lots lots(plan->seed * 0x9e3779b97f4a7c15 + 0xfa7);
+  SimulationConfig& config = plan->config;
+  config = {.voters = std::max<int64_t>(config.voters, 2),
+            .observers = config.observers,
+            .fetch_credit_bytes = config.fetch_credit_bytes,
+            .tail_cache_bytes = config.tail_cache_bytes,
+            .dynamic_voters = config.dynamic_voters,
+            .clients = config.clients,
+            .call_timeout = 20'000};
+  // A round trip takes three times the delay on average.
+  config.delay_us = lots.OneOf<int64_t>({2'000, 30'000, 150'000, 300'000, 450'000}) / 3;
+  config.bytes_per_second = lots.Between(30'000, 100'000);
+  config.record_bytes = config.bytes_per_second * lots.Between(1, 8) / 2;
+  config.one_leader = lots.OneIn(3) ? 0 : 1;
+  std::erase_if(plan->faults,
+                [&](const FaultAction& fault) { return config.one_leader != 0 || fault.at >= config.duration; });
+}
+
 void DrawStaticVoters(SimulationPlan* plan) {
   Lots lots(plan->seed * 0x9e3779b97f4a7c15 + 0x57a7);
   SimulationConfig& config = plan->config;

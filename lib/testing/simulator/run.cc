@@ -240,7 +240,8 @@ class OneRun {
     clients_.Begin();
     nemesis_.Begin();
     ScheduleAudit();
-    RunFor(absl::Milliseconds(plan_.config.duration));
+    const absl::Duration duration = absl::Milliseconds(plan_.config.duration);
+    plan_.config.one_leader != 0 ? RunUnderOneLeader(duration) : RunFor(duration);
     if (Fine()) Heal();
     if (Fine()) AwaitRepairs();
     if (Fine()) StayQuiet();
@@ -267,6 +268,15 @@ class OneRun {
       RunFor(std::min(limit / 200, end - scheduler_.now()));
     }
     return condition();
+  }
+
+  // I-27, under load. A quorum may need several tries to find its first leader.
+  void RunUnderOneLeader(absl::Duration span) {
+    const bool commits = RunUntil([&] { return referee_.history().committed_end() > Offset(0); }, span);
+    if (!commits) return referee_.Fail("I-26", absl::StrCat("nothing is committed, and there is no fault", Who()));
+    const Epoch epoch = referee_.newest_epoch();
+    if (!RunUntil([&] { return referee_.newest_epoch() != epoch || cluster_.Leader() < 0; }, span)) return;
+    referee_.Fail("I-27", absl::StrCat("the leader of epoch ", epoch.value(), " was deposed without a fault", Who()));
   }
 
   // Somebody's disk is read back now and then.
@@ -540,7 +550,8 @@ class StoreMachine final : public StateMachine {
 
 class StoreWorkload final : public Workload {
  public:
-  StoreWorkload(int keys, int reads_permille) : keys_(keys), reads_permille_(reads_permille) {}
+  StoreWorkload(int keys, int reads_permille, uint64_t padding_max)
+      : keys_(keys), reads_permille_(reads_permille), padding_max_(padding_max) {}
   WorkloadCall Next(int client, uint64_t serial, Random* random) override;
   std::string Answer(StateMachine* machine, const WorkloadCall& call) override;
   [[nodiscard]] const SequentialModel* model() const override { return &model_; }
@@ -553,6 +564,7 @@ class StoreWorkload final : public Workload {
   };
   const int keys_;
   const int reads_permille_;
+  const uint64_t padding_max_;
   const Model model_;
 };
 
@@ -656,7 +668,8 @@ WorkloadCall StoreWorkload::Next(int client, uint64_t serial, Random* random) {
     default:
       call.input = absl::StrCat("a ", serial);
   }
-  call.record = absl::StrCat(serial, " ", call.key, " ", call.input);
+  const size_t padding = padding_max_ > 0 && random->Below(8) == 0 ? random->Below(padding_max_) : 0;
+  call.record = absl::StrCat(serial, std::string(padding, '.'), " ", call.key, " ", call.input);
   return call;
 }
 
@@ -692,7 +705,8 @@ Subject OwnSubject() {
 WorkloadFactory OwnWorkload(const SimulationPlan& plan) {
   const auto keys = static_cast<int>(plan.config.keys);
   const auto reads = static_cast<int>(plan.config.read_permille);
-  return [keys, reads] { return std::make_unique<StoreWorkload>(keys, reads); };
+  const auto padding_max = static_cast<uint64_t>(plan.config.record_bytes);
+  return [=] { return std::make_unique<StoreWorkload>(keys, reads, padding_max); };
 }
 
 }  // namespace quorate::testing::simulator
