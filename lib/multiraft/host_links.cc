@@ -229,6 +229,16 @@ void HostLinks::OnMessage(Message message) {
   ++deliveries_ended_;
 }
 
+// M-60. Only a whole bundle brings a link up.
+void HostLinks::OnPeerMessagePart(const PeerMessagePart& part) {
+  const MutexLock lock(mutex_);
+  const auto found = links_.find(part.from);
+  if (found == links_.end()) return;
+  Link& link = found->second;
+  if (link.session == kDown || link.life != part.from_incarnation) return;
+  if (link.arriving.Grew(parts_.clock->Now(), part.bytes)) link.silent_beats = 0;
+}
+
 bool HostLinks::Accept(const Bundle& bundle) {
   RelockableLock lock(mutex_);
   const NodeId host = bundle.from;
@@ -250,6 +260,7 @@ bool HostLinks::Accept(const Bundle& bundle) {
   const BundleHeader before = std::exchange(link.heard, header);
   link.has_lost |= header.sequence != before.sequence + 1;
   link.owes_bundle |= std::exchange(link.silent_beats, 0) >= beats_per_timeout_;
+  link.arriving.Ended();
   link.unacknowledged_bytes += BundleHeader::kBytes + bundle.envelopes.size();
   link.owes_bundle |= link.unacknowledged_bytes >= SendQueue::kWindowBytes / 4;
   // A peer with a shorter timeout beats faster, and needs faster responses.

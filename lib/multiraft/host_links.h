@@ -26,6 +26,7 @@
 #include "multiraft/send_queue.h"
 #include "quorate/quorum_host.h"
 #include "quorate/transport.h"
+#include "raft/arriving_message.h"
 
 namespace quorate::multiraft {
 
@@ -96,6 +97,7 @@ class HostLinks final : private PeerHandler {
     int16_t level = 0;
     BundleHeader heard = {};
     int silent_beats = kBeatsUntilForgotten;
+    raft::ArrivingMessage arriving = {};
     size_t unacknowledged_bytes = 0;
     int unacknowledged_beats = 0;
     IncarnationId rival = {};  // another process that claims the host's id
@@ -121,6 +123,7 @@ class HostLinks final : private PeerHandler {
 
   // PeerHandler.
   void OnMessage(Message message) override;
+  void OnPeerMessagePart(const PeerMessagePart& part) override;
   void OnPeerConnected(NodeId peer) override { SetConnected(peer, true); }
   void OnPeerDisconnected(NodeId peer) override { SetConnected(peer, false); }
   absl::Status OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate_version) override;
