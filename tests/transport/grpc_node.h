@@ -61,6 +61,10 @@ struct Sink final : PeerHandler {
     ++messages;
     if (on_message != nullptr) on_message(std::move(message));
   }
+  void OnPeerMessagePart(const PeerMessagePart& part) override {
+    const std::lock_guard<std::mutex> lock(mutex);
+    parts.push_back(part);
+  }
   void OnPeerDisconnected(NodeId) override {
     disconnected_at = Clock::now();
     ++disconnects;
@@ -88,6 +92,7 @@ struct Sink final : PeerHandler {
   std::atomic<int16_t> version_needed{0};
   std::mutex mutex;
   std::vector<PeerIntroduction> introductions;  // guarded by mutex
+  std::vector<PeerMessagePart> parts;           // likewise
   std::atomic<int> messages{0};
   std::atomic<int> connects{0};
   std::atomic<int> disconnects{0};

@@ -598,5 +598,35 @@ TEST_CASE("a client gives up on a TCP server that falls silent", "[transport][tc
   ::close(listening);
 }
 
+TEST_CASE("M-60: both ends of a TCP connection report the parts of a large message") {
+  Peer asker(1);
+  Peer server(2);
+  asker.Dial(server);
+  REQUIRE(WaitFor([&] { return asker.sink.connects == 1; }));
+  // No socket buffer holds so much.
+  const Bytes large = Bytes::FromString(std::string(limits::kBatchBytesMax, 'x'));
+  const auto check_parts = [&](Peer& from, Peer& to, MessageBody body) {
+    Message message = Request(from.identity, to.identity, 1);
+    message.request_incarnation = asker.identity.incarnation;
+    message.body = std::move(body);
+    from.transport->Send(message);
+    REQUIRE(WaitFor([&] { return to.handled == 1; }));
+    const std::lock_guard<std::mutex> lock(to.sink.mutex);
+    size_t bytes = 0;
+    for (const PeerMessagePart& part : to.sink.parts) {
+      CHECK(part.from == from.identity.self.id);
+      CHECK(part.from_incarnation == from.identity.incarnation);
+      CHECK(part.is_response == message.IsResponse());
+      bytes += part.bytes;
+    }
+    CHECK(bytes > 0);
+    CHECK(bytes < large.size() + 1024);
+  };
+  check_parts(asker, server, ProbeRequest{.epoch = Epoch(), .repair = large});
+  ProbeResponse response;
+  response.repair = large;
+  check_parts(server, asker, response);
+}
+
 }  // namespace
 }  // namespace quorate::tcp_test
