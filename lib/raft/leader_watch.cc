@@ -19,6 +19,12 @@ absl::Duration Approach(absl::Duration value, absl::Duration sample) {
 SilenceDetector::SilenceDetector(absl::Duration shortest, absl::Duration longest, absl::Duration beat)
     : shortest_(std::min(shortest, longest)), longest_(longest), beat_(beat), timeout_(longest) {}
 
+void SilenceDetector::SetBounds(absl::Duration shortest, absl::Duration longest) {
+  shortest_ = std::min(shortest, longest);
+  longest_ = longest;
+  UpdateTimeout();
+}
+
 void SilenceDetector::Reset() {
   last_.reset();
   longest_gap_ = absl::ZeroDuration();
@@ -40,20 +46,25 @@ void SilenceDetector::Heard(Instant now) {
   longest_gap_ = absl::ZeroDuration();
 }
 
-absl::Duration SilenceDetector::RememberWorst(Instant now, absl::Duration late) {
-  if (!worst_begun_.has_value()) worst_begun_ = now;
-  if (now - *worst_begun_ >= kMemory) {
-    worst_before_ = worst_;
-    worst_ = absl::ZeroDuration();
-    worst_begun_ = now;
+void SilenceDetector::Period::Add(absl::Duration late) {
+  for (absl::Duration& kept : worst) {
+    if (late > kept) std::swap(late, kept);
   }
-  worst_ = std::max(worst_, late);
-  return std::max(worst_, worst_before_);
+}
+
+SilenceDetector::Period& SilenceDetector::PeriodAt(Instant now) {
+  if (!period_begun_.has_value() || now - *period_begun_ >= kMemory) {
+    period_before_ = std::exchange(period_, {});
+    period_begun_ = now;
+  }
+  return period_;
 }
 
 void SilenceDetector::GaveUpTooSoon(Instant now, absl::Duration silence) {
   // With no patience that is allowed would we have waited for longer than this.
-  if (silence < longest_) (void)RememberWorst(now, std::max(silence - beat_, absl::ZeroDuration()));
+  if (silence >= longest_) return;
+  Period& period = PeriodAt(now);
+  period.false_alarm = std::max(period.false_alarm, silence - beat_);
 }
 
 void SilenceDetector::TakeSample(Instant now) {
@@ -61,11 +72,20 @@ void SilenceDetector::TakeSample(Instant now) {
   const absl::Duration error = late > mean_ ? late - mean_ : mean_ - late;
   deviation_ = Approach(deviation_, error);
   mean_ = Approach(mean_, late);
-  const absl::Duration worst = RememberWorst(now, late);
+  PeriodAt(now).Add(longest_gap_ < longest_ ? longest_gap_ - beat_ : late);
   samples_ = std::min(samples_ + 1, kSamplesMin);
   samples_of_leader_ = std::min(samples_of_leader_ + 1, kSamplesOfLeaderMin);
+  UpdateTimeout();
+}
+
+void SilenceDetector::UpdateTimeout() {
+  timeout_ = longest_;
   if (samples_ < kSamplesMin || samples_of_leader_ < kSamplesOfLeaderMin) return;
-  timeout_ = std::clamp(2 * beat_ + std::max(mean_ + 4 * deviation_, 2 * worst), shortest_, longest_);
+  Period both = period_;
+  for (const absl::Duration late : period_before_.worst) both.Add(late);
+  const absl::Duration false_alarm = std::max(period_.false_alarm, period_before_.false_alarm);
+  const absl::Duration delay = std::max({mean_ + 4 * deviation_, both.worst.back() * 5 / 4, 2 * false_alarm});
+  timeout_ = std::clamp(2 * beat_ + delay, shortest_, longest_);
 }
 
 void LeaderWatch::EnterEpoch(Instant now, const LeaderInfo& leader) {
@@ -79,6 +99,7 @@ void LeaderWatch::Found(const LeaderInfo& leader) {
   gone_ = false;
   heard_.reset();
   read_round_ = 0;
+  arriving_.Ended();
   silence_.Reset();
 }
 
@@ -97,13 +118,20 @@ void LeaderWatch::Heard(Instant now, bool connected) {
   silence_.Heard(now);
 }
 
+bool LeaderWatch::CountsPart(Instant now, NodeId peer, const IncarnationId& life, size_t bytes) {
+  // Bytes name no epoch, so they don't outweigh a goodbye or a broken connection.
+  if (peer != info_.id || gone_ || deposed_ || !arriving_.Grew(now, bytes)) return false;
+  Spoke(now, peer, life);
+  return true;
+}
+
 void LeaderWatch::IsSilent() {
   QUORATE_INVARIANT(info_.id != kNoNode && info_.id != self_, "leader=", info_.id.value(), " self=", self_.value());
   silent_ = info_.id;
 }
 
 bool LeaderWatch::IsInDoubt(Instant now) const {
-  return gone_ || !heard_.has_value() || now - *heard_ >= silence_.Timeout() / 2;
+  return gone_ || !heard_.has_value() || now - *heard_ >= present_patience() / 2;
 }
 
 void LeaderWatch::NoteGivenUp(Instant now) {

@@ -19,6 +19,7 @@
 #ifndef QUORATE_RAFT_LEADER_WATCH_H_
 #define QUORATE_RAFT_LEADER_WATCH_H_
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -27,6 +28,7 @@
 #include "absl/time/time.h"
 #include "quorate/environment.h"
 #include "quorate/messages.h"
+#include "raft/arriving_message.h"
 #include "raft/timing.h"
 
 namespace quorate::raft {
@@ -45,22 +47,22 @@ namespace quorate::raft {
 // leader in place.
 //
 // The mean covers only the last few seconds, and misses rare delays that recur. For example, a lost packet on an idle
-// connection may cost a quarter of a second every few minutes. So this class also remembers the worst delay of the last
-// five to ten minutes. The timeout is at least two intervals plus twice that delay. If the same delay happens again, it
-// causes no election.
+// connection may cost a quarter of a second every few minutes. So this class also remembers the worst delays of the
+// last five to ten minutes. The timeout is at least two intervals plus 1.25 times the third worst. A delay that recurs
+// thus causes no election, and one outlier doesn't slow failover down for minutes.
 //
 // Details:
 //  - Each heartbeat interval gives one sample: the longest gap between two messages. Under load there are thousands of
 //    tiny gaps. Sampling all of them would lower the estimate, and the timeout would be too short once the load ends.
 //  - The estimate rises quickly and falls slowly.
-//  - A sample is capped at the current timeout. Otherwise a one-second pause would slow down detection for minutes.
+//  - A sample counts towards the mean only up to the current timeout, so that one long pause is soon forgotten.
 //  - A gap isn't sampled if this replica's own process was paused during the gap.
 //  - The timeout stays at the upper bound until there are eight samples, three of them from the current leader. Samples
 //    from earlier leaders stay valid, because most delay comes from this machine and the network. Three samples are
 //    enough to adapt to a slow new leader, because the estimate rises quickly.
 //  - A leader that pauses for longer than the timeout is replaced, so the samples miss that pause. If the old leader is
-//    heard again in a later epoch, its whole pause counts towards the worst delay. The timeout thus grows, and an equal
-//    pause causes no second election. A pause that reaches the upper bound is ignored, as no timeout could cover it.
+//    heard again in a later epoch, the timeout covers twice that delay for five to ten minutes. An equal pause then
+//    causes no second election. A pause that reaches the upper bound is ignored, as no timeout could cover it.
 //
 // Followers needn't agree on the timeout. If one follower times out too early, the other voters still hear the leader,
 // and refuse that follower's pre-vote. The follower then keeps following that leader.
@@ -71,6 +73,7 @@ class SilenceDetector {
  public:
   // The timeout stays within [shortest, longest]. `beat` is the heartbeat interval.
   SilenceDetector(absl::Duration shortest, absl::Duration longest, absl::Duration beat);
+  void SetBounds(absl::Duration shortest, absl::Duration longest);
 
   // Call when the leader changes. Keeps the estimate, but uses the upper bound until the new leader has been sampled.
   void Reset();
@@ -82,18 +85,26 @@ class SilenceDetector {
   void Interrupted() { last_.reset(); }
 
   [[nodiscard]] absl::Duration Timeout() const { return timeout_; }
+  [[nodiscard]] absl::Duration longest() const { return longest_; }
 
  private:
   static constexpr int kSamplesMin = 8;
   static constexpr int kSamplesOfLeaderMin = 3;
   static constexpr absl::Duration kMemory = absl::Minutes(5);
 
-  void TakeSample(Instant now);
-  // Records a delay, and returns the worst delay of the current and the previous kMemory period.
-  absl::Duration RememberWorst(Instant now, absl::Duration late);
+  struct Period {
+    void Add(absl::Duration late);
+    std::array<absl::Duration, 3> worst = {};  // the longest delay first
+    absl::Duration false_alarm = {};           // the longest delay that has cost a living leader its epoch
+  };
 
-  const absl::Duration shortest_;
-  const absl::Duration longest_;
+  void TakeSample(Instant now);
+  void UpdateTimeout();
+  // Returns the current period, which begins anew after kMemory.
+  Period& PeriodAt(Instant now);
+
+  absl::Duration shortest_;
+  absl::Duration longest_;
   const absl::Duration beat_;
   absl::Duration timeout_;
   std::optional<Instant> last_;
@@ -103,15 +114,16 @@ class SilenceDetector {
   int samples_of_leader_ = 0;   // from the current leader; capped at kSamplesOfLeaderMin
   absl::Duration mean_;         // the mean delay: how far the longest gap exceeds the interval
   absl::Duration deviation_;    // the mean deviation from mean_
-  std::optional<Instant> worst_begun_;
-  absl::Duration worst_;         // the worst delay since worst_begun_
-  absl::Duration worst_before_;  // the worst delay in the period before
+  std::optional<Instant> period_begun_;
+  Period period_;
+  Period period_before_;
 };
 
 class LeaderWatch {
  public:
   LeaderWatch(NodeId self, const Timing& timing)
       : self_(self), silence_(timing.SilenceMin(), timing.Fetch(), timing.KeepAlive()) {}
+  void SetBounds(const Timing& timing) { silence_.SetBounds(timing.SilenceMin(), timing.Fetch()); }
 
   // ---- The leader's identity. -------------------------------------------------------------------------
   [[nodiscard]] NodeId id() const { return info_.id; }  // kNoNode if unknown
@@ -132,6 +144,9 @@ class LeaderWatch {
   // whether the connection from this replica to the leader is up. If it is down, the leader counts as gone despite the
   // message, because the leader may have died after sending it. If the leader is alive, this replica soon reconnects.
   void Heard(Instant now, bool connected);
+  // Records bytes of an unfinished response. Returns true if they show that the leader lives (arriving_message.h).
+  bool CountsPart(Instant now, NodeId peer, const IncarnationId& life, size_t bytes);
+  void ResponseEnded() { arriving_.Ended(); }
   void IsGone() { gone_ = true; }
   void IsBack() { gone_ = false; }
   void IsDeposed() { deposed_ = true; }
@@ -146,6 +161,11 @@ class LeaderWatch {
   [[nodiscard]] bool IsInDoubt(Instant now) const;
   // The failure-detection timeout: how long the leader may be silent.
   [[nodiscard]] absl::Duration patience() const { return silence_.Timeout(); }
+  // The timeout for the present silence. In the middle of a response it is the upper bound: a large message fills the
+  // link's queues until packets are dropped, and TCP then stalls for longer than any heartbeat has shown.
+  [[nodiscard]] absl::Duration present_patience() const {
+    return arriving_.is_under_way() ? silence_.longest() : patience();
+  }
   // Call it when this replica's own process was paused. The current silence then proves nothing about the leader.
   void Interrupted() { silence_.Interrupted(); }
 
@@ -167,6 +187,7 @@ class LeaderWatch {
   bool gone_ = false;
   bool deposed_ = false;
   uint64_t read_round_ = 0;
+  ArrivingMessage arriving_;
 
   NodeId silent_ = kNoNode;
   struct GivenUp {

@@ -373,6 +373,8 @@ class Core {
   // Leader: while `hold` is set, the quorum's own records wait. A driver that promises offsets to queued proposals sets
   // it until they are appended, but not while holds_proposals.
   virtual void HoldControlRecords(bool /*hold*/) {}
+  // An event: `bytes` more of a response have arrived, and its rest is on its way (PeerHandler::OnPeerMessagePart).
+  virtual void ReceiveResponsePart(Instant /*now*/, NodeId /*from*/, IncarnationId /*process*/, size_t /*bytes*/) {}
 };
 
 }  // namespace quorate::raft
