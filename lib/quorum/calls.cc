@@ -263,8 +263,7 @@ bool Calls::MayAppend() const {
          !context_.core->holds_proposals();
 }
 
-// Appends the queued proposals as one batch. Returns true if there are effects to perform now.
-bool Calls::AppendProposals() {
+bool Calls::IsBatchDue() const {
   if (!proposals_.has_queued() || !MayAppend()) return false;
   // Normally, proposals wait until the previous append is synced, or until they fill a batch. A new leader makes one
   // exception: it appends its first proposals without waiting for the sync of its LeaderChange record. The proposals
@@ -272,7 +271,14 @@ bool Calls::AppendProposals() {
   // proposals in one message, and needs only one sync for both.
   const bool is_new = context_.core->high_watermark() <= context_.core->epoch_start();
   const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0);
-  if (must_wait && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;
+  if (!must_wait || proposals_.queued_bytes() >= context_.options.batch_bytes_max) return true;
+  // M-70: the followers have committed everything without this disk, so they would idle until it has synced.
+  return context_.core->high_watermark() == context_.core->log_end().end && log_.HasRoom();
+}
+
+// Appends the queued proposals as one batch. Returns true if there are effects to perform now.
+bool Calls::AppendProposals() {
+  if (!IsBatchDue()) return false;
 
   const Offset base = context_.core->log_end().end;
   std::vector<ProposalWaiterPtr> taken = proposals_.TakeQueued(context_.options.batch_bytes_max);

@@ -4,7 +4,8 @@
 // transfers.
 //
 // Group commit: a proposal is appended at once if no write to the log is in flight. Otherwise the proposal waits for
-// that write to finish. All waiting proposals then go into the next batch together. There is no linger timer.
+// that write to finish, or for the other voters to commit it. All waiting proposals then go into the next batch
+// together. There is no linger timer.
 //
 // Use these classes only on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_CALLS_H_
@@ -84,6 +85,7 @@ class Calls {
   void ChangeVoters(const VoterChange& change, VoterChangeOptions options, CallDone done);
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
   [[nodiscard]] bool MayAppend() const;
+  [[nodiscard]] bool IsBatchDue() const;
   bool AppendProposals();
   void AskForReads();
   // Completes the calls whose outcomes the Raft core reports in `effects`.

@@ -437,7 +437,7 @@ void Engine::Flush() {
     snapshot_driver_.AdvanceSnapshots();
     AdvanceShutdown();
     // A sink that applies on the strand may have proposed something just now.
-  } while (calls_.proposals().has_queued() && log_.appends_in_flight() == 0 && calls_.MayAppend() && !context_.stopped);
+  } while (calls_.IsBatchDue() && !context_.stopped);
   HaltIfBroken();
   if (!context_.stopped) ArmTimer();
   if (context_.tenancy != nullptr) ReportToHost();

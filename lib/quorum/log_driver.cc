@@ -74,18 +74,23 @@ void LogDriver::ResetLog(LogPosition start, uint64_t generation) {
 
 void LogDriver::AppendToLog(std::vector<Batch> batches, uint64_t generation) {
   ++appends_in_flight_;
+  size_t bytes = 0;
+  for (const Batch& batch : batches) bytes += batch.size();
+  bytes_in_flight_ += bytes;
   // M-14: the Raft core counts these batches as stored only after the log reports that they are durable.
   const Instant began = context_.Now();
-  context_.dependencies.log->Append(std::move(batches), [this, generation, began](absl::StatusOr<Offset> durable_end) {
+  auto done = [this, generation, bytes, began](absl::StatusOr<Offset> durable_end) {
     context_.metrics.append_duration.Observe(began, context_.Now());
     const InlineScope scope(context_.applies_inline);
-    context_.RunUnlessStopped([this, generation, durable_end = std::move(durable_end)]() mutable {
+    context_.RunUnlessStopped([this, generation, bytes, durable_end = std::move(durable_end)]() mutable {
+      bytes_in_flight_ -= bytes;
       --appends_in_flight_;
       QUORATE_INVARIANT(appends_in_flight_ >= 0, "appends=", appends_in_flight_);
       durable_end.ok() ? context_.core->LogDurable(context_.Now(), *durable_end, generation)
                        : context_.halt(durable_end.status());
     });
-  });
+  };
+  context_.dependencies.log->Append(std::move(batches), std::move(done));
 }
 
 void LogDriver::TrimLog(LogPosition start) {

@@ -7,6 +7,7 @@
 #ifndef QUORATE_QUORUM_LOG_DRIVER_H_
 #define QUORATE_QUORUM_LOG_DRIVER_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
@@ -22,8 +23,14 @@ class LogDriver {
   void ReadForFollowers(const raft::Effects& effects);
   void TrimLog(LogPosition start);
   [[nodiscard]] int appends_in_flight() const { return appends_in_flight_; }
+  // Whether more appends may queue for the disk. They stay in memory until they are durable.
+  [[nodiscard]] bool HasRoom() const {
+    return appends_in_flight_ < kAppendsInFlightMax && bytes_in_flight_ < context_.options.pending_bytes_max;
+  }
 
  private:
+  static constexpr int kAppendsInFlightMax = 4096;
+
   void ReadForFollower(const raft::ReadLog& read, Tenancy::Turn turn);
   void PerformLogOperations(std::vector<raft::LogOperation> operations, uint64_t generation);
   void ResetLog(LogPosition start, uint64_t generation);
@@ -32,6 +39,7 @@ class LogDriver {
   EngineContext& context_;
 
   int appends_in_flight_ = 0;  // the number of appends that aren't durable yet
+  size_t bytes_in_flight_ = 0;
 };
 
 }  // namespace quorate::quorum

@@ -68,5 +68,20 @@ TEST_CASE("F-D12: a follower's disk that stalls, for a log or a vote, is told an
   CHECK(cluster.Await([&] { return cluster.DiskAge(slow) == absl::ZeroDuration(); }, absl::Seconds(1)));
 }
 
+TEST_CASE("M-70: commits don't wait for the leader's disk, as long as its queue has room", "[quorum][node]") {
+  QuorumCluster cluster(3);
+  cluster.adjust = [](QuorumOptions& options) { options.pending_bytes_max = 16u << 20; };
+  cluster.StartAll();
+  const int leader = cluster.AwaitLeader();
+  REQUIRE(cluster.Propose(leader, {"1"}).ok());
+  cluster.At(leader).threads.Keep("quorate-log");
+  const std::string record(512u << 10, '0');
+  int committed = 0;
+  while (committed < 40 && cluster.Propose(leader, {record}, absl::Milliseconds(10)).ok()) ++committed;
+  cluster.At(leader).threads.LetGo();
+  CHECK(committed == 32);
+  CHECK(cluster.Propose(leader, {"1"}).ok());
+}
+
 }  // namespace
 }  // namespace quorate::quorum
