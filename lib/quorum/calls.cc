@@ -320,9 +320,12 @@ bool Calls::AppendProposals() {
   return true;
 }
 
-void Calls::AskForReads() {
-  if (reads_.MayProbe() && reads_.WantsProbe(context_.Now()))
-    context_.core->RequestRead(context_.Now(), reads_.BeginProbe());
+bool Calls::AskForReads() {
+  if (!reads_.MayProbe()) return false;
+  const Instant now = context_.Now();
+  if (!reads_.WantsProbe(now)) return false;
+  context_.core->RequestRead(now, reads_.BeginProbe(now));
+  return true;
 }
 
 // ---- Completing calls ----
@@ -337,7 +340,7 @@ void Calls::Complete(raft::Effects& effects) {
 
 void Calls::FinishRead(raft::ReadOutcome outcome) {
   if (outcome.offset.ok()) {
-    reads_.Confirmed(outcome.id, *outcome.offset);
+    reads_.Confirmed(outcome.id, *outcome.offset, context_.Now());
   } else {
     reads_.Refused(outcome.id, context_.Now() + context_.options.timeouts.retry_backoff, outcome.offset.status());
   }

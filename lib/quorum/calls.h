@@ -87,7 +87,7 @@ class Calls {
   [[nodiscard]] bool MayAppend() const;
   [[nodiscard]] bool IsBatchDue() const;
   bool AppendProposals();
-  void AskForReads();
+  bool AskForReads();  // returns true if there are effects to perform now
   // Completes the calls whose outcomes the Raft core reports in `effects`.
   void Complete(raft::Effects& effects);
   void ExpireCalls();

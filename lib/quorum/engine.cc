@@ -425,6 +425,7 @@ void Engine::Flush() {
     do {
       PerformEffects(TakeEffects());
     } while (calls_.AppendProposals());
+    if (calls_.AskForReads()) PerformEffects(TakeEffects());  // a probe that has just ended makes way for the next
     level_gate_.AfterEvents();
     healer_.AfterEvents();
     calls_.ExpireCalls();

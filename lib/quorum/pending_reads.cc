@@ -30,16 +30,21 @@ bool PendingReads::MayProbe() const {
   return reads_.rbegin()->first > asked;
 }
 
-uint64_t PendingReads::BeginProbe() {
-  probes_.push_back({++last_probe_, last_id_});
+Instant PendingReads::NextProbeAt() const {
+  return probes_.empty() ? retry_at_ : std::max(retry_at_, probes_.back().began + probe_distance_);
+}
+
+uint64_t PendingReads::BeginProbe(Instant now) {
+  probes_.push_back({++last_probe_, last_id_, now});
   return last_probe_;
 }
 
-void PendingReads::Confirmed(uint64_t probe, Offset offset) {
+void PendingReads::Confirmed(uint64_t probe, Offset offset, Instant now) {
   const auto found = std::find_if(probes_.begin(), probes_.end(), [&](const Probe& p) { return p.id == probe; });
   if (found == probes_.end()) return;
   const uint64_t up_to = found->up_to;
   last_refusal_ = absl::OkStatus();
+  probe_distance_ = std::max(kProbeDistanceMin, (now - found->began) / kProbesPerRoundTrip);
   probes_.erase(found);
   // A confirmation says that all reads with ids up to `up_to` may complete once the log is applied up to `offset`. So
   // the new confirmation also covers the reads of earlier confirmations. An earlier confirmation is worth keeping
@@ -113,7 +118,7 @@ bool PendingReads::FinishSome(size_t most) {
 
 Instant PendingReads::NextDeadline() const {
   Instant next = by_deadline_.empty() ? Instant::Infinite() : by_deadline_.begin()->first;
-  if (MayProbe()) next = std::min(next, retry_at_);
+  if (MayProbe()) next = std::min(next, NextProbeAt());
   return next;
 }
 

@@ -6,6 +6,9 @@
 // and its cost doesn't grow with the number of callers. At most kProbesMax probes are in flight at a time. At that
 // limit, new reads wait for a probe to end.
 //
+// Each probe costs a round of messages. So overlapping probes keep a distance of an eighth of the time that the last
+// one took. Without it, a crowd of readers would use up all probes at once, and later ones would wait a round trip.
+//
 // If a probe is refused for lack of a leader, one new probe retries all its reads after retry_backoff. So during an
 // election, ten thousand waiting reads need no more probes than a single read.
 //
@@ -27,6 +30,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "quorate/environment.h"
 #include "quorate/types.h"
 
@@ -42,13 +46,13 @@ class PendingReads {
   // ---- Probing. --------------------------------------------------------------------------------------
   // Whether some waiting read has no probe yet, and another probe is allowed.
   [[nodiscard]] bool MayProbe() const;
-  // Like MayProbe, but also requires that the backoff has passed.
-  [[nodiscard]] bool WantsProbe(Instant now) const { return MayProbe() && now >= retry_at_; }
+  // Like MayProbe, but also requires that the backoff and the distance have passed.
+  [[nodiscard]] bool WantsProbe(Instant now) const { return MayProbe() && now >= NextProbeAt(); }
   // Starts a probe for all current reads. Returns the probe's id, which the caller passes to the Raft core.
-  uint64_t BeginProbe();
+  uint64_t BeginProbe(Instant now);
 
   // The quorum confirmed the probe. Its reads complete once everything below `offset` is applied.
-  void Confirmed(uint64_t probe, Offset offset);
+  void Confirmed(uint64_t probe, Offset offset, Instant now);
   // The quorum couldn't confirm the probe. The next probe waits until `when`.
   void Refused(uint64_t probe, Instant when, absl::Status why);
   // Cancels the backoff, because the cause of the last failure may be gone.
@@ -67,6 +71,9 @@ class PendingReads {
 
  private:
   static constexpr size_t kProbesMax = 32;
+  static constexpr int kProbesPerRoundTrip = 8;
+  // Below this distance, more messages cost more time than they save.
+  static constexpr absl::Duration kProbeDistanceMin = absl::Microseconds(500);
   // A probe's confirmation is stored until the state machine has applied the log up to the confirmed offset. This
   // constant limits the number of stored confirmations. At the limit, a new confirmation replaces the newest stored
   // one. The reads of the replaced confirmation then wait for the new, higher offset. That takes longer, but is still
@@ -80,11 +87,13 @@ class PendingReads {
   struct Probe {
     uint64_t id;
     uint64_t up_to;  // the id of the newest read that this probe covers
+    Instant began;
   };
   struct Confirmation {
     uint64_t up_to;
     Offset offset;
   };
+  [[nodiscard]] Instant NextProbeAt() const;
   // Completes the oldest read.
   void CompleteFirst(const absl::StatusOr<Offset>& result);
 
@@ -97,6 +106,7 @@ class PendingReads {
   uint64_t failed_through_ = 0;         // FailAll has failed all reads with ids up to this one
   absl::Status failed_why_;
   Instant retry_at_;
+  absl::Duration probe_distance_ = kProbeDistanceMin;
   absl::Status last_refusal_;
 };
 

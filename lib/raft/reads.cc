@@ -1,5 +1,6 @@
 #include "raft/reads.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -11,35 +12,46 @@
 namespace quorate::raft {
 
 bool ReadQueue::Add(PendingRead read) {
-  if (waiting_.size() + running_.size() >= limits::kPendingReadsMax) return false;
+  if (size_ >= limits::kPendingReadsMax) return false;
+  ++size_;
   waiting_.push_back(std::move(read));
   return true;
 }
 
 void ReadQueue::Cancel(uint64_t id) {
   const auto is_it = [id](const PendingRead& read) { return !read.asker.has_value() && read.id == id; };
-  std::erase_if(waiting_, is_it);
-  std::erase_if(running_, is_it);
+  size_ -= std::erase_if(waiting_, is_it);
+  for (ReadRound& round : rounds_) size_ -= std::erase_if(round.reads, is_it);
 }
 
-void ReadQueue::BeginRound() {
-  QUORATE_INVARIANT(!round_runs_, "reads=", running_.size());  // M-28: they would be answered by a round before them
-  round_runs_ = true;
-  running_.swap(waiting_);
+const ReadRound* ReadQueue::Find(uint64_t id) const {
+  const auto found = std::ranges::find(rounds_, id, &ReadRound::id);
+  return found == rounds_.end() ? nullptr : &*found;
 }
 
-std::vector<PendingRead> ReadQueue::EndRound() {
-  round_runs_ = false;
-  return std::exchange(running_, {});
+void ReadQueue::BeginRound(uint64_t id, Offset offset) {
+  // M-28: otherwise the reads would be answered by a round before them.
+  QUORATE_INVARIANT(rounds_.empty() || id > rounds_.back().id, "round=", id);
+  rounds_.push_back({id, offset, std::exchange(waiting_, {})});
+}
+
+std::optional<ReadRound> ReadQueue::EndRound(uint64_t confirmed) {
+  if (rounds_.empty() || rounds_.front().id > confirmed) return std::nullopt;
+  ReadRound round = std::move(rounds_.front());
+  rounds_.erase(rounds_.begin());
+  size_ -= round.reads.size();
+  return round;
 }
 
 void ReadQueue::AbandonRound() {
-  running_.insert(running_.end(), waiting_.begin(), waiting_.end());
-  waiting_ = EndRound();
+  for (; !rounds_.empty(); rounds_.pop_back()) {
+    waiting_.insert(waiting_.begin(), rounds_.back().reads.begin(), rounds_.back().reads.end());
+  }
 }
 
 std::vector<PendingRead> ReadQueue::TakeAll() {
   AbandonRound();
+  size_ = 0;
   return std::exchange(waiting_, {});
 }
 
@@ -75,10 +87,8 @@ void Reads::StartLeaderRound(Leader& role) {
     if (queue_.has_waiting()) QUORATE_MARK("C-21");
     return;
   }
-  if (!queue_.has_waiting() || queue_.round_runs()) return;  // M-28: never join a round that runs
-  queue_.BeginRound();
-  role.running_read_round = ++role.read_round;
-  role.read_offset = state_.high_watermark;
+  if (!queue_.wants_round()) return;
+  queue_.BeginRound(++role.read_round, state_.high_watermark);
   role.push_needed = true;
 }
 
@@ -87,18 +97,19 @@ void Reads::FinishLeaderRound(const Leader& role) {
   const uint64_t confirmed = state_.MajorityReached(role, role.read_round, uint64_t{0}, [](const Progress& replica) {
     return replica.fenced() ? 0 : replica.read_round();
   });
-  if (confirmed < role.running_read_round) return;
-  for (const PendingRead& read : queue_.EndRound()) Answer(read, role.read_offset);
+  while (const std::optional<ReadRound> round = queue_.EndRound(confirmed)) {
+    for (const PendingRead& read : round->reads) Answer(read, round->offset);
+  }
 }
 
+// Only the newest question is ever repeated, because its answer serves the earlier ones too.
 void Reads::ForwardReads(Follower& role) {
-  const bool lost = queue_.round_runs() && state_.now >= role.read_resend_at;
-  if (!lost && (queue_.round_runs() || !queue_.has_waiting())) return;
-  if (lost) QUORATE_MARK("C-22");
-  if (!lost) {
-    queue_.BeginRound();
+  if (queue_.wants_round()) {
     role.read_request_id = state_.outbox.NewRequestId();
-    role.read_floor = state_.high_watermark;
+    queue_.BeginRound(role.read_request_id, state_.high_watermark);
+  } else {
+    if (!queue_.round_runs() || state_.now < role.read_resend_at) return;
+    QUORATE_MARK("C-22");
   }
   role.read_resend_at = state_.now + state_.timing.Resend();
   state_.AskLeader(role.read_request_id, ReadRequest{.epoch = state_.epoch, .read_id = role.read_request_id});
@@ -115,18 +126,18 @@ void Reads::On(const Message& message, const ReadRequest& request) {
 }
 
 void Reads::On(const Message& message, const ReadResponse& response) {
-  const auto asked = [&]() -> Follower* {
-    Follower* const role = state_.As<Follower>();
-    const bool ours = role != nullptr && queue_.round_runs() && message.request_id == role->read_request_id &&
-                      response.read_id == role->read_request_id;
-    return ours ? role : nullptr;
+  const auto asked = [&]() -> const ReadRound* {
+    const bool ours = state_.As<Follower>() != nullptr && message.request_id == response.read_id;
+    return ours ? queue_.Find(response.read_id) : nullptr;
   };
   if (asked() == nullptr || message.from.id != state_.leader.id()) return;
   if (!roles_.AcceptAnswer(message, response.epoch, response.leader)) return;
   if (response.error == PeerError::kNone) {
     // F-N17: what was committed here when it was asked was so there, too. It is asked again.
-    if (const Follower* role = asked(); role == nullptr || response.read_offset < role->read_floor) return;
-    for (const PendingRead& read : queue_.EndRound()) Answer(read, response.read_offset);
+    if (const ReadRound* round = asked(); round == nullptr || response.read_offset < round->offset) return;
+    while (const std::optional<ReadRound> round = queue_.EndRound(response.read_id)) {
+      for (const PendingRead& read : round->reads) Answer(read, response.read_offset);
+    }
   } else if (response.error == PeerError::kNotLeader || response.error == PeerError::kShuttingDown) {
     link_.LeaderIsGone();
   }

@@ -5,6 +5,7 @@
 #ifndef QUORATE_RAFT_READS_H_
 #define QUORATE_RAFT_READS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -25,13 +26,17 @@ struct PendingRead {
   std::optional<Asker> asker;
 };
 
-// Linearizable reads that wait for proof of leadership, in two groups: those that wait for the next round and those
-// whose round runs (thesis section 6.4, ReadIndex).
+// A leader's exchange with a majority, or a follower's question to the leader. Any number of reads share it.
+struct ReadRound {
+  uint64_t id = 0;     // the leader's read round, or the follower's request id
+  Offset offset = {};  // the high watermark when it began
+  std::vector<PendingRead> reads = {};
+};
+
+// Linearizable reads that wait for proof of leadership (thesis section 6.4, ReadIndex).
 //
-// A read may only use a round that began after the read did; one that arrives while a round runs waits for the next
-// (M-28). That is why there are two groups and no way to join the running one. The same shape serves a leader, whose
-// round is an exchange with a majority, and a follower, whose round is a question to the leader: either way
-// any number of reads share one round.
+// A read may only use a round that began after the read did (M-28), so there is no way to join a running one. Rounds
+// overlap instead. The end of a round also ends all earlier ones, because their reads are older still.
 //
 // Bounded by limits::kPendingReadsMax.
 class ReadQueue {
@@ -42,20 +47,25 @@ class ReadQueue {
   void Cancel(uint64_t id);
 
   [[nodiscard]] bool has_waiting() const { return !waiting_.empty(); }
-  [[nodiscard]] bool round_runs() const { return round_runs_; }
-  // The waiting reads become the round's. Only when none runs.
-  void BeginRound();
-  // The round is done: its reads.
-  std::vector<PendingRead> EndRound();
-  // The round proves nothing any more: its reads wait for the next.
+  [[nodiscard]] bool round_runs() const { return !rounds_.empty(); }
+  [[nodiscard]] bool wants_round() const { return has_waiting() && rounds_.size() < kRoundsMax; }
+  // The running round with this id, or null.
+  [[nodiscard]] const ReadRound* Find(uint64_t id) const;
+  // The waiting reads become a new round's. Ids ascend.
+  void BeginRound(uint64_t id, Offset offset);
+  // Removes the oldest round, if its id is at most `confirmed`.
+  std::optional<ReadRound> EndRound(uint64_t confirmed);
+  // The running rounds prove nothing any more: their reads wait for the next.
   void AbandonRound();
   // Every read there is.
   std::vector<PendingRead> TakeAll();
 
  private:
+  static constexpr size_t kRoundsMax = 64;
+
   std::vector<PendingRead> waiting_;
-  std::vector<PendingRead> running_;
-  bool round_runs_ = false;
+  std::vector<ReadRound> rounds_;  // the oldest first
+  size_t size_ = 0;                // the reads in both
 };
 
 class Reads {

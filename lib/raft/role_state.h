@@ -131,9 +131,8 @@ struct FetchSession {
 struct Follower {
   Instant fetch_deadline = Instant::Infinite();  // how long the leader may be silent
   std::optional<FetchSession> session;           // nullopt: the leader said goodbye, and a successor is awaited
-  // The question to the leader that the reads of this replica wait for.
+  // The newest question to the leader that the reads of this replica wait for.
   uint64_t read_request_id = 0;
-  Offset read_floor;  // what was known to be committed when it was first asked
   Instant read_resend_at = Instant::Infinite();
 };
 
@@ -151,9 +150,7 @@ struct Leader {
   bool push_needed = false;  // the followers may have to hear of something
 
   // Rounds that confirm this leadership for reads (M-28).
-  uint64_t read_round = 0;          // the newest
-  uint64_t running_read_round = 0;  // that the present reads wait for
-  Offset read_offset;               // from which these may be answered
+  uint64_t read_round = 0;  // the newest
 
   // The last fetch of each blank replica that waits, and where the newest of their barriers ends (readmission.h).
   struct HeldFetch {

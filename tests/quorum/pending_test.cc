@@ -107,11 +107,11 @@ TEST_CASE("a read waits for its offset to be applied", "[quorum][pending]") {
   Reads reads;
   reads.Add(100);
   CHECK(reads.table.WantsProbe(At(0)));
-  const uint64_t probe = reads.table.BeginProbe();
+  const uint64_t probe = reads.table.BeginProbe(At(0));
   CHECK_FALSE(reads.table.WantsProbe(At(0)));
   reads.table.CompleteUpTo(Offset(50));
   CHECK(reads.ended() == 0);  // not confirmed yet
-  reads.table.Confirmed(probe, Offset(60));
+  reads.table.Confirmed(probe, Offset(60), At(0));
   reads.table.CompleteUpTo(Offset(59));
   CHECK(reads.ended() == 0);
   reads.table.CompleteUpTo(Offset(61));
@@ -124,15 +124,15 @@ TEST_CASE("a probe stands for the reads that came before it, and for no others (
   Reads reads;
   reads.Add(100);
   reads.Add(100);
-  const uint64_t first = reads.table.BeginProbe();
+  const uint64_t first = reads.table.BeginProbe(At(0));
   CHECK_FALSE(reads.table.WantsProbe(At(0)));
   reads.Add(100);
-  CHECK(reads.table.WantsProbe(At(0)));
-  const uint64_t second = reads.table.BeginProbe();
-  reads.table.Confirmed(first, Offset(10));
+  CHECK(reads.table.WantsProbe(At(1)));
+  const uint64_t second = reads.table.BeginProbe(At(0));
+  reads.table.Confirmed(first, Offset(10), At(0));
   reads.table.CompleteUpTo(Offset(10));
   CHECK(reads.ended() == 2);
-  reads.table.Confirmed(second, Offset(10));
+  reads.table.Confirmed(second, Offset(10), At(0));
   reads.table.CompleteUpTo(Offset(10));
   CHECK(reads.ended() == 3);
 }
@@ -142,23 +142,38 @@ TEST_CASE("few probes are under way, and who comes meanwhile has the next one", 
   std::vector<uint64_t> probes;
   for (int i = 0; i < 100; ++i) {
     reads.Add(1000);
-    if (reads.table.WantsProbe(At(0))) probes.push_back(reads.table.BeginProbe());
+    if (reads.table.WantsProbe(At(1))) probes.push_back(reads.table.BeginProbe(At(0)));
   }
   CHECK(probes.size() < 50);
   CHECK(reads.table.NextDeadline() == At(1000));  // there is nothing to do before one of them ends
-  reads.table.Confirmed(probes.front(), Offset(1));
-  REQUIRE(reads.table.WantsProbe(At(0)));
-  reads.table.Confirmed(reads.table.BeginProbe(), Offset(1));
+  reads.table.Confirmed(probes.front(), Offset(1), At(0));
+  REQUIRE(reads.table.WantsProbe(At(1)));
+  reads.table.Confirmed(reads.table.BeginProbe(At(0)), Offset(1), At(0));
   reads.table.CompleteUpTo(Offset(1));
   CHECK(reads.ended() == 100);
+}
+
+TEST_CASE("overlapping probes are spread over the round trip", "[quorum][pending]") {
+  Reads reads;
+  reads.Add(1000);
+  reads.table.Confirmed(reads.table.BeginProbe(At(0)), Offset(1), At(80));
+  reads.Add(1000);
+  REQUIRE(reads.table.WantsProbe(At(80)));
+  const uint64_t probe = reads.table.BeginProbe(At(80));
+  reads.Add(1000);
+  CHECK_FALSE(reads.table.WantsProbe(At(89)));
+  CHECK(reads.table.NextDeadline() == At(90));
+  reads.table.Confirmed(probe, Offset(1), At(81));
+  CHECK(reads.table.WantsProbe(At(81)));
 }
 
 TEST_CASE("a later confirmation serves those that still wait for an earlier one", "[quorum][pending]") {
   Reads reads;
   reads.Add(100);
-  reads.table.Confirmed(reads.table.BeginProbe(), Offset(1'000'000));  // from a leader that lost a bit (F-N17)
+  reads.table.Confirmed(reads.table.BeginProbe(At(0)), Offset(1'000'000),
+                        At(0));  // from a leader that lost a bit (F-N17)
   reads.Add(100);
-  reads.table.Confirmed(reads.table.BeginProbe(), Offset(7));
+  reads.table.Confirmed(reads.table.BeginProbe(At(0)), Offset(7), At(0));
   CHECK_FALSE(reads.table.CompleteUpTo(Offset(7)));
   CHECK(reads.ended() == 2);
 }
@@ -166,7 +181,7 @@ TEST_CASE("a later confirmation serves those that still wait for an earlier one"
 TEST_CASE("a read that nobody confirms says why when its deadline passes", "[quorum][pending]") {
   Reads reads;
   reads.Add(100);
-  const uint64_t probe = reads.table.BeginProbe();
+  const uint64_t probe = reads.table.BeginProbe(At(0));
   reads.table.Refused(probe, At(20), MakeError(Reason::kNoLeader, Outcome::kNotApplied, "nobody leads"));
   CHECK(reads.table.NextDeadline() == At(20));
   CHECK_FALSE(reads.table.WantsProbe(At(19)));
@@ -177,7 +192,7 @@ TEST_CASE("a read that nobody confirms says why when its deadline passes", "[quo
   REQUIRE(reads.ended() == 1);
   CHECK(ReasonOf(reads.ends[0]->status()) == Reason::kDeadlineExceeded);
   CHECK(reads.ends[0]->status().message().find("nobody leads") != absl::string_view::npos);
-  reads.table.Confirmed(probe, Offset(1));  // late: forgotten
+  reads.table.Confirmed(probe, Offset(1), At(0));  // late: forgotten
   reads.table.CompleteUpTo(Offset(10));
 }
 
@@ -187,7 +202,7 @@ TEST_CASE("reads that end together end a few at a time", "[quorum][pending]") {
   reads.table.Expire(At(100), 3);
   CHECK(reads.ended() == 3);
   CHECK(reads.table.NextDeadline() <= At(100));
-  reads.table.Confirmed(reads.table.BeginProbe(), Offset(5));
+  reads.table.Confirmed(reads.table.BeginProbe(At(0)), Offset(5), At(0));
   CHECK(reads.table.CompleteUpTo(Offset(5), 3));
   CHECK(reads.ended() == 6);
   reads.table.FailAll(absl::CancelledError("end"));

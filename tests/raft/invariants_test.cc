@@ -106,10 +106,10 @@ TEST_CASE("invariants of a leader's follower state") {
     progress.Acknowledge(fetch(2));
   }));
   CHECK(Breaks("end > send_position_", [] { Progress().Sent(Offset(0), 10); }));
-  CHECK(Breaks("!round_runs_", [] {
+  CHECK(Breaks("rounds_.empty() || id > rounds_.back().id", [] {
     ReadQueue reads;
-    reads.BeginRound();
-    reads.BeginRound();
+    reads.BeginRound(1, Offset(0));
+    reads.BeginRound(1, Offset(0));
   }));
   CHECK(Breaks("chosen <= 1", [] {
     const Successor successor{.key = OneCore::Key(1), .chosen = true};

@@ -40,13 +40,13 @@ TEST_CASE("M-27: a new leader serves no read before its own record is committed"
   CHECK(*one.reads[0].offset == Offset(3));
 }
 
-TEST_CASE("M-28: a read that comes while a round runs waits for the next round") {
+TEST_CASE("M-28: a read that comes while a round runs gets the next round at once") {
   OneCore one;
   LeadCommitted(one);
   Read(one, 1);
   const uint64_t first = one.Last<FetchResponse>()->read_round;
   Read(one, 2);
-  CHECK(one.Last<FetchResponse>()->read_round == first);
+  CHECK(one.Last<FetchResponse>()->read_round > first);
   one.Request(2, one.Fetch(3, 3, 1, first));
   REQUIRE(one.reads.size() == 1);
   CHECK(one.reads[0].id == 1);
@@ -112,12 +112,12 @@ TEST_CASE("a follower asks the leader, once for all that wait, and again when th
   one.core->RequestRead(one.now, 2);
   one.Take();
   REQUIRE(one.Count<ReadRequest>() == 1);
-  Read(one, 3);  // came later: waits for a question of its own
-  CHECK(one.Count<ReadRequest>() == 1);
   one.Receive(one.From(2, one.Push({}, 0)));
   one.Wait(absl::Milliseconds(100));
   REQUIRE(one.Count<ReadRequest>() == 2);
   const uint64_t asked = one.Last<ReadRequest>()->read_id;
+  Read(one, 3);  // came later: gets a question of its own
+  CHECK(one.Count<ReadRequest>() == 3);
   Message answer = one.From(2, ReadResponse{PeerError::kNone, Epoch(1), one.core->leader(), asked, Offset(7)});
   answer.request_id = asked;
   one.Receive(answer);
@@ -188,6 +188,31 @@ TEST_CASE("a read queue is bounded") {
   queue.Cancel(1);
   CHECK(queue.Add({.id = ++id, .asker = std::nullopt}));
   CHECK(queue.TakeAll().size() == limits::kPendingReadsMax);
+}
+
+TEST_CASE("overlapping rounds are bounded, and the newest one ends all before it") {
+  const bool leads = GENERATE(false, true);
+  OneCore one;
+  if (leads) {
+    LeadCommitted(one);
+  } else {
+    one.Follow(2, 1);
+  }
+  const auto confirm_newest = [&] {
+    if (leads) {
+      one.Request(2, one.Fetch(3, 3, 1, one.Last<FetchResponse>()->read_round));
+      return;
+    }
+    const uint64_t asked = one.Last<ReadRequest>()->read_id;
+    Message answer = one.From(2, ReadResponse{PeerError::kNone, Epoch(1), one.core->leader(), asked, Offset(7)});
+    answer.request_id = asked;
+    one.Receive(answer);
+  };
+  for (uint64_t id = 1; id <= 100; ++id) Read(one, id);
+  confirm_newest();
+  CHECK(one.reads.size() == 64);
+  confirm_newest();
+  CHECK(one.reads.size() == 100);
 }
 
 }  // namespace
