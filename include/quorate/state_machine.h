@@ -67,7 +67,7 @@ class StateMachine {
   virtual ~StateMachine() = default;
   // Committed data records, in offset order, each exactly once per start of the process. Offsets may
   // skip: the quorum's own records are not shown. Must be deterministic in the records, however they are
-  // grouped into calls: one call gets all that wait, up to 1,024.
+  // grouped into calls: one call gets all that wait, up to 1,024, or fewer if that would take long.
   virtual absl::Status Apply(absl::Span<const CommittedRecord> records) = 0;
   // Captures the state as it is now, for a snapshot that stands for everything applied so far. Must be quick - share
   // structure, copy on write - because nothing is applied meanwhile. Null: this state machine takes no snapshots, so

@@ -86,9 +86,9 @@ absl::Status Applier::AddChunk(const CommittedChunk& chunk) {
 }
 
 absl::Status Applier::Add(const Batch& batch, absl::Span<const ProposalWaiterPtr> waiters) {
-  if (!records_.empty() && records_.size() + batch.record_count() > records_per_call_) {
+  if (!records_.empty() && records_.size() + batch.record_count() > call_size_.records()) {
     if (absl::Status flushed = Flush(); !flushed.ok()) return flushed;
-    parts_.owner->Progressed();
+    parts_.owner->BetweenCalls(applied_.end, /*is_inside_batch=*/false);
   }
   added_ = {batch.epoch(), batch.end_offset()};
   added_time_ms_ = batch.header().append_time_ms;
@@ -150,10 +150,10 @@ void Applier::AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string
 absl::Status Applier::Flush() {
   if (batches_.empty()) return absl::OkStatus();
   for (absl::Span<const CommittedRecord> left = records_; !left.empty();) {
-    const absl::Span<const CommittedRecord> some = left.subspan(0, records_per_call_);
+    const absl::Span<const CommittedRecord> some = left.subspan(0, call_size_.records());
     if (absl::Status applied = CallApply(some); !applied.ok()) return applied;
     left.remove_prefix(some.size());
-    if (!left.empty()) parts_.owner->Progressed();
+    if (!left.empty()) parts_.owner->BetweenCalls(left.front().offset, /*is_inside_batch=*/true);
   }
   for (const Admitted& proposal : admitted_) {
     sessions_.KeepResults(proposal.id, {proposal.results.begin(), proposal.results.end()});
@@ -175,27 +175,21 @@ absl::Status Applier::Flush() {
 
 absl::Status Applier::CallApply(absl::Span<const CommittedRecord> records) {
   if (absl::Status stopped = parts_.owner->WhyNotApplied(); !stopped.ok()) return stopped;
-  const bool is_timed = records.size() > 1 || records_per_call_ == 1;
-  const Instant began = is_timed ? parts_.clock->Now() : Instant();
+  const Instant began = parts_.clock->Now();
   absl::Status applied = parts_.host->Run(
       [&] {
         return absl::StrCat("the state machine's Apply at offsets ", records.front().offset.value(), "..",
                             records.back().offset.value());
       },
       [&] { return *parts_.abandoned ? absl::OkStatus() : parts_.machine->Apply(records); });
-  if (!is_timed || parts_.apply_stall == absl::ZeroDuration()) return applied;
-  // A state machine that is slow for each record gets smaller calls, so that merging doesn't make it look stuck.
-  const absl::Duration took = parts_.clock->Now() - began;
-  if (took > parts_.apply_stall / 4) {
-    records_per_call_ = std::max<size_t>(records.size() / 2, 1);
-  } else if (took < parts_.apply_stall / 16 && records.size() > records_per_call_ / 2) {
-    records_per_call_ = std::min(2 * records_per_call_, kRecordsPerCallMax);
-  }
+  call_size_.NoteCall(records.size(), parts_.clock->Now() - began);
   return applied;
 }
 
 absl::Status Applier::Commit(bool has_records) {
+  const Instant began = parts_.clock->Now();
   absl::Status status = parts_.database->Commit(applied_, append_time_ms_, has_records, sessions_);
+  call_size_.NoteCommit(parts_.clock->Now() - began);
   if (parts_.database->note_bytes() > kNoteBytesMax && parts_.clock->Now() >= snapshot_wanted_at_) {
     snapshot_wanted_at_ = parts_.clock->Now() + kPauseBetweenWantedSnapshots;
     parts_.owner->WantSnapshot();

@@ -5,6 +5,7 @@
 //
 // All records that wait go into one call of Apply, whatever their batches and sessions. A state machine with a high
 // cost per call, such as a database's commit, therefore gets larger calls under load instead of falling behind.
+// apply_call_size.h has the limit.
 //
 // Only the apply thread uses this class.
 #ifndef QUORATE_QUORUM_APPLIER_H_
@@ -20,6 +21,7 @@
 #include "absl/types/span.h"
 #include "quorate/state_machine.h"
 #include "quorum/application_code.h"
+#include "quorum/apply_call_size.h"
 #include "quorum/database.h"
 #include "quorum/engine_context.h"
 #include "quorum/session_table.h"
@@ -35,6 +37,8 @@ class Applier {
     [[nodiscard]] virtual absl::Status WhyNotApplied() const = 0;
     // A long piece of work goes on, so the state machine isn't stuck.
     virtual void Progressed() = 0;
+    // The records below `end` are applied, and more follow at once. Inside a batch, the state may show half a proposal.
+    virtual void BetweenCalls(Offset end, bool is_inside_batch) = 0;
     virtual void SessionsAreUsed() = 0;
     // A snapshot would shorten the database's note.
     virtual void WantSnapshot() = 0;
@@ -67,9 +71,6 @@ class Applier {
   [[nodiscard]] LogPosition position() const { return is_resuming() ? stored_ : applied_; }
 
  private:
-  // A call gets at most so many records, because the node can stop only between two calls.
-  static constexpr size_t kRecordsPerCallMax = 1024;
-
   struct WaitingBatch {
     absl::Span<const ProposalWaiterPtr> waiters = {};
     Offset base = {};
@@ -108,7 +109,7 @@ class Applier {
   LogPosition applied_;
   int64_t append_time_ms_ = 0;  // of the last applied batch
   LogPosition stored_;          // Database::stored() at the start, until the log has reached it
-  size_t records_per_call_ = kRecordsPerCallMax;
+  ApplyCallSize call_size_{parts_.apply_stall};
   Instant snapshot_wanted_at_;
 
   // The batches that wait for the next Flush.

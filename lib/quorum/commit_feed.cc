@@ -93,7 +93,7 @@ void CommitFeed::ReadCommittedFromLog() {
 void CommitFeed::Rewind() {
   ++feed_generation_;
   reading_committed_ = false;
-  handed_out_ = applied_end_ = Offset(0);
+  handed_out_ = applied_end_ = reached_ = Offset(0);
   rewound_chunks_ = chunks_in_flight_;
   if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
 }
@@ -113,6 +113,11 @@ void CommitFeed::Applied(Offset end) {
   apply_moved_at_ = context_.Now();
   calls_.proposals().AppliedBelow(end);
   if (context_.dependencies.observer != nullptr) context_.dependencies.observer->OnApplied(end, /*loaded=*/false);
+}
+
+void CommitFeed::Reached(Offset end) {
+  reached_ = end;
+  Progressed();
 }
 
 // ---- A stuck state machine (F-H02) -------------------------------------------------------------------

@@ -8,6 +8,7 @@
 #ifndef QUORATE_QUORUM_COMMIT_FEED_H_
 #define QUORATE_QUORUM_COMMIT_FEED_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -27,8 +28,11 @@ class CommitFeed {
 
   void FeedSink();
   void Applied(Offset end);
-  // The sink has finished a part of its work, such as one of several calls of Apply.
+  // The sink has finished a part of its work, such as one file of a checkpoint.
   void Progressed() { apply_moved_at_ = context_.Now(); }
+  // The sink has come to `end` within its chunks. That only measures its pace: reads and snapshots wait for Applied.
+  void Reached(Offset end);
+  [[nodiscard]] Offset reached() const { return std::max(reached_, applied_end_); }
   [[nodiscard]] absl::Duration ApplyAge() const;
   [[nodiscard]] Instant ApplyStallDeadline() const;
   void WatchApply();
@@ -61,6 +65,7 @@ class CommitFeed {
   Offset high_watermark_in_batch_ = kNoOffset;
   uint64_t handed_out_bytes_ = 0;
   Offset applied_end_;
+  Offset reached_;
   int chunks_in_flight_ = 0;
   int rewound_chunks_ = 0;      // those in flight that are from before Rewind
   Instant apply_moved_at_;      // when the sink last started or finished a piece of work

@@ -430,7 +430,7 @@ void Engine::Flush() {
     healer_.AfterEvents();
     calls_.ExpireCalls();
     feed_.FeedSink();
-    context_.core->NoteApplied(feed_.applied_end());
+    context_.core->NoteApplied(feed_.reached());
     UpdateLeadership();
     health_.AfterEvents();
     survey_.AfterEvents();

@@ -119,6 +119,7 @@ class Engine final {
   }
   void Applied(Offset end) { feed_.Applied(end); }
   void Progressed() { feed_.Progressed(); }
+  void Reached(Offset end) { feed_.Reached(end); }
   void Loaded(LogPosition position) { feed_.Loaded(position); }
   [[nodiscard]] Offset applied_end() const { return feed_.applied_end(); }
   [[nodiscard]] Offset high_watermark() const;

@@ -359,6 +359,12 @@ void HostNode::Progressed() {
   engine_->RunOnStrand([this] { engine_->Progressed(); });
 }
 
+// M-71: a slow state machine may need minutes for one group of chunks, and the callers can't wait for that.
+void HostNode::BetweenCalls(Offset end, bool is_inside_batch) {
+  engine_->RunOnStrand([this, end] { engine_->Reached(end); });
+  is_inside_batch ? completions_.RunLate() : completions_.RunPosted();
+}
+
 void HostNode::WantSnapshot() {
   engine_->TakeSnapshot([](const absl::StatusOr<LogPosition>&) {});
 }
@@ -441,13 +447,7 @@ void Completions::RunOverdue() {
   while (stalled_ && !by_deadline_.empty() && by_deadline_.begin()->first <= clock_->Now()) {
     const uint64_t number = by_deadline_.begin()->second;
     by_deadline_.erase(by_deadline_.begin());
-    ++taken_;
-    {
-      Completion next = std::exchange(queue_[number - first_].run, nullptr);
-      lock.unlock();
-      std::move(next)(/*late=*/true);
-    }
-    lock.lock();
+    RunLateAt(number - first_, lock);
   }
   if (!stalled_) return;
   // Drop the completions that have run, so that a callback that is stuck for days doesn't make the queue grow.
@@ -480,6 +480,25 @@ void Completions::RunPosted() {
     next.run = nullptr;  // what it holds is the host's, too
     lock.lock();
   }
+}
+
+void Completions::RunLate() {
+  std::unique_lock<std::mutex> lock(mutex_);
+  const Instant now = clock_->Now();
+  // While the apply thread counts as stuck, the relief does this work, and rearranges the queue.
+  for (size_t i = 0, count = queue_.size(); !stalled_ && i < std::min(count, queue_.size()); ++i) {
+    if (queue_[i].run && queue_[i].deadline <= now) RunLateAt(i, lock);
+  }
+}
+
+void Completions::RunLateAt(size_t index, std::unique_lock<std::mutex>& lock) {
+  ++taken_;
+  {
+    Completion next = std::exchange(queue_[index].run, nullptr);
+    lock.unlock();
+    std::move(next)(/*late=*/true);
+  }
+  lock.lock();
 }
 
 void Completions::AfterRelief(Task done) {

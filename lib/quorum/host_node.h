@@ -63,6 +63,11 @@ class Completions {
 
   void Post(Instant deadline, Completion completion);
   void ApplyStalled(bool stalled);
+  // The next two run on the apply thread.
+  // Runs what was posted before it began, one by one: should one get stuck, the rest can still be relieved.
+  void RunPosted();
+  // Runs only those whose deadline has passed, as late ones.
+  void RunLate();
   // Calls `done` when what the other thread is at has ended; at once when there is none.
   void AfterRelief(Task done);
   // Ends the other thread.
@@ -71,13 +76,12 @@ class Completions {
  private:
   struct Waiting {
     Instant deadline;
-    Completion run;  // null: the relief took it
+    Completion run;  // null: it ran late
   };
 
-  // Runs what was posted before it began, one by one: should one get stuck, the rest can still be relieved.
-  void RunPosted();
   // On the relief: those whose deadline has passed.
   void RunOverdue();
+  void RunLateAt(size_t index, std::unique_lock<std::mutex>& lock);
   // The three below need mutex_.
   void Index(uint64_t number);
   void ArmRelief();
@@ -89,7 +93,7 @@ class Completions {
   std::mutex mutex_;           // guards all below
   std::deque<Waiting> queue_;  // numbered, in order
   uint64_t first_ = 0;         // number of queue_.front()
-  size_t taken_ = 0;           // of queue_: those that the relief took
+  size_t taken_ = 0;           // of queue_: those that ran late
   bool turn_posted_ = false;   // a turn will come that runs what is in queue_
   bool stalled_ = false;
   std::set<std::pair<Instant, uint64_t>> by_deadline_;  // while stalled: what is in queue_
@@ -160,6 +164,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   // Applier::Owner, on the apply thread.
   absl::Status WhyNotApplied() const override;
   void Progressed() override;
+  void BetweenCalls(Offset end, bool is_inside_batch) override;
   void SessionsAreUsed() override { engine_->versions().Require(kSessionsLevel); }
   void WantSnapshot() override;
   void Fail(const absl::Status& cause) override;

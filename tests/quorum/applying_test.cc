@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "quorum/apply_call_size.h"
 #include "quorum/quorum_cluster.h"
 #include "quorum/session_support.h"
 #include "quorum/snapshot_support.h"
@@ -68,6 +69,52 @@ TEST_CASE("F-H02: a state machine is stuck only if one call takes too long", "[q
   REQUIRE(cluster.Propose(1, std::vector<std::string>(6000, "1"), absl::Minutes(5)).ok());
   CHECK_FALSE(seemed_stuck);
   CHECK(calls.at(1) < calls.at(0));
+}
+
+TEST_CASE("M-71: calls of Apply are short, unless their cost is per call", "[quorum][applying]") {
+  const absl::Duration per_call = absl::Milliseconds(GENERATE(0, 20, 90, 110, 500));
+  const absl::Duration per_record = absl::Microseconds(GENERATE(1, 500, 10'000));
+  const auto cost = [&](size_t records) { return per_call + per_record * static_cast<int64_t>(records); };
+  ApplyCallSize size(QuorumTimeouts().apply_stall);
+  size.NoteCall(1, absl::Microseconds(1));  // it was fast until now
+  for (int i = 0; i < 20; ++i) size.NoteCall(size.records(), cost(size.records()));
+  int64_t records = 0;
+  absl::Duration total;
+  absl::Duration longest;
+  for (int i = 0; i < 100; ++i) {
+    const absl::Duration took = cost(size.records());
+    records += static_cast<int64_t>(size.records());
+    total += took;
+    longest = std::max(longest, took);
+    size.NoteCall(size.records(), took);
+  }
+  CHECK(longest <= std::max(absl::Milliseconds(100), 8 * cost(1)));
+  CHECK(total / records < cost(1024) / 1024 * 1.2);
+}
+
+TEST_CASE("M-71: callers hear of results between batches, and only of deadlines inside one", "[quorum][applying]") {
+  QuorumCluster cluster(1);
+  cluster.StartAll();
+  REQUIRE(cluster.AwaitLeader() == 1);
+  QuorumCluster::Member& member = cluster.At(1);
+  member.machine->on_apply = [&](size_t records) {
+    cluster.clock().Advance(absl::Milliseconds(10) * static_cast<int64_t>(records));
+  };
+  REQUIRE(cluster.Propose(1, {"0"}).ok());
+  const bool has_batch_before = GENERATE(false, true);
+  std::vector<int64_t> sums;  // that the callbacks see
+  const auto note = [&](const auto&) { sums.push_back(member.machine->sum); };
+  member.threads.Keep("quorate-apply");
+  if (has_batch_before) member.node->Propose({.records = {"1"}}, note);
+  cluster.executor().RunUntilIdle();
+  member.node->Propose({.records = std::vector<std::string>(100, "1")}, note);
+  cluster.executor().RunUntilIdle();
+  member.node->ReadBarrier(absl::Milliseconds(1), note);
+  member.node->Propose({}, note);  // it is refused, but has time left
+  cluster.executor().RunFor(absl::Milliseconds(2));
+  member.threads.LetGo();
+  cluster.executor().RunUntilIdle();
+  CHECK(sums == (has_batch_before ? std::vector<int64_t>{1, 1, 1, 101} : std::vector<int64_t>{10, 100, 100}));
 }
 
 TEST_CASE("No snapshot is captured before the log of the start is replayed", "[quorum][applying]") {
