@@ -497,6 +497,7 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   log_.ReadForFollowers(effects);
   snapshot_driver_.PerformSnapshotEffects(effects);
   if (effects.refused_life.has_value()) health_.LogRefusedLife(*effects.refused_life);
+  if (effects.slow_leader.has_value()) health_.LogSlowLeader(*effects.slow_leader);
   if (effects.forget_applied) feed_.Rewind();
   if (effects.forget_applied && context_.starting_state.precedes_log) {
     Halt(MakeError(Reason::kWrongCluster, Outcome::kNotApplied,

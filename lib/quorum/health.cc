@@ -97,6 +97,13 @@ void Health::LogRefusedLife(const raft::RefusedLife& life) {
   });
 }
 
+void Health::LogSlowLeader(raft::SlowPart part) {
+  context_.Log(LogLevel::kWarning, "quorum",
+               absl::StrCat("event=slow_leader epoch=", context_.core->epoch().value(), " cause=\"its ",
+                            part == raft::SlowPart::kDisk ? "disk" : "state machine",
+                            " stays much slower than another voter's\" next=\"hands leadership to that voter\""));
+}
+
 void Health::LogHistory(const raft::HistoryStatus& status) {
   const raft::HistoryStatus before = std::exchange(history_logged_, status);
   if (status.id != before.id && !status.id.is_zero()) {

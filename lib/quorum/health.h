@@ -26,6 +26,7 @@ class Health {
   void WatchLeaderless(const Leadership& before);
   void WatchDisk();
   void LogRefusedLife(const raft::RefusedLife& life);
+  void LogSlowLeader(raft::SlowPart part);
   void LogHistory(const raft::HistoryStatus& status);
   // Ends the repeated "no leader" warnings. This method logs nothing, because the engine logs the new leader itself.
   void LeaderIsKnown();

@@ -29,6 +29,7 @@ class ApplyBacklog {
     round_ = Round{.target = committed, .began = now, .previous = previous};
   }
 
+  [[nodiscard]] Offset applied() const { return applied_.value_or(kNoOffset); }
   // Whether records below `end` are still to be applied.
   [[nodiscard]] bool Lacks(Offset end) const { return applied_.has_value() && *applied_ < end; }
   // Whether the log that the replica started with is still to be applied. It may not know yet how much is committed.

@@ -99,6 +99,8 @@ class Candidacy {
 
   void NoteApplied(Offset end) { backlog_.Note(state_.now, end, state_.high_watermark, state_.log.end_offset()); }
   bool IsBusy() const;
+  // Twice the lag that makes a replica busy: followers that are slow at the same records have said so by then.
+  bool IsFarBehind() const { return backlog_.Lag(state_.now) >= 2 * state_.timing.ApplyLag(); }
   // The priority by which this replica waits after its pre-vote. A busy replica's is below every ready one's.
   int ElectionRank() const;
   const ApplyBacklog& backlog() const { return backlog_; }

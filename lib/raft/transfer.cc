@@ -205,10 +205,20 @@ void Transfers::SeekRelief(Leader& role) {
   if (targets.empty()) return;
   const Progress& best = *role.replicas.Find(targets.front());
   if (AwaitsApply(best)) return;
-  // Twice the lag that makes a replica busy: followers that are slow at the same records have said so by then.
-  const bool is_late = candidacy_.backlog().Lag(state_.now) >= 2 * state_.timing.ApplyLag();
-  if (willing && (!is_late || best.busy || best.durable_end() < state_.high_watermark)) return;
+  if (willing && (!candidacy_.IsFarBehind() || best.busy || best.durable_end() < state_.high_watermark)) return;
   BeginTransfer(/*id=*/std::nullopt, targets.front(), /*named=*/false, state_.now + state_.timing.PeerChange());
+}
+
+void Transfers::HandOverIfSlow(const Leader& role) {
+  if (transfer_.has_value() || role.change.has_value()) return;
+  const std::optional<SlowPart> slow = slow_leader_.Compare(role);
+  if (!slow.has_value()) return;
+  const std::vector<ReplicaKey> ranked =
+      RankSuccessors(Successors(role, /*only_fetching=*/true), Handover::kOnceCommitted, state_.high_watermark);
+  const auto target = std::ranges::find_first_of(ranked, slow_leader_.faster_voters());
+  if (target == ranked.end()) return;
+  state_.effects.slow_leader = slow;
+  BeginTransfer(/*id=*/std::nullopt, *target, /*named=*/true, state_.now + 2 * state_.timing.Relief());
 }
 
 std::vector<Successor> Transfers::Successors(const Leader& role, bool only_fetching) const {

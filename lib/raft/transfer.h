@@ -36,6 +36,7 @@
 #include "raft/core_state.h"
 #include "raft/roles.h"
 #include "raft/running_change.h"
+#include "raft/slow_leader.h"
 
 namespace quorate::raft {
 
@@ -93,6 +94,8 @@ class Transfers {
   // Starts a transfer that no caller requested. The leader does so if its priority is 0, if its state machine is
   // stuck, or if it was elected long before it can serve (candidacy.h).
   void SeekRelief(Leader& role);
+  // Starts a transfer if this leader stays much slower than a ready voter (slow_leader.h).
+  void HandOverIfSlow(const Leader& role);
   // Returns the other voters, as possible successors. With `only_fetching`, omits voters that haven't fetched recently.
   std::vector<Successor> Successors(const Leader& role, bool only_fetching) const;
   void FailTransfer(Reason reason, absl::string_view why);
@@ -113,6 +116,7 @@ class Transfers {
   Candidacy& candidacy_;
 
   std::optional<RunningTransfer> transfer_;
+  SlowLeader slow_leader_{state_, candidacy_};
 };
 
 }  // namespace quorate::raft

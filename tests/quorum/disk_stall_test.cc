@@ -83,5 +83,26 @@ TEST_CASE("M-70: commits don't wait for the leader's disk, as long as its queue 
   CHECK(cluster.Propose(leader, {"1"}).ok());
 }
 
+TEST_CASE("M-72: a leader hands over for a disk that stays slow, and says so, but not for stalls", "[quorum][node]") {
+  Running cluster;
+  const int leader = cluster.Leader();
+  const auto stall = [&](const std::string& thread, absl::Duration time) {
+    cluster.At(leader).threads.Keep(thread);
+    cluster.At(leader).node->Propose({.records = {"1"}}, nullptr);
+    cluster.executor().RunFor(time);
+    cluster.At(leader).threads.LetGo();
+    cluster.executor().RunUntilIdle();
+  };
+  stall("quorate-apply", absl::Seconds(10));
+  for (int i = 0; i < 20; ++i) {
+    stall("quorate-log", absl::Milliseconds(500));
+    cluster.executor().RunFor(absl::Milliseconds(500));
+  }
+  REQUIRE(cluster.Leader() == leader);
+  for (int i = 0; i < 20; ++i) stall("quorate-log", absl::Milliseconds(500));
+  CHECK(cluster.AwaitLeader() != leader);
+  CHECK(cluster.CountLogged(leader, "its disk stays much slower") == 1);
+}
+
 }  // namespace
 }  // namespace quorate::quorum

@@ -1,4 +1,5 @@
 // Replicas that are far behind in applying, and priorities that change: the rules, on bare cores.
+#include <algorithm>
 #include <vector>
 
 #include "quorate/status.h"
@@ -139,6 +140,51 @@ TEST_CASE("A voter stops campaigning when its priority becomes 0, and starts aga
   CHECK_FALSE(c.RunUntil(campaigns, absl::Seconds(1)));
   c.Prioritize(left, 1);
   CHECK(c.RunUntil(campaigns, absl::Seconds(1)));
+}
+
+// Commits a record every 50 ms until another node leads, for at most `limit`, and returns the time. The state machines
+// of the `slow` nodes trail by a second.
+absl::Duration LeadWhileSlow(BackloggedCluster& c, const std::vector<int>& slow, absl::Duration limit) {
+  const int leader = c.Leader();
+  const Instant began = c.now();
+  const Offset start = c.core(leader).high_watermark();
+  while (c.Leader() == leader && c.now() - began < limit) {
+    c.Propose(leader, "x").IgnoreError();
+    for (const int id : slow) {
+      c.Do(id, [&](Core& core, Instant) { core.NoteApplied(std::max(start, core.high_watermark() - 20)); });
+    }
+    c.RunFor(absl::Milliseconds(50));
+  }
+  return c.now() - began;
+}
+
+TEST_CASE("M-72: a slow leader hands over to a ready voter, and waits longer the next time") {
+  BackloggedCluster c;
+  const int leader = c.Leader();
+  const int also_slow = c.Follower();
+  const int ready = c.Follower(1);
+  c.Prioritize(ready, 1);
+  for (const absl::Duration patience : {absl::Seconds(3), absl::Seconds(12)}) {
+    const absl::Duration took = LeadWhileSlow(c, {leader, also_slow}, absl::Seconds(20));
+    CHECK(took > patience);
+    CHECK(took < patience + absl::Seconds(2));
+    REQUIRE(c.Elects(ready, absl::Milliseconds(100)));
+    c.RunFor(absl::Milliseconds(100));
+    c.Do(leader, [](Core& core, Instant) { core.NoteApplied(core.high_watermark()); });
+    c.Transfer(ready, leader);
+    REQUIRE(c.Elects(leader, absl::Seconds(1)));
+    c.RunFor(absl::Milliseconds(100));
+  }
+}
+
+TEST_CASE("M-72: a slow leader stays if no voter would do better") {
+  BackloggedCluster c;
+  const int other = c.Follower(1);
+  std::vector<int> slow = {c.Leader(), c.Follower()};
+  SECTION("all are slow") { slow.push_back(other); }
+  SECTION("the fast one must not lead") { c.Prioritize(other, kPriorityNever); }
+  SECTION("the fast one stores nothing") { c.disks().HoldDisk(other, true); }
+  CHECK(LeadWhileSlow(c, slow, absl::Seconds(10)) >= absl::Seconds(10));
 }
 
 }  // namespace

@@ -1,0 +1,54 @@
+// File: raft/slow_leader.h
+//
+// Detects a leader whose disk or state machine works, but stays much slower than that of a ready voter (M-72).
+//
+// The leader compares itself several times per fetch timeout, and keeps a balance. Time in which it is slow adds to the
+// balance, and other time is deducted. It hands over when the balance reaches its patience. A stall of the process
+// counts as one comparison, so a hiccup deposes nobody.
+//
+// The successor must have been ready at every comparison since the balance was zero. Under equal overload, each voter
+// reports that it is busy (candidacy.h), at half the lag that makes a leader slow. So the leader stays.
+//
+// Leading may itself be what makes a replica slow, for example through the callbacks of its proposals. Every successor
+// then hands over too. The patience therefore grows with each attempt, and outlasts the leadership.
+#ifndef QUORATE_RAFT_SLOW_LEADER_H_
+#define QUORATE_RAFT_SLOW_LEADER_H_
+
+#include <optional>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "raft/candidacy.h"
+#include "raft/core_state.h"
+
+namespace quorate::raft {
+
+class SlowLeader {
+ public:
+  SlowLeader(const CoreState& state, const Candidacy& candidacy) : state_(state), candidacy_(candidacy) {}
+
+  // Call it at each event of a leader. A result means that the leader should hand over to one of faster_voters().
+  std::optional<SlowPart> Compare(const Leader& role);
+  [[nodiscard]] const std::vector<ReplicaKey>& faster_voters() const { return faster_voters_; }
+
+ private:
+  [[nodiscard]] std::optional<SlowPart> FindSlowPart(const Leader& role) const;
+  [[nodiscard]] bool IsReady(const Leader& role, const ReplicaKey& voter, std::optional<SlowPart> slow) const;
+  [[nodiscard]] absl::Duration Patience() const;
+
+  const CoreState& state_;
+  const Candidacy& candidacy_;
+
+  Instant compare_at_;
+  Epoch epoch_;     // at the last comparison
+  Offset applied_;  // likewise
+  absl::Duration balance_;
+  absl::Duration in_call_;  // slow time that counts once the state machine has returned from its call
+  std::vector<ReplicaKey> faster_voters_;
+  int attempts_ = 0;
+  Instant attempted_at_;
+};
+
+}  // namespace quorate::raft
+
+#endif  // QUORATE_RAFT_SLOW_LEADER_H_
