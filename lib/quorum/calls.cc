@@ -185,6 +185,7 @@ void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
                                      ", but this node leads epoch ", context_.core->epoch().value()));
   }
   if (refusal.ok()) refusal = CheckTimeout(proposal.timeout);
+  if (refusal.ok()) refusal = overload_.Admit(NextOffset(), proposal.timeout);
   if (refusal.ok() && proposal.host_version > 0) {
     refusal = peers_.CheckReaders(proposal.host_version);
     if (proposal.host_version > context_.core->agreed_host_version()) peers_.AgreeOnHostVersion();
@@ -403,6 +404,7 @@ void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
 }
 
 void Calls::OnTime(Instant now) {
+  if (proposals_.NextDeadline() <= now) overload_.NoteMissedDeadline(now);
   proposals_.Expire(now, kEndsPerTurn);
   reads_.Expire(now, kEndsPerTurn);
 }

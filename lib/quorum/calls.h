@@ -26,6 +26,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/environment.h"
+#include "quorum/apply_overload.h"
 #include "quorum/engine_context.h"
 #include "quorum/health.h"
 #include "quorum/log_driver.h"
@@ -100,6 +101,7 @@ class Calls {
   void OnTime(Instant now);
   [[nodiscard]] Instant NextDeadline() const;
   PendingProposals& proposals() { return proposals_; }
+  ApplyOverload& overload() { return overload_; }
   PendingReads& reads() { return reads_; }
 
  private:
@@ -113,6 +115,7 @@ class Calls {
   LogDriver& log_;
 
   PendingProposals proposals_;
+  ApplyOverload overload_{context_};
   PendingReads reads_;
   PendingCalls voter_changes_;
   PendingCalls transfers_;

@@ -431,6 +431,7 @@ void Engine::Flush() {
     calls_.ExpireCalls();
     feed_.FeedSink();
     context_.core->NoteApplied(feed_.reached());
+    calls_.overload().NoteApplied(feed_.reached());
     UpdateLeadership();
     health_.AfterEvents();
     survey_.AfterEvents();

@@ -346,7 +346,13 @@ void HostNode::ApplyNextGroup() {
     if (ReasonOf(applied) != Reason::kShuttingDown) Fail(applied);
     return;
   }
-  for (const CommittedChunk& chunk : group) engine_->RunOnStrand([this, end = chunk.end()] { engine_->Applied(end); });
+  if (group.size() == 1) return engine_->RunOnStrand([this, end = group.front().end()] { engine_->Applied(end); });
+  // One task reports all chunks. The engine then flushes once, and measures the pace of the whole call.
+  std::vector<Offset> ends;
+  for (const CommittedChunk& chunk : group) ends.push_back(chunk.end());
+  engine_->RunOnStrand([this, ends = std::move(ends)] {
+    for (const Offset end : ends) engine_->Applied(end);
+  });
 }
 
 void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
