@@ -28,6 +28,7 @@ struct Arguments {
   std::vector<std::string> replay;
   bool shrink = true;
   bool hashes = false;
+  bool slow = false;
   bool rot = false;
   bool canary = false;
   bool lasting = false;

@@ -12,6 +12,7 @@
 #include "simulator/member_changes.h"
 #include "simulator/replay.h"
 #include "simulator/sections.h"
+#include "simulator/slow_members.h"
 #include "simulator/tally.h"
 
 namespace quorate::testing::simulator {
@@ -45,6 +46,10 @@ class Batch {
   void Work() {
     while (const std::optional<uint64_t> seed = TakeSeed()) {
       SimulationPlan plan = DrawPlan(*seed);
+      if (arguments_.slow) {
+        Note(plan, RunSlowMembers(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.disasters) {
         Note(plan, RunDisasters(*seed, OptionsOf(arguments_)));
         continue;
@@ -78,8 +83,8 @@ class Batch {
       }
       TellProgress();
     }
-    // A run of disasters or member changes has no plan to shrink. The report lists its failure.
-    if (!result.violation.has_value() || arguments_.disasters || arguments_.members) return;
+    // A run of disasters, member changes or slow members has no plan to shrink. The report lists its failure.
+    if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow) return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));
   }

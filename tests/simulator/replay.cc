@@ -15,7 +15,7 @@ std::string ReplayCommand(const Arguments& arguments, uint64_t seed) {
                       arguments.canary ? " --canary" : "", arguments.lasting ? " --lasting" : "",
                       arguments.sessions ? " --sessions" : "", arguments.disasters ? " --disasters" : "",
                       arguments.static_voters ? " --static" : "", arguments.database ? " --database" : "",
-                      arguments.members ? " --members" : "", " --trace");
+                      arguments.members ? " --members" : "", arguments.slow ? " --slow" : "", " --trace");
 }
 
 void PrintFailure(const SimulationPlan& plan, const RunResult& failed, const Arguments& arguments,

@@ -34,6 +34,7 @@ class SupervisedQuorum::Replica final : public StateMachine {
   Replica(SupervisedQuorum* quorum, int index) : quorum_(quorum), index_(index) {}
 
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
+    if (const auto& on_apply = quorum_->At(index_).on_apply) on_apply(records.size());
     for (const CommittedRecord& record : records) {
       StateId next = 0;
       if (!absl::SimpleAtoi(record.data, &next)) return absl::DataLossError("a record that nobody proposed");
@@ -184,8 +185,9 @@ absl::Status SupervisedQuorum::Launch(int index) {
       if (At(index).life == life) Ended(index, cause);
     });
   };
-  absl::StatusOr<std::unique_ptr<QuorumNode>> node =
-      QuorumNode::Create(OptionsOf(index, (*directory)->identity()), std::move(dependencies));
+  QuorumOptions options = OptionsOf(index, (*directory)->identity());
+  if (member.adjust) member.adjust(options, dependencies);
+  absl::StatusOr<std::unique_ptr<QuorumNode>> node = QuorumNode::Create(std::move(options), std::move(dependencies));
   if (!node.ok()) return node.status();
   member.node = *std::move(node);
   return member.node->Start();
@@ -208,6 +210,7 @@ void SupervisedQuorum::Kill(int index, absl::Duration down) {
   ++member.life;
   if (member.node != nullptr) {
     Trace(absl::StrCat("machine ", index, ": dies"));
+    if (member.on_kill) member.on_kill();
     network_.Died(index, /*announced=*/member.random.Below(4) != 0);
     member.files.Crash();
     member.node.reset();

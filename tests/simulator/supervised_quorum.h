@@ -58,6 +58,10 @@ class SupervisedQuorum {
     StateId held = 0;           // the newest state that any process on this disk has had
     Offset committed;           // the highest high watermark on this disk
     uint64_t life = 0;
+    // These three may be empty.
+    std::function<void(QuorumOptions&, QuorumDependencies&)> adjust;
+    std::function<void(size_t records)> on_apply;
+    std::function<void()> on_kill;
     std::unique_ptr<StateMachine> machine_state;
     std::unique_ptr<raft::Observer> observer;
     std::unique_ptr<QuorumNode> node;  // null while it is down

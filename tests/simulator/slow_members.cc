@@ -1,0 +1,214 @@
+#include "simulator/slow_members.h"
+
+#include <algorithm>
+#include <deque>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "quorate/status.h"
+#include "simulator/supervised_quorum.h"
+#include "simulator/timed_apply.h"
+#include "testing/simulator/hooks.h"
+
+namespace quorate::testing::simulator {
+namespace {
+
+Deployment DrawHealthyMembers(Random& random) {
+  Deployment deployment{.voters = random.Below(3) == 0 ? 5 : 3, .founding = Founding::kAll};
+  deployment.network.delay = absl::Microseconds(100 << random.Below(7));
+  deployment.network.spacing = absl::Nanoseconds(1);
+  deployment.latencies.disk = absl::Microseconds(250 << random.Below(4));
+  deployment.latencies.disk_tail_permille = 0;
+  return deployment;
+}
+
+class SlowMembers {
+ public:
+  // Six seeds in a row cover each part on each kind of member.
+  SlowMembers(uint64_t seed, const RunOptions& options)
+      : hooks_(seed, /*buggify=*/false, options.mutant),
+        scheduler_(seed * 41),
+        random_(seed * 41 + 1),
+        deployment_(DrawHealthyMembers(random_)),
+        who_(static_cast<Who>(seed % 3)),
+        slows_disk_(seed % 2 == 0),
+        quorum_(&scheduler_, seed, deployment_, options) {}
+
+  RunResult Go() {
+    const Instant began = scheduler_.now();
+    for (int i = 0; i < deployment_.voters; ++i) Start(i);
+    RunFor(absl::Seconds(3));
+    FindLeader();
+    const Epoch first_epoch = epoch_;
+    CheckWrites();
+    CheckReads(leader_, 1);
+    CheckReads((leader_ + 1) % deployment_.voters, 2);
+    result_.elections = static_cast<uint64_t>(epoch_.value() - first_epoch.value());
+    Expect(result_.elections <= (who_ == Who::kLeader ? 1 : 0), absl::StrCat(result_.elections, " elections"));
+    result_.violation = quorum_.violation();
+    result_.trace_hash = scheduler_.trace().value();
+    result_.events = scheduler_.events();
+    result_.simulated = scheduler_.now() - began;
+    result_.network = quorum_.network().counters();
+    result_.marks = hooks_.marks();
+    result_.mutant_was_reached = hooks_.mutant_was_reached();
+    return result_;
+  }
+
+ private:
+  enum class Who : uint8_t { kLeader, kFollower, kAll };
+  // The calls that have ended in one period.
+  struct Ends {
+    int64_t succeeded = 0;
+    int64_t refused = 0;
+    int64_t failed = 0;
+    absl::Duration waited = {};  // by those that succeeded
+
+    [[nodiscard]] absl::Duration Mean() const { return waited / std::max<int64_t>(succeeded, 1); }
+    [[nodiscard]] std::string Text() const {
+      return absl::StrCat(succeeded, " succeeded in a mean of ", absl::FormatDuration(Mean()), ", ", refused,
+                          " were refused, and ", failed, " failed");
+    }
+  };
+  static constexpr absl::Duration kWriteEvery = absl::Milliseconds(20);
+  static constexpr absl::Duration kMeasured = absl::Seconds(2);
+
+  void Start(int index) {
+    SupervisedQuorum::Member& member = quorum_.At(index);
+    TimedApply& apply = applies_.emplace_back(&scheduler_, index, member.machine.executors());
+    member.on_apply = [&apply](size_t records) { apply.Spend(records); };
+    member.adjust = [&apply](QuorumOptions& options, QuorumDependencies& dependencies) {
+      options.fetch_credit_bytes = QuorumOptions().fetch_credit_bytes;
+      options.tail_cache_bytes = QuorumOptions().tail_cache_bytes;
+      options.scrub_interval = QuorumOptions().scrub_interval;
+      dependencies.executors = &apply;
+    };
+    member.on_kill = [&apply] { apply.Recover(); };
+    quorum_.Start(index);
+  }
+
+  void SlowDown() {
+    const int one = who_ == Who::kLeader ? leader_ : (leader_ + 1) % deployment_.voters;
+    for (int i = 0; i < deployment_.voters; ++i) {
+      if (who_ != Who::kAll && i != one) continue;
+      quorum_.Trace(absl::StrCat("machine ", i, ": its ", slows_disk_ ? "disk" : "state machine", " turns slow"));
+      if (slows_disk_) {
+        quorum_.At(i).machine.SlowDisk(per_sync_);
+      } else {
+        applies_[static_cast<size_t>(i)].SlowDown(per_record_);
+      }
+    }
+  }
+
+  void CheckWrites() {
+    const Ends healthy = WriteFor(absl::Seconds(1));
+    SlowDown();
+    // Under equal overload, the backlog from before the first refusal has to drain. The writes that a slow leader has
+    // accepted end with their timeout.
+    WriteFor(who_ == Who::kAll && !slows_disk_ ? absl::Seconds(18) : absl::Seconds(6) + timeout_);
+    const Epoch before = epoch_;
+    Ends slow = WriteFor(kMeasured);
+    // A disk near the threshold delays no commit, and may cause its hand-over at any time.
+    if (slows_disk_ && epoch_ != before) slow = WriteFor(kMeasured);
+    const std::string text = absl::StrCat("of the writes, ", slow.Text(), "; before the fault, ", healthy.Text());
+    quorum_.Trace(text);
+    if (who_ == Who::kAll) {
+      const int64_t possible = kMeasured / (slows_disk_ ? kWriteEvery : per_record_);
+      Expect(slow.failed == 0 && slow.succeeded >= possible * 2 / 3, text);
+    } else {
+      // A commit now needs the slower ones of the healthy members too.
+      Expect(slow.failed + slow.refused == 0 && slow.succeeded > 0 && slow.Mean() <= 3 * healthy.Mean(), text);
+    }
+    for (TimedApply& apply : applies_) apply.Recover();
+    RunFor(absl::Seconds(1));
+  }
+
+  // Readers that overlap must not wait for each other.
+  void CheckReads(int index, int round_trips) {
+    const absl::Duration round_trip = 3 * deployment_.network.delay;
+    ends_ = {};
+    constexpr int kReads = 100;
+    for (int i = 0; i < kReads && Fine(); ++i) {
+      quorum_.At(index).node->ReadBarrier(
+          timeout_,
+          [this, began = scheduler_.now()](const absl::StatusOr<Offset>& read) { Note(began, read.status()); });
+      RunFor(round_trip / 20);
+    }
+    RunFor(absl::Milliseconds(200));
+    const std::string text = absl::StrCat("of the reads at node ", index, ", ", ends_.Text(), "; a round trip takes ",
+                                          absl::FormatDuration(round_trip));
+    quorum_.Trace(text);
+    // Messages that keep their order on a link with jitter wait for each other.
+    const absl::Duration limit = 1.33 * round_trips * round_trip + absl::Microseconds(500);
+    Expect(ends_.succeeded == kReads && ends_.Mean() <= limit, text);
+  }
+
+  Ends WriteFor(absl::Duration time) {
+    ends_ = {};
+    for (const Instant end = scheduler_.now() + time; scheduler_.now() < end && Fine(); RunFor(kWriteEvery)) {
+      FindLeader();
+      quorum_.At(leader_).node->Propose(
+          {.records = {absl::StrCat(++last_record_)}, .timeout = timeout_},
+          [this, began = scheduler_.now()](const absl::StatusOr<Proposed>& write) { Note(began, write.status()); });
+    }
+    return ends_;
+  }
+
+  void Note(Instant began, const absl::Status& status) {
+    const absl::Duration took = scheduler_.now() - began;
+    // M-71: a call may have to wait for the running call of Apply.
+    if (took > timeout_ + 9 * per_record_) {
+      quorum_.Fail("I-70", absl::StrCat("a call outlived its deadline by ", absl::FormatDuration(took - timeout_)));
+    }
+    ++result_.calls;
+    if (status.ok()) {
+      ++result_.succeeded;
+      ++ends_.succeeded;
+      ends_.waited += took;
+    } else {
+      ++(ReasonOf(status) == Reason::kOverloaded ? ends_.refused : ends_.failed);
+    }
+  }
+
+  void FindLeader() {
+    for (int asked = 0; asked < deployment_.voters && Fine(); ++asked) {
+      const QuorumDescription member = quorum_.At(leader_).node->Describe();
+      epoch_ = std::max(epoch_, member.epoch);
+      if (member.role == ReplicaRole::kLeader) return;
+      leader_ = (leader_ + 1) % deployment_.voters;
+    }
+  }
+
+  void RunFor(absl::Duration time) {
+    const Instant end = scheduler_.now() + time;
+    while (Fine() && scheduler_.RunNext(end)) {
+    }
+  }
+  void Expect(bool holds, const std::string& otherwise) {
+    if (!holds) quorum_.Fail("I-70", otherwise);
+  }
+  [[nodiscard]] bool Fine() const { return !quorum_.violation().has_value(); }
+
+  RunHooks hooks_;
+  Scheduler scheduler_;
+  Xoshiro random_;
+  const Deployment deployment_;
+  const Who who_;
+  const bool slows_disk_;  // and not the state machine
+  const absl::Duration per_sync_ = absl::Milliseconds(50 + random_.Below(150));
+  const absl::Duration per_record_ = absl::Milliseconds(30 + random_.Below(20));
+  const absl::Duration timeout_ = absl::Milliseconds((slows_disk_ ? 2'000 : 500) + random_.Below(2'000));
+  int leader_ = 0;
+  Epoch epoch_;
+  StateId last_record_ = 0;
+  Ends ends_;
+  RunResult result_;
+  std::deque<TimedApply> applies_;
+  SupervisedQuorum quorum_;  // last: its processes complete their proposals when they end
+};
+
+}  // namespace
+
+RunResult RunSlowMembers(uint64_t seed, const RunOptions& options) { return SlowMembers(seed, options).Go(); }
+
+}  // namespace quorate::testing::simulator
