@@ -23,6 +23,7 @@
 #include "base/file_errors.h"
 #include "base/hard_links.h"
 #include "base/platform.h"
+#include "base/threads.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 
@@ -52,6 +53,7 @@ auto RetryOnEintr(Call call) {
 // directory does so for the call, and never hears of it.
 template <typename Call>
 auto WithinFileSizeLimit(Call call) {
+  if (thread_blocks_signals) return RetryOnEintr(call);
   sigset_t signal;
   sigemptyset(&signal);
   sigaddset(&signal, SIGXFSZ);

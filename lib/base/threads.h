@@ -49,11 +49,17 @@ class SignalsBlocked {
   sigset_t before_;
 };
 
+// True on the threads of StartThread, which need no system call to hold a signal back.
+inline thread_local bool thread_blocks_signals = false;
+
 // Throws std::system_error if the thread can't be created, as std::thread does.
 template <typename Run>
 std::thread StartThread(absl::string_view name, Run run) {
   const SignalsBlocked blocked;
-  std::thread thread(std::move(run));
+  std::thread thread([run = std::move(run)]() mutable {
+    thread_blocks_signals = true;
+    std::move(run)();
+  });
   // The kernel keeps 15 characters of a thread's name.
   pthread_setname_np(thread.native_handle(), std::string(name.substr(0, 15)).c_str());
   return thread;
