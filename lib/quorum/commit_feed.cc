@@ -49,11 +49,9 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
   auto batch = chunk.batches.begin();
   std::vector<ProposalWaiterPtr> waiters = calls_.proposals().CommitBelow(chunk.end());
   chunk.proposals.reserve(waiters.size());
-  if (!waiters.empty()) {
-    const Instant now = context_.Now();
-    for (const ProposalWaiterPtr& waiter : waiters) context_.metrics.commit_duration.Observe(waiter->proposed_at, now);
-  }
+  const Instant now = context_.Now();
   for (ProposalWaiterPtr& waiter : waiters) {
+    context_.metrics.commit_duration.Observe(waiter->proposed_at, now);
     while (batch->end_offset() <= waiter->base_offset) ++batch;
     if (batch->epoch() == waiter->epoch) {
       chunk.proposals.push_back(std::move(waiter));
@@ -63,7 +61,7 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
     }
   }
   handed_out_ = chunk.end();
-  if (!Applying()) apply_moved_at_ = context_.Now();
+  if (!Applying()) apply_moved_at_ = now;
   ++chunks_in_flight_;
   context_.sink->Commit(std::move(chunk));
 }

@@ -420,7 +420,7 @@ void Engine::Flush() {
   if (context_.tenancy != nullptr && context_.core->asleep()) context_.core->Tick(Now());  // its time stands still
   do {
     if (context_.stopped) return;
-    feed_.WatchApply();
+    if (feed_.apply_stalled()) feed_.WatchApply();  // the timer finds the beginning of a stall
     calls_.AskForReads();
     do {
       PerformEffects(TakeEffects());
@@ -566,6 +566,7 @@ void Engine::OnTimer() {
   const Instant now = Now();
   context_.core->Tick(now);
   health_.WatchDisk();  // no event says that nothing happens
+  feed_.WatchApply();
   peers_.AgreeOnHostVersion();
   calls_.OnTime(now);
   snapshot_schedule_.Expire(now);

@@ -89,12 +89,6 @@ absl::StatusOr<SnapshotHead> EngineContext::HeadOf(const CapturedState& captured
   return head;
 }
 
-void EngineContext::RunUnlessStopped(Task task) {
-  strand.Run([this, task = std::move(task)]() mutable {
-    if (runs()) std::move(task)();
-  });
-}
-
 void EngineContext::ReadForPeer(absl::AnyInvocable<void(Tenancy::Turn) &&> read) {
   if (tenancy == nullptr) return std::move(read)(nullptr);
   tenancy->AwaitTurn([this, read = std::move(read)](Tenancy::Turn turn) mutable {

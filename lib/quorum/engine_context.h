@@ -145,7 +145,12 @@ struct EngineContext {
   }
   [[nodiscard]] bool runs() const { return !stopped && core != nullptr; }
   // Runs `task` on the strand. Skips the task if the engine isn't running when the task's turn comes.
-  void RunUnlessStopped(Task task);
+  template <typename F>
+  void RunUnlessStopped(F task) {
+    strand.Run([this, task = std::move(task)]() mutable {
+      if (runs()) std::move(task)();
+    });
+  }
   void RunLater(absl::Duration delay, Task task);  // likewise
   // Runs `read`, which fetches data for a peer, when the host has room to send more. It holds the turn until it is
   // done.
