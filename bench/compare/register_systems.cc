@@ -113,9 +113,8 @@ class QuorateSystem : public RegisterSystem {
   }
 
   std::vector<std::string> CommandLine(int node) const override {
-    std::vector<std::string> command = {
-        program_,        "--directory", NodeFolder(node) + "/data", "--client-port", absl::StrCat(port(node, 0)),
-        "--apply-inline"};
+    std::vector<std::string> command = {program_, "--directory", NodeFolder(node) + "/data", "--client-port",
+                                        absl::StrCat(port(node, 0))};
     if (tuned()) command.insert(command.end(), {"--election-timeout-ms", "100", "--fetch-timeout-ms", "150"});
     return command;
   }
