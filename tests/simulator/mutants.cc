@@ -30,7 +30,7 @@ const std::vector<Mutant>& Mutants() {
       {"M-08", "a pre-vote looks at liveness only, not at the log", "I-06"},
       {"M-09", "check-quorum never resigns", ""},
       {"M-10", "refused votes and old messages put off the election", ""},
-      {"M-11", "a leader enters a later epoch before it stops leading", "I-16 I-01"},
+      {"M-11", "a leader enters a later epoch before it stops leading", "I-16 I-01 I-30"},
       {"M-12", "an observer stands for election", ""},
       {"M-13", "a follower acknowledges what isn't on its disk", "I-12"},
       {"M-14", "the leader counts its own log before it is durable", "I-12"},
