@@ -346,6 +346,14 @@ void HostNode::ApplyNextGroup() {
     if (ReasonOf(applied) != Reason::kShuttingDown) Fail(applied);
     return;
   }
+  lock.lock();
+  const bool has_next = !groups_.empty();
+  lock.unlock();
+  ReportApplied(group);
+  if (has_next) completions_.RunPosted();  // M-71: their own turn may be queued behind the next group
+}
+
+void HostNode::ReportApplied(const ChunkGroup& group) {
   if (group.size() == 1) return engine_->RunOnStrand([this, end = group.front().end()] { engine_->Applied(end); });
   // One task reports all chunks. The engine then flushes once, and measures the pace of the whole call.
   std::vector<Offset> ends;

@@ -171,6 +171,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
 
   // On the apply thread.
   void ApplyNextGroup();
+  void ReportApplied(const ChunkGroup& group);
   void LoadNow(const SnapshotToLoad& snapshot);
   void StopApplyingAt(Instant when);
   // Returns when all that was posted to the threads of the host's code has run. Says in the log what it waits for once
