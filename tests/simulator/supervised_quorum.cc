@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/random_uuid.h"
 #include "quorate/raft/core.h"
+#include "testing/simulator/failure_report.h"
 #include "testing/simulator/message_digest.h"
 
 namespace quorate::testing::simulator {
