@@ -185,6 +185,7 @@ void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
                                      ", but this node leads epoch ", context_.core->epoch().value()));
   }
   if (refusal.ok()) refusal = CheckTimeout(proposal.timeout);
+  if (refusal.ok()) refusal = overload_.Admit(NextOffset(), proposal.timeout);
   if (refusal.ok() && proposal.host_version > 0) {
     refusal = peers_.CheckReaders(proposal.host_version);
     if (proposal.host_version > context_.core->agreed_host_version()) peers_.AgreeOnHostVersion();
@@ -268,8 +269,7 @@ bool Calls::MayAppend() const {
          !context_.core->holds_proposals();
 }
 
-// Appends the queued proposals as one batch. Returns true if there are effects to perform now.
-bool Calls::AppendProposals() {
+bool Calls::IsBatchDue() const {
   if (!proposals_.has_queued() || !MayAppend()) return false;
   // Normally, proposals wait until the previous append is synced, or until they fill a batch. A new leader makes one
   // exception: it appends its first proposals without waiting for the sync of its LeaderChange record. The proposals
@@ -277,7 +277,14 @@ bool Calls::AppendProposals() {
   // proposals in one message, and needs only one sync for both.
   const bool is_new = context_.core->high_watermark() <= context_.core->epoch_start();
   const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0);
-  if (must_wait && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;
+  if (!must_wait || proposals_.queued_bytes() >= context_.options.batch_bytes_max) return true;
+  // M-70: the followers have committed everything without this disk, so they would idle until it has synced.
+  return context_.core->high_watermark() == context_.core->log_end().end && log_.HasRoom();
+}
+
+// Appends the queued proposals as one batch. Returns true if there are effects to perform now.
+bool Calls::AppendProposals() {
+  if (!IsBatchDue()) return false;
 
   const Offset base = context_.core->log_end().end;
   std::vector<ProposalWaiterPtr> taken = proposals_.TakeQueued(context_.options.batch_bytes_max);
@@ -319,9 +326,12 @@ bool Calls::AppendProposals() {
   return true;
 }
 
-void Calls::AskForReads() {
-  if (reads_.MayProbe() && reads_.WantsProbe(context_.Now()))
-    context_.core->RequestRead(context_.Now(), reads_.BeginProbe());
+bool Calls::AskForReads() {
+  if (!reads_.MayProbe()) return false;
+  const Instant now = context_.Now();
+  if (!reads_.WantsProbe(now)) return false;
+  context_.core->RequestRead(now, reads_.BeginProbe(now));
+  return true;
 }
 
 // ---- Completing calls ----
@@ -336,7 +346,7 @@ void Calls::Complete(raft::Effects& effects) {
 
 void Calls::FinishRead(raft::ReadOutcome outcome) {
   if (outcome.offset.ok()) {
-    reads_.Confirmed(outcome.id, *outcome.offset);
+    reads_.Confirmed(outcome.id, *outcome.offset, context_.Now());
   } else {
     reads_.Refused(outcome.id, context_.Now() + context_.options.timeouts.retry_backoff, outcome.offset.status());
   }
@@ -399,6 +409,7 @@ void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
 }
 
 void Calls::OnTime(Instant now) {
+  if (proposals_.NextDeadline() <= now) overload_.NoteMissedDeadline(now);
   proposals_.Expire(now, kEndsPerTurn);
   reads_.Expire(now, kEndsPerTurn);
 }

@@ -4,7 +4,8 @@
 // transfers.
 //
 // Group commit: a proposal is appended at once if no write to the log is in flight. Otherwise the proposal waits for
-// that write to finish. All waiting proposals then go into the next batch together. There is no linger timer.
+// that write to finish, or for the other voters to commit it. All waiting proposals then go into the next batch
+// together. There is no linger timer.
 //
 // Use these classes only on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_CALLS_H_
@@ -25,6 +26,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/environment.h"
+#include "quorum/apply_overload.h"
 #include "quorum/engine_context.h"
 #include "quorum/health.h"
 #include "quorum/log_driver.h"
@@ -86,8 +88,9 @@ class Calls {
   void ChangeVoters(const VoterChange& change, VoterChangeOptions options, CallDone done);
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
   [[nodiscard]] bool MayAppend() const;
+  [[nodiscard]] bool IsBatchDue() const;
   bool AppendProposals();
-  void AskForReads();
+  bool AskForReads();  // returns true if there are effects to perform now
   // Completes the calls whose outcomes the Raft core reports in `effects`.
   void Complete(raft::Effects& effects);
   void ExpireCalls();
@@ -100,6 +103,7 @@ class Calls {
   void OnTime(Instant now);
   [[nodiscard]] Instant NextDeadline() const;
   PendingProposals& proposals() { return proposals_; }
+  ApplyOverload& overload() { return overload_; }
   PendingReads& reads() { return reads_; }
 
  private:
@@ -113,6 +117,7 @@ class Calls {
   LogDriver& log_;
 
   PendingProposals proposals_;
+  ApplyOverload overload_{context_};
   PendingReads reads_;
   PendingCalls voter_changes_;
   PendingCalls transfers_;

@@ -420,16 +420,18 @@ void Engine::Flush() {
   if (context_.tenancy != nullptr && context_.core->asleep()) context_.core->Tick(Now());  // its time stands still
   do {
     if (context_.stopped) return;
-    feed_.WatchApply();
+    if (feed_.apply_stalled()) feed_.WatchApply();  // the timer finds the beginning of a stall
     calls_.AskForReads();
     do {
       PerformEffects(TakeEffects());
     } while (calls_.AppendProposals());
+    if (calls_.AskForReads()) PerformEffects(TakeEffects());  // a probe that has just ended makes way for the next
     level_gate_.AfterEvents();
     healer_.AfterEvents();
     calls_.ExpireCalls();
     feed_.FeedSink();
-    context_.core->NoteApplied(feed_.applied_end());
+    context_.core->NoteApplied(feed_.reached());
+    calls_.overload().NoteApplied(feed_.reached());
     UpdateLeadership();
     health_.AfterEvents();
     survey_.AfterEvents();
@@ -437,7 +439,7 @@ void Engine::Flush() {
     snapshot_driver_.AdvanceSnapshots();
     AdvanceShutdown();
     // A sink that applies on the strand may have proposed something just now.
-  } while (calls_.proposals().has_queued() && log_.appends_in_flight() == 0 && calls_.MayAppend() && !context_.stopped);
+  } while (calls_.IsBatchDue() && !context_.stopped);
   HaltIfBroken();
   if (!context_.stopped) ArmTimer();
   if (context_.tenancy != nullptr) ReportToHost();
@@ -497,6 +499,7 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   log_.ReadForFollowers(effects);
   snapshot_driver_.PerformSnapshotEffects(effects);
   if (effects.refused_life.has_value()) health_.LogRefusedLife(*effects.refused_life);
+  if (effects.slow_leader.has_value()) health_.LogSlowLeader(*effects.slow_leader);
   if (effects.forget_applied) feed_.Rewind();
   if (effects.forget_applied && context_.starting_state.precedes_log) {
     Halt(MakeError(Reason::kWrongCluster, Outcome::kNotApplied,
@@ -564,6 +567,7 @@ void Engine::OnTimer() {
   const Instant now = Now();
   context_.core->Tick(now);
   health_.WatchDisk();  // no event says that nothing happens
+  feed_.WatchApply();
   peers_.AgreeOnHostVersion();
   calls_.OnTime(now);
   snapshot_schedule_.Expire(now);
