@@ -17,15 +17,25 @@ bool IsAmong(const ReplicaList& members, NodeId replica) {
   return std::find(members.begin(), members.end(), replica) != members.end();
 }
 
+struct Confirmation {
+  bool is_awaited = false;
+  NodeId new_leader = kNoNode;  // kNoNode if the present epoch serves
+};
+
 // An application's replica can lose its log unseen, and keep its place. So before other copies go, a replica that stays
-// begins a leader epoch, which checks the logs. Returns that replica, or kNoNode if the reassignment can end now.
-NodeId LeaderToConfirmRemoval(const PartitionInfo& current, const PartitionTarget& target, const ReplicaList& isr,
-                              NodeId leader, const PartitionRules& rules) {
-  if (rules.kind != TopicKind::kReplicated || current.removing_replicas.empty()) return kNoNode;
-  // The replicas that stay come first.
-  const NodeId next = IsAmong(current.removing_replicas, leader) ? isr.front() : leader;
-  const bool has_confirmed = target.by_leader && next == current.leader && isr == current.isr;
-  return has_confirmed || !metadata::GuardsShardLogs(rules.image->FindBroker(next)) ? kNoNode : next;
+// proves its log: it joins the ISR just now, or it begins a leader epoch, which checks the logs.
+Confirmation ConfirmationOfRemoval(const PartitionInfo& current, const PartitionTarget& target, const ReplicaList& isr,
+                                   NodeId leader, const PartitionRules& rules) {
+  const ReplicaList& removing = current.removing_replicas;
+  if (rules.kind != TopicKind::kReplicated || removing.empty()) return {};
+  const NodeId next = IsAmong(removing, leader) ? isr.front() : leader;  // the replicas that stay come first
+  if (!metadata::GuardsShardLogs(rules.image->FindBroker(next))) return {};
+  if (!target.by_leader) return {true, next};
+  const auto joins_to_stay = [&](NodeId id) { return !IsAmong(current.isr, id) && !IsAmong(removing, id); };
+  if (std::ranges::any_of(isr, joins_to_stay)) return {};
+  // Another epoch would make the application open its logs again, so that a slow one would never finish.
+  const bool is_confirming = next == current.leader && CompletesReassignment(current, current.isr, next, rules.min_isr);
+  return is_confirming ? Confirmation{isr != current.isr} : Confirmation{true, next};
 }
 
 // Ends the reassignment in `record`, and takes `dropped` out of the partition and of `isr`.
@@ -131,12 +141,12 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   // waits with an empty ISR, which release 0.2 understands, too.
   if (isr.empty() && (rules.level == 0 || (!has_elr && current.replicas.size() == 1))) isr = current.isr;
 
-  NodeId confirmer = kNoNode;
+  Confirmation confirmation;
   if (target.cancels_reassignment) {
     EndReassignment(current, current.adding_replicas, isr, record);
   } else if (CompletesReassignment(current, isr, election.leader, rules.min_isr)) {
-    confirmer = LeaderToConfirmRemoval(current, target, isr, election.leader, rules);
-    if (confirmer == kNoNode) EndReassignment(current, current.removing_replicas, isr, record);
+    confirmation = ConfirmationOfRemoval(current, target, isr, election.leader, rules);
+    if (!confirmation.is_awaited) EndReassignment(current, current.removing_replicas, isr, record);
   }
   const ReplicaList& replicas = record.replicas.has_value() ? *record.replicas : current.replicas;
   // Replicas that are being added don't raise the minimum, or a growing partition would refuse writes.
@@ -152,7 +162,7 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
     if (lossy) record.lossy_leader_epoch = current.leader_epoch + 1;
   }
   if (election.leader != current.leader) record.leader = election.leader;
-  if (confirmer != kNoNode) record.leader = confirmer;
+  if (confirmation.new_leader != kNoNode) record.leader = confirmation.new_leader;
   // The leader must forget a removed replica's position, even if it sees the broker's return in the same image.
   if (record.replicas.has_value())
     record.leader = IsAmong(replicas, election.leader) || election.leader == kNoNode ? election.leader : isr.front();

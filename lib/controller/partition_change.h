@@ -17,7 +17,7 @@
 //     confirms it;
 //   * a reassignment completes with the change that brings its last adding replica into the ISR, unless that would
 //     leave fewer replicas in sync than before. A leader that is removed hands over in the same record. For an
-//     application's log, that change only begins a leader epoch, and the leader's unchanged ISR completes the removal.
+//     application's log, a removal needs a replica that stays to join the ISR, or to confirm it in a new leader epoch.
 //
 // Ownership topics have simpler rules (owners.h).
 //

@@ -10,6 +10,7 @@
 #include "controller/errors.h"
 #include "controller/partition_change.h"
 #include "metadata/hosting.h"
+#include "metadata/log_doubt.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/migration.h"
@@ -109,8 +110,10 @@ absl::Status CancelReassignment(const ReassignedPartition& partition, const LogR
         "can't be cancelled, because an added replica may have the only copy of some records; wait until an original "
         "replica is in sync, or reassign the partition again");
   }
-  // An application's original replicas must prove their logs first, as for any removal.
-  if (!current.adding_replicas.empty() && draft.image().KindOf(partition.id.topic) == TopicKind::kReplicated) {
+  // An application's original replicas must prove their logs before a complete copy goes.
+  const auto is_complete = [&](NodeId replica) { return metadata::HasClaim(current, replica); };
+  if (std::ranges::any_of(current.adding_replicas, is_complete) &&
+      draft.image().KindOf(partition.id.topic) == TopicKind::kReplicated) {
     ReplicaList originals = current.replicas;
     for (const NodeId added : current.adding_replicas) std::erase(originals, added);
     return StartReassignment(partition, originals, /*may_change_factor=*/true, reports, draft);

@@ -65,14 +65,33 @@ struct ReassigningShard : Reassigning {
 TEST_CASE("an application's replica is removed only when one that stays confirms it in a new epoch") {
   ReassigningShard c;
   const int stays = GENERATE(5, 6);
-  REQUIRE(c.MoveTo({stays, 7}) == 0);
-  c.SetIsr({5, 6, 7});
-  CHECK(c.now_is().replicas.size() == 3);
+  REQUIRE(c.MoveTo({stays}) == 0);
   CHECK(c.now_is().leader == NodeId(stays));
   CHECK(c.now_is().leader_epoch == 1);
   c.Elect();
+  // The other replica is slow to open its log.
+  c.SetIsr({stays});
+  c.SetIsr({5, 6});
+  CHECK(c.now_is().leader_epoch == 1);
+  CHECK(c.now_is().replicas.size() == 2);
+  c.SetIsr({5, 6});
+  CHECK(c.now_is().replicas == Nodes({stays}));
+}
+
+TEST_CASE("an application's replica that joins the ISR to stay confirms a removal") {
+  ReassigningShard c;
+  const int stays = GENERATE(5, 6);
+  REQUIRE(c.MoveTo({stays, 7}) == 0);
   c.SetIsr({5, 6, 7});
   CHECK(c.now_is().replicas == Nodes({stays, 7}));
+}
+
+TEST_CASE("a cancellation at once removes an application's added replica that isn't in sync") {
+  ReassigningShard c;
+  REQUIRE(c.MoveTo({5, 7}) == 0);
+  c.SetIsr({5});
+  REQUIRE(c.Cancel() == 0);
+  CHECK(c.now_is().replicas == Nodes({5, 6}));
 }
 
 TEST_CASE("a cancellation removes an application's added replica only after a confirmation") {
@@ -88,8 +107,9 @@ TEST_CASE("a cancellation removes an application's added replica only after a co
 
 TEST_CASE("a reassignment awaits no confirmation from a leader of release 0.4") {
   ReassigningShard c;
-  REQUIRE(c.MoveTo({8}) == 0);
+  REQUIRE(c.MoveTo({5, 6, 8}) == 0);
   c.SetIsr({5, 6, 8});
+  REQUIRE(c.MoveTo({8}) == 0);
   CHECK(c.now_is().replicas == Nodes({8}));
 }
 

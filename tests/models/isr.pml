@@ -3,7 +3,7 @@
 //
 // The replicas are an application's, which can prove the least: a log can shrink or vanish while its node runs, and
 // every restart puts it in doubt. A broker's journal has the same leader and controller. Its proofs of an intact log,
-// the timeout after a crash, added replicas and unclean elections aren't modelled. A reassignment removes replicas only
+// the timeout after a crash, added replicas and unclean elections aren't modelled. A removal without a new member comes
 // when one that stays has begun to lead, so the step "is preferred" and lost_record cover the removal of all others.
 //
 // Properties, checked whenever a replica begins to lead:
