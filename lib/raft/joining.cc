@@ -82,7 +82,10 @@ void Joining::NoteLeader(const std::optional<Standing>& standing, Offset high_wa
 
 // The records that this replica has missed may have given its seat to another directory.
 bool Joining::IsCatchingUp() const {
-  return state_.As<Follower>() != nullptr && state_.log.end_offset() < committed_at_start_.value_or(Offset(0));
+  if (state_.As<Follower>() == nullptr) return false;
+  // The first response may be a large one. A host doesn't await it, or each of its groups would log that at each start.
+  if (!committed_at_start_.has_value()) return !state_.config.links_are_monitored;
+  return state_.log.end_offset() < *committed_at_start_;
 }
 
 Seat Joining::seat() const {

@@ -46,6 +46,7 @@ class Joining {
   const Wish& wish() const { return wish_; }
   // Call it with each fetch response of the leader.
   void NoteLeader(const std::optional<Standing>& standing, Offset high_watermark);
+  void NoteOwnElection() { committed_at_start_ = Offset(0); }  // a leader has missed nothing
   Seat seat() const;
   std::string DescribeWait() const;  // a clause about this node; call it unless the seat is settled
 

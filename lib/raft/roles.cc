@@ -124,6 +124,7 @@ void Roles::BecomeLeader(const std::vector<ReplicaKey>& granting) {
   // So does one that is far behind in applying.
   role.relief_at = state_.now + state_.timing.Resend();
   for (const ReplicaKey& voter : state_.OtherVoters()) role.replicas.ForVoter(voter);
+  protocol_.joining.NoteOwnElection();
   protocol_.leading.AppendLeaderChange(role, granting);
   protocol_.leading.SendBeginEpoch(role);
 }
