@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/time/clock.h"
 #include "base/succession.h"
 #include "quorate/kafka_errors.h"
 #include "service/proposal_cluster.h"
@@ -18,7 +17,7 @@
 namespace quorate::service_test::election {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(15);
+constexpr absl::Duration kCallTimeout = absl::Seconds(15);
 
 // What a member does when it is asked who leads.
 enum class Asked : uint8_t { kResponds, kIsMute, kLacksMethod };
@@ -62,7 +61,7 @@ class Scripted final : public testing::IdleNode {
       const std::lock_guard<std::mutex> lock(held_mutex_);
       return held_.size() >= count;
     };
-    REQUIRE(testing::WaitUntil(has_all, kPatience));
+    REQUIRE(testing::WaitUntil(has_all, kCallTimeout));
   }
   void Release() {
     const std::lock_guard<std::mutex> lock(held_mutex_);
@@ -94,7 +93,7 @@ struct Trio {
   void Connect(ProposalClientOptions options) {
     if (options.servers.empty()) options.servers = {first.endpoint(), witness.endpoint()};
     clients.push_back(ProposalClient::Create(std::move(options)).value());
-    REQUIRE(ProposeAndWait(*clients.back(), "before", {.timeout = kPatience}).ok());
+    REQUIRE(ProposeAndWait(*clients.back(), "before", {.timeout = kCallTimeout}).ok());
   }
   void ConnectInEveryWay() {
     Connect({});
@@ -104,7 +103,7 @@ struct Trio {
   // Each client makes a proposal, to which the first leader doesn't respond.
   void ProposeIntoSilence(ProposeOptions options) {
     first.holds = true;
-    options.timeout = kPatience;
+    options.timeout = kCallTimeout;
     for (const auto& client : clients) client->Propose("x", options, answers.Next());
     first.AwaitHeld(clients.size());
   }
@@ -139,7 +138,7 @@ TEST_CASE("M-80: repeatable calls go to the successor without a grace") {
   trio.Connect({.mode = ProposalMode::kUnary, .exactly_once = in_session});
   if (in_session) trio.Connect({.forwarding = true, .exactly_once = true});
   trio.ProposeIntoSilence({.idempotent = !in_session});
-  for (const auto& client : trio.clients) client->Read("", kPatience, trio.reads.Next());
+  for (const auto& client : trio.clients) client->Read("", kCallTimeout, trio.reads.Next());
   trio.Elect();
   trio.CheckCommittedIn(2);
   const std::vector<absl::StatusOr<ReadAnswer>> reads = trio.reads.Wait();
@@ -166,7 +165,7 @@ TEST_CASE("M-80: other proposals at a frozen leader end as unknown, and aren't r
     CHECK(OutcomeOf(result.status()) == Outcome::kUnknown);
   }
   CHECK(trio.second.records == 0);
-  for (const auto& client : trio.clients) CHECK(ProposeAndWait(*client, "after", {.timeout = kPatience}).ok());
+  for (const auto& client : trio.clients) CHECK(ProposeAndWait(*client, "after", {.timeout = kCallTimeout}).ok());
 }
 
 TEST_CASE("M-80: a read leaves a frozen leader that was replaced before the client began") {
@@ -174,7 +173,7 @@ TEST_CASE("M-80: a read leaves a frozen leader that was replaced before the clie
   trio.first.holds = true;
   trio.Elect();
   const auto client = ProposalClient::Create({.servers = {trio.first.endpoint(), trio.witness.endpoint()}}).value();
-  CHECK(ReadAndWait(*client, "", kPatience).ok());
+  CHECK(ReadAndWait(*client, "", kCallTimeout).ok());
 }
 
 TEST_CASE("M-80: calls stay with a slow leader, and with a former one that lives") {
@@ -187,7 +186,14 @@ TEST_CASE("M-80: calls stay with a slow leader, and with a former one that lives
   slow.witness.Follow(slow.first, 2);
   former.Elect();
   of_older_release.Elect();
-  absl::SleepFor(1.5 * kReplacedLeaderGrace);  // nothing may happen, so there is no condition to wait for
+  const auto has_retried = [&] {
+    uint64_t retries = 0;
+    for (const Trio* trio : trios) {
+      for (const auto& client : trio->clients) retries += client->counters().retries;
+    }
+    return retries > 0;
+  };
+  CHECK_FALSE(testing::WaitUntil(has_retried, 1.5 * kReplacedLeaderGrace / testing::kSlowdown));
   for (Trio* trio : trios) trio->first.Release();
   for (Trio* trio : trios) {
     trio->CheckCommittedIn(1);
@@ -202,7 +208,7 @@ TEST_CASE("M-80: only a caller that may propose or read learns who leads") {
                   {.authorize = [allowed](const ProposalAccess& access) { return access.operation == allowed; }});
   Answers<std::string> answers;
   const std::unique_ptr<RpcClient> rpc = NewGrpcRpcClient();
-  rpc->Call(member.endpoint(), service::MethodOf("", "Leader"), "", kPatience, answers.Next());
+  rpc->Call(member.endpoint(), service::MethodOf("", "Leader"), "", kCallTimeout, answers.Next());
   const absl::Status status = answers.Wait().at(0).status();
   CHECK(status.ok() == (allowed != Operation::kForward));
   if (!status.ok()) CHECK(KafkaErrorOf(status) == kafka_errors::kClusterAuthorizationFailed);
