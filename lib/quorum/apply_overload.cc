@@ -13,11 +13,14 @@ namespace {
 
 constexpr absl::Duration kPaceLapMin = absl::Milliseconds(250);
 constexpr absl::Duration kPaceKeptFor = absl::Seconds(1);
+constexpr int kAlikeTimeouts = 2;  // they differ by at most this factor
 
 }  // namespace
 
-void ApplyOverload::NoteMissedDeadline(Instant now) {
+void ApplyOverload::NoteMissedDeadline(Instant now, absl::Duration timeout) {
   if (!pace_.has_value()) pace_ = Pace{.since = now, .lap_began = now, .lap_start = applied_};
+  pace_->longest_missed = std::max(pace_->longest_missed, timeout);
+  pace_->has_missed |= kAlikeTimeouts * timeout >= pace_->longest_missed;
 }
 
 void ApplyOverload::NoteApplied(Offset end) {
@@ -35,7 +38,8 @@ void ApplyOverload::NoteApplied(Offset end) {
   if (!is_idle && (!has_moved || now - pace_->lap_began < kPaceLapMin)) return;
   if (has_moved) {
     const absl::Duration lap = (now - pace_->lap_began) / (end - pace_->lap_start);
-    pace_->per_record = std::min(lap, pace_->last_lap);
+    const bool may_rise = std::exchange(pace_->has_missed, false) || pace_->per_record == absl::ZeroDuration();
+    pace_->per_record = std::min(lap, may_rise ? pace_->last_lap : pace_->per_record);
     pace_->last_lap = lap;
   }
   pace_->lap_began = now;
@@ -43,7 +47,7 @@ void ApplyOverload::NoteApplied(Offset end) {
 }
 
 absl::Status ApplyOverload::Admit(Offset offset, absl::Duration timeout) {
-  if (!pace_.has_value()) return absl::OkStatus();
+  if (!pace_.has_value() || timeout > kAlikeTimeouts * pace_->longest_missed) return absl::OkStatus();
   const Instant now = context_.Now();
   const absl::Duration wait = pace_->per_record * (offset - applied_);
   // Refusals keep the backlog short, which would hide a leader that alone is slow. So at first they leave twice the

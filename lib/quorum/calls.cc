@@ -409,7 +409,7 @@ void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
 }
 
 void Calls::OnTime(Instant now) {
-  if (proposals_.NextDeadline() <= now) overload_.NoteMissedDeadline(now);
+  if (proposals_.NextDeadline() <= now) overload_.NoteMissedDeadline(now, proposals_.NextTimeout());
   proposals_.Expire(now, kEndsPerTurn);
   reads_.Expire(now, kEndsPerTurn);
 }

@@ -115,6 +115,11 @@ Instant PendingProposals::NextDeadline() const {
   return by_deadline_.empty() ? Instant::Infinite() : by_deadline_.begin()->first.first;
 }
 
+absl::Duration PendingProposals::NextTimeout() const {
+  const ProposalWaiter& next = *by_deadline_.begin()->second;
+  return next.deadline - next.proposed_at;
+}
+
 void PendingProposals::Untrack(const ProposalWaiter& waiter) {
   // An underflow would look like a full queue for ever (I-25).
   if (!QUORATE_INVARIANT(waiter.bytes <= total_bytes_, "bytes=", waiter.bytes, " of=", total_bytes_)) return;

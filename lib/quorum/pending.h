@@ -82,6 +82,7 @@ class PendingProposals {
   bool FinishSome(size_t most);
 
   [[nodiscard]] Instant NextDeadline() const;
+  [[nodiscard]] absl::Duration NextTimeout() const;  // of the proposal with that deadline, which must exist
   // Completes what is overdue, at most `most`, with kDeadlineExceeded: not applied while queued, unknown afterwards. A
   // committed one will be applied, here as well, unless this node fails first; the caller only doesn't wait for it any
   // more.

@@ -9,6 +9,7 @@
 #include "quorum/quorum_cluster.h"
 #include "quorum/session_support.h"
 #include "quorum/snapshot_support.h"
+#include "quorum/sole_voter.h"
 #include "support/catch.h"
 
 namespace quorate::quorum {
@@ -115,6 +116,27 @@ TEST_CASE("M-71: callers hear of results between batches, and only of deadlines 
   member.threads.LetGo();
   cluster.executor().RunUntilIdle();
   CHECK(sums == (has_batch_before ? std::vector<int64_t>{1, 1, 1, 101} : std::vector<int64_t>{10, 100, 100}));
+}
+
+TEST_CASE("M-73: a state machine that keeps up refuses nothing after a hasty caller or a stall", "[quorum][applying]") {
+  SoleVoter node(/*pending_bytes_max=*/1 << 20);
+  const bool stalls = GENERATE(false, true);
+  int failed = 0;
+  Offset next_call_end;
+  node.HoldApplying(true);
+  for (int call = 0; call < 60; ++call) {
+    if (call == 2 && !stalls) node.engine().Propose({{"a"}, std::nullopt, absl::Milliseconds(50)}, [](const auto&) {});
+    // A call takes 200 ms, however many records it has.
+    for (int record = 0; record < (call == 2 && stalls ? 40 : 5); ++record) {
+      node.engine().Propose({{"a"}, std::nullopt, absl::Seconds(1)}, [&, call](const absl::StatusOr<Proposed>& result) {
+        failed += call > 5 && !result.ok() ? 1 : 0;
+      });
+      node.Sync();
+      node.Wait(absl::Milliseconds(40));
+    }
+    node.ApplyUpTo(std::exchange(next_call_end, node.engine().high_watermark()));
+  }
+  CHECK(failed == 0);
 }
 
 TEST_CASE("No snapshot is captured before the log of the start is replayed", "[quorum][applying]") {

@@ -71,6 +71,13 @@ class SoleVoter final : private CommitSink {
     });
     executor_.RunUntilIdle();
   }
+  // Applies those of the queued records that lie below `end`.
+  void ApplyUpTo(Offset end) {
+    engine_->RunOnStrand([this, end] {
+      for (; !held_.empty() && held_.front() <= end; held_.erase(held_.begin())) engine_->Applied(held_.front());
+    });
+    executor_.RunUntilIdle();
+  }
 
  private:
   void Commit(CommittedChunk chunk) override {
