@@ -92,7 +92,7 @@ TEST_CASE("A volume that has lost its seat isn't ready while it catches up", "[q
   cluster.At(3).files.LoadDisk(volume.second);
   cluster.Restart(3, 3);
   cluster.At(3).threads.Keep("quorate-log");
-  CHECK_FALSE(cluster.Await([&] { return cluster.WhyNotReady(3).empty(); }, absl::Milliseconds(200)));
+  CHECK(cluster.Await([&] { return cluster.At(3).node->Describe().leader != kNoNode; }));
   CHECK_THAT(cluster.WhyNotReady(3), matchers::Contains("is catching up"));
   cluster.At(3).threads.LetGo();
   CHECK(cluster.ComesToVote(3));
