@@ -439,6 +439,9 @@ void StreamImpl::ReadTurn() {
     if (!ReadOnce()) return;
     // Yield between frames, even if more has arrived, so that other connections aren't starved.
     if (reader_.memory() == 0) break;
+    // A reader that is slower than its link never waits, and its frame takes long all the same.
+    if (reader_.has_large_frames()) ReportPart(Instant::FromNanos(last_activity_));
+    if (stopped_ != Stop::kNone) return;
   }
   WaitReadable();
 }

@@ -603,7 +603,7 @@ TEST_CASE("M-60: both ends of a TCP connection report the parts of a large messa
   Peer server(2);
   asker.Dial(server);
   REQUIRE(WaitFor([&] { return asker.sink.connects == 1; }));
-  // No socket buffer holds so much.
+  // No single read takes so much.
   const Bytes large = Bytes::FromString(std::string(limits::kBatchBytesMax, 'x'));
   const auto check_parts = [&](Peer& from, Peer& to, MessageBody body) {
     Message message = Request(from.identity, to.identity, 1);
