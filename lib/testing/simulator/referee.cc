@@ -84,8 +84,7 @@ void Referee::Trims(int node, LogPosition start) {
     Fail("I-13", absl::StrCat("node ", node, " trims its log to offset ", start.end.value(), ", its high watermark is ",
                               replica.high_watermark.value()));
   }
-  const bool covered = !snapshots_.empty() && snapshots_.rbegin()->first.first >= start.end;
-  if (!covered && start.end > Offset(0)) {
+  if (start.end > snapshots_end_) {
     Fail("I-13", absl::StrCat("node ", node, " trims its log to offset ", start.end.value(),
                               ", and no snapshot reaches that far"));
   }
@@ -111,11 +110,14 @@ void Referee::Reset(Replica* replica, Offset start) {
   if (const auto* voters = evidence_.history.VotersAsOf(start)) replica->voter_records.push_back(*voters);
 }
 
+void Referee::SnapshotExists(const LogPosition& id) { snapshots_end_ = std::max(snapshots_end_, id.end); }
+
 void Referee::SnapshotFinished(int node, const LogPosition& id, uint64_t digest) {
   if (!evidence_.history.ChainAt(id.end).has_value()) {
     return Fail("I-11", absl::StrCat("node ", node, " has a snapshot of offset ", id.end.value(),
                                      ", which is no boundary of what was committed"));
   }
+  SnapshotExists(id);
   const auto [known, fresh] = snapshots_.try_emplace({id.end, id.epoch}, digest);
   if (!fresh && known->second != digest && snapshots_are_equal_) {
     Fail("I-17", absl::StrCat("the snapshot of offset ", id.end.value(), " on node ", node,
@@ -334,7 +336,12 @@ class SnapshotSpy final : public SnapshotStore {
   SnapshotSpy(std::unique_ptr<SnapshotStore> store, Referee* referee, int node)
       : store_(std::move(store)), referee_(referee), node_(node) {}
 
-  absl::StatusOr<Contents> Open() override { return store_->Open(); }
+  absl::StatusOr<Contents> Open() override {
+    absl::StatusOr<Contents> contents = store_->Open();
+    if (!contents.ok()) return contents;
+    for (const LogPosition& id : contents->snapshots) referee_->SnapshotExists(id);
+    return contents;
+  }
   absl::StatusOr<std::unique_ptr<SnapshotWriter>> Create(LogPosition id) override {
     return Watch(store_->Create(id), id);
   }

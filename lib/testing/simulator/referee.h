@@ -86,6 +86,8 @@ class Referee {
   void ElectionStatePersisted(int node, const ElectionState& state) { disks_.ElectionStatePersisted(node, state); }
   // A snapshot of this position has these bytes, on this node: they are the same everywhere.
   void SnapshotFinished(int node, const LogPosition& id, uint64_t digest);
+  // A start has found it. It may have outlasted a crash in its own Finish.
+  void SnapshotExists(const LogPosition& id);
   // With state on disk, a position may have a small snapshot and a checkpoint.
   void AllowDifferentSnapshots() { snapshots_are_equal_ = false; }
   // The state machine of `node` has this state at `end`: I-17, I-18.
@@ -132,6 +134,7 @@ class Referee {
   bool forgets_writes_ = false;
   uint64_t writes_ = 0;
   std::map<std::pair<Offset, Epoch>, uint64_t> snapshots_;  // position -> digest
+  Offset snapshots_end_{0};
   bool snapshots_are_equal_ = true;
   std::map<Offset, uint64_t> states_;  // applied end -> digest
 };
