@@ -268,7 +268,10 @@ void Membership::StepCatchUp(Leader& role) {
 
 void Membership::AppendVoters(Leader& role) {
   if (transfers_.transferring()) return;  // the log has to stand still
-  role.change->is_held = role.holds_control_records;
+  // New notes refuse no change, but a log has at most one uncommitted voters record (I-14).
+  const std::vector<Voter>* const committed = state_.committed_voters();
+  const bool awaits_notes = committed != nullptr && *committed == state_.voters_in_force().voters();
+  role.change->is_held = role.holds_control_records || awaits_notes;
   if (role.change->is_held) {
     if (role.change->phase == Phase::kProbing) role.change->phase = Phase::kCatchingUp;
     return;

@@ -24,5 +24,20 @@ TEST_CASE("a leader appends none of its own records while they are held", "[raft
   CHECK(quorum.RunUntil(all, [&] { return quorum.core(1).high_watermark() == end + 1; }));
 }
 
+TEST_CASE("I-14: a voter change waits for the commit of new notes", "[raft]") {
+  ScriptedQuorum quorum(3);
+  const ScriptedQuorum::Nodes all = {1, 2, 3};
+  REQUIRE(quorum.Elect(1, all));
+  quorum.Run(all);
+  Core& leader = quorum.core(1);
+  const Offset end = leader.log_end().end;
+  leader.AgreeOnLevel(2);
+  REQUIRE(quorum.RunUntil({1}, [&] { return leader.log_end().end == end + 1; }));
+  leader.RequestVoterChange(quorum.node(1).now, 1, {VoterChange::Kind::kRemove, leader.voters().back(), false},
+                            Instant::Infinite(), /*dry_run=*/false);
+  CHECK(leader.log_end().end == end + 1);
+  CHECK(quorum.RunUntil(all, [&] { return leader.voters().size() == 2 && leader.high_watermark() == end + 2; }));
+}
+
 }  // namespace
 }  // namespace quorate::raft
