@@ -65,8 +65,8 @@ class FrameReceiver {
   // Runs once, on the I/O thread, as the receiver's last call. `why` is OK if the peer closed the connection between
   // two frames. `why` is Unauthenticated if the peer refused the local certificate.
   virtual void OnClosed(absl::Status why) = 0;
-  // Runs on the I/O thread when the stream first has to wait for the rest of a frame, and then at most every 10 ms
-  // while the frame grows. `bytes` of it are new since the last call.
+  // Runs on the I/O thread when a large frame begins, or the stream has to wait for the rest of any frame, and then at
+  // most every 10 ms while the frame grows. `bytes` of it are new since the last call.
   virtual void OnFramePart(size_t /*bytes*/) {}
 };
 
