@@ -117,8 +117,8 @@ TEST_CASE("F-N09: a peer of another cluster is refused, and logged once", "[tran
     REQUIRE(WaitFor([&] { return a.sink.disconnects == i; }));
     a.transport->ForgetPeer(NodeId(2));
   }
-  CHECK(b.log->Count("event=peer_refused") == 1);
-  CHECK(a.log->Count("INCONSISTENT_CLUSTER_ID") == 1);
+  CHECK(WaitFor([&] { return b.log->Count("event=peer_refused") == 1; }));
+  CHECK(WaitFor([&] { return a.log->Count("INCONSISTENT_CLUSTER_ID") == 1; }));
   CHECK(a.sink.connects == 0);
 }
 
@@ -129,8 +129,8 @@ TEST_CASE("F-P12: a peer whose release is too old for the cluster is refused, an
   old.transport->SetPeer(NodeId(2), b.endpoint());
   REQUIRE(WaitFor([&] { return old.sink.disconnects == 1; }));
   CHECK(old.sink.connects == 0);
-  CHECK(old.log->Count("too old for this cluster") == 1);
-  CHECK(b.log->Count("too old for this cluster") == 1);
+  CHECK(WaitFor([&] { return old.log->Count("too old for this cluster") == 1; }));
+  CHECK(WaitFor([&] { return b.log->Count("too old for this cluster") == 1; }));
   // Nor does the other side talk to it.
   b.transport->SetPeer(NodeId(1), old.endpoint());
   REQUIRE(WaitFor([&] { return b.sink.disconnects == 1; }));
