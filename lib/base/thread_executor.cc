@@ -5,11 +5,11 @@
 
 #include <algorithm>
 #include <condition_variable>
-#include <deque>
 #include <map>
 #include <mutex>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "base/threads.h"
 #include "quorate/system.h"
@@ -82,18 +82,21 @@ class ThreadExecutor final : public Executor {
   }
 
   void Run() {
+    constexpr size_t kKeptTasksMax = 1024;
+    std::vector<Task> batch;  // trades its memory with the queue, so that a post allocates nothing
     std::unique_lock<std::mutex> lock(mutex_);
     while (true) {
-      const Instant now = SystemClock()->Now();
+      const Instant now = timers_.empty() ? Instant() : SystemClock()->Now();
       const Instant next = CollectDueTimers(now);
       if (!queue_.empty()) {
-        std::deque<Task> batch;
         batch.swap(queue_);
         lock.unlock();
         for (Task& task : batch) {
           std::move(task)();
           task = nullptr;
         }
+        batch.clear();
+        if (batch.capacity() > kKeptTasksMax) batch.shrink_to_fit();
         lock.lock();
         continue;
       }
@@ -111,7 +114,7 @@ class ThreadExecutor final : public Executor {
 
   std::mutex mutex_;
   std::condition_variable wake_;
-  std::deque<Task> queue_;                              // guarded by mutex_
+  std::vector<Task> queue_;                             // guarded by mutex_
   std::map<std::pair<Instant, TimerId>, Task> timers_;  // guarded by mutex_
   std::map<TimerId, Instant> deadline_of_;              // guarded by mutex_; the same timers, by id
   TimerId last_timer_ = kNoTimer;                       // guarded by mutex_
