@@ -433,14 +433,8 @@ constexpr size_t kArenaBytes = 3072;
 
 struct StackArena {
   alignas(8) char block[kArenaBytes];
-  google::protobuf::Arena arena{Options()};
+  google::protobuf::Arena arena{block, kArenaBytes};  // ArenaOptions would put each allocation on a slower path
 
-  google::protobuf::ArenaOptions Options() {
-    google::protobuf::ArenaOptions options;
-    options.initial_block = block;
-    options.initial_block_size = kArenaBytes;
-    return options;
-  }
   v1::PeerMessage* NewMessage() { return v1::PeerMessage::default_instance().New(&arena); }
 };
 

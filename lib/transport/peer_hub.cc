@@ -49,7 +49,7 @@ absl::Status PeerHub::Start(const TransportIdentity& identity, PeerHandler* hand
   return dialer_.Start();
 }
 
-void PeerHub::Send(Message message) {
+void PeerHub::Send(Message&& message) {
   SendResult result = SendResult::kClosed;
   if (message.IsResponse()) {
     if (const std::shared_ptr<InboundStream> stream = ReturnPathTo(message.to); stream != nullptr) {
@@ -223,7 +223,7 @@ void PeerHub::ClaimReturnPath(InboundStream* stream) {
                                      " cause=\"two processes run on copies of one data directory; stop one of them\""));
 }
 
-void PeerHub::OnMessage(absl::StatusOr<Message> message, const StreamEnds& ends, InboundStream* inbound) {
+void PeerHub::OnMessage(absl::StatusOr<Message>&& message, const StreamEnds& ends, InboundStream* inbound) {
   if (!message.ok()) {
     context_.refused_malformed.fetch_add(1, std::memory_order_relaxed);
     context_.LogThrottled(LogLevel::kWarning, absl::StrCat("malformed ", ends.remote.self.id.value()),

@@ -36,7 +36,7 @@ class PeerHub : public std::enable_shared_from_this<PeerHub> {
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler);
   void SetPeer(NodeId peer, const Endpoint& endpoint) { dialer_.SetPeer(peer, endpoint); }
   void ForgetPeer(NodeId peer) { dialer_.ForgetPeer(peer); }
-  void Send(Message message);
+  void Send(Message&& message);
   void Stop();
   [[nodiscard]] GrpcTransport::Counters counters() const;
 
@@ -62,7 +62,7 @@ class PeerHub : public std::enable_shared_from_this<PeerHub> {
   void OnInboundDone(InboundStream* stream);
   // A message arrived, or something that isn't one; `inbound` is the stream that leads to us, or null for one that we
   // opened.
-  void OnMessage(absl::StatusOr<Message> message, const StreamEnds& ends, InboundStream* inbound);
+  void OnMessage(absl::StatusOr<Message>&& message, const StreamEnds& ends, InboundStream* inbound);
   void OnMessagePart(const TransportIdentity& from, bool is_response, size_t bytes) {
     context_.handler->OnPeerMessagePart({from.self.id, from.incarnation, is_response, bytes});
   }

@@ -12,7 +12,7 @@
 
 namespace quorate::transport {
 
-SendResult PeerStream::Send(Message message) {
+SendResult PeerStream::Send(Message&& message) {
   PeerFrame frame;
   if (!EncodeMessage(std::move(message), ends_, &frame).ok()) return SendResult::kInvalid;
   const SendResult result = Write(std::move(frame));
@@ -59,7 +59,7 @@ bool OutboundStream::AcceptHello(absl::string_view bytes) {
   return true;
 }
 
-void OutboundStream::Deliver(absl::StatusOr<Message> message) {
+void OutboundStream::Deliver(absl::StatusOr<Message>&& message) {
   hub_->OnMessage(std::move(message), ends_, /*inbound=*/nullptr);
 }
 
@@ -109,7 +109,7 @@ absl::Status InboundStream::AcceptHello(absl::string_view bytes) {
   return absl::OkStatus();
 }
 
-void InboundStream::Deliver(absl::StatusOr<Message> message) { hub_->OnMessage(std::move(message), ends_, this); }
+void InboundStream::Deliver(absl::StatusOr<Message>&& message) { hub_->OnMessage(std::move(message), ends_, this); }
 
 void InboundStream::DeliverPart(size_t bytes) {
   if (greeted_) hub_->OnMessagePart(ends_.remote, /*is_response=*/false, bytes);

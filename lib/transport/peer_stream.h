@@ -32,7 +32,7 @@ class PeerStream {
   virtual ~PeerStream() = default;
 
   // After the hellos. A full queue cancels the stream.
-  SendResult Send(Message message);
+  SendResult Send(Message&& message);
   virtual void Cancel() = 0;
 
  protected:
@@ -72,7 +72,7 @@ class OutboundStream : public PeerStream {
   [[nodiscard]] PeerFrame OwnHello() const;
   // The first message. False: the stream must end.
   bool AcceptHello(absl::string_view bytes);
-  void Deliver(absl::StatusOr<Message> message);
+  void Deliver(absl::StatusOr<Message>&& message);
   void DeliverPart(size_t bytes);
   // May destroy the stream.
   void End(absl::Status why, bool declined = false);
@@ -106,7 +106,7 @@ class InboundStream : public PeerStream, public std::enable_shared_from_this<Inb
  protected:
   // The first message, to which it responds. An error is the refusal with which the stream must end.
   absl::Status AcceptHello(absl::string_view bytes);
-  void Deliver(absl::StatusOr<Message> message);
+  void Deliver(absl::StatusOr<Message>&& message);
   void DeliverPart(size_t bytes);
   // May destroy the stream.
   void End();
