@@ -36,7 +36,8 @@ Instant SnapshotSchedule::DueAt(int factor) const {
   // Divided, because a policy's bytes times something may be more than there are numbers.
   if (policy_.log_bytes > 0 && bytes_ / static_cast<uint64_t>(factor) >= bound) return Instant();
   if (policy_.interval <= absl::ZeroDuration()) return Instant::Infinite();
-  return last_ + std::min(policy_.interval, kIntervalMax) * factor;
+  const absl::Duration interval = std::min(policy_.interval, kIntervalMax);
+  return last_ + (factor == 1 ? interval : interval * factor);  // each event asks, and the product is slow
 }
 
 bool SnapshotSchedule::IsDue(Instant now) const {
@@ -51,7 +52,8 @@ Instant SnapshotSchedule::NextDeadline(bool may_begin) const {
   if (!current_.empty()) next = std::min(next, current_.front().deadline);
   if (!may_begin || running_ || !disabled_.ok() || bytes_ == 0) return next;
   // While somebody loads one, the wider bounds hold; and should he be done before they are reached, the others.
-  const Instant due = std::max(DueAt(1), std::min(serving_until_, DueAt(patience_)));
+  Instant due = DueAt(1);
+  if (serving_until_ > due) due = std::min(serving_until_, DueAt(patience_));
   return std::min(next, std::max(retry_at_, due));
 }
 

@@ -44,9 +44,14 @@ bool LogTail::Splits(Offset offset) const {
 
 std::vector<Batch> LogTail::Read(Offset from, size_t bytes_max) const {
   std::vector<Batch> out;
-  auto it = std::lower_bound(batches_.begin(), batches_.end(), from,
-                             [](const Batch& batch, Offset offset) { return batch.base_offset() < offset; });
-  if (it == batches_.end() || it->base_offset() != from) return out;
+  if (batches_.empty()) return out;
+  // Most reads want the newest batch, and each step of a search misses the cache.
+  auto it = std::prev(batches_.end());
+  if (it->base_offset() > from) {
+    it = std::lower_bound(batches_.begin(), it, from,
+                          [](const Batch& batch, Offset offset) { return batch.base_offset() < offset; });
+  }
+  if (it->base_offset() != from) return out;
   size_t bytes = 0;
   for (; it != batches_.end() && (out.empty() || bytes + it->size() <= bytes_max); ++it) {
     bytes += it->size();
