@@ -28,11 +28,20 @@ enum class HealthSeverity : uint8_t {
 // "notice", "warning" or "error".
 absl::string_view ToString(HealthSeverity severity);
 
+// The probes of one member that fail while it has a problem. Each value includes those before it.
+enum class Blocks : uint8_t {
+  kNothing,
+  kNextStop,   // the member serves, but a rolling restart must not go on to the next one
+  kReadiness,  // the member should get no requests
+  kLiveness,   // the member does nothing more until it is restarted
+};
+
 struct HealthProblem {
   std::string kind = {};  // an identifier such as "broker_fenced", which scripts and alerts can rely on
   std::string message = {};
   std::string remedy = {};
   HealthSeverity severity = HealthSeverity::kError;
+  Blocks blocks = Blocks::kNothing;  // always kNothing for a problem of a whole cluster
 };
 
 // Returns the errors and warnings, most severe first, or an empty list if all is well. An unreachable cluster is an

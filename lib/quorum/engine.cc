@@ -399,6 +399,7 @@ QuorumDescription Engine::Describe() {
       out.not_ready = out.fault.ok() ? health_.NoLeaderText() : std::string(out.fault.message());
     if (out.not_ready.empty() && snapshot_driver_.IsStateOutsideLog())
       out.not_ready = "no snapshot has the existing state yet";
+    if (out.not_ready.empty()) out.not_ready = WhatBlocks(context_.problems.List(), Blocks::kReadiness);
   });
   return out;
 }

@@ -21,6 +21,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "base/metrics.h"
+#include "base/problem_list.h"
 #include "quorate/quorum_node.h"
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
@@ -174,6 +175,7 @@ struct EngineContext {
   bool applies_inline = false;  // see inline_executor.h; likewise
 
   QuorumMetrics metrics;
+  ProblemList problems{dependencies.clock, dependencies.log_sink};  // for any thread
   absl::Status fault;
   std::string damage;  // in the log, or whatever keeps the core from starting; it awaits repair
   std::string snapshot_damage;
