@@ -35,6 +35,7 @@
 #include "quorate/disk_state_machine.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
+#include "quorate/health.h"
 #include "quorate/host_version.h"
 #include "quorate/log_sink.h"
 #include "quorate/member_event.h"
@@ -167,13 +168,15 @@ struct QuorumDescription {
   HistoryId history = {};   // the one that this node is bound to; zero: none yet
   // Names the peers that belong to another history, and the way out. Empty if there are none.
   std::string history_conflict = {};
-  // Empty once this node knows a leader, has caught up after an empty start, and votes if it is meant to. Otherwise the
-  // reason. Replace the next disk only when it is empty.
+  // The causes of those `problems` that block readiness. Empty once this node knows a leader, votes if it is meant to,
+  // and has applied what was committed when it last started or installed a snapshot. Replace the next disk only then.
   std::string not_ready = {};
   uint8_t priority = kPriorityDefault;  // from the options or SetPriority
   bool asleep = false;                  // an idle group of a QuorumHost, which sends nothing
   // The level that this node knows to be committed (quorate/quorum_level.h); 0 from a Node or an AdminClient.
   int16_t level = 0;
+  // All that is wrong with this member, worst first (docs/manual/running-a-service.md). Empty from an AdminClient.
+  std::vector<HealthProblem> problems = {};
 };
 
 class QuorumNode {
@@ -233,8 +236,12 @@ class QuorumNode {
   virtual void Unwatch(uint64_t id) = 0;
 
   [[nodiscard]] virtual QuorumDescription Describe() const = 0;
-  // The metrics quorate_quorum_* (docs/manual/monitoring.md).
+  // The metrics quorate_quorum_*, quorate_node_ready and quorate_health_problems (docs/manual/monitoring.md).
   [[nodiscard]] virtual Metrics CollectMetrics() const { return {}; }
+  // Adds a problem of the application's to QuorumDescription::problems, or replaces the one of its kind, until it is
+  // cleared. Use a few fixed kinds, because each becomes a metric's label.
+  virtual void RaiseHealthProblem(const HealthProblem& /*problem*/) {}
+  virtual void ClearHealthProblem(absl::string_view /*kind*/) {}
   // The least that the program of any voter, or of this node, can read. Any node; also from Apply and CaptureSnapshot.
   [[nodiscard]] virtual HostVersion LowestHostVersion() const { return {}; }
 

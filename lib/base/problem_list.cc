@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
+#include "base/metrics_builder.h"
 #include "base/utf8.h"
 
 namespace quorate {
@@ -65,6 +66,20 @@ std::string WhatBlocks(const std::vector<HealthProblem>& problems, Blocks probe)
     absl::StrAppend(&causes, causes.empty() ? "" : "; ", problem.message.empty() ? problem.kind : problem.message);
   }
   return causes;
+}
+
+void CollectProblems(const std::vector<HealthProblem>& problems, MetricsBuilder* out) {
+  out->Gauge("quorate_node_ready", WhatBlocks(problems, Blocks::kReadiness).empty());
+  std::map<std::string, int> counts;
+  for (const HealthProblem& problem : problems) {
+    if (problem.severity != HealthSeverity::kNotice) ++counts[problem.kind];
+  }
+  for (const auto& [kind, count] : counts) out->Gauge("quorate_health_problems", count, kind);
+}
+
+absl::string_view ToString(HealthSeverity severity) {
+  if (severity == HealthSeverity::kNotice) return "notice";
+  return severity == HealthSeverity::kWarning ? "warning" : "error";
 }
 
 }  // namespace quorate

@@ -28,6 +28,11 @@
 
 namespace quorate {
 
+class MetricsBuilder;
+
+// The kind of problem that a member has from the start of its shutdown on.
+inline constexpr char kStoppingProblem[] = "stopping";
+
 class ProblemList {
  public:
   ProblemList(Clock* clock, std::shared_ptr<LogSink> log_sink) : clock_(clock), log_sink_(std::move(log_sink)) {}
@@ -56,6 +61,8 @@ class ProblemList {
 
 // Joins the messages of the problems that fail `probe`. Empty if the probe passes.
 std::string WhatBlocks(const std::vector<HealthProblem>& problems, Blocks probe);
+// Adds quorate_node_ready and quorate_health_problems.
+void CollectProblems(const std::vector<HealthProblem>& problems, MetricsBuilder* out);
 
 }  // namespace quorate
 

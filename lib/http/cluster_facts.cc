@@ -13,15 +13,6 @@
 #include "quorate/migration.h"
 #include "quorate/status.h"
 
-namespace quorate {
-
-absl::string_view ToString(HealthSeverity severity) {
-  if (severity == HealthSeverity::kNotice) return "notice";
-  return severity == HealthSeverity::kWarning ? "warning" : "error";
-}
-
-}  // namespace quorate
-
 namespace quorate::http {
 namespace {
 

@@ -1,5 +1,5 @@
 quorate_room(quorum
-  SOURCES calls.cc commit_feed.cc engine.cc engine_context.cc health.cc host_node.cc
+  SOURCES calls.cc catch_up.cc observed_problems.cc commit_feed.cc engine.cc engine_context.cc health.cc host_node.cc
           host_version.cc level_gate.cc log_driver.cc member_survey.cc peer_links.cc pending.cc pending_reads.cc
           quorum_node.cc recover.cc snapshot_driver.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc
           session_table.cc watchers.cc

@@ -14,6 +14,7 @@
 #include "quorum/commit_feed.h"
 #include "quorum/engine_context.h"
 #include "quorum/guarded.h"
+#include "quorum/observed_problems.h"
 #include "quorum/recover.h"
 #include "raft/voter_set.h"
 
@@ -395,11 +396,10 @@ QuorumDescription Engine::Describe() {
     out = DescribeQuorum(context_, feed_);
     out.priority = priority_;
     out.level = level_gate_.level();
-    if (out.leader == kNoNode)
-      out.not_ready = out.fault.ok() ? health_.NoLeaderText() : std::string(out.fault.message());
-    if (out.not_ready.empty() && snapshot_driver_.IsStateOutsideLog())
-      out.not_ready = "no snapshot has the existing state yet";
-    if (out.not_ready.empty()) out.not_ready = WhatBlocks(context_.problems.List(), Blocks::kReadiness);
+    const bool is_state_outside_log = out.leader != kNoNode && snapshot_driver_.IsStateOutsideLog();
+    out.problems =
+        context_.problems.List(ObserveProblems({context_, out, peers_, health_, catch_up_, is_state_outside_log}));
+    out.not_ready = WhatBlocks(out.problems, Blocks::kReadiness);
   });
   return out;
 }
@@ -434,6 +434,7 @@ void Engine::Flush() {
     context_.core->NoteApplied(feed_.reached());
     calls_.overload().NoteApplied(feed_.reached());
     UpdateLeadership();
+    catch_up_.AfterEvents();
     health_.AfterEvents();
     survey_.AfterEvents();
     calls_.EndCalls(feed_.applied_end());
@@ -501,6 +502,7 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   snapshot_driver_.PerformSnapshotEffects(effects);
   if (effects.refused_life.has_value()) health_.LogRefusedLife(*effects.refused_life);
   if (effects.slow_leader.has_value()) health_.LogSlowLeader(*effects.slow_leader);
+  if (effects.forget_applied || effects.install_snapshot.has_value()) catch_up_.BeginAgain();
   if (effects.forget_applied) feed_.Rewind();
   if (effects.forget_applied && context_.starting_state.precedes_log) {
     Halt(MakeError(Reason::kWrongCluster, Outcome::kNotApplied,

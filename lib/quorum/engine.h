@@ -30,6 +30,7 @@
 #include "absl/time/time.h"
 #include "quorate/quorum_node.h"
 #include "quorum/calls.h"
+#include "quorum/catch_up.h"
 #include "quorum/commit_feed.h"
 #include "quorum/engine_context.h"
 #include "quorum/health.h"
@@ -79,6 +80,7 @@ class Engine final {
   void TakeSnapshot(SnapshotDone done);
   QuorumDescription Describe();
   void CollectMetrics(MetricsBuilder* out) { context_.metrics.Collect(Describe(), out); }
+  ProblemList& problems() { return context_.problems; }
   HostVersion LowestHostVersion();
   PeerVersions& versions() { return peers_.versions(); }
   LevelGate& level_gate() { return level_gate_; }
@@ -171,6 +173,7 @@ class Engine final {
   LogDriver log_{context_};
   Calls calls_{context_, peers_, health_, log_};
   CommitFeed feed_{context_, snapshot_schedule_, calls_};
+  CatchUp catch_up_{context_, feed_};
   SnapshotDriver snapshot_driver_{context_, snapshot_schedule_, log_, feed_};
   RepairLink link_{context_.dependencies.transport.get(), &peers_,
                    [this](Message message) { OnRepairMessage(std::move(message)); }};

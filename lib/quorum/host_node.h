@@ -132,8 +132,11 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   Metrics CollectMetrics() const override {
     MetricsBuilder metrics;
     engine_->CollectMetrics(&metrics);
+    CollectProblems(engine_->Describe().problems, &metrics);
     return metrics.Take();
   }
+  void RaiseHealthProblem(const HealthProblem& problem) override { engine_->problems().Raise(problem); }
+  void ClearHealthProblem(absl::string_view kind) override { engine_->problems().Clear(kind); }
   HostVersion LowestHostVersion() const override { return engine_->LowestHostVersion(); }
   absl::Status Shutdown(absl::Duration deadline) override;
   void ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl::Status) &&> done) override;

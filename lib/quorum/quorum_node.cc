@@ -236,6 +236,8 @@ class Handle final : public QuorumNode {
   void Unwatch(uint64_t id) override { node_->Unwatch(id); }
   [[nodiscard]] QuorumDescription Describe() const override { return node_->Describe(); }
   [[nodiscard]] Metrics CollectMetrics() const override { return node_->CollectMetrics(); }
+  void RaiseHealthProblem(const HealthProblem& problem) override { node_->RaiseHealthProblem(problem); }
+  void ClearHealthProblem(absl::string_view kind) override { node_->ClearHealthProblem(kind); }
   [[nodiscard]] HostVersion LowestHostVersion() const override { return node_->LowestHostVersion(); }
   absl::Status Shutdown(absl::Duration deadline) override { return node_->Shutdown(deadline); }
   void ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl::Status) &&> done) override {

@@ -82,6 +82,7 @@ class CoreImpl final : public Core {
     return state_.As<Follower>() != nullptr ? state_.leader.patience() : absl::ZeroDuration();
   }
   std::optional<Instant> disk_waits_since() const override { return ForDriver(state_.disk_wait.since()); }
+  Backlog backlog() const override { return protocol_.following.backlog(); }
   Offset high_watermark() const override { return state_.high_watermark; }
   Offset epoch_start() const override;
   bool handing_over() const override { return state_.handing_over(); }

@@ -111,6 +111,7 @@ void Following::On(const Message& message, const FetchResponse& response) {
         if (bytes > 0 && state_.log.end().epoch == state_.epoch)
           state_.log.LearnFingerprint(state_.epoch, message.standing->fingerprint);
       }
+      if (response.high_watermark > Offset(0)) backlog_ = {response.high_watermark, response.snapshot.has_value()};
       return OnSessionPush(*role, response);
     case PeerError::kFencedReplica:
       return roles_.HaltWith(

@@ -38,6 +38,7 @@ class Following {
   void RunTimersOf(Follower& role);
   Instant DeadlineOf(const Follower& role) const;
   void On(const Message& message, const FetchResponse& response);
+  Backlog backlog() const { return backlog_; }
 
  private:
   void OnSessionPush(Follower& role, const FetchResponse& response);
@@ -61,6 +62,8 @@ class Following {
   SnapshotFetch& snapshot_fetch_;
   History& history_;
   CommittedPrefix& committed_;
+
+  Backlog backlog_;
 };
 
 }  // namespace quorate::raft

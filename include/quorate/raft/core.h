@@ -249,6 +249,12 @@ struct NotedLevel {
   int16_t committed = 0;
 };
 
+// What a follower last heard from a leader about its own backlog.
+struct Backlog {
+  Offset committed = {};        // that leader's high watermark; 0: not heard yet
+  bool needs_snapshot = false;  // that leader's log no longer has what this replica lacks
+};
+
 // The leader's view of another replica; for Describe.
 struct ReplicaProgress {
   ReplicaKey key;
@@ -379,6 +385,7 @@ class Core {
   virtual void HoldControlRecords(bool /*hold*/) {}
   // An event: `bytes` more of a response have arrived, and its rest is on its way (PeerHandler::OnPeerMessagePart).
   virtual void ReceiveResponsePart(Instant /*now*/, NodeId /*from*/, IncarnationId /*process*/, size_t /*bytes*/) {}
+  virtual Backlog backlog() const { return {}; }
 };
 
 }  // namespace quorate::raft
