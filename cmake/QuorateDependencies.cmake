@@ -8,6 +8,8 @@
 #   grpc     grpc, service
 #   node     all others
 #
+# The targets status, sqlite and rocksdb each need one more library, which counts as a level of that name.
+#
 # If the application has already defined a dependency's target, that target is used unchanged. No imported target is
 # made GLOBAL.
 
@@ -108,6 +110,12 @@ function(quorate_find_dependencies level result)
     if(NOT TARGET gRPC::grpc++)
       list(APPEND missing gRPC)
     endif()
+  elseif(level STREQUAL "status")
+    quorate_find_library(LIBZ zlib z zlib.h)
+  elseif(level STREQUAL "sqlite")
+    quorate_find_library(LIBSQLITE sqlite3 sqlite3 sqlite3.h)
+  elseif(level STREQUAL "rocksdb")
+    quorate_find_library(LIBROCKSDB rocksdb rocksdb rocksdb/db.h)
   else()
     quorate_find_library(LIBZ zlib z zlib.h)
     quorate_find_library(LIBSNAPPY snappy snappy snappy.h)

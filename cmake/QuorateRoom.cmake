@@ -56,6 +56,17 @@ foreach(level core tcp grpc node)
   endif()
 endforeach()
 
+# These targets are built wherever their libraries are found.
+foreach(extra status sqlite rocksdb)
+  quorate_find_dependencies(${extra} missing)
+endforeach()
+find_path(QUORATE_JSON_HEADERS nlohmann/json.hpp)
+find_path(QUORATE_BOOST_HEADERS boost/beast/http/parser.hpp)
+set(QUORATE_STATUS OFF)
+if(QUORATE_TCP AND TARGET PkgConfig::LIBZ AND QUORATE_JSON_HEADERS AND QUORATE_BOOST_HEADERS)
+  set(QUORATE_STATUS ON)
+endif()
+
 # Static, unless BUILD_SHARED_LIBS is on. Before 1.0, each minor version has its own ABI.
 function(quorate_library target)
   add_library(${target} ${ARGN})

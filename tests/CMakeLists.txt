@@ -19,7 +19,7 @@ include(QuorateSimulated)
 # The Python for which cmake/packages.sh installs Kafka's client.
 find_program(QUORATE_CLIENT_PYTHON python3 HINTS ${PROJECT_SOURCE_DIR}/build/conda/bin /usr/bin NO_CACHE)
 
-quorate_add_to_layer(consensus base raft scenarios storage transport quorum testing simulator models)
+quorate_add_to_layer(consensus base raft scenarios storage transport quorum databases testing simulator models)
 if(QUORATE_GRPC)
   quorate_add_to_layer(consensus multiraft net service)
   quorate_add_to_layer(cluster config security metadata controller)

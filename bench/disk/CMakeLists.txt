@@ -1,16 +1,12 @@
-# A database as the state machine. Only run.sh installs RocksDB.
-find_package(SQLite3)
-find_path(ROCKSDB_INCLUDE_DIR rocksdb/db.h)
-find_library(ROCKSDB_LIBRARY rocksdb)
-if(NOT SQLite3_FOUND OR NOT ROCKSDB_INCLUDE_DIR OR NOT ROCKSDB_LIBRARY)
+# A database as the state machine.
+if(NOT TARGET quorate_sqlite OR NOT TARGET quorate_rocksdb)
   return()
 endif()
 set(example ${PROJECT_SOURCE_DIR}/examples/replicated_sqlite)
 add_executable(disk main.cc member.cc rocks_database.cc ../host/cleanup.cc ${example}/database.cc)
 set_target_properties(disk PROPERTIES UNITY_BUILD OFF)
 target_include_directories(disk PRIVATE ${example})
-target_include_directories(disk SYSTEM PRIVATE ${ROCKSDB_INCLUDE_DIR})
-target_link_libraries(disk PRIVATE quorate::member SQLite::SQLite3 ${ROCKSDB_LIBRARY} quorate_bench_support quorate_flags
+target_link_libraries(disk PRIVATE quorate::member quorate::rocksdb quorate::sqlite quorate_bench_support quorate_flags
                       quorate_processes quorate_build_flags)
 if(QUORATE_BUILD_TESTS)
   add_test(NAME bench_disk COMMAND disk --gb 0.1 --seconds 0.5 --restarts 1)

@@ -2,42 +2,18 @@
 #ifndef QUORATE_BENCH_DISK_ROCKS_DATABASE_H_
 #define QUORATE_BENCH_DISK_ROCKS_DATABASE_H_
 
-#include <rocksdb/db.h>
-
-#include <cstdint>
-#include <memory>
-#include <mutex>
 #include <string>
-#include <utility>
-#include <vector>
 
-#include "quorate/disk_state_machine.h"
+#include "quorate/rocksdb_state_machine.h"
 
 namespace quorate::bench {
 
-class RocksDatabase : public DiskStateMachine {
+class RocksDatabase : public RocksDbStateMachine {
  public:
-  explicit RocksDatabase(std::string directory) : directory_(std::move(directory)) {}
-  ~RocksDatabase() override { Replace(nullptr, {}); }
-
-  absl::StatusOr<OpenedDatabase> Open() override;
-  absl::Status Apply(absl::Span<const CommittedRecord> records) override;
-  absl::Status Commit(absl::string_view note) override;
-  absl::Status Sync() override;
-  void Checkpoint(const std::string& directory, Done done) override;
-  absl::Status Install(const std::string& directory) override;
-
-  // What RocksDB says that its memtables, table readers and block cache take. Any thread.
-  uint64_t MemoryBytes();
+  explicit RocksDatabase(const std::string& directory);
 
  private:
-  void Replace(rocksdb::DB* db, std::vector<rocksdb::ColumnFamilyHandle*> families);
-
-  const std::string directory_;
-  std::mutex mutex_;  // for MemoryBytes, and for replacing db_
-  std::unique_ptr<rocksdb::DB> db_;
-  std::vector<rocksdb::ColumnFamilyHandle*> families_;  // the records, and the note
-  rocksdb::WriteBatch batch_;
+  absl::Status ApplyRecord(const CommittedRecord& record) override;
 };
 
 }  // namespace quorate::bench

@@ -6,43 +6,31 @@
 #ifndef QUORATE_EXAMPLES_REPLICATED_SQLITE_DATABASE_H_
 #define QUORATE_EXAMPLES_REPLICATED_SQLITE_DATABASE_H_
 
-#include <sqlite3.h>
-
-#include <memory>
 #include <string>
-#include <thread>
-#include <utility>
 #include <vector>
 
-#include "quorate/disk_state_machine.h"
+#include "quorate/sqlite_state_machine.h"
 
 namespace sql {
 
-using Connection = std::unique_ptr<sqlite3, int (*)(sqlite3*)>;
-
-class Database : public quorate::DiskStateMachine {
+class Database : public quorate::SqliteStateMachine {
  public:
-  explicit Database(std::string directory) : directory_(std::move(directory)) {}
+  using SqliteStateMachine::SqliteStateMachine;
 
+  // Only an application that runs its clients' own SQL needs these two.
   absl::StatusOr<quorate::OpenedDatabase> Open() override;
-  // A record's result is a line for each row, and then "ok". Or it is "error: …", and the record has changed nothing.
-  absl::Status Apply(absl::Span<const quorate::CommittedRecord> records) override;
   absl::Status Commit(absl::string_view note) override;
-  absl::Status Sync() override;
-  void Checkpoint(const std::string& directory, Done done) override;
-  absl::Status Install(const std::string& directory) override;
 
-  // Runs SQL that only reads, and answers as Apply does. Call it from a callback of the node, so never beside Apply.
+  // Runs SQL that only reads, and answers as a record does. Call it on the apply thread.
   absl::StatusOr<std::string> Query(const std::string& text);
 
  private:
-  absl::Status Begin();
-  absl::StatusOr<std::string> Execute(const std::string& text);
+  // A record's result is a line for each row, and then "ok". Or it is "error: …", and the record has changed nothing.
+  absl::Status ApplyRecord(const quorate::CommittedRecord& record) override;
+  absl::StatusOr<std::string> RunAllOrNone(const std::string& text);
+  absl::Status RepeatUncommitted();
 
-  const std::string directory_;
-  Connection db_{nullptr, sqlite3_close};
   std::vector<std::string> uncommitted_;  // the successful records since the last Commit
-  std::jthread copier_;
 };
 
 }  // namespace sql

@@ -17,7 +17,7 @@ const std::vector<std::string> kRooms = {
     // For all layers.
     "base", "wire", "security", "net", "oauth",
     // The consensus layer.
-    "raft", "storage", "transport", "quorum", "service", "multiraft", "testing",
+    "raft", "storage", "transport", "quorum", "service", "multiraft", "databases", "testing",
     // The cluster layer.
     "config", "metadata", "controller", "requests",
     // The broker layer.

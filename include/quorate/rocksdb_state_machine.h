@@ -1,0 +1,72 @@
+// File: quorate/rocksdb_state_machine.h
+//
+// RocksDB as a DiskStateMachine. The application writes only ApplyRecord (docs/manual/state-on-disk.md):
+//
+//   struct Words : quorate::RocksDbStateMachine {
+//     Words() : RocksDbStateMachine("/var/lib/words") {}
+//     absl::Status ApplyRecord(const quorate::CommittedRecord& record) override { return Put(record.data, "seen"); }
+//   };
+//
+// Link quorate::rocksdb. Call the methods only on the apply thread: in ApplyRecord, a read, a query or a digest.
+#ifndef QUORATE_ROCKSDB_STATE_MACHINE_H_
+#define QUORATE_ROCKSDB_STATE_MACHINE_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "quorate/disk_state_machine.h"
+
+namespace rocksdb {
+class DB;
+struct Options;
+}  // namespace rocksdb
+
+namespace quorate {
+
+class RocksDbStateMachine : public DiskStateMachine {
+ public:
+  // It owns the folders "db", "db.partial" and "db.installed" in `directory`. The data are in the default column family
+  // of "db". Checkpoints are hard links if the member's checkpoint directory is on the same file system.
+  explicit RocksDbStateMachine(const std::string& directory);
+  RocksDbStateMachine(const std::string& directory, const rocksdb::Options& options);
+  ~RocksDbStateMachine() override;
+
+  // These two see the changes of all earlier records, committed or not. Scan visits the keys from `first` on, in order,
+  // until `visit` returns false. `visit` must not write.
+  absl::StatusOr<std::optional<std::string>> Get(absl::string_view key);
+  absl::Status Scan(absl::string_view first,
+                    absl::FunctionRef<bool(absl::string_view key, absl::string_view value)> visit);
+  // For reads with RocksDB's own API, but not in ApplyRecord, because it lacks the uncommitted changes. Install
+  // replaces it, so keep neither the pointer nor an iterator.
+  [[nodiscard]] rocksdb::DB* db() const;
+  // What RocksDB says that its memtables, table readers and block cache take. Any thread.
+  [[nodiscard]] uint64_t MemoryBytes() const;
+
+  absl::StatusOr<OpenedDatabase> Open() override;
+  absl::Status Apply(absl::Span<const CommittedRecord> records) final;
+  absl::Status Commit(absl::string_view note) override;
+  absl::Status Sync() override;
+  void Checkpoint(const std::string& directory, Done done) override;
+  absl::Status Install(const std::string& directory) override;
+
+ protected:
+  // As StateMachine::Apply, for one record.
+  virtual absl::Status ApplyRecord(const CommittedRecord& record) = 0;
+  // Only for ApplyRecord and LoadSnapshot.
+  absl::Status Put(absl::string_view key, absl::string_view value);
+  absl::Status Delete(absl::string_view key);
+
+ private:
+  struct State;
+  const std::string directory_;
+  const std::unique_ptr<State> state_;
+};
+
+}  // namespace quorate
+
+#endif  // QUORATE_ROCKSDB_STATE_MACHINE_H_

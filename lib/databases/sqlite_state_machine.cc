@@ -1,0 +1,206 @@
+#include "quorate/sqlite_state_machine.h"
+
+#include <sqlite3.h>
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "quorate/system.h"
+#include "storage/directory_hold.h"
+
+namespace quorate {
+namespace {
+
+using SqliteConnection = std::unique_ptr<sqlite3, int (*)(sqlite3*)>;
+using SqliteStatement = std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)>;
+
+constexpr char kSqliteFile[] = "/database.sqlite";
+constexpr int kSqliteBusyMs = 10'000;
+constexpr char kApplicationsTables[] =
+    "SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual') "
+    "AND name != 'quorate_note' AND name NOT GLOB 'sqlite_*'";
+
+absl::Status SqliteError(sqlite3* db) {
+  if (sqlite3_extended_errcode(db) == SQLITE_CONSTRAINT_COMMITHOOK) {
+    return absl::InternalError("SQLite: only ApplyRecord may write, and it must not end its transaction");
+  }
+  const bool is_refusal = sqlite3_errcode(db) == SQLITE_CONSTRAINT || sqlite3_errcode(db) == SQLITE_MISMATCH;
+  return {is_refusal ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kInternal,
+          absl::StrCat("SQLite: ", sqlite3_errmsg(db))};
+}
+
+absl::Status RunSql(sqlite3* db, const std::string& text) {
+  return sqlite3_exec(db, text.c_str(), nullptr, nullptr, nullptr) == SQLITE_OK ? absl::OkStatus() : SqliteError(db);
+}
+
+// Opens the database in `directory`, and runs `setup`.
+absl::StatusOr<SqliteConnection> OpenSqlite(const std::string& directory, const char* setup) {
+  sqlite3* opened = nullptr;
+  const int code = sqlite3_open((directory + kSqliteFile).c_str(), &opened);
+  SqliteConnection db(opened, sqlite3_close_v2);
+  if (code == SQLITE_OK) sqlite3_busy_timeout(opened, kSqliteBusyMs);
+  if (code == SQLITE_OK && RunSql(opened, setup).ok()) return db;
+  return absl::InternalError(absl::StrCat("SQLite: ", directory, kSqliteFile, ": ", sqlite3_errmsg(opened)));
+}
+
+absl::StatusOr<SqliteStatement> PrepareSql(sqlite3* db, const char* text) {
+  if (db == nullptr) return absl::InternalError("SQLite: the database isn't open");
+  sqlite3_stmt* prepared = nullptr;
+  const char* rest = nullptr;
+  if (sqlite3_prepare_v2(db, text, -1, &prepared, &rest) != SQLITE_OK) return SqliteError(db);
+  SqliteStatement statement(prepared, sqlite3_finalize);
+  if (prepared == nullptr || absl::string_view(rest).find_first_not_of("; \t\r\n") != absl::string_view::npos) {
+    return absl::InvalidArgumentError("SQLite: Execute takes exactly one statement");
+  }
+  return statement;
+}
+
+// Replaces all of `to` in one transaction.
+absl::Status CopySqlite(sqlite3* from, sqlite3* to) {
+  sqlite3_backup* const backup = sqlite3_backup_init(to, "main", from, "main");
+  if (backup == nullptr) return SqliteError(to);
+  const int code = sqlite3_backup_step(backup, -1);
+  sqlite3_backup_finish(backup);
+  return code == SQLITE_DONE ? absl::OkStatus() : absl::InternalError(absl::StrCat("SQLite: ", sqlite3_errstr(code)));
+}
+
+}  // namespace
+
+SqliteStateMachine::SqliteStateMachine(const std::string& directory, std::string schema)
+    : directory_(PosixFileSystem()->AbsolutePath(directory).value_or(directory)),
+      schema_(std::move(schema)),
+      db_(nullptr, sqlite3_close_v2) {}
+
+SqliteStateMachine::~SqliteStateMachine() = default;
+
+absl::StatusOr<SqliteStateMachine::Rows> SqliteStateMachine::Execute(const std::string& statement,
+                                                                     absl::Span<const absl::string_view> parameters) {
+  const absl::StatusOr<SqliteStatement> prepared = PrepareSql(db(), statement.c_str());
+  if (!prepared.ok()) return prepared.status();
+  sqlite3_stmt* const running = prepared->get();
+  int index = 0;
+  for (const absl::string_view value : parameters) {
+    const char* const bytes = value.empty() ? "" : value.data();  // a null pointer would bind NULL
+    if (sqlite3_bind_text64(running, ++index, bytes, value.size(), SQLITE_STATIC, SQLITE_UTF8) != SQLITE_OK) {
+      return SqliteError(db());
+    }
+  }
+  Rows rows;
+  int code = sqlite3_step(running);
+  for (; code == SQLITE_ROW; code = sqlite3_step(running)) {
+    std::vector<std::string>& row = rows.emplace_back();
+    for (int column = 0; column < sqlite3_column_count(running); ++column) {
+      const auto* const bytes = static_cast<const char*>(sqlite3_column_blob(running, column));
+      row.emplace_back(bytes == nullptr ? "" : bytes, static_cast<size_t>(sqlite3_column_bytes(running, column)));
+    }
+  }
+  if (code != SQLITE_DONE) return SqliteError(db());
+  return rows;
+}
+
+absl::Status SqliteStateMachine::Connect() {
+  if (absl::Status made = storage::CreateDirectoryDurably(PosixFileSystem(), directory_); !made.ok()) return made;
+  // With these pragmas a commit is atomic, and doesn't wait for the disk.
+  absl::StatusOr<SqliteConnection> opened =
+      OpenSqlite(directory_,
+                 "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 67108864;"
+                 "CREATE TABLE IF NOT EXISTS quorate_note (id INTEGER PRIMARY KEY, note BLOB)");
+  if (!opened.ok()) return opened.status();
+  db_ = *std::move(opened);
+  const absl::StatusOr<Rows> used =
+      Execute("SELECT 1 FROM sqlite_schema WHERE name != 'quorate_note' UNION SELECT 1 FROM quorate_note");
+  absl::Status status = used.ok() && used->empty() ? RunSql(db(), "BEGIN;" + schema_ + "\n;COMMIT") : used.status();
+  // A change that is stored without the note would be applied twice, or on this member alone.
+  const auto refuse = [](void* may_commit) { return *static_cast<bool*>(may_commit) ? 0 : 1; };
+  sqlite3_commit_hook(db(), refuse, &may_commit_);
+  if (!status.ok()) db_.reset();
+  return status;
+}
+
+// The empty tables of `schema_` are on every member, and so they are no data.
+absl::StatusOr<bool> SqliteStateMachine::HasData() {
+  const absl::StatusOr<Rows> tables =
+      Execute(schema_.empty() ? "SELECT name FROM sqlite_schema WHERE name != 'quorate_note'" : kApplicationsTables);
+  if (!tables.ok()) return tables.status();
+  if (schema_.empty()) return !tables->empty();
+  for (const std::vector<std::string>& table : *tables) {
+    const absl::StatusOr<Rows> rows =
+        Execute(absl::StrCat("SELECT 1 FROM `", absl::StrReplaceAll(table[0], {{"`", "``"}}), "` LIMIT 1"));
+    if (!rows.ok()) return rows.status();
+    if (!rows->empty()) return true;
+  }
+  return false;
+}
+
+absl::StatusOr<OpenedDatabase> SqliteStateMachine::Open() {
+  if (absl::Status connected = db_ == nullptr ? Connect() : RollBack(); !connected.ok()) return connected;
+  const absl::StatusOr<Rows> note = Execute("SELECT note FROM quorate_note");
+  if (!note.ok()) return note.status();
+  const absl::StatusOr<bool> has_data = HasData();
+  if (!has_data.ok()) return has_data.status();
+  return OpenedDatabase{.note = note->empty() ? "" : note->front()[0], .has_data = *has_data};
+}
+
+absl::Status SqliteStateMachine::Begin() {
+  return sqlite3_get_autocommit(db()) != 0 ? RunSql(db(), "BEGIN IMMEDIATE") : absl::OkStatus();
+}
+
+absl::Status SqliteStateMachine::RollBack() {
+  return sqlite3_get_autocommit(db()) == 0 ? RunSql(db(), "ROLLBACK") : absl::OkStatus();
+}
+
+absl::Status SqliteStateMachine::Apply(absl::Span<const CommittedRecord> records) {
+  if (absl::Status begun = Begin(); !begun.ok()) return begun;
+  for (const CommittedRecord& record : records) {
+    if (absl::Status applied = ApplyRecord(record); !applied.ok()) return applied;
+    if (sqlite3_get_autocommit(db()) == 0) continue;
+    return absl::InternalError(absl::StrCat("SQLite: the record at offset ", record.offset.value(),
+                                            " has rolled back the transaction that it shares with other records"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SqliteStateMachine::Commit(absl::string_view note) {
+  if (absl::Status begun = Begin(); !begun.ok()) return begun;
+  const absl::StatusOr<SqliteStatement> store = PrepareSql(db(), "REPLACE INTO quorate_note VALUES (1, ?)");
+  if (!store.ok()) return store.status();
+  if (sqlite3_bind_blob64(store->get(), 1, note.data(), note.size(), SQLITE_STATIC) != SQLITE_OK ||
+      sqlite3_step(store->get()) != SQLITE_DONE) {
+    return SqliteError(db());
+  }
+  may_commit_ = true;
+  absl::Status committed = RunSql(db(), "COMMIT");
+  may_commit_ = false;
+  return committed;
+}
+
+absl::Status SqliteStateMachine::Sync() {
+  // The commits that aren't durable yet are all in SQLite's write-ahead log.
+  const auto log = PosixFileSystem()->Open(directory_ + kSqliteFile + "-wal", OpenMode::kReadWrite);
+  const absl::Status synced = log.ok() ? (*log)->Sync() : log.status();
+  return synced.ok() ? PosixFileSystem()->SyncDirectory(directory_) : synced;
+}
+
+void SqliteStateMachine::Checkpoint(const std::string& directory, Done done) {
+  // A read transaction keeps seeing the last commit, so another thread can copy it while Apply goes on.
+  absl::StatusOr<SqliteConnection> from = OpenSqlite(directory_, "BEGIN; SELECT id FROM quorate_note");
+  absl::StatusOr<SqliteConnection> to = OpenSqlite(directory, "PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF");
+  if (!from.ok() || !to.ok()) return std::move(done)(from.ok() ? to.status() : from.status());
+  if (copier_ == nullptr) copier_ = ThreadExecutorFactory()->MakeSerial("quorate-sqlite");
+  copier_->Post([from = *std::move(from), to = *std::move(to), done = std::move(done)]() mutable {
+    const absl::Status copied = CopySqlite(from.get(), to.get());
+    from.reset();
+    to.reset();
+    std::move(done)(copied);
+  });
+}
+
+absl::Status SqliteStateMachine::Install(const std::string& directory) {
+  if (absl::Status ended = RollBack(); !ended.ok()) return ended;
+  const absl::StatusOr<SqliteConnection> received = OpenSqlite(directory, "SELECT id FROM quorate_note");
+  const absl::Status copied = received.ok() ? CopySqlite(received->get(), db()) : received.status();
+  return copied.ok() ? Sync() : copied;
+}
+
+}  // namespace quorate

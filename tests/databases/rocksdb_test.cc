@@ -1,0 +1,57 @@
+// Tests RocksDbStateMachine.
+#include <filesystem>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "databases/conformance.h"
+#include "quorate/rocksdb_state_machine.h"
+
+namespace quorate::databases_test {
+namespace {
+
+// The record "KEY" adds a mark to that key, and "-KEY" deletes it.
+struct RocksMarks final : RocksDbStateMachine {
+  using RocksDbStateMachine::RocksDbStateMachine;
+  absl::Status ApplyRecord(const CommittedRecord& record) override {
+    absl::string_view key = record.data;
+    return absl::ConsumePrefix(&key, "-") ? Delete(key) : Put(key, Get(key).value().value_or("") + "|");
+  }
+  std::string Dump(absl::string_view first = "") {
+    std::string text;
+    const absl::Status scanned = Scan(first, [&text](absl::string_view key, absl::string_view value) {
+      absl::StrAppend(&text, key, value);
+      return true;
+    });
+    CHECK(scanned.ok());
+    return text;
+  }
+};
+
+TEST_CASE("The RocksDB adapter passes the conformance suite") { CheckConformance<RocksMarks>(); }
+
+TEST_CASE("RocksDB's reads see uncommitted records, and an interrupted install is finished") {
+  const testing::TempDir root;
+  RocksMarks marks(root / "one");
+  REQUIRE(marks.Open().ok());
+  REQUIRE(marks.Apply({RecordOf("a"), RecordOf("b"), RecordOf("c")}).ok());
+  REQUIRE(marks.Commit("first").ok());
+  REQUIRE(marks.Apply({RecordOf("-b"), RecordOf("c"), RecordOf("c")}).ok());
+  CHECK(marks.Dump("b") == "c|||");
+  REQUIRE(marks.Commit("second").ok());
+  std::filesystem::create_directory(root / "copy");
+  marks.Checkpoint(root / "copy", [](const absl::Status& made) { CHECK(made.ok()); });
+  {
+    RocksMarks other(root / "two");
+    REQUIRE(other.Open().ok());
+    std::filesystem::copy(root / "one/db", root / "two/db.partial");  // from an earlier attempt
+    REQUIRE(other.Install(root / "copy").ok());
+  }
+  std::filesystem::remove(root / "two/db/CURRENT");  // the old database is half removed
+  RocksMarks other(root / "two");
+  CHECK(other.Open().value().note == "second");
+  CHECK(other.Dump() == "a|c|||");
+}
+
+}  // namespace
+}  // namespace quorate::databases_test

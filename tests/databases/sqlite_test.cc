@@ -1,0 +1,68 @@
+// Tests SqliteStateMachine.
+#include <sqlite3.h>
+
+#include <string>
+
+#include "databases/conformance.h"
+#include "quorate/sqlite_state_machine.h"
+
+namespace quorate::databases_test {
+namespace {
+
+// A record with a space is a careless statement, and any other is a new row.
+struct SqliteWords final : SqliteStateMachine {
+  explicit SqliteWords(const std::string& directory)
+      : SqliteStateMachine(directory, "CREATE TABLE words (word NOT NULL)") {}
+  absl::Status ApplyRecord(const CommittedRecord& record) override {
+    if (record.data.find(' ') == absl::string_view::npos)
+      return Execute("INSERT INTO words VALUES (?)", {record.data}).status();
+    ignored = Execute(std::string(record.data)).status();
+    return absl::OkStatus();
+  }
+  std::string Dump() {
+    const Rows rows = Execute("SELECT word FROM words ORDER BY rowid").value();
+    std::string text;
+    for (const auto& row : rows) text += row[0] + ";";
+    return text;
+  }
+  absl::Status ignored;
+};
+
+TEST_CASE("The SQLite adapter passes the conformance suite") { CheckConformance<SqliteWords>(); }
+
+TEST_CASE("SQLite stores nothing without the note") {
+  const testing::TempDir root;
+  SqliteWords words(root / "new/folder");
+  CHECK_FALSE(words.Execute("SELECT 1").ok());
+  REQUIRE(words.Open().ok());
+  CHECK_THAT(words.Execute("INSERT INTO words VALUES (1)").status().ToString(), matchers::Contains("only ApplyRecord"));
+  for (const char* ending : {"COMMIT TRANSACTION", "INSERT OR ROLLBACK INTO words VALUES (NULL)"}) {
+    CHECK_THAT(words.Apply({RecordOf("a"), RecordOf(ending)}).ToString(),
+               matchers::Contains("offset 7 has rolled back"));
+  }
+  CHECK(words.Dump().empty());
+}
+
+TEST_CASE("SQLite keeps any bytes, and tells a violated constraint from a failure") {
+  const testing::TempDir root;
+  SqliteWords words(root.path());
+  REQUIRE(words.Open().ok());
+  const std::string binary("a\0\xff", 3);
+  REQUIRE(words.Apply({RecordOf(binary), RecordOf({}), RecordOf("INSERT INTO words VALUES (NULL)")}).ok());
+  CHECK(absl::IsFailedPrecondition(words.ignored));
+  CHECK(words.Dump() == binary + ";;");
+  CHECK(absl::IsInvalidArgument(words.Execute("SELECT 1; SELECT 2").status()));
+}
+
+TEST_CASE("SQLite's rows count as data, but its schema doesn't") {
+  const testing::TempDir root;
+  for (int start = 0; start < 2; ++start) CHECK_FALSE(SqliteWords(root.path()).Open().value().has_data);
+  sqlite3* outside = nullptr;
+  sqlite3_open((root / "database.sqlite").c_str(), &outside);
+  CHECK(sqlite3_exec(outside, "INSERT INTO words VALUES (1)", nullptr, nullptr, nullptr) == SQLITE_OK);
+  sqlite3_close(outside);
+  CHECK(SqliteWords(root.path()).Open().value().has_data);
+}
+
+}  // namespace
+}  // namespace quorate::databases_test
