@@ -10,14 +10,13 @@
 //   options.state_machine = &counter;
 //   auto member = quorate::QuorumMember::Open(std::move(options));   // also starts the member
 //   (*member)->WaitUntilReady(absl::Seconds(30));
-//   quorate::ProposeAndWait(*(*member)->node(), {.records = {"+1"}});   // on the leader; quorate/blocking.h
-//   (*member)->Shutdown(absl::Seconds(5));
+//   (*member)->Write("+1");                                          // on any member
+//   (*member)->RunUntilSignalled();
 //
 // Pass the same options at every start. The member finds out whether it founds the quorum, restarts, or replaces a lost
 // disk.
 //
-// An application that needs a different storage or transport must build the QuorumNode itself
-// (docs/manual/embedding-a-quorum.md).
+// Further options add remote clients, probes and security (quorate/member_service.h).
 //
 // Link against the CMake target quorate::service. If you call only OpenTcp, the target quorate::member is enough.
 // QuorumMember is thread-safe.
@@ -36,6 +35,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/log_sink.h"
+#include "quorate/member_service.h"
 #include "quorate/quorum_node.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/tls.h"
@@ -91,6 +91,24 @@ struct QuorumMemberOptions {
   // Makes the threads of the node, and of `storage` and `listener` unless they name a factory. Null: one thread per
   // executor. It must outlive the member. See GrpcListenerOptions::executors for the tasks that block.
   ExecutorFactory* executors = nullptr;
+
+  // If set, these two replace the fields of the same name in `quorum`.
+  std::function<absl::Status(absl::string_view record)> validate = {};
+  std::function<absl::StatusOr<std::string>()> digest = {};
+
+  // Decides on peers, remote clients and admin commands. It needs `tls` with client_auth. Null: whoever `tls` admits
+  // may do everything.
+  MemberAuthorizer authorize = {};
+  std::optional<RemoteClients> clients = {};  // serves ProposalClient and proposals.proto on the port; not with OpenTcp
+  MemberService::Factory admin = {};          // AdminCommands(); not with OpenTcp
+  MemberService::Factory http = {};           // StatusServer(":8080")
+
+  // The application's own log store, for the safe start. `storage.path` keeps the identity, the votes and the
+  // snapshots. If `is_new`, create an empty store for `owner` unless one exists. Otherwise never create one, because a
+  // lost log must not look like an empty one. The store must report its owner().
+  std::function<absl::StatusOr<std::unique_ptr<LogStore>>(const StoreOwner& owner, bool is_new)> make_log_store = {};
+  // The application's own transport between the members. The port then opens only for `clients`, `admin` or `attach`.
+  std::function<absl::StatusOr<std::unique_ptr<Transport>>(const MemberTransportOptions&)> make_transport = {};
 };
 
 // Parses a list such as "1@host-1:9093, 2@[fd00::2]:9093", whose entries are separated by commas or white space.
@@ -108,13 +126,17 @@ class QuorumMember {
   virtual ~QuorumMember() = default;  // calls Shutdown with a deadline of zero
 
   [[nodiscard]] virtual QuorumNode* node() = 0;
-  [[nodiscard]] virtual uint16_t port() const = 0;  // the bound port
+  [[nodiscard]] virtual uint16_t port() const = 0;  // the bound port; 0 without one
   // Blocks until QuorumDescription::not_ready is empty, and the state machine has applied everything that was committed
   // before the call. Wait for this before you restart or replace the next member. Fails with kDeadlineExceeded and what
   // the member still waits for, or earlier if the node halts or shuts down. Don't call it from a callback of the node.
   absl::Status WaitUntilReady(absl::Duration timeout);
-  // Calls QuorumNode::Shutdown, then closes the port. The destructor releases the directory.
+  // Calls QuorumNode::Shutdown, then stops the services and closes the port. The destructor releases the directory.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
+  // Blocks until the process gets SIGTERM or SIGINT, or the node halts or is shut down, and then calls Shutdown.
+  // Returns the cause of a halt, so that the process can exit and be restarted. It replaces the handlers of the two
+  // signals only while it waits. Don't call it from a callback of the node.
+  absl::Status RunUntilSignalled(absl::Duration shutdown_deadline = absl::Seconds(5));
 };
 
 }  // namespace quorate

@@ -32,7 +32,7 @@ target_include_directories(quorate_base PRIVATE ${PROJECT_BINARY_DIR}/generated)
 quorate_room(system
   SOURCES host_handle.cc platform.cc posix_file_system.cc system_clock.cc system_random.cc thread_executor.cc
           thread_pool.cc
-  COLD_SOURCES memory_budget.cc
+  COLD_SOURCES memory_budget.cc stderr_log_sink.cc
   DEPENDS quorate::base
   PRIVATE_DEPENDS Threads::Threads)
 if(QUORATE_POSIX_FALLBACKS)

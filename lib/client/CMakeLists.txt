@@ -8,10 +8,11 @@ quorate_room(client_core
 
 # client: the admin client.
 quorate_room(client
-  SOURCES cluster_client.cc owner_client.cc server_connections.cc admin/admin_client.cc admin/cluster.cc admin/configs.cc
+  SOURCES cluster_client.cc member_checks.cc owner_client.cc server_connections.cc admin/admin_client.cc admin/cluster.cc admin/configs.cc
           admin/groups.cc admin/quorum.cc admin/records.cc admin/topics.cc
           admin/reassignments.cc admin/security.cc admin/sorting.cc admin/transactions.cc
-  DEPENDS quorate::client_core quorate::requests)
+  DEPENDS quorate::client_core quorate::requests
+  PRIVATE_DEPENDS quorate::oauth PkgConfig::LIBJANSSON)
 quorate_optimize_lightly(quorate_client)
 # Applications written for releases 0.1 and 0.2 get AdminClient by linking quorate::requests. The next line keeps
 # them working.

@@ -1,13 +1,26 @@
-# http: the rules that detect health problems, and a read-only listener for metrics, health checks and the status page.
-set(page ${CMAKE_CURRENT_SOURCE_DIR}/status_page.html)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
-file(READ ${page} STATUS_PAGE)
-file(CONFIGURE OUTPUT status_page.inc CONTENT "R\"page(@STATUS_PAGE@)page\"\n" @ONLY)
+# http_listener: a read-only HTTP listener.
+quorate_room(http_listener SOURCES listener.cc responder.cc DEPENDS quorate::net PRIVATE_DEPENDS PkgConfig::LIBZ)
+# status: the probes, metrics and page of a QuorumMember.
+quorate_room(status SOURCES status_server.cc DEPENDS quorate::http_listener quorate::member)
+set(targets quorate_http_listener quorate_status)
 
-quorate_room(http
-  SOURCES cluster_facts.cc listener.cc responder.cc routes.cc status_json.cc
-  DEPENDS quorate::metadata quorate::net
-  PRIVATE_DEPENDS PkgConfig::LIBZ)
-target_include_directories(quorate_http PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-target_include_directories(quorate_http SYSTEM PRIVATE ${QUORATE_BOOST_HEADERS} ${QUORATE_JSON_HEADERS})
-quorate_optimize_lightly(quorate_http)
+# http: the rules that detect a cluster's problems, and the probes, metrics and page of a Node.
+if(QUORATE_NODE)
+  quorate_room(http SOURCES cluster_facts.cc routes.cc status_json.cc DEPENDS quorate::http_listener quorate::metadata)
+  list(APPEND targets quorate_http)
+endif()
+
+foreach(target IN LISTS targets)
+  target_include_directories(${target} PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+  target_include_directories(${target} SYSTEM PRIVATE ${QUORATE_BOOST_HEADERS} ${QUORATE_JSON_HEADERS})
+  quorate_optimize_lightly(${target})
+endforeach()
+
+# Each page becomes a string literal. The member's page takes its icon and style from the node's.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS status_page.html member_page.html)
+file(READ status_page.html STATUS_PAGE)
+file(CONFIGURE OUTPUT status_page.inc CONTENT "R\"page(@STATUS_PAGE@)page\"\n" @ONLY)
+string(REGEX MATCH "<link rel=\"icon\".*</style>" PAGE_LOOK "${STATUS_PAGE}")
+file(READ member_page.html MEMBER_PAGE)
+string(CONFIGURE "${MEMBER_PAGE}" MEMBER_PAGE @ONLY)
+file(CONFIGURE OUTPUT member_page.inc CONTENT "R\"page(@MEMBER_PAGE@)page\"\n" @ONLY)

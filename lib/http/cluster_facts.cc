@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "base/utf8.h"
+#include "net/member_check.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/migration.h"
 #include "quorate/status.h"
@@ -171,14 +172,10 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
   }
 }
 
-// Reports each certificate that expires within 14 days. For a short-lived certificate, that warning would appear before
-// its automatic renewal is due. The warning period is therefore limited to a fifth of the certificate's lifetime. For
-// example, a 10-day certificate is reported only in its last 2 days.
 void CheckCertificates(const ClusterFacts& facts, Problems* problems) {
-  constexpr absl::Duration kNoticeMax = absl::Hours(24 * 14);
   for (const CertificateFacts& certificate : facts.certificates) {
     const absl::Duration left = certificate.not_after - facts.now;
-    if (left > std::min(kNoticeMax, (certificate.not_after - certificate.not_before) / 5)) continue;
+    if (!net::ExpiresSoon(certificate.not_before, certificate.not_after, facts.now)) continue;
     problems->push_back(
         {"certificate_expiring",
          absl::StrCat(certificate.is_trust_store ? "the CA certificate" : "the certificate", " of listener ",

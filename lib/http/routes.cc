@@ -2,8 +2,7 @@
 
 #include <string>
 
-#include "absl/strings/str_cat.h"
-#include "base/utf8.h"
+#include "http/responses.h"
 
 namespace quorate::http {
 namespace {
@@ -12,11 +11,6 @@ namespace {
 constexpr char kStatusPage[] =
 #include "status_page.inc"
     ;
-
-Response HealthResponse(const absl::Status& status) {
-  if (status.ok()) return {.body = "ok\n"};
-  return {.status = 503, .body = absl::StrCat(ReadableText(status.message()), "\n")};
-}
 
 std::string Parameter(const Request& request, const std::string& name) {
   const auto found = request.query.find(name);
@@ -36,15 +30,12 @@ Response Route(const Sources& sources, const Request& request) {
   if (request.path == "/health/ready") return HealthResponse(sources.ready());
   if (request.path == "/health/in-sync") return InSyncResponse(sources, Parameter(request, "scope"));
   if (request.path == "/") return {.content_type = "text/html; charset=utf-8", .body = kStatusPage};
-  if (request.path == "/metrics") {
-    return {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = PrometheusText(sources.metrics())};
-  }
+  if (request.path == "/metrics") return MetricsResponse(sources.metrics());
   if (request.path == "/status.json") {
     return {.content_type = "application/json",
             .body = StatusJson(sources.snapshot(), Parameter(request, "filter"), Parameter(request, "topic"))};
   }
-  return {.status = 404,
-          .body = "The paths are /, /status.json, /metrics, /health/live, /health/ready and /health/in-sync.\n"};
+  return UnknownPathResponse();
 }
 
 }  // namespace quorate::http

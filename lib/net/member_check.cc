@@ -2,14 +2,17 @@
 
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "net/certificate_facts.h"
 #include "net/own_keys.h"
 #include "net/principal_mapper.h"
+#include "net/resolver.h"
 
 namespace quorate::net {
 namespace {
@@ -28,18 +31,35 @@ std::string ObjectionOfPeers(X509_STORE* store, const KeyAndChain& own, int purp
   return "";
 }
 
+// Matches as a client session does (tls_context.cc).
+bool NamesHost(X509* certificate, absl::string_view dialled) {
+  const std::string host(absl::StripSuffix(dialled.substr(0, dialled.find('%')), "."));
+  if (Names::IsAddress(host)) return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
+  return X509_check_host(certificate, host.data(), host.size(), X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1;
+}
+
 }  // namespace
 
+bool ExpiresSoon(absl::Time not_before, absl::Time not_after, absl::Time now) {
+  return not_after - now <= std::min(absl::Hours(24 * 14), (not_after - not_before) / 5);
+}
+
 absl::Status CheckMemberCertificate(const TlsOptions& options, bool dials) {
+  return JudgeAsPeers(options, dials, "").accepted;
+}
+
+PeersVerdict JudgeAsPeers(const TlsOptions& options, bool dials, const std::string& host) {
   const ClearsOpenSslErrors clears;
   absl::StatusOr<std::vector<KeyAndChain>> keys = LoadKeysAndChains(options);
-  if (!keys.ok() || keys->empty()) return keys.status();
+  if (!keys.ok() || keys->empty()) return {keys.status()};
   const absl::StatusOr<std::vector<CertificatePtr>> trusted = LoadTrusted(options);
-  if (!trusted.ok()) return trusted.status();
+  if (!trusted.ok()) return {trusted.status()};
   const Owned<X509_STORE, X509_STORE_free> store(X509_STORE_new());
-  if (store == nullptr || !FillTrustStore(store.get(), *trusted)) return absl::InternalError(TakeOpenSslError());
+  if (store == nullptr || !FillTrustStore(store.get(), *trusted)) return {absl::InternalError(TakeOpenSslError())};
   const auto check = [&](const KeyAndChain& key, int purpose) {
-    const std::string why = ObjectionOfPeers(store.get(), key, purpose);
+    std::string why = ObjectionOfPeers(store.get(), key, purpose);
+    const bool needs_name = purpose == X509_PURPOSE_SSL_SERVER && options.verify_host_name && !host.empty();
+    if (why.empty() && needs_name && !NamesHost(key.certificate(), host)) why = "doesn't name the host " + host;
     if (why.empty()) return absl::OkStatus();
     return absl::InvalidArgumentError(absl::StrCat("the certificate '", ShownSubject(SubjectOf(key.certificate())),
                                                    "' ", why, ". Other nodes would refuse it"));
@@ -47,7 +67,7 @@ absl::Status CheckMemberCertificate(const TlsOptions& options, bool dials) {
   const OwnKeys own = ChooseKeys(*std::move(keys), *trusted);
   absl::Status status = check(*own.server.front(), X509_PURPOSE_SSL_SERVER);
   if (dials && options.client_auth != TlsClientAuth::kNone) status.Update(check(*own.client, X509_PURPOSE_SSL_CLIENT));
-  return status;
+  return {status, VerifyOwn(store.get(), *own.server.front(), X509_PURPOSE_SSL_SERVER) == X509_V_OK};
 }
 
 }  // namespace quorate::net

@@ -5,7 +5,10 @@
 #ifndef QUORATE_NET_MEMBER_CHECK_H_
 #define QUORATE_NET_MEMBER_CHECK_H_
 
+#include <string>
+
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "quorate/tls.h"
 
 namespace quorate::net {
@@ -14,6 +17,17 @@ namespace quorate::net {
 // is true and the options ask clients for certificates, the same holds for the client's role. An unknown authority is
 // no error, because the other nodes may have other trust stores.
 absl::Status CheckMemberCertificate(const TlsOptions& options, bool dials);
+
+struct PeersVerdict {
+  absl::Status accepted = {};  // as from CheckMemberCertificate
+  bool is_trusted = true;      // by this node's own trust store
+};
+// Also requires that the certificate names `host`, unless that is empty or the options verify no names.
+PeersVerdict JudgeAsPeers(const TlsOptions& options, bool dials, const std::string& host);
+
+// Whether to warn of a certificate's end. The warning comes 14 days ahead. For a short-lived certificate, that would be
+// before its automatic renewal is due, so the period is at most a fifth of the lifetime.
+bool ExpiresSoon(absl::Time not_before, absl::Time not_after, absl::Time now);
 
 }  // namespace quorate::net
 

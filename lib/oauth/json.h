@@ -1,6 +1,6 @@
 // File: oauth/json.h
 //
-// Reads JSON with Jansson, the parser that cjose uses, so that both see the same token. Only this module's .cc files
+// Reads JSON with Jansson, the parser that cjose uses, so that both see the same token. Only .cc files that link it
 // may include this header. The functions keep no state, so any thread may call them.
 #ifndef QUORATE_OAUTH_JSON_H_
 #define QUORATE_OAUTH_JSON_H_

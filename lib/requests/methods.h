@@ -33,6 +33,11 @@ inline constexpr char kAddController[] = "/quorate.v1.Admin/AddController";
 inline constexpr char kRemoveController[] = "/quorate.v1.Admin/RemoveController";
 inline constexpr char kTransferLeadership[] = "/quorate.v1.Admin/TransferLeadership";
 
+// Only AdminCommands serves it. The request is empty. The response is a text for people, after this prefix if all
+// agree.
+inline constexpr char kCompareReplicas[] = "/quorate.v1.Member/CompareReplicas";
+inline constexpr char kReplicasAgree[] = "agree\n";
+
 inline constexpr char kRegisterBroker[] = "/quorate.v1.Controller/RegisterBroker";
 inline constexpr char kBrokerHeartbeat[] = "/quorate.v1.Controller/BrokerHeartbeat";
 inline constexpr char kAlterPartition[] = "/quorate.v1.Controller/AlterPartition";

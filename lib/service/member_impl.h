@@ -16,6 +16,7 @@ namespace quorate::service {
 struct MemberNetwork {
   std::function<absl::StatusOr<std::unique_ptr<TcpListener>>(TcpListenerOptions)> listen = {};
   std::function<std::unique_ptr<Transport>(TcpTransportOptions)> make_transport = {};
+  MemberService::Factory clients = {};
 };
 
 // Opens the member. `options.attach` is ignored.

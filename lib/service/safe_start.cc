@@ -14,6 +14,7 @@
 #include "quorate/cluster_name.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "service/own_log_store.h"
 
 namespace quorate {
 namespace {
@@ -121,8 +122,11 @@ absl::Status service::PrepareSafeStart(QuorumMemberOptions* options) {
   CheckReplacedOptions(*options, &problems);
   if (!problems.empty()) return RefuseStart(Reason::kInvalidArgument, absl::StrJoin(problems, "; "));
   UseMembers(*voters, options);
-  return FormatOrCheckDirectory(options->storage.files == nullptr ? PosixFileSystem() : options->storage.files,
-                                options->storage.path, {*cluster, options->id, NewDirectoryId(*SystemRandom())},
+  FileSystem* const files = options->storage.files == nullptr ? PosixFileSystem() : options->storage.files;
+  if (options->make_log_store != nullptr) {
+    if (absl::Status announced = AnnounceOwnLogStore(files, options->storage.path); !announced.ok()) return announced;
+  }
+  return FormatOrCheckDirectory(files, options->storage.path, {*cluster, options->id, NewDirectoryId(*SystemRandom())},
                                 options->cluster_name);
 }
 

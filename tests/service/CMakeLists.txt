@@ -9,5 +9,5 @@ list(REMOVE_ITEM rooms quorate_proposals_proto)
 set_property(GLOBAL PROPERTY QUORATE_ROOMS ${rooms})
 quorate_test(service PROGRAM transport
   SOURCES codec_test.cc election_test.cc failover_test.cc flow_test.cc gate_test.cc message_queue_test.cc proposal_cluster.cc
-          proposal_link_test.cc proposal_test.cc safe_start_test.cc secured_member_test.cc shared_port_test.cc
-  DEPENDS quorate::service quorate::proposals_proto quorate::testing)
+          member_options_test.cc proposal_link_test.cc proposal_test.cc safe_start_test.cc secured_member_test.cc shared_port_test.cc
+  DEPENDS quorate::service quorate::status quorate::proposals_proto quorate::testing)

@@ -19,6 +19,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/storage/controller_endpoints.h"
+#include "quorate/member_checks.h"
 #include "quorate/metadata.h"
 #include "quorate/status.h"
 
@@ -265,6 +266,16 @@ void AddChanges(CLI::App* command, const std::shared_ptr<QuorumArgs>& connection
       ->transform(WholeNumber(0, INT32_MAX));
 }
 
+int RunCompareMembers(const ConnectionArgs& connection, const Context& context) {
+  const absl::StatusOr<AdminClientOptions> client = ResolveConnection(context, connection);
+  if (!client.ok()) return Fail(context, client.status());
+  const absl::StatusOr<ComparisonReport> report =
+      CompareMembers(client->servers, client->timeout, client->security.tls);
+  if (!report.ok()) return Fail(context, report.status());
+  *context.out << report->text << (report->text.ends_with('\n') ? "" : "\n");
+  return report->all_agree ? kExitOk : kExitFailure;
+}
+
 }  // namespace
 
 void AddMetadataQuorumCommand(CLI::App* app, Context* context) {
@@ -282,6 +293,9 @@ void AddMetadataQuorumCommand(CLI::App* app, Context* context) {
   describe->add_flag("--human-readable", args->human_readable, "With --replication: ages instead of timestamps");
   describe->callback([args, context] { context->exit_code = RunDescribe(*args, *context); });
   AddChanges(command, args, context);
+  command->add_subcommand("compare", "Compare the states of an embedded quorum's members")
+      ->fallthrough()
+      ->callback([args, context] { context->exit_code = RunCompareMembers(args->connection, *context); });
 }
 
 }  // namespace quorate::cli

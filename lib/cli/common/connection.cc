@@ -140,14 +140,8 @@ absl::StatusOr<std::vector<Endpoint>> ParseEndpointList(const std::string& text,
   return endpoints;
 }
 
-absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, const ConnectionArgs& given) {
+absl::StatusOr<AdminClientOptions> ResolveClient(const Context& context, const ConnectionArgs& given) {
   ConnectionArgs args = given;
-  if (args.bootstrap_server.empty() && args.bootstrap_controller.empty()) {
-    return Bad("say whom to ask: --bootstrap-server HOST:PORT (a broker) or --bootstrap-controller HOST:PORT");
-  }
-  if (!args.bootstrap_server.empty() && !args.bootstrap_controller.empty()) {
-    return Bad("--bootstrap-server and --bootstrap-controller exclude each other; give one of them");
-  }
   if (!args.command_config.empty()) args.more_configs.push_back(args.command_config);
   std::map<std::string, std::string> properties;
   for (const std::string& path : args.more_configs) {
@@ -156,15 +150,27 @@ absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, con
   absl::StatusOr<ClientSecurity> security = ParseClientSecurity(properties);
   if (!security.ok())
     return Bad(absl::StrCat(absl::StrJoin(args.more_configs, ", "), ": ", security.status().message()));
+  AdminClientOptions options;
+  options.timeout = absl::Milliseconds(args.timeout_ms);
+  options.security = *std::move(security);
+  return options;
+}
+
+absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, const ConnectionArgs& args) {
+  if (args.bootstrap_server.empty() && args.bootstrap_controller.empty()) {
+    return Bad("say whom to ask: --bootstrap-server HOST:PORT (a broker) or --bootstrap-controller HOST:PORT");
+  }
+  if (!args.bootstrap_server.empty() && !args.bootstrap_controller.empty()) {
+    return Bad("--bootstrap-server and --bootstrap-controller exclude each other; give one of them");
+  }
+  absl::StatusOr<AdminClientOptions> options = ResolveClient(context, args);
+  if (!options.ok()) return options;
   const bool broker = !args.bootstrap_server.empty();
   absl::StatusOr<std::vector<Endpoint>> servers =
       broker ? ParseEndpointList(args.bootstrap_server, "--bootstrap-server")
              : ParseEndpointList(args.bootstrap_controller, "--bootstrap-controller");
   if (!servers.ok()) return servers.status();
-  AdminClientOptions options;
-  options.servers = *std::move(servers);
-  options.timeout = absl::Milliseconds(args.timeout_ms);
-  options.security = *std::move(security);
+  options->servers = *std::move(servers);
   return options;
 }
 

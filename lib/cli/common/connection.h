@@ -39,6 +39,8 @@ void AddBrokerOptions(CLI::App* command, ConnectionArgs* args);
 // Adds --timeout, which is the name that some of Kafka's tools have for --timeout-ms.
 void AddKafkaTimeoutOption(CLI::App* command, ConnectionArgs* args, const std::string& description);
 
+// Reads --command-config and the timeout, for a command that has its addresses from elsewhere.
+absl::StatusOr<AdminClientOptions> ResolveClient(const Context& context, const ConnectionArgs& given);
 // Checks the arguments and reads --command-config: whom to ask, as whom, and for how long.
 absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, const ConnectionArgs& args);
 // The same, and makes the client. Nothing is sent yet.

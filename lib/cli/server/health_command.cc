@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "cli/commands.h"
@@ -16,6 +17,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "quorate/health.h"
+#include "quorate/member_checks.h"
 
 namespace quorate::cli {
 namespace {
@@ -29,6 +31,7 @@ constexpr absl::Duration kVoterReplacementTime = absl::Seconds(2);
 
 struct HealthArgs {
   ConnectionArgs connection;
+  std::vector<std::string> urls;
   OutputFormat format = OutputFormat::kHuman;
   int64_t wait_seconds = 0;
   HealthSeverity fail_on = HealthSeverity::kWarning;
@@ -90,11 +93,11 @@ void WarnOfSkippedChecks(const Context& context, AdminClient& admin) {
        "on the cluster");
 }
 
-int RunHealth(const HealthArgs& args, const Context& context) {
-  const auto admin = Connect(context, args.connection);
-  if (!admin.ok()) return Fail(context, admin.status());
+// Repeats `check` for as long as --wait says, and returns its last result.
+std::vector<HealthProblem> AwaitHealth(const HealthArgs& args, const Context& context,
+                                       absl::FunctionRef<std::vector<HealthProblem>()> check) {
   const Instant deadline = context.clock->Now() + absl::Seconds(args.wait_seconds);
-  std::vector<HealthProblem> problems = FindHealthProblems(**admin);
+  std::vector<HealthProblem> problems = check();
   std::string awaited;
   const auto fails = [&] { return HasAtLeast(problems, args.fail_on); };
   while (fails() && context.clock->Now() < deadline) {
@@ -102,16 +105,31 @@ int RunHealth(const HealthArgs& args, const Context& context) {
       *context.err << "waiting: " << Sentence(problems.front().message) << '\n';
     }
     absl::SleepFor(kHealthInterval);
-    problems = FindHealthProblems(**admin);
+    problems = check();
     if (fails() || awaited != "voter_lost") continue;
     // A voter that lost its disk is removed from the quorum and then added again. The cluster already looks healthy
     // between those two steps. Wait for the second step, and check once more.
     absl::SleepFor(kVoterReplacementTime);
-    problems = FindHealthProblems(**admin);
+    problems = check();
   }
-  if (!fails()) WarnOfSkippedChecks(context, **admin);
+  return problems;
+}
+
+int RunHealth(const HealthArgs& args, const Context& context) {
+  std::vector<HealthProblem> problems;
+  if (args.urls.empty()) {
+    const auto admin = Connect(context, args.connection);
+    if (!admin.ok()) return Fail(context, admin.status());
+    problems = AwaitHealth(args, context, [&] { return FindHealthProblems(**admin); });
+    if (!HasAtLeast(problems, args.fail_on)) WarnOfSkippedChecks(context, **admin);
+  } else {
+    const absl::StatusOr<AdminClientOptions> client = ResolveClient(context, args.connection);
+    if (!client.ok()) return Fail(context, client.status());
+    const TlsOptions https = client->security.tls.value_or(TlsOptions());
+    problems = AwaitHealth(args, context, [&] { return CheckMembers(args.urls, client->timeout, https); });
+  }
   PrintHealth(problems, args.format, context);
-  return fails() ? kExitFailure : kExitOk;
+  return HasAtLeast(problems, args.fail_on) ? kExitFailure : kExitOk;
 }
 
 }  // namespace
@@ -123,6 +141,11 @@ void AddHealthCommand(CLI::App* app, Context* context) {
   args->connection.timeout_ms = kHealthTimeoutMs;
   command->get_option("--timeout-ms")
       ->description(absl::StrCat("How long each request may take [", kHealthTimeoutMs, "]"));
+  command->add_option("--url", args->urls, "Instead of a cluster, check embedded members at their status servers")
+      ->type_name("URL,...")
+      ->delimiter(',')
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
+      ->excludes("--bootstrap-server", "--bootstrap-controller");
   AddOutputOption(command, &args->format);
   command->add_option("--wait", args->wait_seconds, "Check again until the check passes, for at most this long")
       ->type_name("SECONDS")

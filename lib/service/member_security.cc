@@ -1,0 +1,44 @@
+#include "service/member_security.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "net/tls_context.h"
+#include "quorate/status.h"
+
+namespace quorate::service {
+
+absl::Status PrepareSecurity(QuorumMemberOptions* options) {
+  std::optional<TlsOptions>& tls = options->listener.tls;
+  if (options->tls.has_value()) tls = std::move(options->tls);
+  // All parts share the loaded keys, and so they renew them together.
+  if (tls.has_value()) tls->context = net::TlsContext::Of(tls, options->listener.log_sink);
+  if (options->authorize == nullptr) {
+    if (options->authorize_peer == nullptr || (!options->clients.has_value() && options->admin == nullptr)) {
+      return absl::OkStatus();
+    }
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "authorize_peer doesn't cover clients and admin, which would be open to all: set authorize");
+  }
+  if (!tls.has_value() || tls->client_auth == TlsClientAuth::kNone) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "authorize needs tls with client_auth, because all callers are anonymous without it");
+  }
+  options->authorize = [authorize = std::move(options->authorize)](const MemberAccess& access) {
+    try {
+      return authorize(access);
+    } catch (...) {
+      return false;
+    }
+  };
+  options->authorize_peer = [authorize = options->authorize,
+                             also = std::move(options->authorize_peer)](const PeerIntroduction& peer) {
+    if (!authorize({MemberAccess::Operation::kJoin, peer.principal})) {
+      return absl::PermissionDeniedError(absl::StrCat(peer.principal, " may not join this quorum"));
+    }
+    return also == nullptr ? absl::OkStatus() : also(peer);
+  };
+  return absl::OkStatus();
+}
+
+}  // namespace quorate::service

@@ -1,0 +1,53 @@
+#include "service/own_log_store.h"
+
+#include "absl/strings/str_cat.h"
+#include "quorate/status.h"
+#include "quorate/system.h"
+
+namespace quorate::service {
+namespace {
+
+constexpr char kOwnLogAnnounced[] = "/own-log.new";
+constexpr char kOwnLogExists[] = "/own-log";
+
+}  // namespace
+
+absl::Status AnnounceOwnLogStore(FileSystem* files, const std::string& path) {
+  const auto identity = ReadDirectoryIdentity(files, path);
+  if (!identity.ok() || identity->has_value()) return identity.status();
+  absl::Status status = files->CreateDirectories(path);
+  if (status.ok()) status = files->Open(path + kOwnLogAnnounced, OpenMode::kOpenOrCreate).status();
+  return status.ok() ? files->SyncDirectory(path) : status;
+}
+
+absl::StatusOr<std::unique_ptr<LogStore>> ChooseLogStore(const QuorumMemberOptions& options, DataDirectory& directory) {
+  FileSystem* const files = options.storage.files == nullptr ? PosixFileSystem() : options.storage.files;
+  const std::string& path = options.storage.path;
+  const absl::StatusOr<bool> is_new = files->Exists(path + kOwnLogAnnounced);
+  const absl::StatusOr<bool> exists = files->Exists(path + kOwnLogExists);
+  if (!is_new.ok() || !exists.ok()) return is_new.ok() ? exists.status() : is_new.status();
+  const bool is_own = *is_new || *exists;
+  if (is_own != (options.make_log_store != nullptr)) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat(path, " was formatted ", is_own ? "with" : "without",
+                                  " make_log_store. To change the store, start the members one by one on empty "
+                                  "directories, with cluster_name, members and id"));
+  }
+  if (!is_own) return directory.MakeLogStore();
+
+  const StoreOwner owner{options.quorum.cluster_id, options.quorum.self};
+  absl::StatusOr<std::unique_ptr<LogStore>> store = options.make_log_store(owner, *is_new);
+  if (!store.ok()) return store;
+  if (*store == nullptr || (*store)->owner() != owner) {
+    return MakeError(Reason::kWrongReplica, Outcome::kNotApplied,
+                     absl::StrCat("the log store doesn't name replica ", owner.replica.ToString(), " of ", path,
+                                  " as its owner(). If one of the two was lost, move the other away too; the member "
+                                  "then copies the log from its peers"));
+  }
+  absl::Status marked = *is_new ? files->Rename(path + kOwnLogAnnounced, path + kOwnLogExists) : absl::OkStatus();
+  if (marked.ok()) marked = files->SyncDirectory(path);
+  if (!marked.ok()) return marked;
+  return store;
+}
+
+}  // namespace quorate::service
