@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
-#include "quorate/blocking.h"
 #include "quorate/cluster_name.h"
 #include "quorate/quorum_member.h"
 #include "quorate/system.h"
@@ -45,9 +44,9 @@ absl::Status AddOne(const std::string& name, const std::string& members, int id,
   if (!member.ok()) return member.status();
 
   if (absl::Status ready = (*member)->WaitUntilReady(absl::Seconds(30)); !ready.ok()) return ready;
-  auto reply = quorate::ProposeAndWait(*(*member)->node(), {.records = {"1"}});  // on the leader
+  auto reply = (*member)->Write("1");  // on any member
   if (!reply.ok()) return reply.status();
-  std::printf("the counter is %s\n", reply->results[0].c_str());
+  std::printf("the counter is %s\n", reply->c_str());
   return (*member)->Shutdown(absl::Seconds(5));
 }
 

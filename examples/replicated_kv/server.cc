@@ -1,10 +1,5 @@
 // One member of the service.
-#include <unistd.h>
-
-#include <csignal>
-#include <cstdio>
 #include <cstdlib>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,8 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "commands.h"
-#include "quorate/proposal_service.h"
-#include "quorate/quorum_admin.h"
+#include "quorate/log_sinks.h"
 #include "quorate/quorum_member.h"
 #include "store.h"
 
@@ -22,15 +16,7 @@ namespace {
 
 namespace q = quorate;
 
-class StderrLog : public q::LogSink {
- public:
-  bool Enabled(q::LogLevel level) const override { return level >= q::LogLevel::kInfo; }
-  void Write(q::LogLevel /*level*/, absl::string_view component, absl::string_view line) override {
-    std::fputs(absl::StrCat("[", component, "] ", line, "\n").c_str(), stderr);
-  }
-};
-
-// Answers a readiness probe: an error says what the member waits for.
+// Answers the client's `status`: an error says what the member waits for.
 absl::StatusOr<std::string> StatusOf(const q::QuorumNode& node) {
   const q::QuorumDescription description = node.Describe();
   if (!description.not_ready.empty()) return absl::UnavailableError(description.not_ready);
@@ -59,21 +45,7 @@ absl::Status AttachMethods(q::QuorumNode* node, q::RpcServer* server) {
 
 absl::Status Serve(const std::string& members, q::NodeId id, const std::string& directory,
                    std::optional<absl::Duration> scrub_interval) {
-  // The member's threads inherit this mask, so only sigwait gets the signals.
-  sigset_t stop;
-  sigemptyset(&stop);
-  sigaddset(&stop, SIGTERM);
-  sigaddset(&stop, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &stop, nullptr);
-
   Store store;
-  absl::StatusOr<std::unique_ptr<q::ProposalService>> service;
-  absl::StatusOr<std::unique_ptr<q::QuorumAdmin>> admin;
-  const auto detach = [&] {
-    if (admin.ok()) admin->reset();
-    if (service.ok()) service->reset();
-  };
-
   // The options are the same for the first start, for a restart, and for a start on a new disk.
   q::QuorumMemberOptions options;
   options.cluster_name = "replicated-kv";
@@ -81,31 +53,20 @@ absl::Status Serve(const std::string& members, q::NodeId id, const std::string& 
   options.id = id;
   options.storage.path = directory;
   options.state_machine = &store;
-  options.log_sink = std::make_shared<StderrLog>();
+  options.log_sink = q::StderrLogSink();
   if (scrub_interval.has_value()) options.quorum.scrub_interval = *scrub_interval;
   const char* const level_max = std::getenv("KV_LEVEL_MAX");
   if (level_max != nullptr && !absl::SimpleAtoi(level_max, &options.quorum.level_max)) {
     return absl::InvalidArgumentError("KV_LEVEL_MAX must be a number");
   }
-  options.on_fault = [](const absl::Status&) { kill(getpid(), SIGTERM); };  // exits, so that a supervisor restarts it
+  options.validate = Store::Validate;
+  options.digest = [&store] { return store.Digest(); };
+  options.clients = {.query = [&store](absl::string_view key) { return store.Get(std::string(key)); }};
+  options.admin = q::AdminCommands();
+  if (const char* const address = std::getenv("KV_HTTP")) options.http = q::StatusServer(address);
   options.attach_rpc = AttachMethods;
-  options.attach = [&](q::QuorumNode* node, q::GrpcListener* listener) {
-    // The query runs after a read barrier, so it is linearizable.
-    const auto get = [&store](absl::string_view key) { return store.Get(std::string(key)); };
-    service = q::ProposalService::Create({.node = node, .listener = listener, .query = get});
-    admin = q::QuorumAdmin::Create({.node = node, .listener = listener});  // serves `quorate metadata-quorum`
-    return service.ok() ? admin.status() : service.status();
-  };
-  options.undo_attach = detach;
   const auto member = q::QuorumMember::Open(std::move(options));
-  if (!member.ok()) return member.status();
-
-  int received = 0;
-  sigwait(&stop, &received);
-  detach();
-  const absl::Status fault = (*member)->node()->Describe().fault;
-  (*member)->Shutdown(absl::Seconds(5)).IgnoreError();  // the last member has nobody to hand over to
-  return fault;
+  return member.ok() ? (*member)->RunUntilSignalled() : member.status();
 }
 
 }  // namespace kv

@@ -2,6 +2,7 @@
 #ifndef QUORATE_EXAMPLES_REPLICATED_KV_STORE_H_
 #define QUORATE_EXAMPLES_REPLICATED_KV_STORE_H_
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -36,6 +37,23 @@ class Store : public quorate::StateMachine {
       if (record.result != nullptr) *record.result = std::move(result);
     }
     return absl::OkStatus();
+  }
+
+  static absl::Status Validate(absl::string_view record) {
+    const absl::string_view verb = record.substr(0, record.find(' '));
+    if (verb == "put" || verb == "append" || verb == "delete") return absl::OkStatus();
+    return absl::InvalidArgumentError("a record begins with put, append or delete");
+  }
+
+  // FNV-1a, which is the same in every process, unlike std::hash or absl::Hash.
+  std::string Digest() const {
+    uint64_t hash = 0xcbf29ce484222325;
+    for (const auto& [key, value] : values_) {
+      for (const char byte : absl::StrCat(key, " ", value->size(), " ", *value)) {
+        hash = (hash ^ static_cast<uint8_t>(byte)) * 0x100000001b3;
+      }
+    }
+    return absl::StrCat(absl::Hex(hash));
   }
 
   std::string Get(const std::string& key) const {

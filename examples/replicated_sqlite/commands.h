@@ -1,4 +1,4 @@
-// The program's two commands, and the RPC methods between them.
+// The program's commands, and the RPC methods between them.
 #ifndef QUORATE_EXAMPLES_REPLICATED_SQLITE_COMMANDS_H_
 #define QUORATE_EXAMPLES_REPLICATED_SQLITE_COMMANDS_H_
 
@@ -10,12 +10,12 @@
 
 namespace sql {
 
-inline constexpr char kOpenSession[] = "/sql/OpenSession";  // answers "EPOCH OFFSET", which names the session
-inline constexpr char kWrite[] = "/sql/Write";              // takes "EPOCH OFFSET SEQUENCE SQL"
-inline constexpr char kRead[] = "/sql/Read";                // takes SQL
-inline constexpr char kLeader[] = "/sql/Leader";            // answers with the leader's id, once the member is ready
+inline constexpr char kClusterName[] = "replicated-sqlite";
+inline constexpr char kLeader[] = "/sql/Leader";  // answers with the leader's id, once the member is ready
+inline constexpr char kBackup[] = "/sql/Backup";  // takes a name, and answers with the backup's directory
 
 absl::Status Serve(const std::string& members, int id, const std::string& directory, std::optional<uint64_t> log_bytes);
+absl::Status Restore(const std::string& backup, const std::string& directory);
 absl::Status RunClient(const std::string& members);
 
 }  // namespace sql

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs a replicated SQLite database as three processes on this machine. It kills the leader while a client writes, and
-# then wipes a member's disk. Every write is applied once, and all members end with the same table.
+# Runs a replicated SQLite database as three processes on this machine. It kills the leader while a client writes, wipes a
+# member's disk, and then loses all disks and restores a backup. Every write is applied once on every member.
 #
 #   examples/replicated_sqlite/run.sh [FIRST_PORT]     the members listen on three ports from this one [9301]
 #
@@ -51,6 +51,15 @@ await_ready() {
   local id
   for id in 1 2 3; do leader=$(ask "$(member "$id")" .leader); done
 }
+check_totals() {
+  local id totals
+  setup_say "Reading from each member: SELECT count(*), sum(amount) FROM orders"
+  for id in 1 2 3; do
+    totals=$(ask "$(member "$id")" 'SELECT count(*), sum(amount) FROM orders')
+    setup_note "member $id: $totals"
+    [[ $totals == "$1" ]] || setup_fail "Member $id should have $1. The logs are in $dir."
+  done
+}
 
 setup_say "Starting three members"
 for id in 1 2 3; do start "$id"; done
@@ -78,10 +87,20 @@ start "$wiped"
 await_ready
 setup_note "$(grep event=checkpoint_installed "$dir/member-$wiped.log" | tail -n 1)"
 
-setup_say "Reading from each member: SELECT count(*), sum(amount) FROM orders"
+check_totals '1000|500500'
+
+setup_say "Taking a backup, and destroying all three disks"
+backup=$(ask "$members" '.backup nightly')
+mv "$backup" "$dir/backup"
 for id in 1 2 3; do
-  totals=$(ask "$(member "$id")" 'SELECT count(*), sum(amount) FROM orders')
-  setup_note "member $id: $totals"
-  [[ $totals == '1000|500500' ]] || setup_fail "Member $id should have 1000|500500. The logs are in $dir."
+  crash "$id"
+  rm -rf "$dir/member-$id"
 done
+
+setup_say "Restoring the backup on member 1, starting all as usual, and inserting one more order"
+"$program" restore "$dir/backup" "$dir/member-1"
+for id in 1 2 3; do start "$id"; done
+await_ready
+ask "$members" 'INSERT INTO orders (amount) VALUES (500)'
+check_totals '1001|501000'
 setup_say "Every member has each order once. Data and logs are in $dir."

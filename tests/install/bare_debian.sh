@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs quorate's two .deb packages in a bare chroot of this machine's Debian release, and builds the README's snippet
+# Installs quorate's two .deb packages in a bare chroot of this machine's Debian release, and builds durable_counter
 # and two examples there. The script also starts three nodes with the systemd unit's command and environment file.
 # Without the package libquorate-dev, it builds nothing. `ways.sh packages` builds the packages, and runs:
 #

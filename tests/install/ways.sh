@@ -4,7 +4,7 @@
 #   tests/install/ways.sh WAY[+WAY...] [quorum|member|service|node]      for example: fetchcontent+conda+shared node
 #
 # These ways build and run an application outside the checkout, and check that quorate adds no compiler flags to it. The
-# second argument is the library that it links; with `service`, the application is the README's snippet.
+# second argument is the library that it links; with `service`, the application is durable_counter.
 #
 #   installed      from `cmake --install` (the default)
 #   fetchcontent   from the checkout's last commit, by a git URL
@@ -19,7 +19,7 @@
 #
 #   debian12, debian13   the election benchmark, the three-node cluster and tests/run.sh, from the last commit
 #   unprivileged         the first two as a user without root, with conda-forge's packages; needs micromamba
-#   packages             the Debian packages, with the README's snippet and the systemd unit
+#   packages             the Debian packages, with durable_counter and the systemd unit
 #
 # Applications are unoptimised: `quorum` takes about 1 CPU minute and `node` about 5. Set QUORATE_WAYS_DIR to a
 # directory to keep the builds between runs.
