@@ -25,9 +25,9 @@ namespace quorate::member_options_test {
 namespace {
 
 using matchers::Contains;
-constexpr absl::Duration kPatience = absl::Seconds(60);
+constexpr absl::Duration kLongWait = absl::Seconds(60);
 
-struct Tally final : StateMachine {
+struct HaltingCount final : StateMachine {
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     count += static_cast<int>(records.size());
     return records.back().data == "halt" ? absl::InternalError("it broke") : absl::OkStatus();
@@ -68,7 +68,7 @@ struct Site {
 
   testing::TempDir root;
   std::vector<int> ports = testing::FreePorts(4);
-  std::array<Tally, 4> tallies;
+  std::array<HaltingCount, 4> tallies;
   TlsCertificate authority = MakeCertificateAuthority({"ca"}).value();
 };
 
@@ -88,13 +88,13 @@ TEST_CASE("Members on their own log store and transport found, restart and repla
     CHECK(members[id]->port() == 0);
   };
   for (const int id : {1, 2, 3}) start(id);
-  for (const int id : {1, 2, 3}) REQUIRE(members[id]->Write("x", kPatience).status() == absl::OkStatus());
-  for (const int id : {1, 2, 3}) REQUIRE(members[id]->WaitUntilReady(kPatience).ok());
+  for (const int id : {1, 2, 3}) REQUIRE(members[id]->Write("x", kLongWait).status() == absl::OkStatus());
+  for (const int id : {1, 2, 3}) REQUIRE(members[id]->WaitUntilReady(kLongWait).ok());
   members = {};
   for (const char* folder : {"3", "log-3"}) std::filesystem::remove_all(site.root / folder);
   for (const int id : {1, 2, 3}) start(id);
   for (const int id : {1, 2, 3}) {
-    REQUIRE(members[id]->WaitUntilReady(kPatience) == absl::OkStatus());
+    REQUIRE(members[id]->WaitUntilReady(kLongWait) == absl::OkStatus());
     CHECK(site.tallies[id].count == 3);
   }
 }
@@ -161,7 +161,7 @@ TEST_CASE("A remote client meets authorize and validate") {
   const auto write = [&](const char* user, const char* record) {
     const auto client =
         ProposalClient::Create({.servers = {{"", "127.0.0.1", member->port()}}, .tls = site.Tls({user})}).value();
-    return Await<absl::StatusOr<Proposed>>([&](auto done) { client->Propose(record, {kPatience}, std::move(done)); })
+    return Await<absl::StatusOr<Proposed>>([&](auto done) { client->Propose(record, {kLongWait}, std::move(done)); })
         .status();
   };
   CHECK(write("writer", "x") == absl::OkStatus());
@@ -198,7 +198,7 @@ TEST_CASE("RunUntilSignalled ends at a halt and at a shutdown, and puts the hand
   struct sigaction before = {};
   struct sigaction after = {};
   sigaction(SIGTERM, nullptr, &before);
-  (halts ? member->Write("halt", kPatience).status() : member->Shutdown(kPatience)).IgnoreError();
+  (halts ? member->Write("halt", kLongWait).status() : member->Shutdown(kLongWait)).IgnoreError();
   CHECK_THAT(member->RunUntilSignalled().ToString(), Contains(halts ? "it broke" : "OK"));
   sigaction(SIGTERM, nullptr, &after);
   CHECK((before.sa_handler == after.sa_handler));
