@@ -29,6 +29,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -98,6 +100,20 @@ struct QuorumMemberOptions {
 // kInvalidArgument if the list is empty or malformed, or repeats an id or an address.
 absl::StatusOr<std::vector<Voter>> ParseMembers(absl::string_view text);
 
+namespace internal {
+template <typename T>
+struct WithStatus {
+  using Type =
+      std::conditional_t<std::is_void_v<T> || std::is_same_v<T, absl::Status>, absl::Status, absl::StatusOr<T>>;
+};
+template <typename T>
+struct WithStatus<absl::StatusOr<T>> : WithStatus<T> {};
+}  // namespace internal
+
+// The result of QuorumMember::Read: StatusOr<T> if the function returns T or StatusOr<T>, and otherwise a Status.
+template <typename F>
+using ReadResult = typename internal::WithStatus<std::remove_cvref_t<std::invoke_result_t<F&>>>::Type;
+
 class QuorumMember {
  public:
   // Blocks while the log is recovered. If a step fails, Open closes everything that it has opened, and returns that
@@ -115,6 +131,52 @@ class QuorumMember {
   absl::Status WaitUntilReady(absl::Duration timeout);
   // Calls QuorumNode::Shutdown, then closes the port. The destructor releases the directory.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
+
+  // ---- On any member, through elections (docs/manual/writing-and-reading.md). The forms without `done` block, and
+  // fail with kRefused inside a callback of the node or its state machine.
+
+  // Replicates the record exactly once, and returns what Apply left as its result, once it is applied here. After an
+  // error, OutcomeOf says whether the record may still take effect. QuorumNode::Write takes several records.
+  absl::StatusOr<std::string> Write(std::string record, absl::Duration timeout = absl::Seconds(5));
+  void Write(std::string record, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done,
+             absl::Duration timeout = absl::Seconds(5));
+
+  // Runs `read` on the apply thread, once the state has every write that had completed anywhere before this call. An
+  // exception of `read` becomes the call's error.
+  template <typename F>
+  ReadResult<F> Read(F read, absl::Duration timeout = absl::Seconds(5)) {
+    ReadResult<F> result;
+    const absl::Status ran = RunReadAndWait([&] { result = ResultOf(read); }, timeout);
+    if (!ran.ok()) result = ran;
+    return result;
+  }
+  template <typename F>
+  void Read(F read, absl::AnyInvocable<void(ReadResult<F>) &&> done, absl::Duration timeout = absl::Seconds(5)) {
+    const auto result = std::make_shared<ReadResult<F>>();
+    RunRead([result, read = std::move(read)]() mutable { *result = ResultOf(read); }, timeout,
+            [result, done = std::move(done)](const absl::Status& ran) mutable {
+              if (!ran.ok()) *result = ran;
+              if (done) std::move(done)(std::move(*result));
+            });
+  }
+
+  // QuorumNode::SetVoters, for a list as ParseMembers reads it. Start the new members first, with that list.
+  absl::Status SetMembers(absl::string_view members, VoterChangeOptions options = {});
+  // See QuorumNode::CompareReplicas.
+  absl::StatusOr<ReplicaComparison> CompareReplicas(absl::Duration timeout = absl::Seconds(30));
+
+ private:
+  template <typename F>
+  static ReadResult<F> ResultOf(F& read) {
+    if constexpr (std::is_void_v<std::invoke_result_t<F&>>) {
+      read();
+      return absl::OkStatus();
+    } else {
+      return read();
+    }
+  }
+  void RunRead(absl::AnyInvocable<void()> read, absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
+  absl::Status RunReadAndWait(absl::AnyInvocable<void()> read, absl::Duration timeout);
 };
 
 }  // namespace quorate

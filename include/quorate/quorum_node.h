@@ -17,12 +17,13 @@
 // code; they may call any method here. Two can't do there what they do elsewhere: Shutdown refuses (kRefused), and a
 // node that is destroyed by its own callback ends behind its back (docs/manual/application-process.md). A callback that
 // is null means that you don't care. Should your code keep the apply thread for longer than timeouts.apply_stall while
-// committed records wait, a call whose deadline has passed ends on another thread, with an error. Nothing else ever
-// runs beside Apply.
+// committed records wait, a call whose deadline has passed ends on another thread, with an error. Nothing else but
+// QuorumOptions::validate ever runs beside Apply.
 #ifndef QUORATE_QUORUM_NODE_H_
 #define QUORATE_QUORUM_NODE_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -41,6 +42,7 @@
 #include "quorate/metrics.h"
 #include "quorate/quorum_level.h"
 #include "quorate/quorum_types.h"
+#include "quorate/replica_comparison.h"
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
 #include "quorate/transport.h"
@@ -87,6 +89,13 @@ struct QuorumOptions {
   bool existing_state = false;
   // This node raises the quorum's level no higher (quorate/quorum_level.h). It doesn't lower a level that has risen.
   int level_max = kQuorumLevelMax;
+  // The leader shows it each record before it appends it. An error or an exception refuses the whole proposal with
+  // kInvalidArgument. It runs on any thread, also beside Apply, and holds up the node: let it be a quick function of
+  // the record alone.
+  std::function<absl::Status(absl::string_view record)> validate = {};
+  // Returns a checksum of the whole state, for CompareReplicas: at most 1,024 bytes, and equal for equal states. It
+  // runs on the apply thread, between two calls of Apply. An error or an exception costs only that comparison.
+  std::function<absl::StatusOr<std::string>()> digest = {};
 };
 
 // What the node runs on. Pointers outlive the node; unique_ptrs are the node's.
@@ -208,7 +217,8 @@ class QuorumNode {
   // with one terminal status and may be repeated: what is so already is OK. The refusals are in docs/manual/errors.md.
   // Adds a voter once its endpoint answers as that replica and it has caught up as an observer.
   virtual void AddVoter(Voter voter, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
-  // Removes a voter, the leader itself included, unless the rest could not go on without it.
+  // Removes a voter, the leader itself included, unless the rest could not go on without it. A key without a
+  // directory, such as {NodeId(3)}, means the voter with that id.
   virtual void RemoveVoter(ReplicaKey key, VoterChangeOptions options,
                            absl::AnyInvocable<void(absl::Status) &&> done) = 0;
   // Hands leadership to `to`, or to the best voter: takes no proposals, waits until it has everything, and lets it
@@ -246,6 +256,21 @@ class QuorumNode {
   // The same without waiting, for hosts that have no thread to spare: `done` runs once, on a thread of the node, when
   // it takes part no more. The node is then to be destroyed, but not by `done`.
   virtual void ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
+
+  // ---- On any member (docs/manual/writing-and-reading.md). Each call follows the leader through elections until its
+  // timeout, and fails with kUnsupportedVersion if it needs a member that runs an older release.
+  // Like Propose, and applies the records once however often they have to be sent. OK: they are applied here. Writes
+  // that overlap may be applied in any order. Leave `id` and `expected_epoch` unset.
+  virtual void Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done);
+  // Adds and removes one voter at a time until the voters are these. Their keys need no directory. Start the new ones
+  // first. From then on no other node joins by itself. After an error the change may be half done: repeat the call.
+  virtual void SetVoters(std::vector<Voter> voters, VoterChangeOptions options,
+                         absl::AnyInvocable<void(absl::Status) &&> done);
+  // Collects QuorumOptions::digest from all voters and this member, at one offset.
+  virtual void CompareReplicas(absl::Duration timeout,
+                               absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&> done);
+  // Whether the calling thread is inside a callback or the state machine of this node, where it must not wait for it.
+  [[nodiscard]] virtual bool IsInCallback() const { return false; }
 };
 
 }  // namespace quorate

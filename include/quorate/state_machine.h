@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "quorate/types.h"
 
@@ -30,6 +31,9 @@ struct CommittedRecord {
   // Where to leave an answer for the proposer; null unless it waits on this node, or a client session
   // remembers the answer. Never let the state depend on whether it is null: the other nodes may see null.
   std::string* result = nullptr;
+  // When the leader appended the record, in whole milliseconds. It is the same on all members, and never falls along
+  // the log. InfinitePast until the quorum has a time, which needs level 3 (quorate/quorum_level.h).
+  absl::Time time = absl::InfinitePast();
 };
 
 // The leader, as this node knows it. `leader` is kNoNode while nobody is known.

@@ -5,6 +5,8 @@ quorate_room(quorum
           session_table.cc watchers.cc
           damaged_log.cc log_healer.cc repair_link.cc scrubber.cc snapshot_copy.cc start_repair.cc
           applier.cc apply_overload.cc
+          any_member.cc comparisons.cc leader_calls.cc replica_comparison.cc side_link.cc voter_clocks.cc
+          wanted_voters.cc writes.cc
           checkpoint_offer.cc checkpoint_stream.cc database.cc database_note.cc inline_executor.cc
   COLD_SOURCES quorum_recovery.cc new_quorum.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

@@ -8,6 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
+#include "quorum/digest_orders.h"
+#include "quorum/side_link.h"
 #include "raft/control_records.h"
 
 namespace quorate::quorum {
@@ -79,10 +81,27 @@ absl::Status Applier::AddChunk(const CommittedChunk& chunk) {
     while (own < waiters.size() && waiters[own]->base_offset < batch.end_offset()) ++own;
     if (is_resuming() && own > 0) return parts_.database->Misfit("a new proposal before that");
     absl::Status added = is_resuming() ? Pass(batch) : Add(batch, waiters.first(own));
+    if (added.ok() && !marks_.empty()) added = FlushAtMarks();
     if (!added.ok()) return added;
     waiters.remove_prefix(own);
   }
   return absl::OkStatus();
+}
+
+absl::Status Applier::FlushAtMarks() {
+  if (absl::Status flushed = Flush(); !flushed.ok()) return flushed;
+  for (const uint64_t token : std::exchange(marks_, {})) parts_.owner->ReachedMark(token, applied_.end);
+  return absl::OkStatus();
+}
+
+// M-112: the time is the highest stamp since the level's record. Snapshots and a database's note store it, so it is a
+// function of the log. Before that record they store the last stamp, as earlier releases do.
+void Applier::AdvanceTime(const Batch& batch) {
+  const int64_t stamp_ms = batch.header().append_time_ms;
+  added_time_ms_ = keeps_time_ ? std::max(added_time_ms_, stamp_ms) : stamp_ms;
+  if (raft::CarriesData(batch)) return;
+  const auto sets = raft::VoterSetsIn(batch);
+  if (sets.ok() && !sets->empty()) keeps_time_ = sets->back().second.notes().level >= kAnyMemberLevel;
 }
 
 absl::Status Applier::Add(const Batch& batch, absl::Span<const ProposalWaiterPtr> waiters) {
@@ -91,7 +110,7 @@ absl::Status Applier::Add(const Batch& batch, absl::Span<const ProposalWaiterPtr
     parts_.owner->BetweenCalls(applied_.end, /*is_inside_batch=*/false);
   }
   added_ = {batch.epoch(), batch.end_offset()};
-  added_time_ms_ = batch.header().append_time_ms;
+  AdvanceTime(batch);
   WaitingBatch& waiting = batches_.emplace_back(WaitingBatch{waiters, batch.base_offset()});
   if (raft::CarriesProposals(batch)) return AddSessionBatch(batch, &waiting);
   if (batch.kind() != BatchKind::kData) return absl::OkStatus();
@@ -103,11 +122,12 @@ absl::Status Applier::Add(const Batch& batch, absl::Span<const ProposalWaiterPtr
 // The database has this batch already. Only the sessions follow it, with the results from the database's note.
 absl::Status Applier::Pass(const Batch& batch) {
   const LogPosition end{batch.epoch(), batch.end_offset()};
-  absl::Status status = parts_.database->CheckFits(batch.base_offset(), end, batch.header().append_time_ms);
+  AdvanceTime(batch);
+  absl::Status status = parts_.database->CheckFits(batch.base_offset(), end, added_time_ms_);
   if (status.ok() && raft::CarriesProposals(batch)) status = AddSessionBatch(batch, nullptr);
   if (!status.ok()) return status;
   applied_ = end;
-  append_time_ms_ = batch.header().append_time_ms;
+  append_time_ms_ = added_time_ms_;
   return absl::OkStatus();
 }
 
@@ -124,6 +144,7 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
       continue;
     }
     if (proposal.id.has_value()) {
+      if (waiting != nullptr && proposal.id->session == kDigestMarkSession) marks_.push_back(proposal.id->sequence);
       if (std::optional<absl::StatusOr<Proposed>> response = sessions_.Admit(*proposal.id, proposal.offset)) {
         if (waiting != nullptr) skipped_.emplace(proposal.offset, Skipped{*proposal.id, *std::move(response)});
         continue;
@@ -142,8 +163,11 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
 }
 
 void Applier::AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data, std::string* results) {
+  const absl::Time time =
+      keeps_time_ && added_time_ms_ > 0 ? absl::FromUnixMillis(added_time_ms_) : absl::InfinitePast();
   for (size_t i = 0; i < data.size(); ++i) {
-    records_.push_back({base + static_cast<int64_t>(i), epoch, data[i], results == nullptr ? nullptr : results + i});
+    records_.push_back(
+        {base + static_cast<int64_t>(i), epoch, data[i], results == nullptr ? nullptr : results + i, time});
   }
 }
 
@@ -183,7 +207,11 @@ absl::Status Applier::CallApply(absl::Span<const CommittedRecord> records) {
       },
       [&] { return *parts_.abandoned ? absl::OkStatus() : parts_.machine->Apply(records); });
   call_size_.NoteCall(records.size(), parts_.clock->Now() - began);
-  return applied;
+  if (applied.ok()) return applied;
+  return MakeError(Reason::kHalted, Outcome::kUnknown,
+                   absl::StrCat(applied.message(),
+                                ". These records are committed: if one of them is bad, restart with "
+                                "an Apply that passes over it (docs/manual/writing-and-reading.md)"));
 }
 
 absl::Status Applier::Commit(bool has_records) {
@@ -288,7 +316,8 @@ absl::Status Applier::Load(const SnapshotToLoad& snapshot) {
   if (status.ok()) status = parts_.database == nullptr ? LoadWhole(snapshot) : LoadDatabase(snapshot);
   if (!status.ok()) return status;
   applied_ = snapshot.position;
-  append_time_ms_ = snapshot.append_time_ms;
+  append_time_ms_ = added_time_ms_ = snapshot.append_time_ms;
+  keeps_time_ = raft::VoterSet(snapshot.records->head().voters).notes().level >= kAnyMemberLevel;
   return absl::OkStatus();
 }
 

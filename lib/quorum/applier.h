@@ -40,6 +40,8 @@ class Applier {
     // The records below `end` are applied, and more follow at once. Inside a batch, the state may show half a proposal.
     virtual void BetweenCalls(Offset end, bool is_inside_batch) = 0;
     virtual void SessionsAreUsed() = 0;
+    // The state reflects exactly the records below `end`, whose last batch has a comparison's mark (digest_orders.h).
+    virtual void ReachedMark(uint64_t token, Offset end) = 0;
     // A snapshot would shorten the database's note.
     virtual void WantSnapshot() = 0;
     virtual void Fail(const absl::Status& cause) = 0;
@@ -91,6 +93,8 @@ class Applier {
   [[nodiscard]] bool is_resuming() const { return applied_.end < stored_.end; }
   absl::Status AddChunk(const CommittedChunk& chunk);
   absl::Status Add(const Batch& batch, absl::Span<const ProposalWaiterPtr> waiters);
+  void AdvanceTime(const Batch& batch);
+  absl::Status FlushAtMarks();
   absl::Status Pass(const Batch& batch);
   absl::Status AddSessionBatch(const Batch& batch, WaitingBatch* waiting);
   void AddRecords(Offset base, Epoch epoch, absl::Span<const absl::string_view> data, std::string* results);
@@ -107,7 +111,7 @@ class Applier {
   const Parts parts_;
   SessionTable sessions_;
   LogPosition applied_;
-  int64_t append_time_ms_ = 0;  // of the last applied batch
+  int64_t append_time_ms_ = 0;  // of the last applied batch; see AdvanceTime
   LogPosition stored_;          // Database::stored() at the start, until the log has reached it
   ApplyCallSize call_size_{parts_.apply_stall};
   Instant snapshot_wanted_at_;
@@ -119,6 +123,8 @@ class Applier {
   std::map<Offset, Skipped> skipped_;
   LogPosition added_;
   int64_t added_time_ms_ = 0;
+  bool keeps_time_ = false;  // the log has reached the level at which its time never falls
+  std::vector<uint64_t> marks_;
 };
 
 }  // namespace quorate::quorum

@@ -12,6 +12,7 @@
 #include "base/voter_check.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/digest_orders.h"
 #include "quorum/session_table.h"
 
 namespace quorate::quorum {
@@ -56,13 +57,6 @@ constexpr size_t kRecordFramingBytes = sizeof(uint32_t);
 // EndCalls and OnTime complete calls in portions of this size, so that the engine can handle other events in between.
 constexpr size_t kEndsPerTurn = 256;
 
-absl::Status CheckTimeout(absl::Duration timeout) {
-  if (timeout > absl::ZeroDuration() && timeout != absl::InfiniteDuration()) return absl::OkStatus();
-  return MakeError(
-      Reason::kInvalidArgument, Outcome::kNotApplied,
-      absl::StrCat("a timeout of ", absl::FormatDuration(timeout), " was given; it must be positive and finite"));
-}
-
 absl::Status CheckVoter(const VoterChange& change) {
   const auto bad = [&](absl::string_view what) {
     return MakeError(
@@ -75,21 +69,6 @@ absl::Status CheckVoter(const VoterChange& change) {
   }
   if (change.kind == VoterChange::Kind::kRemove) return absl::OkStatus();
   if (change.voter.endpoints.empty()) return bad("has no endpoint, so the other voters couldn't reach it");
-  return absl::OkStatus();
-}
-
-absl::Status CheckProposal(const std::vector<std::string>& records, size_t* bytes) {
-  *bytes = 0;
-  for (const std::string& record : records) *bytes += record.size() + kRecordFramingBytes;
-  if (records.empty()) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a proposal needs at least one record");
-  }
-  if (*bytes > limits::kProposalBytesMax || records.size() > limits::kBatchRecordsMax) {
-    return MakeError(
-        Reason::kTooLarge, Outcome::kNotApplied,
-        absl::StrCat("a proposal of ", records.size(), " records and ", *bytes, " bytes is over the limit of ",
-                     limits::kBatchRecordsMax, " records and ", limits::kProposalBytesMax, " bytes"));
-  }
   return absl::OkStatus();
 }
 
@@ -120,6 +99,28 @@ absl::Status EncodeForSession(Proposal* proposal, uint32_t sessions_max) {
 }  // namespace
 
 // ---- Accepting calls ----
+
+absl::Status CheckTimeout(absl::Duration timeout) {
+  if (timeout > absl::ZeroDuration() && timeout != absl::InfiniteDuration()) return absl::OkStatus();
+  return MakeError(
+      Reason::kInvalidArgument, Outcome::kNotApplied,
+      absl::StrCat("a timeout of ", absl::FormatDuration(timeout), " was given; it must be positive and finite"));
+}
+
+absl::Status CheckProposal(const std::vector<std::string>& records, size_t* bytes) {
+  *bytes = 0;
+  for (const std::string& record : records) *bytes += record.size() + kRecordFramingBytes;
+  if (records.empty()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a proposal needs at least one record");
+  }
+  if (*bytes > limits::kProposalBytesMax || records.size() > limits::kBatchRecordsMax) {
+    return MakeError(
+        Reason::kTooLarge, Outcome::kNotApplied,
+        absl::StrCat("a proposal of ", records.size(), " records and ", *bytes, " bytes is over the limit of ",
+                     limits::kBatchRecordsMax, " records and ", limits::kProposalBytesMax, " bytes"));
+  }
+  return absl::OkStatus();
+}
 
 absl::Status Calls::Refusal() const {
   if (!context_.fault.ok()) {
@@ -156,6 +157,9 @@ absl::Status Calls::Refusal() const {
 // That check keeps the follower from forwarding a session's proposal to a leader that is too old.
 absl::Status Calls::CheckSessionReaders(bool is_active) const {
   if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
+  // A risen level shuts the older releases out, so a member that is down needn't be heard.
+  if (context_.core->level().latest > kQuorumLevelMin && peers_.versions().least_announced() >= kSessionsLevel)
+    return absl::OkStatus();
   const NodeId leader = context_.core->leader().id;
   if (leader == kNoNode) return absl::OkStatus();
   const bool leads = leader == context_.options.self.id;
@@ -170,12 +174,23 @@ absl::Status Calls::CheckSessionReaders(bool is_active) const {
                                 least.node.value(), " is older or hasn't connected yet: upgrade or start it"));
 }
 
+// Only the leader judges, because the other members may run another version of the application.
+absl::Status Calls::Validate(const Proposal& proposal) const {
+  if (!context_.options.validate || !Refusal().ok()) return absl::OkStatus();
+  if (proposal.id.has_value() && proposal.id->session == kDigestMarkSession) return absl::OkStatus();
+  for (const std::string& record : proposal.records) {
+    const absl::Status valid = context_.options.validate(record);
+    if (!valid.ok()) return valid;
+  }
+  return absl::OkStatus();
+}
+
 void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
   auto waiter = std::make_shared<ProposalWaiter>();
   waiter->done = std::move(done);
   waiter->in_session = proposal.id.has_value();
-  absl::Status refusal;
-  if (waiter->in_session) refusal = EncodeForSession(&proposal, context_.options.sessions_max);
+  absl::Status refusal = Validate(proposal);
+  if (refusal.ok() && waiter->in_session) refusal = EncodeForSession(&proposal, context_.options.sessions_max);
   if (refusal.ok()) refusal = CheckProposal(proposal.records, &waiter->bytes);
   if (refusal.ok() && waiter->in_session) refusal = CheckSessionReaders(is_active);
   if (refusal.ok()) refusal = Refusal();
@@ -312,7 +327,8 @@ bool Calls::AppendProposals() {
     batch.push_back(std::move(waiter));
   }
   if (batch.empty()) return false;
-  const int64_t wall_ms = absl::ToUnixMillis(context_.dependencies.clock->WallNow());
+  const int64_t wall_ms =
+      clocks_ != nullptr ? clocks_->StampMs() : absl::ToUnixMillis(context_.dependencies.clock->WallNow());
   absl::StatusOr<Offset> appended = in_sessions ? context_.core->ProposeInSessions(context_.Now(), records, wall_ms)
                                                 : context_.core->Propose(context_.Now(), records, wall_ms);
   for (ProposalWaiterPtr& waiter : batch) {

@@ -33,10 +33,15 @@
 #include "quorum/peer_links.h"
 #include "quorum/pending.h"
 #include "quorum/pending_reads.h"
+#include "quorum/voter_clocks.h"
 
 namespace quorate::quorum {
 
 using CallDone = absl::AnyInvocable<void(absl::Status) &&>;
+
+absl::Status CheckTimeout(absl::Duration timeout);
+// Sets `bytes` to the size of the records in a batch.
+absl::Status CheckProposal(const std::vector<std::string>& records, size_t* bytes);
 
 // Tracks the calls whose outcome the Raft core decides: voter changes and leadership transfers.
 //
@@ -105,9 +110,11 @@ class Calls {
   PendingProposals& proposals() { return proposals_; }
   ApplyOverload& overload() { return overload_; }
   PendingReads& reads() { return reads_; }
+  void StampWith(const VoterClocks* clocks) { clocks_ = clocks; }
 
  private:
   [[nodiscard]] absl::Status CheckSessionReaders(bool is_active) const;
+  [[nodiscard]] absl::Status Validate(const Proposal& proposal) const;
   void FinishRead(raft::ReadOutcome outcome);
   [[nodiscard]] absl::Status UnknownFate(Reason reason, absl::string_view why) const;
 
@@ -115,6 +122,7 @@ class Calls {
   PeerLinks& peers_;
   Health& health_;
   LogDriver& log_;
+  const VoterClocks* clocks_ = nullptr;  // null: batches get this node's wall clock
 
   PendingProposals proposals_;
   ApplyOverload overload_{context_};

@@ -308,6 +308,12 @@ void Engine::Propose(Proposal proposal, ProposalDone done) {
   });
 }
 
+void Engine::Write(Proposal proposal, ProposalDone done) {
+  context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
+    any_member_.Write(std::move(proposal), std::move(done));
+  });
+}
+
 void Engine::ReadBarrier(absl::Duration timeout, ReadDone done) {
   context_.strand.Run(
       [this, timeout, done = std::move(done)]() mutable { calls_.ReadBarrier(timeout, std::move(done)); });
@@ -437,6 +443,7 @@ void Engine::Flush() {
     health_.AfterEvents();
     survey_.AfterEvents();
     calls_.EndCalls(feed_.applied_end());
+    any_member_.AfterEvents();
     snapshot_driver_.AdvanceSnapshots();
     AdvanceShutdown();
     // A sink that applies on the strand may have proposed something just now.
@@ -510,6 +517,7 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   if (effects.history_changed && context_.fault.ok()) {
     const raft::HistoryStatus history = context_.core->history();
     health_.LogHistory(history);
+    any_member_.SetHistory(history.id);
     context_.sink->HistoryChanged(history);
   }
   if (effects.halt.has_value()) Halt(*std::move(effects.halt));
@@ -553,7 +561,7 @@ void Engine::ArmTimer() {
   Instant next = context_.core->NextDeadline();
   if (context_.tenancy != nullptr && next < timer_armed_for_) next = context_.tenancy->Stretch(Now(), next);
   next = std::min({next, calls_.NextDeadline(), snapshot_schedule_.NextDeadline(snapshot_driver_.MayCapture()),
-                   feed_.ApplyStallDeadline()});
+                   feed_.ApplyStallDeadline(), any_member_.NextDeadline()});
   if (context_.stopping && !context_.stopped) next = std::min(next, resigned_ ? shutdown_deadline_ : drain_deadline_);
   // An armed timer that is early enough stays: it costs one needless look, re-arming costs a lock each event.
   if (next.is_infinite() || timer_armed_for_ <= next) return;
@@ -571,6 +579,7 @@ void Engine::OnTimer() {
   feed_.WatchApply();
   peers_.AgreeOnHostVersion();
   calls_.OnTime(now);
+  any_member_.OnTime(now);
   snapshot_schedule_.Expire(now);
 }
 
@@ -583,6 +592,7 @@ void Engine::Halt(absl::Status cause) {
   context_.Log(LogLevel::kError, "quorum", absl::StrCat("event=halt cause=\"", context_.fault.message(), "\""));
   const absl::Status refusal = calls_.Refusal();
   calls_.FailCalls(refusal, "this node stopped itself");
+  any_member_.FailAll(refusal);
   snapshot_schedule_.FailAll(refusal);
   if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
   if (context_.checkpoints != nullptr) context_.checkpoints->CancelWrite();
@@ -626,7 +636,8 @@ void Engine::ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl
 void Engine::AdvanceShutdown() {
   if (!context_.stopping || context_.stopped) return;
   const Instant now = Now();
-  if (!resigned_ && (calls_.proposals().empty() || now >= drain_deadline_ || !context_.fault.ok())) {
+  const bool is_drained = calls_.proposals().empty() && !any_member_.has_writes();
+  if (!resigned_ && (is_drained || now >= drain_deadline_ || !context_.fault.ok())) {
     resigned_ = true;
     if (context_.fault.ok()) context_.core->Resign(now, /*shutting_down=*/true);
     PerformEffects(TakeEffects());
@@ -643,6 +654,7 @@ void Engine::FinishShutdown(const absl::Status& result) {
   context_.stopped = true;
   const absl::Status refusal = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was shut down");
   calls_.FailCalls(refusal, "this node was shut down");
+  any_member_.FailAll(refusal);
   snapshot_schedule_.FailAll(refusal);
   if (context_.snapshots != nullptr) {
     context_.snapshots->CancelWrite();

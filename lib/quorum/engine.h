@@ -29,6 +29,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "quorate/quorum_node.h"
+#include "quorum/any_member.h"
 #include "quorum/calls.h"
 #include "quorum/commit_feed.h"
 #include "quorum/engine_context.h"
@@ -68,6 +69,7 @@ class Engine final {
   void RunOnStrand(Task task) { context_.strand.Run(std::move(task)); }
   void RunOnStrandAndWait(absl::AnyInvocable<void()> task) { context_.strand.RunAndWait(std::move(task)); }
   void Propose(Proposal proposal, ProposalDone done);
+  void Write(Proposal proposal, ProposalDone done);
   void ReadBarrier(absl::Duration timeout, ReadDone done);
   void ChangeVoters(VoterChange change, VoterChangeOptions options, CallDone done);
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
@@ -82,6 +84,7 @@ class Engine final {
   HostVersion LowestHostVersion();
   PeerVersions& versions() { return peers_.versions(); }
   LevelGate& level_gate() { return level_gate_; }
+  AnyMember& any_member() { return any_member_; }
   // Before Start: as SnapshotSchedule::ScaleWithState.
   void ScaleSnapshotsWithState() { snapshot_schedule_.ScaleWithState(); }
 
@@ -174,6 +177,7 @@ class Engine final {
   SnapshotDriver snapshot_driver_{context_, snapshot_schedule_, log_, feed_};
   RepairLink link_{context_.dependencies.transport.get(), &peers_,
                    [this](Message message) { OnRepairMessage(std::move(message)); }};
+  AnyMember any_member_{context_, peers_, link_, calls_, feed_};
   LogHealer healer_{context_, link_, feed_, snapshot_driver_};
   Scrubber scrubber_{context_, healer_, snapshot_driver_};
   std::unique_ptr<StartRepair> start_repair_;  // null unless the stores needed copies to open

@@ -17,6 +17,7 @@ namespace {
 
 // How long Shutdown waits silently, beyond its deadline, for a call of the host's code to return.
 constexpr absl::Duration kSilentWait = absl::Milliseconds(100);
+constexpr size_t kDigestBytesMax = 1024;
 
 absl::Status StatusOf(const absl::Status& result) { return result; }
 template <typename T>
@@ -41,6 +42,7 @@ std::unique_ptr<Executor> MakeApplyThread(const QuorumDependencies& dependencies
 
 HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenancy* tenancy)
     : state_machine_(dependencies.state_machine),
+      digest_(options.digest),
       log_sink_(dependencies.log_sink),
       clock_(dependencies.clock),
       apply_thread_(MakeApplyThread(dependencies)),
@@ -60,8 +62,19 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       });
     };
   }
+  if (options.validate) {
+    options.validate = [this, validate = std::move(options.validate)](absl::string_view record) {
+      const absl::Status valid = host_.Run([] { return std::string("the record's validation"); },
+                                           [&] { return abandoned_ ? absl::CancelledError() : validate(record); });
+      if (valid.ok()) return valid;
+      // The application's message may quote a record of any size.
+      return MakeError(abandoned_ ? Reason::kShuttingDown : Reason::kInvalidArgument, Outcome::kNotApplied,
+                       valid.message().substr(0, limits::kPeerTextBytesMax));
+    };
+  }
   engine_ = std::make_unique<Engine>(std::move(options), std::move(dependencies), static_cast<CommitSink*>(this));
   engine_->level_gate().Enable();
+  engine_->any_member().Enable();
   if (scales) engine_->ScaleSnapshotsWithState();
   if (inline_ != nullptr) engine_->ApplyInline();
   if (tenancy != nullptr) engine_->MoveInto(tenancy);
@@ -122,6 +135,27 @@ void HostNode::Propose(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr
                    Completing("a proposal's completion", timeout, Outcome::kUnknown, std::move(done)));
 }
 
+void HostNode::Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) {
+  const absl::Duration timeout = proposal.timeout;
+  engine_->Write(std::move(proposal), Completing("a write's completion", timeout, Outcome::kUnknown, std::move(done)));
+}
+
+void HostNode::SetVoters(std::vector<Voter> voters, VoterChangeOptions options,
+                         absl::AnyInvocable<void(absl::Status) &&> done) {
+  CallDone end = Completing("a voter change's completion", options.timeout, Outcome::kUnknown, std::move(done));
+  engine_->RunOnStrand([engine = engine_.get(), voters = std::move(voters), options, end = std::move(end)]() mutable {
+    engine->any_member().SetVoters(std::move(voters), options, std::move(end));
+  });
+}
+
+void HostNode::CompareReplicas(absl::Duration timeout,
+                               absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&> done) {
+  ComparisonDone end = Completing("a comparison's completion", timeout, Outcome::kNotApplied, std::move(done));
+  engine_->RunOnStrand([engine = engine_.get(), timeout, end = std::move(end)]() mutable {
+    engine->any_member().CompareReplicas(timeout, std::move(end));
+  });
+}
+
 void HostNode::ReadBarrier(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&> done) {
   engine_->ReadBarrier(timeout, Completing("a read's completion", timeout, Outcome::kNotApplied, std::move(done)));
 }
@@ -145,8 +179,10 @@ void HostNode::AddVoter(Voter voter, VoterChangeOptions options, absl::AnyInvoca
 }
 
 void HostNode::RemoveVoter(ReplicaKey key, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) {
-  engine_->ChangeVoters({VoterChange::Kind::kRemove, {key, {}}}, options,
-                        Completing("a voter change's completion", options.timeout, Outcome::kUnknown, std::move(done)));
+  CallDone end = Completing("a voter change's completion", options.timeout, Outcome::kUnknown, std::move(done));
+  engine_->RunOnStrand([engine = engine_.get(), key, options, end = std::move(end)]() mutable {
+    engine->any_member().RemoveVoter(key, options, std::move(end));
+  });
 }
 
 void HostNode::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
@@ -367,6 +403,20 @@ void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
   if (!WhyNotApplied().ok()) return;
   if (const absl::Status loaded = applier_.Load(snapshot); !loaded.ok()) return Fail(loaded);
   engine_->RunOnStrand([this, position = snapshot.position] { engine_->Loaded(position); });
+}
+
+void HostNode::ReachedMark(uint64_t token, Offset end) {
+  DigestOrders& orders = engine_->any_member().digest_orders();
+  if (!orders.IsOpen(token)) return;
+  absl::StatusOr<std::string> digest = absl::UnimplementedError("this member lacks that option");
+  const auto take = [&] {
+    if (digest_ && !abandoned_) digest = digest_();
+    if (!digest.ok() || digest->size() <= kDigestBytesMax) return digest.status();
+    return absl::OutOfRangeError(absl::StrCat("it has ", digest->size(), " bytes, the limit is ", kDigestBytesMax));
+  };
+  const absl::Status taken = host_.Run([] { return std::string("digest"); }, take, Reason::kRefused);
+  if (!taken.ok()) digest = taken;
+  orders.Fill(token, {end, std::move(digest)});
 }
 
 void HostNode::Progressed() {

@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -117,6 +118,11 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   absl::Status Start() override;
   void Propose(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override;
   void ReadBarrier(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&> done) override;
+  void Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override;
+  void SetVoters(std::vector<Voter> voters, VoterChangeOptions options,
+                 absl::AnyInvocable<void(absl::Status) &&> done) override;
+  void CompareReplicas(absl::Duration timeout,
+                       absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&> done) override;
   void ReadStale(absl::AnyInvocable<void(LogPosition) &&> read) override;
   void AddVoter(Voter voter, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) override;
   void RemoveVoter(ReplicaKey key, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) override;
@@ -166,6 +172,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void Progressed() override;
   void BetweenCalls(Offset end, bool is_inside_batch) override;
   void SessionsAreUsed() override { engine_->versions().Require(kSessionsLevel); }
+  void ReachedMark(uint64_t token, Offset end) override;
   void WantSnapshot() override;
   void Fail(const absl::Status& cause) override;
 
@@ -194,6 +201,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
                                                  absl::AnyInvocable<void(Result) &&> done);
 
   StateMachine* const state_machine_;
+  const std::function<absl::StatusOr<std::string>()> digest_;
   LeadershipWatchers watchers_;
   Leadership reported_;  // apply thread: what the state machine was told last
   std::shared_ptr<LogSink> log_sink_;

@@ -37,6 +37,7 @@ raft::VoterSet SoleVoter(const Survivor& survivor, Random& random) {
     }
   }
   raft::QuorumNotes notes = before.notes();
+  notes.is_closed = false;  // the other members rejoin by themselves
   notes.parent = std::exchange(notes.history, raft::DrawHistoryId(raft::HistoryOrigin::kRecovered, &random));
   return raft::VoterSet({sole}, std::move(removed), notes);
 }

@@ -10,6 +10,7 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/inline_executor.h"
+#include "quorum/side_link.h"
 #include "raft/probes.h"
 
 namespace quorate::quorum {
@@ -78,12 +79,14 @@ void PeerLinks::OnMessage(Message message) {
   // Messages are the most frequent event, so use Strand::Enter. It allocates no memory if the strand (the serial
   // executor) is idle.
   context_.strand.Enter([this, message = std::move(message)] {
-    if (context_.runs() && Admits(message)) context_.core->Receive(context_.Now(), message);
+    if (!context_.runs() || !Admits(message)) return;
+    if (side_ != nullptr && IsSideMessage(message)) return side_->OnSideMessage(message);
+    context_.core->Receive(context_.Now(), message);
   });
 }
 
 void PeerLinks::OnPeerMessagePart(const PeerMessagePart& part) {
-  if (!part.is_response) return;  // a member's requests are small
+  if (!part.is_response) return;  // the core's requests are small
   const InlineScope scope(context_.applies_inline);
   context_.strand.Enter([this, part] {
     if (context_.runs())
@@ -97,6 +100,7 @@ void PeerLinks::OnPeerConnected(NodeId peer) {
     const auto log = [&](absl::string_view lasts) { LogPeer("peer_connected", peer, lasts); };
     const auto lost = lost_peers_.find(peer);
     lost == lost_peers_.end() ? log("") : lost->second.Ends(context_.Now(), log);
+    if (side_ != nullptr) side_->OnConnected(peer);
     context_.core->PeerConnected(context_.Now(), peer);
   });
 }

@@ -86,7 +86,17 @@ struct LeastVersion {
 
 class PeerLinks final : public PeerHandler {
  public:
+  // Gets the messages that pass the core by (side_link.h), on the strand.
+  class SideHandler {
+   public:
+    virtual ~SideHandler() = default;
+    virtual void OnSideMessage(const Message& message) = 0;
+    virtual void OnConnected(NodeId peer) = 0;
+  };
+
   explicit PeerLinks(EngineContext& context) : context_(context) {}
+
+  void set_side_handler(SideHandler* handler) { side_ = handler; }
 
   // Applies the peer address changes and sends the messages that `effects` lists.
   void Send(raft::Effects& effects);
@@ -113,6 +123,7 @@ class PeerLinks final : public PeerHandler {
   void LogPeer(absl::string_view event, NodeId peer, absl::string_view lasts) const;
 
   EngineContext& context_;
+  SideHandler* side_ = nullptr;
 
   std::set<NodeId> connected_;  // peers that we have a connection to
   std::map<NodeId, LastingCondition> lost_peers_;

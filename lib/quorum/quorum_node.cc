@@ -210,6 +210,18 @@ class Handle final : public QuorumNode {
   void ReadBarrier(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&> done) override {
     node_->ReadBarrier(timeout, std::move(done));
   }
+  void Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override {
+    node_->Write(std::move(proposal), std::move(done));
+  }
+  void SetVoters(std::vector<Voter> voters, VoterChangeOptions options,
+                 absl::AnyInvocable<void(absl::Status) &&> done) override {
+    node_->SetVoters(std::move(voters), options, std::move(done));
+  }
+  void CompareReplicas(absl::Duration timeout,
+                       absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&> done) override {
+    node_->CompareReplicas(timeout, std::move(done));
+  }
+  [[nodiscard]] bool IsInCallback() const override { return node_->IsCalling(); }
   void ReadStale(absl::AnyInvocable<void(LogPosition) &&> read) override { node_->ReadStale(std::move(read)); }
   void AddVoter(Voter voter, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) override {
     node_->AddVoter(std::move(voter), options, std::move(done));
@@ -307,6 +319,24 @@ void QuorumNode::OpenSession(absl::Duration timeout, absl::AnyInvocable<void(abs
             if (!opened.ok()) return std::move(done)(opened.status());
             std::move(done)(SessionId{opened->epoch, opened->base_offset});
           });
+}
+
+void QuorumNode::Write(Proposal /*proposal*/, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) {
+  if (done)
+    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode lacks Write"));
+}
+
+void QuorumNode::SetVoters(std::vector<Voter> /*voters*/, VoterChangeOptions /*options*/,
+                           absl::AnyInvocable<void(absl::Status) &&> done) {
+  if (done)
+    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode lacks SetVoters"));
+}
+
+void QuorumNode::CompareReplicas(absl::Duration /*timeout*/,
+                                 absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&> done) {
+  if (done)
+    std::move(done)(
+        MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode lacks CompareReplicas"));
 }
 
 absl::Status QuorumNode::SetPriority(int /*priority*/) {

@@ -73,6 +73,7 @@ class RepairLink final : public PeerHandler {
   [[nodiscard]] const std::optional<TransportIdentity>& identity() const { return identity_; }
   void Ask(NodeId peer, const RepairRequest& request);
   void Answer(const Message& asked, RepairResponse response);
+  void Send(const ReplicaKey& to, IncarnationId asker, uint64_t request_id, MessageBody body);
 
  private:
   void OnMessage(Message message) override;
@@ -83,7 +84,6 @@ class RepairLink final : public PeerHandler {
     return others_->OnPeerIntroduced(peer, quorate_version);
   }
   absl::Status OnIntroduction(const PeerIntroduction& who) override { return others_->OnIntroduction(who); }
-  void Send(const ReplicaKey& to, IncarnationId asker, uint64_t request_id, MessageBody body);
 
   Transport* const transport_;
   PeerHandler* const others_;

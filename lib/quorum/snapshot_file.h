@@ -31,7 +31,7 @@ enum class SnapshotKind : uint8_t {
 
 struct SnapshotHead {
   LogPosition position;        // stands for everything below position.end
-  int64_t append_time_ms = 0;  // of the last batch below it; display only
+  int64_t append_time_ms = 0;  // the log's time at its end (M-112)
   raft::RecoveredState::VotersAt voters;
   uint64_t session_records = 0;  // the first records belong to client sessions, not to the state machine
   SnapshotKind kind = SnapshotKind::kWhole;

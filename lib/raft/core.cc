@@ -108,6 +108,13 @@ class CoreImpl final : public Core {
     Leader* const role = state_.As<Leader>();
     (role != nullptr ? role->level : state_.founding_level) = level;
   }
+  void AnnounceCommitsAtOnce() override {
+    Leader* const role = state_.As<Leader>();
+    if (role != nullptr && std::exchange(role->watermark_pace, {}).waits()) role->push_needed = true;
+  }
+  void CloseMembership() override {
+    if (Leader* role = state_.As<Leader>()) role->closes_membership = true;
+  }
   void HoldControlRecords(bool hold) override {
     if (Leader* role = state_.As<Leader>()) role->holds_control_records = hold;
   }

@@ -14,11 +14,18 @@ const Voter* Joining::ListedSelf() const {
   return nullptr;
 }
 
+// A host marks no disk as replaced, and takes only the replicas that a group has invited.
+bool Joining::IsClosedTo(NodeId node) const {
+  const VoterSet& voters = state_.voters_in_force();
+  return voters.notes().is_closed && !state_.config.links_are_monitored && !voters.KeepsSeatFor(node);
+}
+
 // M-50. A retired member still lists itself, and on an empty disk nothing else tells it from a member that lost its
 // disk.
 bool Joining::MayClaim(const Voter& listed) const {
   const ReplicaKey& self = state_.config.self;
   if (!listed.key.Matches(self)) return false;
+  if (state_.voters_in_force().notes().is_closed && state_.voters_in_force().KeepsSeatFor(self.id)) return true;
   const bool has_heard = heard_.epoch == state_.epoch;
   if (inherits_seat_ || (has_heard && heard_.list == LeadersList::kSame)) return true;
   // A host's groups move, so their lists mean nothing after the founding.
@@ -44,6 +51,7 @@ std::optional<VoterChange> Joining::WishedChange() const {
     if (wish.voter.endpoints.empty()) wish.voter.endpoints = own->endpoints;
     return wish.voter == *own ? std::nullopt : std::make_optional(std::move(wish));
   }
+  if (IsClosedTo(state_.config.self.id)) return std::nullopt;
   const Voter* const listed = ListedSelf();
   const Voter* const seat = listed != nullptr && MayClaim(*listed) ? listed : nullptr;
   // The configured address is the one that the others are known to reach. Without a listener name it isn't accepted.
@@ -109,6 +117,10 @@ std::string Joining::DescribeWait() const {
     return absl::StrCat("doesn't vote, because the voter set has its other directory ", lost->key.directory.ToString(),
                         ": remove that voter and add this node (quorate metadata-quorum remove-controller and "
                         "add-controller, or RemoveVoter and AddVoter)");
+  }
+  if (IsClosedTo(state_.config.self.id)) {
+    return "isn't among the members that were set, so it only observes: add it (SetMembers or AddVoter), or stop it if "
+           "it is retired";
   }
   if (seat() == Seat::kRemoved) {
     return absl::StrCat("is configured as a voter, but its directory ", state_.config.self.directory.ToString(),

@@ -47,6 +47,8 @@ class Joining {
   // Call it with each fetch response of the leader.
   void NoteLeader(const std::optional<Standing>& standing, Offset high_watermark);
   void NoteOwnElection() { committed_at_start_ = Offset(0); }  // a leader has missed nothing
+  // M-113: SetVoters has chosen the members, and this node is none of them.
+  bool IsClosedTo(NodeId node) const;
   Seat seat() const;
   std::string DescribeWait() const;  // a clause about this node; call it unless the seat is settled
 

@@ -43,6 +43,7 @@ void Membership::On(const Message& message, const VoterChangeRequest& request) {
   // A replica that lags may not know yet that it can't take the seat which it would empty.
   if (change.kind == VoterChange::Kind::kRemove && state_.voters_in_force().KeepsOut(message.from))
     return refuse(PeerError::kWrongVoter);
+  if (joining_.IsClosedTo(message.from.id)) return refuse(PeerError::kWrongVoter);
   const Progress* const seat = role->replicas.Find({message.from.id, DirectoryId()});
   if (seat != nullptr && seat->IsHeldByAnother(message.from.directory)) return refuse(PeerError::kWrongVoter);
   change.automatic = true;
@@ -171,11 +172,13 @@ void Membership::UpdateNotes(Leader& role) {
   const VoterSet& voters = state_.voters_in_force();
   const bool lacks_id = state_.config.keeps_history && voters.notes().history.is_zero();
   const int32_t host_version = role.host_version.value_or(voters.notes().host_version);
-  if (!lacks_id && host_version == voters.notes().host_version && role.level <= voters.notes().level) return;
+  const bool closes = role.closes_membership && !voters.notes().is_closed;
+  if (!lacks_id && !closes && host_version == voters.notes().host_version && role.level <= voters.notes().level) return;
   if (state_.high_watermark <= role.epoch_start || state_.committed_voters() != nullptr || transfers_.transferring())
     return;
   QuorumNotes notes = voters.notes();
   notes.host_version = host_version;
+  notes.is_closed |= closes;
   notes.level = std::max(notes.level, role.level);
   if (lacks_id)
     notes.history = state_.is_bound() ? state_.history() : DrawHistoryId(HistoryOrigin::kAdopted, state_.random);

@@ -16,6 +16,7 @@ constexpr NodeId kNoteNode{INT32_MAX};
 // The last four bytes of a note's directory id are "QRN" and a type: a HistoryOrigin, or one of those below.
 constexpr uint64_t kNoteTag = 0x51524E00, kNoteTagMask = 0xFFFFFF00, kNoteTypeMask = 0xFF;
 constexpr uint64_t kHostVersionNote = 4, kReplacedNote = 5, kLevelNote = 6;
+constexpr uint64_t kClosedNote = 9;
 
 bool IsNote(const ReplicaKey& key) {
   return key.id == kNoteNode && (key.directory.value().low() & kNoteTagMask) == kNoteTag;
@@ -68,6 +69,7 @@ QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed) {
     if (!IsNote(key)) continue;
     const Uuid& value = key.directory.value();
     const uint64_t type = value.low() & kNoteTypeMask;
+    if (type == kClosedNote) notes.is_closed = true;
     if (type == kHostVersionNote) notes.host_version = static_cast<int32_t>(value.high() & INT32_MAX);
     if (type == kLevelNote) notes.level = static_cast<int16_t>(value.high() & INT16_MAX);
     if (type == kReplacedNote) notes.replaced = ReplacedIn(WithoutNotes(removed), key);
@@ -88,6 +90,7 @@ std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumN
   for (const HistoryId& id : {notes.parent, notes.history}) {
     if (!id.is_zero()) entries.push_back({kNoteNode, DirectoryId(id.value())});
   }
+  if (notes.is_closed) entries.push_back(MakeNote(kClosedNote, 1));
   if (notes.host_version > 0) entries.push_back(MakeNote(kHostVersionNote, notes.host_version));
   if (notes.level > 0) entries.push_back(MakeNote(kLevelNote, notes.level));
   const size_t room = limits::kRemovedVotersMax - entries.size() - (notes.replaced.empty() ? 0 : 1);

@@ -38,6 +38,7 @@ struct QuorumNotes {
   // A leader of release 0.4 drops the following notes when it removes a voter or changes a note.
   int16_t level = 0;                      // quorate/quorum_level.h; 0: it has never risen
   std::vector<ReplicaKey> replaced = {};  // the removed replicas that gave way to another disk of their node
+  bool is_closed = false;                 // SetVoters has chosen the members, so no other node joins by itself (M-113)
   friend bool operator==(const QuorumNotes&, const QuorumNotes&) = default;
 };
 

@@ -163,6 +163,7 @@ struct Leader {
   std::optional<RunningChange> change;
   std::optional<int32_t> host_version;  // that the log is to note as agreed
   int16_t level = 0;                    // likewise, unless the log has a higher one
+  bool closes_membership = false;       // likewise
   bool holds_control_records = false;   // the driver has promised the next offsets
 
   SnapshotReads snapshot_reads;

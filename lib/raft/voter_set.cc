@@ -49,6 +49,16 @@ bool VoterSet::WasRemoved(const ReplicaKey& key) const {
   return std::find(packed_.begin(), packed_.end(), key) != packed_.end();
 }
 
+const ReplicaKey* VoterSet::LastRemovedOf(NodeId id) const {
+  const auto last = std::find_if(packed_.rbegin(), packed_.rend(), [&](const ReplicaKey& key) { return key.id == id; });
+  return last == packed_.rend() ? nullptr : &*last;
+}
+
+bool VoterSet::KeepsSeatFor(NodeId id) const {
+  const ReplicaKey* const last = LastRemovedOf(id);
+  return FindById(id) != nullptr || (last != nullptr && WasReplaced(*last));
+}
+
 const Voter* VoterSet::Find(const ReplicaKey& key) const {
   const Voter* voter = FindById(key.id);
   return voter != nullptr && voter->key.Matches(key) ? voter : nullptr;

@@ -47,6 +47,10 @@ class VoterSet {
   [[nodiscard]] bool WasReplaced(const ReplicaKey& key) const { return std::ranges::count(notes_.replaced, key) > 0; }
   // M-36: only an operator can add it again.
   [[nodiscard]] bool KeepsOut(const ReplicaKey& key) const { return WasRemoved(key) && !WasReplaced(key); }
+  // The replica of this node that was removed last, or null.
+  [[nodiscard]] const ReplicaKey* LastRemovedOf(NodeId id) const;
+  // The node votes, or has given up its seat only for a new disk of its own.
+  [[nodiscard]] bool KeepsSeatFor(NodeId id) const;
   [[nodiscard]] size_t size() const { return voters_.size(); }
   [[nodiscard]] bool empty() const { return voters_.empty(); }
   // The voter that `key` names, or null.

@@ -1,6 +1,6 @@
 # member: a quorum node with its directory and its port.
 if(QUORATE_TCP)
-  quorate_room(member SOURCES quorum_member.cc safe_start.cc DEPENDS quorate::tcp quorate::quorum)
+  quorate_room(member SOURCES member_calls.cc quorum_member.cc safe_start.cc DEPENDS quorate::tcp quorate::quorum)
 endif()
 
 # service: proposals and reads from outside of the quorum's processes, over gRPC: the server's and the client's end.

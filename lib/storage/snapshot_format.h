@@ -55,7 +55,7 @@ inline constexpr size_t kSnapshotQuorumStateBytesMax = 1u << 20;
 
 struct SnapshotHeader {
   LogPosition id;
-  int64_t last_append_time_ms = 0;  // of the last batch that the snapshot stands for; for display
+  int64_t last_append_time_ms = 0;  // of the last batch that the snapshot stands for
   std::string quorum_state;
   friend bool operator==(const SnapshotHeader&, const SnapshotHeader&) = default;
 };

@@ -49,6 +49,14 @@ if(lacks_client)
   set_tests_properties(${tests} PROPERTIES DISABLED ON)
 endif()
 
+add_executable(counter_member counter_member.cc)
+target_link_libraries(counter_member PRIVATE quorate::member absl::synchronization quorate_build_flags)
+quorate_optimize_lightly(counter_member)
+add_test(NAME operations_any_member
+  COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/any_member.py $<TARGET_FILE:counter_member>)
+set_tests_properties(operations_any_member PROPERTIES LABELS cluster)
+quorate_timeout(operations_any_member 600)
+
 find_package(SQLite3)
 if(QUORATE_BUILD_EXAMPLES AND SQLite3_FOUND)
   add_test(NAME operations_rounds_sqlite

@@ -152,7 +152,7 @@ TEST_CASE("voter changes are idempotent, and each refusal has its reason", "[quo
   CHECK(ReasonOf(cluster.RemoveVoter(leader, {NodeId(9), DirectoryId(Uuid(5, 9))})) == Reason::kVoterNotFound);
   // What makes no sense.
   CHECK(ReasonOf(cluster.RemoveVoter(leader, {NodeId(-1), DirectoryId(Uuid(5, 9))})) == Reason::kInvalidArgument);
-  CHECK(ReasonOf(cluster.RemoveVoter(leader, {NodeId(2), DirectoryId()})) == Reason::kInvalidArgument);
+  CHECK(ReasonOf(cluster.RemoveVoter(leader, {kNoNode, DirectoryId()})) == Reason::kInvalidArgument);
   VoterChangeOptions options;
   options.timeout = absl::ZeroDuration();
   CHECK(ReasonOf(cluster.RemoveVoter(leader, cluster.At(other).key, options)) == Reason::kInvalidArgument);

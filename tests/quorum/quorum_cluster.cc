@@ -42,6 +42,7 @@ absl::Status Adder::Apply(absl::Span<const CommittedRecord> records) {
     if (!absl::SimpleAtoi(record.data, &number)) return absl::InvalidArgumentError("not a number");
     sum += number;
     applied.emplace_back(record.data);
+    last_time = record.time;
     if (record.result != nullptr) *record.result = absl::StrCat(sum);
   }
   return absl::OkStatus();

@@ -31,6 +31,7 @@ class Adder final : public StateMachine {
 
   int64_t sum = 0;
   std::vector<std::string> applied;
+  absl::Time last_time;
   std::vector<Leadership> leaderships;
   std::optional<std::string> fails_at;   // returns an error at this record
   std::optional<std::string> throws_at;  // throws at this record

@@ -35,6 +35,7 @@ provide 0.4.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
 provide 0.4.0 replicated_kv --quick
 "$SETUP_PYTHON" -B "$here/../operations/mixed_quorum.py" "$SETUP_BUILD/examples/replicated_kv/replicated_kv" "$old"
+"$SETUP_PYTHON" -B "$here/../operations/any_member.py" "$SETUP_BUILD/tests/operations/counter_member" --old "$old"
 if $only_last; then exit 0; fi
 provide 0.3.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"

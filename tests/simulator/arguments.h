@@ -37,6 +37,7 @@ struct Arguments {
   bool members = false;
   bool far_links = false;
   bool static_voters = false;
+  bool writers = false;
   bool disasters = false;
   uint64_t failures_max = 5;
 };

@@ -14,6 +14,7 @@
 #include "simulator/sections.h"
 #include "simulator/slow_members.h"
 #include "simulator/tally.h"
+#include "simulator/writers.h"
 
 namespace quorate::testing::simulator {
 namespace {
@@ -58,6 +59,10 @@ class Batch {
         Note(plan, RunMemberChanges(*seed, OptionsOf(arguments_)));
         continue;
       }
+      if (arguments_.writers) {
+        Note(plan, RunWriters(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.rot) DrawRot(&plan);
       if (arguments_.static_voters) DrawStaticVoters(&plan);
       if (arguments_.lasting) DrawLasting(&plan);
@@ -84,8 +89,10 @@ class Batch {
       }
       TellProgress();
     }
-    // A run of disasters, member changes or slow members has no plan to shrink. The report lists its failure.
-    if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow) return;
+    // A run of a supervised quorum has no plan to shrink. The report lists its failure.
+    if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow ||
+        arguments_.writers)
+      return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));
   }

@@ -42,6 +42,7 @@ int Main(int argc, char** argv) {
   parser.Add("!--no-shrink", &arguments.shrink, "report failures as they were drawn");
   parser.Add("--slow", &arguments.slow, "the disk or state machine of one member, or of all, turns slow");
   parser.Add("--rot", &arguments.rot, "logs and snapshots are damaged again and again");
+  parser.Add("--writers", &arguments.writers, "clients call Write on every member, and an operator calls SetVoters");
   parser.Add("--hashes", &arguments.hashes, "print the trace hash of each seed");
   parser.Add("--sessions", &arguments.sessions, "clients repeat their proposals in sessions");
   parser.Add("--database", &arguments.database, "the state is on disk, as a DiskStateMachine; includes --sessions");

@@ -12,6 +12,7 @@
 #include "simulator/disasters.h"
 #include "simulator/member_changes.h"
 #include "simulator/sections.h"
+#include "simulator/writers.h"
 #include "testing/simulator/plan.h"
 #include "testing/simulator/run.h"
 
@@ -77,6 +78,10 @@ const std::vector<Mutant>& Mutants() {
       {"D-01", "the log is trimmed before the database is synced", ""},
       {"D-02", "a restart applies records that the database has", "I-20 I-23"},
       {"D-03", "a database's note lacks the results of the sessions", ""},
+      {"W-01", "a write loses its number on the way to the leader", "I-110"},
+      {"W-02", "a write that got no answer is called not applied", "I-110"},
+      {"W-03", "a write returns before its own member has applied it", "I-110"},
+      {"W-04", "a leader stamps records by its own clock alone", "I-111"},
       {"F-D09", "a failed sync is taken for a success", ""},
       {"F-D09b", "a failed write counts as one that is on the disk", ""},
   };
@@ -94,9 +99,10 @@ Hunt HuntFor(const Mutant& mutant, uint64_t first, uint64_t seeds_max) {
     if (absl::StartsWith(mutant.id, "S-")) DrawSessions(&plan);
     if (absl::StartsWith(mutant.id, "D-")) DrawDatabase(&plan);
     const bool needs_disasters = mutant.id == "H-02" || mutant.id == "M-44";
-    const RunResult result = absl::StartsWith(mutant.id, "L-") ? RunMemberChanges(seed, options)
-                             : needs_disasters                 ? RunDisasters(seed, options)
-                                                               : RunOwn(plan, options);
+    const RunResult result = absl::StartsWith(mutant.id, "L-")   ? RunMemberChanges(seed, options)
+                             : absl::StartsWith(mutant.id, "W-") ? RunWriters(seed, options)
+                             : needs_disasters                   ? RunDisasters(seed, options)
+                                                                 : RunOwn(plan, options);
     hunt.reached = hunt.reached || result.mutant_was_reached;
     if (!result.violation.has_value()) continue;
     hunt.seed = seed;

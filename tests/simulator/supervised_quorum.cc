@@ -19,15 +19,6 @@ constexpr ClusterId kSupervisedCluster{Uuid(0xc1, 0xd15a)};
 Endpoint EndpointOfMember(int index) { return {"CONTROLLER", absl::StrCat("node-", index), 9093}; }
 DirectoryId FixedDirectory(int index) { return DirectoryId(Uuid(0xd1, 1'000 + static_cast<uint64_t>(index))); }
 
-class OneRecord final : public SnapshotSource {
- public:
-  explicit OneRecord(std::string record) : record_(std::move(record)) {}
-  absl::StatusOr<std::optional<std::string>> Next() override { return std::exchange(record_, std::nullopt); }
-
- private:
-  std::optional<std::string> record_;
-};
-
 }  // namespace
 
 class SupervisedQuorum::Replica final : public StateMachine {
@@ -113,7 +104,7 @@ SupervisedQuorum::SupervisedQuorum(Scheduler* scheduler, uint64_t seed, const De
                       return !passes || passes(message);
                     },
                 .on_deliver = [](int /*node*/, const Message& /*message*/) {},
-                .is_paused = [](int /*node*/) { return false; }}) {
+                .is_paused = [this](int node) { return At(node).machine.paused(); }}) {
   for (int i = 0; i < deployment.voters; ++i) {
     members_.push_back(
         std::make_unique<Member>(scheduler, i, seed * 1'000 + static_cast<uint64_t>(i) * 10, deployment.latencies));

@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "quorate/quorum_node.h"
@@ -27,6 +28,15 @@
 namespace quorate::testing::simulator {
 
 using StateId = uint64_t;  // the number of the last applied record; 0 is the empty state
+
+class OneRecord final : public SnapshotSource {
+ public:
+  explicit OneRecord(std::string record) : record_(std::move(record)) {}
+  absl::StatusOr<std::optional<std::string>> Next() override { return std::exchange(record_, std::nullopt); }
+
+ private:
+  std::optional<std::string> record_;
+};
 
 struct Deployment {
   enum class Style : uint8_t {

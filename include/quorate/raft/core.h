@@ -379,6 +379,10 @@ class Core {
   virtual void HoldControlRecords(bool /*hold*/) {}
   // An event: `bytes` more of a response have arrived, and its rest is on its way (PeerHandler::OnPeerMessagePart).
   virtual void ReceiveResponsePart(Instant /*now*/, NodeId /*from*/, IncarnationId /*process*/, size_t /*bytes*/) {}
+  // Leader: a follower waits for the next commit, so the high watermark shouldn't wait for a batch to carry it.
+  virtual void AnnounceCommitsAtOnce() {}
+  // Leader, from level 3 on: notes in the log that a replica joins by itself only to replace a voter's lost disk.
+  virtual void CloseMembership() {}
 };
 
 }  // namespace quorate::raft

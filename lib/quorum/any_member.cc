@@ -1,0 +1,110 @@
+#include "quorum/any_member.h"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace quorate::quorum {
+
+AnyMember::AnyMember(EngineContext& context, PeerLinks& peers, RepairLink& link, Calls& calls, CommitFeed& feed)
+    : context_(context),
+      peers_(peers),
+      calls_(calls),
+      feed_(feed),
+      link_(context, peers, link),
+      desk_(context, link_, std::bind_front(&AnyMember::Serve, this)) {}
+
+void AnyMember::Enable() {
+  is_enabled_ = true;
+  peers_.set_side_handler(this);
+  calls_.StampWith(&clocks_);
+}
+
+absl::Status AnyMember::Refusal(absl::Duration timeout) const {
+  return context_.runs() && context_.fault.ok() && !context_.stopping ? CheckTimeout(timeout) : calls_.Refusal();
+}
+
+void AnyMember::Write(Proposal proposal, ProposalDone done) {
+  if (absl::Status refusal = Refusal(proposal.timeout); !refusal.ok()) return std::move(done)(std::move(refusal));
+  writes_.Add(std::move(proposal), std::move(done));
+}
+
+void AnyMember::SetVoters(std::vector<Voter> voters, VoterChangeOptions options, CallDone done) {
+  if (absl::Status refusal = Refusal(options.timeout); !refusal.ok()) return std::move(done)(std::move(refusal));
+  absl::StatusOr<std::string> request = EncodeSetVotersCall(std::move(voters), options.dry_run);
+  if (!request.ok()) return std::move(done)(request.status());
+  caller_.Call(CallKind::kSetVoters, *std::move(request), context_.Now() + options.timeout,
+               [done = std::move(done)](const SideResult& result) mutable { std::move(done)(result.status()); });
+}
+
+void AnyMember::RemoveVoter(ReplicaKey key, VoterChangeOptions options, CallDone done) {
+  if (key.directory.is_zero() && key.id > kNoNode && calls_.Refusal().ok()) {
+    const absl::StatusOr<ReplicaKey> found = FindVoterToRemove(*context_.core, key.id);
+    if (!found.ok()) return std::move(done)(found.status());
+    key = *found;
+  }
+  calls_.ChangeVoters({VoterChange::Kind::kRemove, {key, {}}}, options, std::move(done));
+}
+
+void AnyMember::CompareReplicas(absl::Duration timeout, ComparisonDone done) {
+  if (absl::Status refusal = Refusal(timeout); !refusal.ok()) return std::move(done)(std::move(refusal));
+  comparisons_.Begin(timeout, std::move(done));
+}
+
+void AnyMember::Serve(CallKind kind, absl::string_view request, absl::Duration timeout, LeaderDesk::Reply reply) {
+  if (kind == CallKind::kSetVoters) return wanted_voters_.Serve(request, timeout, std::move(reply));
+  std::optional<Proposal> proposal = kind == CallKind::kPropose ? DecodeProposeCall(request) : std::nullopt;
+  if (!proposal.has_value()) return std::move(reply)(MalformedCall());
+  proposal->timeout = timeout;
+  // The core notes a new host version in its next turn, and holds the proposal until then.
+  if (proposal->host_version > context_.core->agreed_host_version()) context_.strand.Run([] {});
+  calls_.Propose(
+      *std::move(proposal),
+      [reply = std::move(reply)](const absl::StatusOr<Proposed>& proposed) mutable {
+        std::move(reply)(EncodeProposeResult(proposed));
+      },
+      /*is_active=*/feed_.applied_end() > context_.core->epoch_start());
+}
+
+void AnyMember::OnSideMessage(const Message& message) {
+  const std::optional<SideMessage> side = link_.Open(message);
+  if (!side.has_value() || !context_.fault.ok()) return;
+  switch (side->topic) {
+    case SideTopic::kCalls:
+      return side->is_answer ? caller_.Receive(*side) : desk_.Receive(*side);
+    case SideTopic::kClock:
+      return clocks_.Receive(*side);
+    case SideTopic::kDigest:
+      return comparisons_.Receive(*side);
+  }
+}
+
+void AnyMember::OnConnected(NodeId peer) {
+  if (!context_.fault.ok()) return;
+  clocks_.Ask(peer);
+  caller_.PeerConnected(peer);
+}
+
+void AnyMember::Step() {
+  if (!context_.fault.ok()) return;
+  writes_.Step(feed_.applied_end());
+  do {
+    desk_.SendResults([this](CallAttempt attempt, SideResult result) { caller_.OnResult(attempt, std::move(result)); });
+    caller_.Step();
+  } while (desk_.has_results());
+}
+
+void AnyMember::OnTime(Instant now) {
+  if (!is_enabled_ || !context_.fault.ok()) return;
+  clocks_.OnTime(now);
+  wanted_voters_.OnTime(now);
+}
+
+void AnyMember::FailAll(const absl::Status& why) {
+  caller_.FailAll(why);
+  writes_.FailCommitted(why);
+  comparisons_.Fail(why);
+}
+
+}  // namespace quorate::quorum

@@ -1,0 +1,68 @@
+// File: quorum/any_member.h
+//
+// Connects the calls that work on any member to the engine: writes, SetVoters and comparisons
+// (docs/internals/any-member.md). A Node's quorum has none of them.
+//
+// Use it only on the engine's strand.
+#ifndef QUORATE_QUORUM_ANY_MEMBER_H_
+#define QUORATE_QUORUM_ANY_MEMBER_H_
+
+#include <algorithm>
+#include <vector>
+
+#include "quorum/commit_feed.h"
+#include "quorum/comparisons.h"
+#include "quorum/voter_clocks.h"
+#include "quorum/wanted_voters.h"
+#include "quorum/writes.h"
+
+namespace quorate::quorum {
+
+class AnyMember final : private PeerLinks::SideHandler {
+ public:
+  AnyMember(EngineContext& context, PeerLinks& peers, RepairLink& link, Calls& calls, CommitFeed& feed);
+
+  // Call it before the start.
+  void Enable();
+
+  void Write(Proposal proposal, ProposalDone done);
+  void SetVoters(std::vector<Voter> voters, VoterChangeOptions options, CallDone done);
+  // Accepts a key without a directory.
+  void RemoveVoter(ReplicaKey key, VoterChangeOptions options, CallDone done);
+  void CompareReplicas(absl::Duration timeout, ComparisonDone done);
+  DigestOrders& digest_orders() { return comparisons_.orders(); }  // any thread
+
+  void AfterEvents() {
+    if (has_writes() || !caller_.empty() || desk_.has_results()) Step();
+  }
+  void OnTime(Instant now);
+  void SetHistory(HistoryId history) { link_.SetHistory(history); }
+  void FailAll(const absl::Status& why);
+  [[nodiscard]] bool has_writes() const { return !writes_.empty(); }
+  [[nodiscard]] Instant NextDeadline() const { return std::min(caller_.NextDeadline(), writes_.NextDeadline()); }
+
+ private:
+  void OnSideMessage(const Message& message) override;
+  void OnConnected(NodeId peer) override;
+  [[nodiscard]] absl::Status Refusal(absl::Duration timeout) const;
+  void Serve(CallKind kind, absl::string_view request, absl::Duration timeout, LeaderDesk::Reply reply);
+  void Step();
+
+  EngineContext& context_;
+  PeerLinks& peers_;
+  Calls& calls_;
+  CommitFeed& feed_;
+
+  bool is_enabled_ = false;
+  SideLink link_;
+  VoterClocks clocks_{context_, link_};
+  WantedVoters wanted_voters_{context_, calls_};
+  LeaderDesk desk_;
+  LeaderCaller caller_{context_, link_, calls_, desk_};
+  Writes writes_{context_, caller_};
+  Comparisons comparisons_{context_, link_, caller_};
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_ANY_MEMBER_H_

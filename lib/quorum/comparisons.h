@@ -1,0 +1,63 @@
+// File: quorum/comparisons.h
+//
+// QuorumNode::CompareReplicas. The calling member orders a digest from every voter, has the leader append a mark, and
+// asks until each voter has passed the mark. So all digests belong to one offset, while writes go on.
+//
+// Use it only on the engine's strand.
+#ifndef QUORATE_QUORUM_COMPARISONS_H_
+#define QUORATE_QUORUM_COMPARISONS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+
+#include "quorate/replica_comparison.h"
+#include "quorum/digest_orders.h"
+#include "quorum/leader_calls.h"
+
+namespace quorate::quorum {
+
+using ComparisonDone = absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&>;
+
+class Comparisons {
+ public:
+  Comparisons(EngineContext& context, SideLink& link, LeaderCaller& caller)
+      : context_(context), link_(link), caller_(caller) {}
+
+  void Begin(absl::Duration timeout, ComparisonDone done);
+  void Receive(const SideMessage& message);
+  void Fail(const absl::Status& why);
+  DigestOrders& orders() { return orders_; }
+
+ private:
+  enum class Question : uint8_t { kDigest = 0, kYouAgree = 1, kYouDiffer = 2 };
+  struct Member {
+    bool has_order = false;
+    std::optional<TakenDigest> taken = {};
+  };
+  struct Round {
+    uint64_t token;
+    Instant mark_by;
+    Instant deadline;
+    ComparisonDone done;
+    std::map<NodeId, Member> members = {};
+    bool is_marked = false;
+  };
+
+  [[nodiscard]] bool Runs(uint64_t token) const { return round_.has_value() && round_->token == token; }
+  void Step();
+  void Mark();
+  void Finish();
+  void Ask(NodeId node, Question question, uint64_t token);
+  void NoteVerdict(Question verdict);
+
+  EngineContext& context_;
+  SideLink& link_;
+  LeaderCaller& caller_;
+  DigestOrders orders_;
+  std::optional<Round> round_;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_COMPARISONS_H_

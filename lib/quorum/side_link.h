@@ -1,0 +1,76 @@
+// File: quorum/side_link.h
+//
+// The messages of level 3, and their way past the Raft core. They travel in a probe's opaque bytes, so every transport
+// that carries repairs carries them too (docs/internals/formats/side-messages.md).
+//
+// Use it only on the engine's strand.
+#ifndef QUORATE_QUORUM_SIDE_LINK_H_
+#define QUORATE_QUORUM_SIDE_LINK_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "base/little_endian.h"
+#include "quorum/engine_context.h"
+#include "quorum/peer_links.h"
+#include "quorum/repair_link.h"
+
+namespace quorate::quorum {
+
+// The level that has side messages, the time in records and the note of SetVoters.
+inline constexpr int16_t kAnyMemberLevel = 3;
+
+enum class SideTopic : uint8_t { kCalls = 1, kClock = 2, kDigest = 3 };
+
+// The process that has sent a message.
+struct SidePeer {
+  ReplicaKey replica = {};
+  IncarnationId process = {};
+};
+
+struct SideMessage {
+  SideTopic topic;
+  SidePeer from;
+  bool is_answer;
+  absl::string_view bytes;  // points into the Message
+};
+
+// The result of a call between members.
+using SideResult = absl::StatusOr<std::string>;
+
+void PutSized(absl::string_view bytes, std::string* out);
+absl::string_view TakeSized(ByteReader* in);
+void PutSideResult(const SideResult& result, std::string* out);
+SideResult TakeSideResult(ByteReader* in);
+// For a call or result whose bytes don't decode.
+absl::Status MalformedCall();
+
+bool IsSideMessage(const Message& message);
+
+class SideLink {
+ public:
+  SideLink(EngineContext& context, PeerLinks& peers, RepairLink& link)
+      : context_(context), peers_(peers), link_(link) {}
+
+  void SetHistory(HistoryId history) { history_ = history; }
+  // OK if `peer` understands side messages, kUnsupportedVersion if it doesn't, and kUnreachable until that is known.
+  [[nodiscard]] absl::Status Reaches(NodeId peer) const;
+  void Ask(NodeId peer, SideTopic topic, absl::string_view bytes);
+  void Answer(const SidePeer& peer, SideTopic topic, absl::string_view bytes);
+  // Returns nullopt for a message of another quorum or history, and for an answer to an earlier process.
+  [[nodiscard]] std::optional<SideMessage> Open(const Message& message) const;
+
+ private:
+  [[nodiscard]] Bytes Wrap(SideTopic topic, absl::string_view bytes) const;
+
+  EngineContext& context_;
+  PeerLinks& peers_;
+  RepairLink& link_;
+  HistoryId history_;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_SIDE_LINK_H_

@@ -1,0 +1,69 @@
+// The calls of a QuorumMember that work on any member. Its QuorumNode does the work.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "quorate/blocking.h"
+#include "quorate/quorum_member.h"
+#include "quorate/status.h"
+#include "quorum/guarded.h"
+
+namespace quorate {
+namespace {
+
+template <typename Result, typename Call>
+Result AwaitOutsideCallback(const QuorumNode& node, Call call) {
+  if (!node.IsInCallback()) return Await<Result>(std::move(call));
+  return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                   "a blocking call inside a callback or the state machine would wait for its own thread; use the form "
+                   "that takes a callback");
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> QuorumMember::Write(std::string record, absl::Duration timeout) {
+  return AwaitOutsideCallback<absl::StatusOr<std::string>>(
+      *node(), [&](auto done) { Write(std::move(record), std::move(done), timeout); });
+}
+
+void QuorumMember::Write(std::string record, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done,
+                         absl::Duration timeout) {
+  Proposal proposal{.timeout = timeout};
+  proposal.records.push_back(std::move(record));
+  node()->Write(std::move(proposal), [done = std::move(done)](absl::StatusOr<Proposed> written) mutable {
+    if (!done) return;
+    if (!written.ok()) return std::move(done)(written.status());
+    std::move(done)(std::move(written->results.front()));
+  });
+}
+
+void QuorumMember::RunRead(absl::AnyInvocable<void()> read, absl::Duration timeout,
+                           absl::AnyInvocable<void(absl::Status) &&> done) {
+  node()->ReadBarrier(
+      timeout, [read = std::move(read), done = std::move(done)](const absl::StatusOr<Offset>& barrier) mutable {
+        const auto run = [&] {
+          read();
+          return absl::OkStatus();
+        };
+        std::move(done)(barrier.ok() ? quorum::Guarded("the read failed", run, Reason::kRefused) : barrier.status());
+      });
+}
+
+absl::Status QuorumMember::RunReadAndWait(absl::AnyInvocable<void()> read, absl::Duration timeout) {
+  return AwaitOutsideCallback<absl::Status>(*node(),
+                                            [&](auto done) { RunRead(std::move(read), timeout, std::move(done)); });
+}
+
+absl::Status QuorumMember::SetMembers(absl::string_view members, VoterChangeOptions options) {
+  const absl::StatusOr<std::vector<Voter>> voters = ParseMembers(members);
+  if (!voters.ok()) return voters.status();
+  return AwaitOutsideCallback<absl::Status>(*node(),
+                                            [&](auto done) { node()->SetVoters(*voters, options, std::move(done)); });
+}
+
+absl::StatusOr<ReplicaComparison> QuorumMember::CompareReplicas(absl::Duration timeout) {
+  return AwaitOutsideCallback<absl::StatusOr<ReplicaComparison>>(
+      *node(), [&](auto done) { node()->CompareReplicas(timeout, std::move(done)); });
+}
+
+}  // namespace quorate

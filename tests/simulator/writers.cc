@@ -1,0 +1,342 @@
+#include "simulator/writers.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "quorate/status.h"
+#include "simulator/supervised_quorum.h"
+#include "testing/simulator/hooks.h"
+
+namespace quorate::testing::simulator {
+namespace {
+
+constexpr int kFaultsPerWritersRun = 4;
+constexpr absl::Duration kWritersRecoveryMax = absl::Seconds(90);
+
+Deployment DrawWritersDeployment(Random& random) {
+  Deployment deployment{.voters = random.Below(4) == 0 ? 5 : 3, .founding = Founding::kAll};
+  if (random.Below(2) == 0) deployment.snapshot_log_bytes = 1024u << random.Below(4);
+  deployment.network.delay = absl::Microseconds(100 << random.Below(8));
+  deployment.network.reorder = random.Below(2) == 0;
+  if (random.Below(2) == 0) deployment.network.loss_permille = 20;
+  if (random.Below(2) == 0) deployment.network.duplicate_permille = 40;
+  deployment.latencies.disk = absl::Microseconds(100 << random.Below(7));
+  return deployment;
+}
+
+// Counts the records. A write's result is thus its place in the one order, and the history needs no search.
+class PlaceCounter final : public StateMachine {
+ public:
+  absl::Status Apply(absl::Span<const CommittedRecord> records) override {
+    for (const CommittedRecord& record : records) {
+      on_record(++count, record);
+      if (record.result != nullptr) *record.result = absl::StrCat(count);
+    }
+    return absl::OkStatus();
+  }
+  absl::StatusOr<std::unique_ptr<SnapshotSource>> CaptureSnapshot() override {
+    return std::make_unique<OneRecord>(absl::StrCat(count));
+  }
+  absl::Status LoadSnapshot(SnapshotRecords& records, LogPosition /*position*/) override {
+    const auto record = records.Next();
+    if (!record.ok()) return record.status();
+    return absl::SimpleAtoi(record->value_or(""), &count) ? records.Next().status() : absl::DataLossError("no count");
+  }
+
+  size_t count = 0;
+  std::function<void(size_t place, const CommittedRecord&)> on_record;
+};
+
+class WritersRun {
+ public:
+  WritersRun(uint64_t seed, const RunOptions& options)
+      : hooks_(seed, /*buggify=*/false, options.mutant),
+        scheduler_(seed * 41),
+        random_(seed * 41 + 1),
+        deployment_(DrawWritersDeployment(random_)),
+        quorum_(&scheduler_, seed, deployment_, options) {}
+
+  RunResult Go() {
+    const Instant began = scheduler_.now();
+    const uint32_t sessions_max = Below(4) == 0 ? 2 : QuorumOptions().sessions_max;
+    quorum_.At(1 + Below(all_ - 1)).machine.JumpWall((Below(3) - 1) * absl::Hours(24 * 1'000));
+    for (int i = 0; i < all_; ++i) Prepare(i, sessions_max);
+    Call();
+    ExpectAllToServe();
+    for (int n = 0; n < kFaultsPerWritersRun && Fine(); ++n) Disturb();
+    quorum_.network().Heal();
+    ExpectAllToServe();
+    ExpectEqualDigests();
+    is_calling_ = false;
+    Expect("every call has ended", [&] { return open_calls_ == 0; });
+    result_.violation = quorum_.violation();
+    result_.trace_hash = scheduler_.trace().value();
+    result_.events = scheduler_.events();
+    result_.simulated = scheduler_.now() - began;
+    result_.network = quorum_.network().counters();
+    result_.marks = hooks_.marks();
+    result_.mutant_was_reached = hooks_.mutant_was_reached();
+    return result_;
+  }
+
+ private:
+  [[nodiscard]] bool Fine() const { return !quorum_.violation().has_value(); }
+  int Below(int bound) { return static_cast<int>(random_.Below(static_cast<uint64_t>(bound))); }
+  absl::Duration UpTo(int milliseconds) { return absl::Microseconds(1 + Below(milliseconds * 1'000)); }
+  void Count(FaultKind kind) { ++result_.faults[static_cast<size_t>(kind)]; }
+  QuorumNode* Running(int index) { return quorum_.At(index).machine.paused() ? nullptr : quorum_.At(index).node.get(); }
+  template <typename... Parts>
+  void Require(bool holds, const Parts&... parts) {
+    if (!holds) quorum_.Fail("I-110", absl::StrCat(parts...));
+  }
+
+  void Prepare(int index, uint32_t sessions_max) {
+    PlaceCounter& counter = counters_[index];
+    counter.on_record = [this](size_t place, const CommittedRecord& record) { CheckRecord(place, record); };
+    quorum_.At(index).adjust = [&counter, sessions_max](QuorumOptions& options, QuorumDependencies& dependencies) {
+      counter.count = 0;
+      dependencies.state_machine = &counter;
+      options.sessions_max = sessions_max;
+      options.validate = [](absl::string_view record) {
+        return record == "bad" ? absl::InvalidArgumentError("bad") : absl::OkStatus();
+      };
+      options.digest = [&counter] { return absl::StrCat(counter.count); };
+    };
+    quorum_.Start(index);
+  }
+
+  void RunFor(absl::Duration span) {
+    const Instant end = scheduler_.now() + span;
+    while (Fine() && scheduler_.RunNext(end)) {
+    }
+  }
+
+  void Expect(absl::string_view what, absl::FunctionRef<bool()> condition) {
+    const Instant end = scheduler_.now() + kWritersRecoveryMax;
+    for (; Fine() && scheduler_.now() < end; RunFor(absl::Milliseconds(50))) {
+      if (condition()) return;
+    }
+    Require(false, "the run waits in vain until ", what);
+  }
+
+  // ---- Clients ----
+
+  void Call() {
+    scheduler_.After(UpTo(120), EventKind::kClient, Scheduler::kNobody, [this] { Call(); });
+    const int index = Below(all_);
+    for (int left = 1 + Below(3); left > 0 && is_calling_ && Running(index) != nullptr; --left) {
+      ++open_calls_;
+      ++result_.calls;
+      Below(3) == 0 ? Read(index) : Write(index);
+    }
+  }
+
+  void Write(int index) {
+    const std::string record = Below(20) == 0 ? "bad" : absl::StrCat(result_.calls);
+    const Proposal proposal{.records = {record}, .timeout = UpTo(Below(4) == 0 ? 100 : 5'000)};
+    Running(index)->Write(proposal, [this, index, record, floor = seen_](const absl::StatusOr<Proposed>& written) {
+      --open_calls_;
+      const size_t place = places_.contains(record) ? places_[record] : 0;
+      if (!written.ok()) {
+        if (OutcomeOf(written.status()) == Outcome::kUnknown) return;
+        refused_.insert(record);
+        return Require(place == 0, "write ", record, " is applied, and its caller hears: ", written.status().message());
+      }
+      ++result_.succeeded;
+      Require(place > floor && written->results == std::vector{absl::StrCat(place)}, "write ", record,
+              " began after place ", floor, ", has place ", place, ", and returns ", written->results.front());
+      Require(counters_[index].count >= place, "write ", record, " returns before node ", index, " has applied it");
+      seen_ = std::max(seen_, place);
+      have_written_.insert(index);
+    });
+  }
+
+  void Read(int index) {
+    Running(index)->ReadBarrier(UpTo(3'000), [this, index, floor = seen_](const absl::StatusOr<Offset>& barrier) {
+      --open_calls_;
+      if (!barrier.ok()) return;
+      ++result_.succeeded;
+      const size_t count = counters_[index].count;
+      Require(count >= floor, "a read at node ", index, " began after place ", floor, ", and sees ", count);
+      seen_ = std::max(seen_, count);
+    });
+  }
+
+  void CheckRecord(size_t place, const CommittedRecord& record) {
+    const std::string data(record.data);
+    const auto [known, is_new] = places_.try_emplace(data, place);
+    Require(known->second == place, "write ", data, " is applied at places ", known->second, " and ", place);
+    Require(!is_new || place == places_.size(), "two writes have place ", place);
+    Require(!refused_.contains(data), "write ", data, " was refused, and is applied");
+    if (!Fine()) return;
+    if (is_new) times_.push_back(record.time);
+    const absl::Time true_time = quorum_.At(0).machine.clock()->WallNow();
+    if (record.time != times_[place] || record.time < times_[place - 1] || record.time > true_time + absl::Seconds(1)) {
+      quorum_.Fail("I-111",
+                   absl::StrCat("write ", data, " has the time ", absl::ToUnixMillis(record.time), " after ",
+                                absl::ToUnixMillis(times_[place - 1]), ", at ", absl::ToUnixMillis(true_time)));
+    }
+  }
+
+  // ---- Faults ----
+
+  int Victim() {
+    for (int i = Below(2) * all_; i < all_; ++i) {
+      if (Running(i) != nullptr && Running(i)->Describe().role == ReplicaRole::kLeader) return i;
+    }
+    return Below(all_);
+  }
+
+  void Kill(int index) {
+    quorum_.Kill(index, UpTo(700));
+    Count(FaultKind::kPowerLoss);
+  }
+
+  void Freeze(int index) {
+    quorum_.At(index).machine.Pause();
+    RunFor(UpTo(1'500));
+    quorum_.At(index).machine.Resume();
+    quorum_.network().Resumed(index);
+    Count(FaultKind::kPause);
+  }
+
+  void CutOff(int index) {
+    const int ways = 1 + Below(3);
+    for (const bool cut : {true, false}) {
+      for (int other = 0; other < all_; ++other) {
+        quorum_.network().Cut(index, other, cut && (ways & 1) != 0);
+        quorum_.network().Cut(other, index, cut && (ways & 2) != 0);
+      }
+      if (cut) RunFor(UpTo(1'500));
+    }
+    Count(FaultKind::kIsolate);
+  }
+
+  void Wipe(int index) {
+    Kill(index);
+    quorum_.ReplaceDisk(index, SimDisk());
+    Count(FaultKind::kReplaceDisk);
+  }
+
+  void RestartWithout(int down) {
+    ExpectAllToServe();
+    quorum_.At(down).stays_down = true;
+    for (int i = 0; i < all_; ++i) Kill(i);
+    have_written_.clear();
+    Expect("all members but one write", [&] { return std::ssize(have_written_) == all_ - 1; });
+    quorum_.At(down).stays_down = false;
+    quorum_.Start(down);
+  }
+
+  // Another member than the caller dies meanwhile.
+  void SetVoters(const std::vector<Voter>& voters) {
+    const int caller = Below(all_);
+    Expect("the caller runs", [&] { return Running(caller) != nullptr; });
+    if (!Fine()) return;
+    const auto result = std::make_shared<std::optional<absl::Status>>();
+    Running(caller)->SetVoters(voters, {.timeout = absl::Seconds(60)},
+                               [result](const absl::Status& set) { *result = set; });
+    RunFor(UpTo(100));
+    if (const int victim = Victim(); victim != caller) Kill(victim);
+    Expect("SetVoters returns", [&] { return result->has_value(); });
+    if (Fine()) Require((*result)->ok(), "SetVoters fails: ", (*result)->message());
+  }
+
+  void RetireAndRecall(int retired) {
+    ExpectAllToServe();
+    if (!Fine()) return;
+    std::vector<Voter> voters;
+    for (const ReplicaStatus& voter : Running(0)->Describe().voters)
+      voters.push_back({{voter.key.id}, voter.endpoints});
+    std::vector<Voter> fewer = voters;
+    fewer.erase(fewer.begin() + retired);
+    SetVoters(fewer);
+    Count(FaultKind::kRemoveVoter);
+    if (Below(2) == 0) Wipe(retired);
+    RunFor(UpTo(2'000));
+    have_written_.clear();
+    Expect("the retired member writes as an observer",
+           [&] { return have_written_.contains(retired) && !Running(retired)->Describe().is_voter; });
+    SetVoters(voters);
+    Count(FaultKind::kAddVoter);
+  }
+
+  void Disturb() {
+    RunFor(UpTo(500));
+    switch (Below(8)) {
+      case 0:
+        return Freeze(Victim());
+      case 1:
+      case 2:
+        return CutOff(Victim());
+      case 3:
+        ExpectAllToServe();
+        return Wipe(Victim());
+      case 4:
+        return RestartWithout(Below(all_));
+      case 5:
+        return RetireAndRecall(Victim());
+      default:
+        return Kill(Victim());
+    }
+  }
+
+  // ---- Liveness ----
+
+  void ExpectAllToServe() {
+    have_written_.clear();
+    Expect("every member votes and writes", [&] {
+      if (std::ssize(have_written_) < all_) return false;
+      for (int i = 0; i < all_; ++i) {
+        const QuorumDescription member = Running(i)->Describe();
+        if (!member.not_ready.empty() || std::ssize(member.voters) != all_ || member.level != kQuorumLevelMax)
+          return false;
+      }
+      return true;
+    });
+  }
+
+  void ExpectEqualDigests() {
+    const auto agree = std::make_shared<bool>(false);
+    Expect("all members have one digest", [&] {
+      if (*agree || agree.use_count() > 1) return *agree;
+      Running(Below(all_))
+          ->CompareReplicas(absl::Seconds(5), [this, agree](const absl::StatusOr<ReplicaComparison>& compared) {
+            if (!compared.ok()) return;
+            Require(compared->Differing().empty(), compared->ToString());
+            *agree = compared->AllAgree();
+          });
+      return false;
+    });
+  }
+
+  RunHooks hooks_;
+  Scheduler scheduler_;
+  Xoshiro random_;
+  const Deployment deployment_;
+  const int all_ = deployment_.voters;
+  RunResult result_;
+  std::map<int, PlaceCounter> counters_;
+  std::map<std::string, size_t> places_;
+  std::vector<absl::Time> times_ = {absl::InfinitePast()};  // by place
+  std::set<std::string> refused_ = {"bad"};
+  size_t seen_ = 0;  // the highest place that a completed call has seen
+  std::set<int> have_written_;
+  int open_calls_ = 0;
+  bool is_calling_ = true;
+  SupervisedQuorum quorum_;  // last: its processes complete their calls when they end
+};
+
+}  // namespace
+
+RunResult RunWriters(uint64_t seed, const RunOptions& options) { return WritersRun(seed, options).Go(); }
+
+}  // namespace quorate::testing::simulator
