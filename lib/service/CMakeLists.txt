@@ -1,7 +1,8 @@
 # member: a quorum node with its directory and its port.
 if(QUORATE_TCP)
   quorate_room(member
-    SOURCES certificate_watch.cc member_security.cc own_log_store.cc quorum_member.cc run_until_signalled.cc safe_start.cc
+    SOURCES certificate_watch.cc member_calls.cc member_security.cc own_log_store.cc quorum_member.cc
+            run_until_signalled.cc safe_start.cc
     DEPENDS quorate::tcp quorate::quorum)
 endif()
 
