@@ -29,7 +29,7 @@ class Client:
             try:
                 return getattr(self.members[0], method)(request, timeout=2)
             except grpc.RpcError as error:
-                if error.code().name in ("INVALID_ARGUMENT", "PERMISSION_DENIED") or time.monotonic() > deadline:
+                if error.code() == grpc.StatusCode.INVALID_ARGUMENT or time.monotonic() > deadline:
                     raise
             self.members.append(self.members.pop(0))
             time.sleep(0.05)

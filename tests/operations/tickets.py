@@ -157,7 +157,7 @@ def check_certificates(service: Service) -> None:
     service.start(1)
     service.await_page(1, "/health/ready", "503 the certificate .* doesn't name the host 127.0.0.1")
     expect(service.get(1, "/health/live"), "200 ok")
-    expect(service.health(), "1 .*certificate_refused: Member 1")
+    expect(service.health(), "1 .*certificate_refused: member 1")
     service.certify(1, "member", "DNS:elsewhere,IP:127.0.0.1")
     service.leader()
 

@@ -166,7 +166,7 @@ TEST_CASE("A remote client meets authorize and validate") {
   };
   CHECK(write("writer", "x") == absl::OkStatus());
   CHECK_THAT(write("writer", "halt").ToString(), Contains("harmful"));
-  for (const char* user : {"reader", "odd"}) CHECK(absl::IsPermissionDenied(write(user, "x")));
+  for (const char* user : {"reader", "odd"}) CHECK_THAT(write(user, "x").ToString(), Contains("may not propose"));
   CHECK(site.tallies[1].count == 1);
 }
 

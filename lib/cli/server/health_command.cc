@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "cli/commands.h"
@@ -70,6 +71,9 @@ void PrintHealth(const std::vector<HealthProblem>& problems, OutputFormat format
 std::vector<HealthProblem> FindHealthProblems(AdminClient& admin) {
   std::vector<HealthProblem> problems = CheckHealth(admin, HealthSeverity::kNotice);
   if (!problems.empty() && (problems.front().kind == "unreachable" || problems.front().kind == "no_quorum")) {
+    if (absl::StrContains(problems.front().message, "this port doesn't serve")) {
+      problems.front().remedy = "If this is an embedded member, pass the address of its status server as --url";
+    }
     return problems;
   }
   const absl::Status visible = RequireAllTopicsVisible(admin);
