@@ -27,7 +27,8 @@
 
 namespace quorate {
 
-// Identifies a session by the log position of the record that opened it.
+// Identifies a session. Treat it as opaque: from quorum level 3 on, `offset` is a random number and no place in the
+// log.
 struct SessionId {
   Epoch epoch = {};
   Offset offset = {};  // 0 means no session

@@ -120,7 +120,11 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
   if (waiting != nullptr) waiting->results.resize(batch.record_count());
   for (const LoggedProposal& proposal : *proposals) {
     if (proposal.records.empty()) {
-      sessions_.Open({batch.epoch(), proposal.offset}, proposal.sessions_max);
+      absl::StatusOr<Proposed> opened = Proposed{proposal.session_number, batch.epoch(), {std::string()}};
+      if (!sessions_.Open({batch.epoch(), proposal.session_number}, proposal.offset, proposal.sessions_max)) {
+        opened = MakeError(Reason::kOverloaded, Outcome::kNotApplied, "another session has the number that was drawn");
+      }
+      if (waiting != nullptr) skipped_.emplace(proposal.offset, Skipped{ProposalId(), std::move(opened)});
       continue;
     }
     if (proposal.id.has_value()) {

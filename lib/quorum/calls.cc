@@ -94,7 +94,7 @@ absl::Status CheckProposal(const std::vector<std::string>& records, size_t* byte
 }
 
 // Converts the records of a session's proposal into their log format.
-absl::Status EncodeForSession(Proposal* proposal, uint32_t sessions_max) {
+absl::Status EncodeForSession(Proposal* proposal, const EngineContext& context) {
   const ProposalId& id = *proposal->id;
   if (id.opens_session() != proposal->records.empty()) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
@@ -110,7 +110,10 @@ absl::Status EncodeForSession(Proposal* proposal, uint32_t sessions_max) {
                                   " ahead of settled_below, which is ", id.settled_below));
   }
   if (id.opens_session()) {
-    proposal->records = {EncodeOpenSession(sessions_max)};
+    // The level needn't be committed yet, because its record precedes this one.
+    const bool is_random = context.runs() && context.core->level().latest >= kRandomSessionsLevel;
+    proposal->records = {
+        EncodeOpenSession(context.options.sessions_max, is_random ? context.dependencies.random : nullptr)};
   } else {
     AddSessionPrefixes(id, absl::MakeSpan(proposal->records));
   }
@@ -175,7 +178,7 @@ void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
   waiter->done = std::move(done);
   waiter->in_session = proposal.id.has_value();
   absl::Status refusal;
-  if (waiter->in_session) refusal = EncodeForSession(&proposal, context_.options.sessions_max);
+  if (waiter->in_session) refusal = EncodeForSession(&proposal, context_);
   if (refusal.ok()) refusal = CheckProposal(proposal.records, &waiter->bytes);
   if (refusal.ok() && waiter->in_session) refusal = CheckSessionReaders(is_active);
   if (refusal.ok()) refusal = Refusal();

@@ -40,16 +40,18 @@ std::string EncodeApplied(uint64_t sequence, const Proposed& response) {
 
 }  // namespace
 
-void SessionTable::Open(SessionId id, uint32_t sessions_max) {
-  Add({.id = id, .last_used = id.offset});
+bool SessionTable::Open(SessionId id, Offset offset, uint32_t sessions_max) {
+  if (sessions_.contains(id.offset)) return false;
+  Add({.id = id, .last_used = offset});
   while (sessions_.size() > sessions_max) ExpireOldest();
+  return true;
 }
 
 std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id, Offset offset) {
   const auto found = sessions_.find(id.session.offset);
   if (found == sessions_.end() || found->second.id != id.session) {
     return MakeError(Reason::kSessionExpired, Outcome::kNotApplied,
-                     absl::StrCat("the client session that was opened at offset ", id.session.offset.value(),
+                     absl::StrCat("the client session ", id.session.offset.value(),
                                   " has expired; open a new session. Earlier attempts may have been applied"));
   }
   Session& session = found->second;
@@ -194,9 +196,11 @@ absl::Status SessionTable::Load(SnapshotRecords& records, uint64_t count) {
 
 using raft::SessionRecordType;
 
-std::string EncodeOpenSession(uint32_t sessions_max) {
+std::string EncodeOpenSession(uint32_t sessions_max, Random* random) {
   std::string record = raft::SessionRecordPrefix(SessionRecordType::kOpenSession);
   AppendLittleEndian(sessions_max, &record);
+  constexpr uint64_t kBeyondOffsets = uint64_t{1} << 62;
+  if (random != nullptr) AppendLittleEndian(kBeyondOffsets | random->Next() >> 2, &record);
   return record;
 }
 
@@ -234,6 +238,7 @@ absl::StatusOr<std::vector<LoggedProposal>> DecodeSessionBatch(const Batch& batc
       proposals.back().records.push_back(record.substr(kSessionPrefixBytes));
     } else if (type == SessionRecordType::kOpenSession && missing == 0) {
       proposals.push_back({.offset = offset, .id = ProposalId(), .sessions_max = in.Take<uint32_t>()});
+      proposals.back().session_number = in.AtEnd() ? offset : Offset(in.Take<int64_t>());
       is_valid = in.AtEnd() && proposals.back().sessions_max > 0;
     } else if (type == SessionRecordType::kFirstRecord && missing == 0) {
       ProposalId id;

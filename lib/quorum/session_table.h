@@ -35,7 +35,9 @@ namespace quorate::quorum {
 class SessionTable {
  public:
   // Adds a session. If there are then more than `sessions_max` sessions, the least recently used ones expire.
-  void Open(SessionId id, uint32_t sessions_max);
+  void Open(SessionId id, uint32_t sessions_max) { Open(id, id.offset, sessions_max); }
+  // The same for a session whose id isn't the `offset` of its record. Returns false if that id is taken.
+  bool Open(SessionId id, Offset offset, uint32_t sessions_max);
   // Checks the proposal that the log has at `offset`. Returns nullopt if it is new; the caller then applies it and
   // calls Remember. Otherwise the caller skips the proposal, and responds with the returned value.
   std::optional<absl::StatusOr<Proposed>> Admit(const ProposalId& id, Offset offset);
@@ -88,6 +90,9 @@ class SessionTable {
 // A QuorumNode (a Raft member without the Kafka layer) announces this number to show that it can read session records.
 // The number goes into the handshake's field for quorate.version, which a QuorumNode doesn't otherwise use.
 inline constexpr int16_t kSessionsLevel = 1;
+// From this quorum level on, a random number names a session (M-92). A position would repeat after a restore of all
+// directories. A client from before would then share a new client's session, and get its results.
+inline constexpr int16_t kRandomSessionsLevel = 3;
 
 // Every record has a prefix. A proposal's first record also carries the proposal's id.
 inline constexpr size_t kSessionPrefixBytes = 4;
@@ -99,11 +104,12 @@ struct LoggedProposal {
   std::optional<ProposalId> id = {};
   std::vector<absl::string_view> records = {};  // prefixes are stripped; empty if the proposal opens a session
   uint32_t sessions_max = 0;                    // set only if the proposal opens a session
+  Offset session_number = {};                   // likewise: its SessionId::offset
 };
 
 // Returns the record that opens a session. The record holds the leader's `sessions_max`, so that all members use the
-// same limit and expire the same sessions.
-std::string EncodeOpenSession(uint32_t sessions_max);
+// same limit and expire the same sessions. `random` draws the session's number, and is null below kRandomSessionsLevel.
+std::string EncodeOpenSession(uint32_t sessions_max, Random* random = nullptr);
 // Prefixes the records in place. A proposal without an id needs prefixes only if another proposal in its batch has an
 // id.
 void AddSessionPrefixes(const std::optional<ProposalId>& id, absl::Span<std::string> records);
