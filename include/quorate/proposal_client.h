@@ -61,6 +61,9 @@ struct ProposalClientOptions {
   // attempts.
   bool exactly_once = false;
   std::optional<TlsOptions> tls = {};  // nullopt: plain connections
+  // If set, only this cluster's servers take the calls, even if another cluster takes over an address. It is
+  // QuorumMemberOptions::cluster_name, or a ClusterId's text. The servers need release 0.5.
+  std::string cluster_name = {};
 };
 
 struct ProposeOptions {

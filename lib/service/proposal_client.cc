@@ -27,6 +27,7 @@
 #include "base/succession.h"
 #include "base/voter_check.h"
 #include "net/tls_context.h"
+#include "quorate/cluster_name.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -416,6 +417,12 @@ void ProposalClientImpl::AttemptByUnaryCall(const Try& attempt, absl::Duration l
 template <typename Result>
 void ProposalClientImpl::OnResult(const Try& attempt, absl::StatusOr<Result> result) {
   Call& call = *attempt.call;
+  if (!options_.cluster_name.empty() && absl::IsUnimplemented(result.status()) &&
+      !DetailOf(result.status()).has_value()) {
+    result = MakeError(Reason::kWrongCluster, Outcome::kNotApplied,
+                       absl::StrCat("the server doesn't belong to cluster '", options_.cluster_name,
+                                    "', lacks the group, or runs a release before 0.5: ", result.status().message()));
+  }
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     // Even a success is ignored once the attempt was given up. Otherwise the caller would go on while the repeat is
@@ -439,6 +446,10 @@ void ProposalClientImpl::EndAttempt(Call* call, const absl::Status& status) {
 bool ProposalClientImpl::MayRepeat(const Call& call, const absl::Status& error) const {
   // Who expected an epoch wants to hear that it is over. Else it was the leader's own, which ended before the append.
   if (ReasonOf(error) == Reason::kEpochMismatch && call.options.expected_epoch.has_value()) return false;
+  // The other addresses may still be this cluster's.
+  if (ReasonOf(error) == Reason::kWrongCluster && !options_.cluster_name.empty() &&
+      OutcomeOf(error) == Outcome::kNotApplied)
+    return true;
   return MayTryAgain(error, call.options.idempotent || options_.exactly_once,
                      {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode, RetryCondition::kQueueSpace,
                       RetryCondition::kConnection});
@@ -693,6 +704,11 @@ absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::Create(ProposalC
   }
   if (!problem.empty()) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, problem);
   if (absl::Status bad = service::CheckGroup(options.group); !bad.ok()) return bad;
+  if (!options.cluster_name.empty()) {
+    const absl::StatusOr<ClusterId> cluster = ParseClusterId(options.cluster_name);
+    if (!cluster.ok()) return cluster.status();
+    options.group = service::GroupInCluster(options.group, *cluster);
+  }
   if (options.tls.has_value()) {
     absl::StatusOr<std::shared_ptr<net::TlsContext>> tls = net::TlsContext::Create(*options.tls);
     if (!tls.ok()) return tls.status();

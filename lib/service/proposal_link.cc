@@ -29,6 +29,10 @@ std::string MethodOf(absl::string_view group, absl::string_view name) {
   return absl::StrCat("/quorate.v1.Proposals", group.empty() ? "" : ".", group, "/", name);
 }
 
+std::string GroupInCluster(absl::string_view group, ClusterId cluster) {
+  return absl::StrCat(group, group.empty() ? "" : ".", "cluster.", cluster.ToString());
+}
+
 absl::Status CheckGroup(absl::string_view group) {
   const auto fits = [](char c) { return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '-'; };
   if (group.size() <= kGroupNameBytesMax && std::all_of(group.begin(), group.end(), fits)) return absl::OkStatus();

@@ -40,6 +40,8 @@ using AnswerDone = absl::AnyInvocable<void(absl::StatusOr<ReadAnswer>) &&>;
 inline constexpr char kStreamMethod[] = "/quorate.v1.Proposals/Stream";
 // The same method of one of several groups behind a port (ProposalServiceOptions::group).
 std::string MethodOf(absl::string_view group, absl::string_view name);
+// A second name of the group, which only the servers of `cluster` know.
+std::string GroupInCluster(absl::string_view group, ClusterId cluster);
 // An error says what a group may be called.
 absl::Status CheckGroup(absl::string_view group);
 

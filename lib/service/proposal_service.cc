@@ -68,9 +68,19 @@ class ProposalServiceImpl final : public ProposalService {
  public:
   explicit ProposalServiceImpl(ProposalServiceOptions options) {
     GrpcListener* const listener = options.listener;
+    const ClusterId cluster = options.node->Describe().cluster_id;
     core_ = std::make_shared<ServiceCore>(std::move(options));
-    // The listener keeps these for as long as it lives; after Stop they refuse.
-    const std::string group = core_->group();
+    Serve(listener, core_->group());
+    Serve(listener, service::GroupInCluster(core_->group(), cluster));
+  }
+  ~ProposalServiceImpl() override { core_->Stop(absl::ZeroDuration()); }
+
+  void Stop(absl::Duration grace) override { core_->Stop(grace); }
+  [[nodiscard]] Counters counters() const override { return core_->counters(); }
+
+ private:
+  // The listener keeps these for as long as it lives; after Stop they refuse.
+  void Serve(GrpcListener* listener, const std::string& group) {
     listener->Handle(service::MethodOf(group, "Propose"), [core = core_](RpcRequest request, RpcReply reply) {
       HandlePropose(*core, request, std::move(reply));
     });
@@ -86,12 +96,7 @@ class ProposalServiceImpl final : public ProposalService {
           return core->NewSession(stream);
         });
   }
-  ~ProposalServiceImpl() override { core_->Stop(absl::ZeroDuration()); }
 
-  void Stop(absl::Duration grace) override { core_->Stop(grace); }
-  [[nodiscard]] Counters counters() const override { return core_->counters(); }
-
- private:
   std::shared_ptr<ServiceCore> core_;
 };
 
