@@ -14,6 +14,7 @@
 #include "quorum/commit_feed.h"
 #include "quorum/engine_context.h"
 #include "quorum/guarded.h"
+#include "quorum/new_quorum.h"
 #include "quorum/recover.h"
 #include "raft/voter_set.h"
 
@@ -154,7 +155,8 @@ absl::Status Engine::Start() {
   SnapshotStore* store = context_.snapshots == nullptr ? nullptr : context_.snapshots->store();
   StoreRecovery stores({context_.options.cluster_id, context_.dependencies.log.get(),
                         context_.dependencies.election_state.get(), store, context_.dependencies.log_sink.get(),
-                        &ending_, context_.options.initial_voters, &context_.metrics.repairs, *database_end});
+                        &ending_, context_.options.initial_voters, &context_.metrics.repairs, *database_end,
+                        /*state_may_precede_log=*/context_.dependencies.state_machine != nullptr});
   if (std::optional<absl::StatusOr<RecoveredStores>> opened = stores.Open()) return Join(*std::move(opened));
   if (!StartRepair::IsPossible(context_, stores)) return Join(stores.OpenWithoutCopies());
   context_.strand.RunAndWait([&] { refusal = BeginRepair(std::move(stores)); });
@@ -242,7 +244,18 @@ absl::Status Engine::Resume(const RecoveredStores& stores) {
     return alone;
   absl::StatusOr<StartingState> state = context_.sink->Resume(stores);
   if (!state.ok()) return state.status();
-  state->precedes_log = state->precedes_log || has_existing_state;
+  // A database says itself whether it has the state, because the option may outlast it.
+  if (context_.dependencies.disk_state_machine == nullptr) state->precedes_log |= has_existing_state;
+  if (raft::VoterSet(SurvivorOf({}, stores.state).voters).notes().state_precedes_log) {
+    // M-90
+    if (!state->precedes_log && !stores.state.snapshot.has_value()) {
+      return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                       "this quorum began with existing data, which its log lacks, and this node has them no more. Put "
+                       "its database back, or load a plain StateMachine and set existing_state. If another member has "
+                       "the data, replace this node's disk");
+    }
+    state->precedes_log = true;
+  }
   context_.strand.RunAndWait([&] { context_.starting_state = *state; });
   return state->precedes_log && state->position.end == Offset(0) ? CheckFoundsAlone(stores.state) : absl::OkStatus();
 }

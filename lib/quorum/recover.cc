@@ -10,6 +10,7 @@
 #include "quorate/raft/recovery.h"
 #include "quorate/status.h"
 #include "quorum/snapshot_file.h"
+#include "raft/control_records.h"
 #include "raft/voter_set.h"
 
 namespace quorate::quorum {
@@ -108,8 +109,24 @@ absl::Status StoreRecovery::FindSnapshot() {
 absl::Status StoreRecovery::AddSnapshot(LogPosition id) {
   std::erase_if(bad_, [id](const BadSnapshot& each) { return each.id == id; });
   contents_.snapshots.push_back(id);
-  if (absl::Status found = FindSnapshot(); !found.ok()) return found;
-  return lacks_prefix() ? Hole(damaged_.survey.begin) : absl::OkStatus();
+  return FindSnapshot();
+}
+
+// M-90. A founder with existing state trims its log at once, but its first segment keeps the batches. They look like a
+// whole log, and would rebuild the state without the existing data.
+bool StoreRecovery::MayExtendLog() const {
+  return lacks_prefix() && (snapshot_.has_value() || !parts_.state_may_precede_log);
+}
+
+absl::StatusOr<bool> StoreRecovery::Fill(const RepairResponse& response) {
+  LogRepair* const repair = parts_.log->repair();
+  if (!lacks_prefix()) return repair->Fill(damaged_.Proven(response));
+  // A peer whose log begins at offset 0 shows that nothing precedes it, unless it is a founder that hasn't trimmed yet.
+  if (response.batches.empty() || response.batches.front().base_offset() != Offset(0)) return false;
+  const auto sets = raft::VoterSetsIn(response.batches.front());
+  if (!sets.ok() || (!sets->empty() && sets->front().second.notes().state_precedes_log)) return false;
+  if (absl::Status moved = repair->MoveStart({}); !moved.ok()) return moved;
+  return true;
 }
 
 std::optional<absl::StatusOr<RecoveredStores>> StoreRecovery::Open() {
@@ -134,7 +151,11 @@ std::optional<absl::StatusOr<RecoveredStores>> StoreRecovery::Open() {
           "an operator has accepted the loss of damaged records, so this node starts only after a recovery: run "
           "quorate storage recover-quorum with --execute or --rejoin, or call FormNewQuorum or RejoinQuorum");
     }
-    if (lacks_prefix()) return std::nullopt;
+    if (lacks_prefix()) {
+      damaged_.survey.gaps.insert(survey.gaps.begin(),
+                                  LogGap{covered.end, survey.begin, LogPosition{survey.start_epoch, survey.begin}});
+      return std::nullopt;
+    }
     if (survey.gaps.empty()) return OpenLog();
     const Offset gap = survey.gaps.front().begin;
     const bool replaced = covered.end > survey.end || damaged_.Has(covered) == Holds::kNo;
@@ -205,8 +226,8 @@ absl::Status StoreRecovery::Hole(Offset start) const {
 
 std::string StoreRecovery::Damage() const {
   if (!database_behind_.empty() && !snapshot_.has_value()) return database_behind_;
-  if (lacks_prefix()) return absl::StrCat("no intact snapshot reaches offset ", damaged_.survey.begin.value());
-  std::string text = DescribeGap(damaged_.survey.gaps.front());
+  std::string text = lacks_prefix() ? absl::StrCat("no intact snapshot reaches offset ", damaged_.survey.begin.value())
+                                    : DescribeGap(damaged_.survey.gaps.front());
   for (const BadSnapshot& each : bad_)
     absl::StrAppend(&text, ", and ", parts_.snapshots->NameOf(each.id), " is damaged");
   return text;
@@ -216,6 +237,7 @@ std::string StoreRecovery::Remedy() const {
   if (!database_behind_.empty() && !snapshot_.has_value()) {
     return "If no peer can send a checkpoint, stop this node, and put back its database or a stopped member's";
   }
+  if (lacks_prefix()) return "The files are kept. If no peer has a snapshot, put the file back, or restore a backup";
   return absl::StrCat(
       "The files are kept. If the quorum works without this node, replace this node's disk. If no copy exists, restore "
       "a backup; or, to lose these records and all later ones, stop the node, ",

@@ -53,6 +53,7 @@ class StoreRecovery {
     EventCounter* repairs = nullptr;
     // A small snapshot beyond this offset lacks its database, and so counts as a bad one.
     std::optional<Offset> database_end = {};
+    bool state_may_precede_log = false;  // true for any application, because release 0.4 left no note of that
   };
   explicit StoreRecovery(Parts parts);
 
@@ -63,9 +64,13 @@ class StoreRecovery {
   // Succeeds only if the damage is in the last write, which is then cut (storage/lost_tail.h).
   absl::StatusOr<RecoveredStores> OpenWithoutCopies();
   absl::Status AddSnapshot(LogPosition id);
+  // Whether the log may go back to the newest intact snapshot, which revives the trimmed batches that its files have.
+  [[nodiscard]] bool MayExtendLog() const;
+  // Writes a peer's copies into the first gap. Returns false if they are of no use.
+  absl::StatusOr<bool> Fill(const RepairResponse& response);
   absl::Status Cut(const DamagedLog::GiveUp& verdict);
   void NoteRepair(Offset at, absl::string_view source) const;
-  // No intact snapshot reaches the log's start. Otherwise the log has a gap.
+  // No intact snapshot reaches the log's start. What lies between them is then the first gap.
   [[nodiscard]] bool lacks_prefix() const { return damaged_.survey.begin > snapshot().id.end; }
   [[nodiscard]] const DamagedLog& log() const { return damaged_; }
   [[nodiscard]] SnapshotInfo snapshot() const { return snapshot_.has_value() ? snapshot_->info : SnapshotInfo(); }

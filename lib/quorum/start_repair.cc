@@ -63,9 +63,7 @@ void StartRepair::Begin() {
     if (ended_) return;
     addresses_as_of_ = stores_.log().voter_sets().rbegin()->first;
     Connect(KnownAddresses(context_.options, stores_.log()));
-    if (!stores_.lacks_prefix()) return Round();
-    // What a lost snapshot stood for becomes a gap, so that a peer can help with any snapshot, or with its log alone.
-    Proceed(context_.dependencies.log->repair()->MoveStart(stores_.snapshot().id));
+    Round();
   });
 }
 
@@ -95,6 +93,8 @@ RepairRequest StartRepair::Request() const {
 
 void StartRepair::Round() {
   if (ended_) return;
+  // What a lost snapshot stood for becomes a gap, so that a peer can help with any snapshot, or with its log alone.
+  if (stores_.MayExtendLog()) return Proceed(context_.dependencies.log->repair()->MoveStart(stores_.snapshot().id));
   Report("");
   for (const NodeId peer : peers_) link_.Ask(peer, Request());
   copy_.NextRound();
@@ -171,7 +171,7 @@ void StartRepair::OnAnswer(const Message& message, RepairResponse response) {
     AddAddresses(response.voters.voters, context_.options.self.id, &addresses);
     Connect(addresses);
   }
-  const absl::StatusOr<bool> filled = context_.dependencies.log->repair()->Fill(log.Proven(response));
+  const absl::StatusOr<bool> filled = stores_.Fill(response);
   if (!filled.ok()) return Finish(filled.status());
   if (*filled) {
     stores_.NoteRepair(gap.begin, absl::StrCat("a copy from node ", message.from.id.value()));
@@ -185,6 +185,7 @@ void StartRepair::OnAnswer(const Message& message, RepairResponse response) {
   std::erase_if(answers_, [&](const auto& answer) { return answer.first.id == message.from.id; });
   answers_[message.from] = std::move(response);
   if (gap.anchor.has_value() && gap.anchor->end <= committed.end) return;  // M-47: whoever denies it has lost it
+  if (stores_.lacks_prefix()) return;                                      // only committed records are trimmed
   if (const auto verdict = log.Judge(answers_, context_.options.self.id, stores_.election().epoch)) OnVerdict(*verdict);
 }
 

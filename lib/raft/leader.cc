@@ -68,7 +68,8 @@ void Leading::AppendLeaderChange(Leader& role, const std::vector<ReplicaKey>& gr
     // The first leader writes the configured voters down; from here on the log says who votes (KIP-853).
     records.push_back(EncodeControlRecord(KRaftVersion{kKRaftVersion}));
     const QuorumNotes notes{.history = state_.is_bound() ? state_.history() : state_.stored.founding,
-                            .level = state_.founding_level};
+                            .level = state_.founding_level,
+                            .state_precedes_log = state_.config.state_precedes_log};
     records.push_back(EncodeVoters(VoterSet(state_.FoundingVoters(), {}, notes)));
   }
   const std::vector<absl::string_view> views(records.begin(), records.end());

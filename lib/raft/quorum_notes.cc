@@ -16,6 +16,7 @@ constexpr NodeId kNoteNode{INT32_MAX};
 // The last four bytes of a note's directory id are "QRN" and a type: a HistoryOrigin, or one of those below.
 constexpr uint64_t kNoteTag = 0x51524E00, kNoteTagMask = 0xFFFFFF00, kNoteTypeMask = 0xFF;
 constexpr uint64_t kHostVersionNote = 4, kReplacedNote = 5, kLevelNote = 6;
+constexpr uint64_t kStateNote = 7, kStatePrecedesLog = 1;
 
 bool IsNote(const ReplicaKey& key) {
   return key.id == kNoteNode && (key.directory.value().low() & kNoteTagMask) == kNoteTag;
@@ -71,6 +72,9 @@ QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed) {
     if (type == kHostVersionNote) notes.host_version = static_cast<int32_t>(value.high() & INT32_MAX);
     if (type == kLevelNote) notes.level = static_cast<int16_t>(value.high() & INT16_MAX);
     if (type == kReplacedNote) notes.replaced = ReplacedIn(WithoutNotes(removed), key);
+    if (type == kStateNote) {
+      notes.state_precedes_log = (value.high() & kStatePrecedesLog) != 0;
+    }
     if (type < kHostVersionNote) notes.parent = std::exchange(notes.history, HistoryId(value));
   }
   return notes;
@@ -88,6 +92,8 @@ std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumN
   for (const HistoryId& id : {notes.parent, notes.history}) {
     if (!id.is_zero()) entries.push_back({kNoteNode, DirectoryId(id.value())});
   }
+  const uint64_t state = (notes.state_precedes_log ? kStatePrecedesLog : 0);
+  if (state != 0) entries.push_back(MakeNote(kStateNote, state));
   if (notes.host_version > 0) entries.push_back(MakeNote(kHostVersionNote, notes.host_version));
   if (notes.level > 0) entries.push_back(MakeNote(kLevelNote, notes.level));
   const size_t room = limits::kRemovedVotersMax - entries.size() - (notes.replaced.empty() ? 0 : 1);

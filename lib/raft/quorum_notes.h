@@ -38,6 +38,7 @@ struct QuorumNotes {
   // A leader of release 0.4 drops the following notes when it removes a voter or changes a note.
   int16_t level = 0;                      // quorate/quorum_level.h; 0: it has never risen
   std::vector<ReplicaKey> replaced = {};  // the removed replicas that gave way to another disk of their node
+  bool state_precedes_log = false;        // M-90: the quorum began with data that no record contains
   friend bool operator==(const QuorumNotes&, const QuorumNotes&) = default;
 };
 
