@@ -139,6 +139,7 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.founding = context_.options.founding;
   config.offers_on_demand = context_.checkpoints != nullptr;
   config.state_precedes_log = context_.starting_state.precedes_log;
+  config.has_surviving_state = context_.starting_state.position.end > Offset(0);
   config.links_are_monitored = context_.tenancy != nullptr;
   if (config.links_are_monitored) config.time_lost = [tenancy = context_.tenancy] { return tenancy->time_lost(); };
   return config;

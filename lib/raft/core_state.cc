@@ -32,13 +32,15 @@ CoreState::CoreState(CoreConfig core_config, const RecoveredState& recovered, Ra
 }
 
 Standing CoreState::standing() const {
+  // M-91. This isn't stored, so it ends when the operator moves the database away.
+  const bool forbids_founding = config.has_surviving_state && log_is_empty();
   return {.history = history(),
           .founding = stored.founding,
           .initial_voters = initial_voters_digest,
           .bound = is_bound(),
           .has_data = log.has_data(),
           .blank = stored.blank,
-          .heard_of_history = stored.heard_of_history,
+          .heard_of_history = stored.heard_of_history || forbids_founding,
           .fingerprint = log.fingerprint(log.end().epoch)};
 }
 

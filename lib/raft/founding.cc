@@ -12,6 +12,7 @@
 namespace quorate::raft {
 
 bool FoundingSurvey::Runs() const {
+  if (state_.config.has_surviving_state) return false;  // M-91
   return state_.stored.blank && !state_.stored.heard_of_history && state_.log_is_empty() && state_.is_voter();
 }
 
@@ -88,14 +89,21 @@ bool FoundingSurvey::Decide() {
 }
 
 std::string FoundingSurvey::Describe() const {
+  if (state_.config.has_surviving_state && state_.stored.blank && state_.log_is_empty() &&
+      !state_.stored.heard_of_history) {
+    return "its log is empty, but its database has a quorum's records, so no new quorum is founded: start the members "
+           "that have the log. If it is lost, start from this database with existing_state, or move it away and "
+           "restore a backup";
+  }
   if (!Runs() || state_.may_found) return "";
   std::vector<std::string> silent;
   for (const auto& [peer, question] : questions_) {
     const std::string address = question.address.Address();
     if (question.answer == Answer::kNone) silent.push_back(address);
     if (question.answer == Answer::kHeardOfHistory) {
-      return absl::StrCat("it is empty, and founds no quorum because the node at ", address,
-                          " has heard of an existing one: start the nodes that have its records");
+      return absl::StrCat(
+          "it is empty, and founds no quorum because the node at ", address,
+          " has heard of an existing one: start the nodes that have its records, or see what that node waits for");
     }
     if (question.answer == Answer::kOtherVoters) {
       return absl::StrCat("it is empty, and founds no quorum because the node at ", address,

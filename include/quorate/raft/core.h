@@ -78,6 +78,8 @@ struct CoreConfig {
   bool links_are_monitored = false;
   // How much of the driver's time so far doesn't count towards the core's timeouts. It never shrinks. Null: none.
   std::function<absl::Duration()> time_lost = {};
+  // The state machine has applied records of some log. Even with an empty log, this replica then lets nobody found.
+  bool has_surviving_state = false;
 };
 
 // The state that Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.
