@@ -87,6 +87,7 @@ absl::StatusOr<SnapshotHead> EngineContext::HeadOf(const CapturedState& captured
   SnapshotHead head{position, captured.append_time_ms, {}, captured.session_records, captured.kind};
   // M-40: store the voters as of the snapshot's end offset. The voters may have changed since that offset.
   head.voters = core->VotersAsOf(position.end);
+  head.voters = core->WithLineage(std::move(head.voters), position.end);
   return head;
 }
 

@@ -89,6 +89,9 @@ class CoreImpl final : public Core {
   const std::vector<Voter>* committed_voters() const override { return state_.committed_voters(); }
   RecoveredState::VotersAt VotersAsOf(Offset end) const override;
   Epoch EpochAt(Offset offset) const override;
+  RecoveredState::VotersAt WithLineage(RecoveredState::VotersAt voters, Offset end) const override {
+    return state_.log.lineage().AddTo(std::move(voters), end);
+  }
   std::optional<PendingVoterChange> voter_change() const override { return protocol_.membership.voter_change(); }
   bool transferring() const override { return protocol_.transfers.transferring(); }
   std::vector<ReplicaProgress> Progress() const override;

@@ -222,6 +222,10 @@ std::optional<FetchResponse> Leading::CheckPosition(const Message& message, cons
     return response;
   }
   if (snapshots_.NeedsSnapshot(request)) {
+    // M-93: the replica first gives up the records that this log never had, or halts if they are committed.
+    response.diverging =
+        state_.log.lineage().FindDivergence({request.last_fetched_epoch, request.fetch_offset}, theirs);
+    if (response.diverging.has_value()) return response;
     response.snapshot = snapshots_.ForFollower();
     return response;
   }

@@ -17,6 +17,7 @@ constexpr NodeId kNoteNode{INT32_MAX};
 constexpr uint64_t kNoteTag = 0x51524E00, kNoteTagMask = 0xFFFFFF00, kNoteTypeMask = 0xFF;
 constexpr uint64_t kHostVersionNote = 4, kReplacedNote = 5, kLevelNote = 6;
 constexpr uint64_t kStateNote = 7, kStatePrecedesLog = 1;
+constexpr uint64_t kEpochNote = 8;
 
 bool IsNote(const ReplicaKey& key) {
   return key.id == kNoteNode && (key.directory.value().low() & kNoteTagMask) == kNoteTag;
@@ -101,6 +102,20 @@ std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumN
   if (!notes.replaced.empty()) entries.push_back(ReplacedNote(removed, notes.replaced));
   removed.insert(removed.end(), entries.begin(), entries.end());
   return removed;
+}
+
+ReplicaKey EpochNote(const RecoveredState::EpochStart& epoch) {
+  return MakeNote(kEpochNote,
+                  static_cast<uint64_t>(epoch.start.value()) << 16 | (epoch.fingerprint & kNotedFingerprintMask),
+                  epoch.epoch.value());
+}
+
+std::optional<RecoveredState::EpochStart> EpochNotedIn(const ReplicaKey& key) {
+  const Uuid& value = key.directory.value();
+  if (!IsNote(key) || (value.low() & kNoteTypeMask) != kEpochNote) return std::nullopt;
+  return RecoveredState::EpochStart{Epoch(static_cast<int32_t>(value.low() >> 32)),
+                                    Offset(static_cast<int64_t>(value.high() >> 16)),
+                                    static_cast<uint32_t>(value.high() & kNotedFingerprintMask)};
 }
 
 ReplicaKey ProcessNote(const IncarnationId& process) { return {kNoteNode, DirectoryId(process.value())}; }

@@ -12,10 +12,12 @@
 #define QUORATE_RAFT_QUORUM_NOTES_H_
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "quorate/environment.h"
 #include "quorate/history.h"
+#include "quorate/raft/core.h"
 #include "quorate/types.h"
 
 namespace quorate::raft {
@@ -46,6 +48,11 @@ QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed);
 std::vector<ReplicaKey> WithoutNotes(std::vector<ReplicaKey> removed);
 // Replaces the notes in `removed`, and drops the oldest replicas that exceed limits::kRemovedVotersMax.
 std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumNotes& notes);
+
+// An entry of a snapshot's lineage (lineage.h). It has room for half of the fingerprint.
+inline constexpr uint32_t kNotedFingerprintMask = 0xFFFF;
+ReplicaKey EpochNote(const RecoveredState::EpochStart& epoch);
+std::optional<RecoveredState::EpochStart> EpochNotedIn(const ReplicaKey& key);
 
 // An entry for a LeaderChange record's granting voters, which no release reads. It makes the record unique.
 ReplicaKey ProcessNote(const IncarnationId& process);

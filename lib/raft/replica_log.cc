@@ -69,12 +69,16 @@ ReplicaLog::ReplicaLog(const RecoveredState& recovered, VoterSet initial_voters,
       voters_(std::move(initial_voters)),
       tail_(tail_bytes_max) {
   // The snapshot's set stands for all records up to its end. Nothing below that is ever truncated: it is committed.
-  if (recovered.snapshot.has_value()) voters_.ResetTo(recovered.snapshot->voters);
+  if (recovered.snapshot.has_value()) voters_.ResetTo(lineage_.TakeFrom(recovered.snapshot->voters));
   const Offset known = voters_.AsOf(Offset(INT64_MAX)).offset;
   for (const RecoveredState::VotersAt& at : recovered.voters) {
     if (at.offset > known) voters_.Append(at.offset, VoterSet(at));
   }
-  for (const RecoveredState::EpochStart& each : recovered.epochs) LearnFingerprint(each.epoch, each.fingerprint);
+  const Epoch covered = recovered.snapshot.has_value() ? recovered.snapshot->info.id.epoch : start_.epoch;
+  for (const RecoveredState::EpochStart& each : recovered.epochs) {
+    LearnFingerprint(each.epoch, each.fingerprint);
+    if (each.epoch > covered) lineage_.Append(each, voters_.NotesAsOf(each.start).level);
+  }
 }
 
 uint32_t ReplicaLog::fingerprint(Epoch epoch) const {
@@ -100,7 +104,10 @@ absl::Status ReplicaLog::Append(Batch batch) {
   auto sets = VoterSetsIn(batch);
   if (!sets.ok()) return sets.status();
   for (auto& [offset, voters] : *sets) voters_.Append(offset, std::move(voters));
-  if (batch.epoch() > epochs_.LastEpoch()) LearnFingerprint(batch.epoch(), FingerprintOf(batch));
+  if (batch.epoch() > epochs_.LastEpoch()) {
+    LearnFingerprint(batch.epoch(), FingerprintOf(batch));
+    lineage_.Append({batch.epoch(), end_, FingerprintOf(batch)}, voters_.NotesAsOf(end_).level);
+  }
   epochs_.Assign(batch.epoch(), end_);
   if (!has_data() && CarriesData(batch)) first_data_ = end_;
   end_ = batch.end_offset();
@@ -129,6 +136,7 @@ void ReplicaLog::TruncateTo(Offset new_end) {
   epochs_.TruncateTo(new_end);
   voters_.TruncateTo(new_end);
   tail_.TruncateTo(new_end);
+  lineage_.TruncateTo(new_end);
   fingerprints_.erase(fingerprints_.upper_bound(epochs_.LastEpoch()), fingerprints_.end());
 }
 
@@ -140,12 +148,14 @@ void ReplicaLog::TrimTo(LogPosition start) {
   epochs_.TrimTo(start);
   voters_.TrimTo(start.end);
   tail_.TrimTo(start.end);
+  lineage_.TrimTo(start.end);
   fingerprints_.erase(fingerprints_.begin(), fingerprints_.lower_bound(start.epoch));
 }
 
-void ReplicaLog::ResetTo(LogPosition start, const RecoveredState::VotersAt& voters) {
+void ReplicaLog::ResetTo(LogPosition start, const RecoveredState::VotersAt& of_snapshot) {
   // a snapshot that ends before the log begins would leave a gap.
   if (!QUORATE_INVARIANT(start.end >= start_.end, "to=", start.end.value(), " log_start=", start_.end.value())) return;
+  const RecoveredState::VotersAt voters = lineage_.TakeFrom(of_snapshot);
   operations_.clear();  // nobody has begun them yet, and nothing of them would remain
   operations_.push_back(ResetLog{start});
   start_ = start;

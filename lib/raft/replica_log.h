@@ -21,6 +21,7 @@
 #include "quorate/batch.h"
 #include "quorate/raft/core.h"
 #include "quorate/types.h"
+#include "raft/lineage.h"
 #include "raft/voter_set.h"
 
 namespace quorate::raft {
@@ -110,6 +111,7 @@ class ReplicaLog {
   [[nodiscard]] bool has_voters_record() const { return voters_.has_record(); }
   [[nodiscard]] const VoterHistory& voter_history() const { return voters_; }
   [[nodiscard]] const EpochIndex& epochs() const { return epochs_; }
+  [[nodiscard]] const Lineage& lineage() const { return lineage_; }
   [[nodiscard]] const LogTail& tail() const { return tail_; }
   // The checksum of the epoch's first batch; 0 if this replica hasn't seen it.
   [[nodiscard]] uint32_t fingerprint(Epoch epoch) const;
@@ -134,7 +136,7 @@ class ReplicaLog {
   void TrimTo(LogPosition start);
   // Drops everything for a snapshot that ends at `start`, which is not below the present one. It isn't told as durable
   // before the driver says so.
-  void ResetTo(LogPosition start, const RecoveredState::VotersAt& voters);
+  void ResetTo(LogPosition start, const RecoveredState::VotersAt& of_snapshot);
   // Drops the batches below `end` from memory only. Returns the bytes that stay.
   size_t TrimTail(Offset end) {
     tail_.TrimTo(end);
@@ -154,6 +156,7 @@ class ReplicaLog {
   uint64_t generation_ = 1;
   EpochIndex epochs_;
   std::map<Epoch, uint32_t> fingerprints_;  // they outlast the trimming of their batches
+  Lineage lineage_;
   VoterHistory voters_;
   LogTail tail_;
   std::vector<LogOperation> operations_;

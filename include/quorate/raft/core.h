@@ -381,6 +381,8 @@ class Core {
   virtual void HoldControlRecords(bool /*hold*/) {}
   // An event: `bytes` more of a response have arrived, and its rest is on its way (PeerHandler::OnPeerMessagePart).
   virtual void ReceiveResponsePart(Instant /*now*/, NodeId /*from*/, IncarnationId /*process*/, size_t /*bytes*/) {}
+  // Adds what a snapshot up to `end` should remember of the log's epochs to that snapshot's voter set.
+  virtual RecoveredState::VotersAt WithLineage(RecoveredState::VotersAt voters, Offset /*end*/) const { return voters; }
 };
 
 }  // namespace quorate::raft
