@@ -35,6 +35,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "quorate/backup.h"
 #include "quorate/log_sink.h"
 #include "quorate/quorum_node.h"
 #include "quorate/storage_adapters.h"
@@ -113,6 +114,8 @@ class QuorumMember {
   // before the call. Wait for this before you restart or replace the next member. Fails with kDeadlineExceeded and what
   // the member still waits for, or earlier if the node halts or shuts down. Don't call it from a callback of the node.
   absl::Status WaitUntilReady(absl::Duration timeout);
+  // Calls QuorumNode::Backup, and blocks for its result. Don't call it from a callback of the node.
+  absl::StatusOr<BackupInfo> Backup(const std::string& directory, absl::Duration timeout = absl::Hours(1));
   // Calls QuorumNode::Shutdown, then closes the port. The destructor releases the directory.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
 };

@@ -31,6 +31,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "quorate/backup.h"
 #include "quorate/client_session.h"
 #include "quorate/disk_state_machine.h"
 #include "quorate/environment.h"
@@ -246,6 +247,11 @@ class QuorumNode {
   // The same without waiting, for hosts that have no thread to spare: `done` runs once, on a thread of the node, when
   // it takes part no more. The node is then to be destroyed, but not by `done`.
   virtual void ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
+
+  // Writes a backup into `directory`, which must be missing or empty (quorate/backup.h). It has everything that was
+  // committed before the call, and is durable and verified when `done` runs. Any node, one backup at a time.
+  virtual void Backup(const std::string& directory, absl::Duration timeout,
+                      absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done);
 };
 
 }  // namespace quorate

@@ -266,6 +266,11 @@ absl::StatusOr<CapturedState> Applier::Capture() {
 }
 
 void Applier::CaptureForPeer(CaptureDone done) {
+  if (parts_.database == nullptr) return std::move(done)(CaptureWhole());
+  if (parts_.database->makes_checkpoint()) {
+    return parts_.database->AfterCheckpoint(
+        [this, done = std::move(done)]() mutable { CaptureForPeer(std::move(done)); });
+  }
   absl::StatusOr<CapturedState> whole = CaptureWhole();
   if (!whole.ok() || whole->source != nullptr) return std::move(done)(std::move(whole));
   if (absl::Status status = parts_.database->Commit(applied_, append_time_ms_, /*has_records=*/false, sessions_);

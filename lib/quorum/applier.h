@@ -62,7 +62,7 @@ class Applier {
   absl::Status Apply(absl::Span<const CommittedChunk> chunks);
   // For this node's own snapshot.
   absl::StatusOr<CapturedState> Capture();
-  // For a peer, of a DiskStateMachine only.
+  // For a peer or a backup, which lack this node's database.
   void CaptureForPeer(CaptureDone done);
   absl::Status Load(const SnapshotToLoad& snapshot);
 

@@ -142,10 +142,7 @@ absl::StatusOr<StartingState> Database::Resume(const RecoveredStores& stores) {
   const raft::RecoveredState& state = stores.state;
   absl::Status status;
   if (existing_state_ && state.log.end.end == Offset(0)) {
-    results_.clear();
-    const DatabaseNote note{.cluster = cluster_, .has_records = true, .precedes_log = true};
-    status = Store(note, NoteEncoder(note).Finish());
-    if (status.ok()) status = Sync();
+    status = PrecedeLog(note_.position.epoch, note_.position.end == Offset(0) ? note_.history : HistoryId());
   } else if (!has_foreign_data_ || !state.snapshot.has_value() || stores.snapshot_kind != SnapshotKind::kWhole) {
     status = CheckOwn();
   }
@@ -154,14 +151,48 @@ absl::StatusOr<StartingState> Database::Resume(const RecoveredStores& stores) {
   return StartingState{stored(), note_.precedes_log};
 }
 
+absl::Status Database::PrecedeLog(Epoch old_epoch, HistoryId backup) {
+  const DatabaseNote note{cluster_, backup, {old_epoch, Offset(0)}, /*has_records=*/true, /*precedes_log=*/true};
+  const absl::Status stored = Store(note, NoteEncoder(note).Finish());
+  return stored.ok() ? Sync() : stored;
+}
+
+absl::StatusOr<StartingState> Database::ResumeFromBackup(const BackupInfo& backup, SnapshotFileReader& records,
+                                                         const RecoveredStores& stores) {
+  const HistoryId mark = raft::MarkOfBackup(backup.digest);
+  const bool is_empty = !has_foreign_data_ && !note_.has_records;
+  // A crash may have come between Install and PrecedeLog.
+  const bool is_backup =
+      note_.cluster == cluster_ && note_.position == backup.position && !AreDifferent(note_.history, backup.history);
+  absl::Status status;
+  if (is_empty && backup.is_database) {
+    status = Install(records, backup.position, [] {});
+  } else if (is_empty) {
+    status = Call("LoadSnapshot", [&] { return machine_->LoadSnapshot(records, {}); });
+    status.Update(records.status());
+  }
+  if (!status.ok()) return status;
+  if (is_empty || is_backup || note_.history == mark) {
+    status = PrecedeLog(backup.position.epoch, mark);
+  } else if (stores.state.log.end.end == Offset(0)) {
+    status = MakeError(Reason::kRefused, Outcome::kNotApplied,
+                       "this node is prepared from a backup, but its database has other data, which may be newer: move "
+                       "the database away, or give up the restore by emptying the quorum directory");
+  }
+  if (!status.ok()) return status;
+  absl::StatusOr<StartingState> state = Resume(stores);
+  if (state.ok()) state->backup = backup.digest;
+  return state;
+}
+
 // ---- The database and the log ----
 
 // A recovered history continues its ancestors, and doesn't know them all. There, only CheckFits can tell.
 absl::Status Database::SetHistory(HistoryId history) {
   history_ = history;
-  const bool may_continue = !note_.has_records || raft::OriginOf(history) == raft::HistoryOrigin::kRecovered;
-  return may_continue || !AreDifferent(note_.history, history) ? absl::OkStatus()
-                                                               : OtherHistory(note_.history, history);
+  const bool may_continue = raft::OriginOf(history) == raft::HistoryOrigin::kRecovered;
+  return may_continue || !AreDifferent(stored_history(), history) ? absl::OkStatus()
+                                                                  : OtherHistory(note_.history, history);
 }
 
 // Epochs never fall along a log.
@@ -182,7 +213,7 @@ absl::Status Database::Misfit(absl::string_view evidence) const {
 
 absl::Status Database::CheckReplaceable(const SnapshotHead& head) const {
   const HistoryId history = raft::VoterSet(head.voters).notes().history;
-  if (!note_.has_records || !AreDifferent(note_.history, history)) return absl::OkStatus();
+  if (!AreDifferent(stored_history(), history)) return absl::OkStatus();
   return OtherHistory(note_.history, history);
 }
 
@@ -219,16 +250,22 @@ absl::Status Database::Sync() {
 // ---- Checkpoints ----
 
 void Database::Checkpoint(CheckpointDone done) {
+  makes_checkpoint_ = true;
+  done = [this, first = std::move(done)](auto files) mutable {
+    makes_checkpoint_ = false;
+    std::move(first)(std::move(files));
+    for (Task& task : std::exchange(after_checkpoint_, {})) std::move(task)();
+  };
   const std::string made = storage::JoinPath(directory_, kMadeFolder);
   // The name is new each time, because the application may still fill the directory of an earlier node in this process.
-  const std::string directory = storage::JoinPath(made, absl::StrCat(absl::ToUnixNanos(clock_->WallNow())));
+  const std::string directory =
+      storage::JoinPath(made, absl::StrCat(absl::ToUnixNanos(clock_->WallNow()), "-", ++checkpoints_));
   const auto ending = std::make_shared<Gate::Ending>(
       gate_, [files = files_, directory, done = std::move(done)](absl::Status status) mutable {
         std::unique_ptr<SnapshotSource> source = ReadCheckpoint(files, directory);
         status.ok() ? std::move(done)(std::move(source)) : std::move(done)(std::move(status));
       });
-  absl::Status status = MakeEmpty(made);
-  if (status.ok()) status = files_->CreateDirectories(directory);
+  absl::Status status = files_->CreateDirectories(directory);
   // Somebody may have cleaned up since the start.
   if (status.ok()) status = files_->CreateDirectories(storage::JoinPath(directory_, kSendingFolder));
   const auto call = [&] {

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
@@ -34,6 +35,9 @@ class Database {
   // See CommitSink::OpenState and CommitSink::Resume.
   absl::StatusOr<std::optional<Offset>> Open();
   absl::StatusOr<StartingState> Resume(const RecoveredStores& stores);
+  // Installs the backup first, unless an earlier start has. Refuses a database that has other data.
+  absl::StatusOr<StartingState> ResumeFromBackup(const BackupInfo& backup, SnapshotFileReader& records,
+                                                 const RecoveredStores& stores);
   // A checkpoint that ends later finds nobody to tell.
   void Close();
 
@@ -56,6 +60,9 @@ class Database {
   // Does nothing if the note would stay the same. `has_records`: the state machine got records since the last commit.
   absl::Status Commit(LogPosition position, int64_t append_time_ms, bool has_records, const SessionTable& sessions);
   absl::Status Sync();
+  // The application makes one checkpoint at a time, so another one has to wait.
+  [[nodiscard]] bool makes_checkpoint() const { return makes_checkpoint_; }
+  void AfterCheckpoint(Task task) { after_checkpoint_.push_back(std::move(task)); }
   // `done` runs later, on the apply thread.
   void Checkpoint(CheckpointDone done);
   // Fails if the database may have records that this snapshot lacks.
@@ -68,6 +75,10 @@ class Database {
   absl::Status Call(absl::string_view method, absl::FunctionRef<absl::Status()> call, Reason reason = Reason::kHalted);
   absl::Status ReadNote();
   absl::Status Store(const DatabaseNote& note, std::string bytes);
+  // Declares the data to be those with which a new log begins.
+  absl::Status PrecedeLog(Epoch old_epoch, HistoryId backup);
+  // Zero before the log's first record.
+  [[nodiscard]] HistoryId stored_history() const { return stored().end > Offset(0) ? note_.history : HistoryId(); }
   absl::Status MakeEmpty(const std::string& folder) const;
   [[nodiscard]] absl::Status CheckOwn() const;
 
@@ -88,6 +99,9 @@ class Database {
   SessionResults results_;
   HistoryId history_;
   Offset snapshot_end_;
+  bool makes_checkpoint_ = false;
+  uint64_t checkpoints_ = 0;
+  std::vector<Task> after_checkpoint_;
 };
 
 // Holds the checkpoint that this node sends, as a snapshot file.

@@ -139,6 +139,8 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.founding = context_.options.founding;
   config.offers_on_demand = context_.checkpoints != nullptr;
   config.state_precedes_log = context_.starting_state.precedes_log;
+  config.state_epoch = context_.starting_state.position.epoch;
+  config.backup = context_.starting_state.backup;
   config.has_surviving_state = context_.starting_state.position.end > Offset(0);
   config.links_are_monitored = context_.tenancy != nullptr;
   if (config.links_are_monitored) config.time_lost = [tenancy = context_.tenancy] { return tenancy->time_lost(); };
@@ -258,7 +260,8 @@ absl::Status Engine::Resume(const RecoveredStores& stores) {
     state->precedes_log = true;
   }
   context_.strand.RunAndWait([&] { context_.starting_state = *state; });
-  return state->precedes_log && state->position.end == Offset(0) ? CheckFoundsAlone(stores.state) : absl::OkStatus();
+  const bool must_be_alone = state->precedes_log && state->position.end == Offset(0) && state->backup == 0;
+  return must_be_alone ? CheckFoundsAlone(stores.state) : absl::OkStatus();
 }
 
 absl::Status Engine::BeginStart() {
@@ -280,6 +283,10 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   if (!config.keeps_history) {
     constexpr absl::string_view kCause =
         "the election state store or the transport lacks the standing (quorate/history.h)";
+    if (config.backup != 0) {
+      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                       absl::StrCat("no restore is safe, because ", kCause));
+    }
     if (config.founding == Founding::kAll) {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("founding is kAll, but ", kCause));
     }

@@ -68,8 +68,9 @@ struct SnapshotToLoad {
 
 // What a sink has before it gets a snapshot or a batch.
 struct StartingState {
-  LogPosition position = {};  // a database reflects the log up to here
+  LogPosition position = {};  // a database reflects the log up to here; at offset 0, the epoch is an earlier quorum's
   bool precedes_log = false;  // the state has data that no record contains
+  uint64_t backup = 0;        // BackupInfo::digest, if the state is from a backup and no snapshot has it yet
 };
 
 // Receives the engine's commits. Called on the strand; must not block.

@@ -1,5 +1,6 @@
 #include "quorum/host_node.h"
 
+#include <algorithm>
 #include <condition_variable>
 #include <mutex>
 #include <system_error>
@@ -17,6 +18,8 @@ namespace {
 
 // How long Shutdown waits silently, beyond its deadline, for a call of the host's code to return.
 constexpr absl::Duration kSilentWait = absl::Milliseconds(100);
+// A backup's timeout is sized for its copy, and is far too long to wait for a leader.
+constexpr absl::Duration kBackupBarrierMax = absl::Seconds(30);
 
 absl::Status StatusOf(const absl::Status& result) { return result; }
 template <typename T>
@@ -47,6 +50,9 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       inline_(dynamic_cast<InlineExecutor*>(apply_thread_.get())),
       apply_(apply_thread_.get()),
       completions_(apply_, dependencies.executors, clock_),
+      backups_(options.cluster_id, dependencies),
+      restore_(options.cluster_id, tenancy == nullptr ? dependencies.snapshots.get() : nullptr,
+               dependencies.disk_state_machine != nullptr),
       database_(dependencies.disk_state_machine == nullptr
                     ? nullptr
                     : std::make_unique<Database>(options, dependencies, &host_, &abandoned_, apply_)),
@@ -70,6 +76,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
 HostNode::~HostNode() {
   StopApplyingAt(clock_->Now());
   if (!host_.AwaitOthers(kSilentWait)) SayWhatIsAwaited();
+  backups_.Stop();
   engine_->Close();
   completions_.Stop();
   if (database_ != nullptr) database_->Close();
@@ -79,6 +86,7 @@ HostNode::~HostNode() {
 absl::Status HostNode::Start() { return engine_->Start(); }
 
 absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
+  if (absl::Status usable = restore_.Find(); !usable.ok()) return usable;
   if (database_ == nullptr) return std::nullopt;
   absl::StatusOr<std::optional<Offset>> end = database_->Open();
   // Stale reads see the database already, and a repair may delay Resume for long.
@@ -87,10 +95,26 @@ absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
 }
 
 absl::StatusOr<StartingState> HostNode::Resume(const RecoveredStores& stores) {
+  if (restore_.backup() != nullptr && !stores.state.snapshot.has_value())
+    return ResumeFromBackup(*restore_.backup(), stores);
   if (database_ == nullptr) return StartingState();
   absl::StatusOr<StartingState> state = database_->Resume(stores);
   ShowDatabase();
   return state;
+}
+
+absl::StatusOr<StartingState> HostNode::ResumeFromBackup(const BackupInfo& backup, const RecoveredStores& stores) {
+  absl::StatusOr<std::unique_ptr<SnapshotFileReader>> records = restore_.Open();
+  if (!records.ok()) return records.status();
+  if (database_ != nullptr) {
+    absl::StatusOr<StartingState> state = database_->ResumeFromBackup(backup, **records, stores);
+    ShowDatabase();
+    return state;
+  }
+  PostInOrder([this, snapshot = SnapshotToLoad{{}, 0, *std::move(records)}] {
+    if (const absl::Status loaded = applier_.Load(snapshot); !loaded.ok()) Fail(loaded);
+  });
+  return StartingState{{backup.position.epoch, Offset(0)}, /*precedes_log=*/true, backup.digest};
 }
 
 void HostNode::ShowDatabase() {
@@ -158,6 +182,20 @@ void HostNode::TransferLeadership(std::optional<NodeId> to, absl::Duration timeo
 void HostNode::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&> done) {
   engine_->TakeSnapshot(
       Completing("a snapshot's completion", SnapshotSchedule::kRequestTimeout, Outcome::kUnknown, std::move(done)));
+}
+
+void HostNode::Backup(const std::string& directory, absl::Duration timeout,
+                      absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) {
+  const std::optional<uint64_t> begun = backups_.Begin(
+      directory, timeout, Completing("a backup's completion", timeout, Outcome::kUnknown, std::move(done)));
+  if (!begun.has_value()) return;
+  engine_->ReadBarrier(std::min(timeout, kBackupBarrierMax),
+                       [this, number = *begun](const absl::StatusOr<Offset>& barrier) {
+                         if (!barrier.ok()) return backups_.Write(number, {}, barrier.status());
+                         CaptureForPeer([this, number, history = history_](absl::StatusOr<CapturedState> captured) {
+                           backups_.Write(number, history, std::move(captured));
+                         });
+                       });
 }
 
 template <typename Value>
@@ -232,6 +270,7 @@ absl::Status HostNode::Shutdown(absl::Duration deadline) {
   Drain(std::max(until - clock_->Now(), absl::ZeroDuration()));
   // What is left is the source of a snapshot.
   if (!host_.AwaitOthers(std::max(until - clock_->Now(), absl::ZeroDuration()) + kSilentWait)) SayWhatIsAwaited();
+  backups_.Stop();
   engine_->Close();
   Drain(absl::ZeroDuration());
   return *waiting->result;
@@ -297,10 +336,12 @@ void HostNode::CaptureForPeer(CaptureDone done) {
 }
 
 void HostNode::SnapshotTaken(LogPosition position) {
+  if (restore_.backup() != nullptr) PostInOrder([this] { restore_.Discard(); });
   if (database_ != nullptr) apply_->Post([this, position] { database_->SetSnapshotEnd(position.end); });
 }
 
 void HostNode::HistoryChanged(const raft::HistoryStatus& status) {
+  history_ = status.id;
   if (database_ == nullptr) return;
   PostInOrder([this, history = status.id] {
     if (const absl::Status fits = database_->SetHistory(history); !fits.ok()) Fail(fits);
@@ -366,6 +407,7 @@ void HostNode::ReportApplied(const ChunkGroup& group) {
 void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
   if (!WhyNotApplied().ok()) return;
   if (const absl::Status loaded = applier_.Load(snapshot); !loaded.ok()) return Fail(loaded);
+  restore_.Discard();
   engine_->RunOnStrand([this, position = snapshot.position] { engine_->Loaded(position); });
 }
 

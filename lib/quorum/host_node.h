@@ -29,9 +29,11 @@
 #include "quorate/quorum_node.h"
 #include "quorum/application_code.h"
 #include "quorum/applier.h"
+#include "quorum/backup_taker.h"
 #include "quorum/database.h"
 #include "quorum/engine.h"
 #include "quorum/inline_executor.h"
+#include "quorum/prepared_restore.h"
 #include "quorum/session_table.h"
 #include "quorum/watchers.h"
 
@@ -125,6 +127,8 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   absl::Status SetPriority(int priority) override { return engine_->SetPriority(priority); }
   void SuspectLeader(NodeId leader) override { engine_->SuspectLeader(leader); }
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&> done) override;
+  void Backup(const std::string& directory, absl::Duration timeout,
+              absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) override;
   uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override;
   uint64_t WatchMembers(absl::AnyInvocable<void(const MemberEvent&)> watcher) override;
   void Unwatch(uint64_t id) override;
@@ -156,6 +160,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void MembersChanged(const Members& members) override;
   void Halted(const absl::Status& cause) override;
 
+  absl::StatusOr<StartingState> ResumeFromBackup(const BackupInfo& backup, const RecoveredStores& stores);
   // Tells the applier where the database stands.
   void ShowDatabase();
   // Later chunks are applied after `task`, which may block.
@@ -207,6 +212,9 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   InlineExecutor* const inline_;                      // the same, if the state machine never blocks; else null
   Executor* const apply_;                             // the same, still valid for what the destructor waits for
   Completions completions_;
+  BackupTaker backups_;
+  PreparedRestore restore_;
+  HistoryId history_;                         // on the strand
   const std::unique_ptr<Database> database_;  // null for a plain StateMachine
   Applier applier_;
   std::mutex group_mutex_;           // guards the next two

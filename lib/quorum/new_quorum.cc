@@ -37,6 +37,7 @@ raft::VoterSet SoleVoter(const Survivor& survivor, Random& random) {
     }
   }
   raft::QuorumNotes notes = before.notes();
+  notes.awaits_majority = false;
   notes.parent = std::exchange(notes.history, raft::DrawHistoryId(raft::HistoryOrigin::kRecovered, &random));
   return raft::VoterSet({sole}, std::move(removed), notes);
 }
@@ -55,15 +56,21 @@ Survivor SurvivorOf(const StoreOwner& owner, const raft::RecoveredState& state) 
   return survivor;
 }
 
+int64_t RecoveredEpochMax(const Survivor& survivor) {
+  constexpr int16_t kAnyDistanceLevel = 3;
+  return raft::VoterSet(survivor.voters).notes().level >= kAnyDistanceLevel ? raft::kJoinableEpochMax
+                                                                            : raft::kEpochJumpMax;
+}
+
 absl::StatusOr<Batch> MakeNewQuorumBatch(const Survivor& survivor, Random& random) {
   // Randomize the epoch, because an operator may form two quorums from copies of one directory. Those quorums write
   // different records at the same offsets. A replica can detect this conflict only if the two epochs differ.
   const auto jitter = static_cast<int64_t>(random.Below(raft::kLeftBehindEpochGap / 2));
   const int64_t next = int64_t{survivor.epoch.value()} + raft::kRecoveryEpochGap - jitter;
-  if (next + raft::kLeftBehindEpochGap > raft::kEpochJumpMax) {
+  if (next + raft::kLeftBehindEpochGap > RecoveredEpochMax(survivor)) {
     return MakeError(Reason::kRefused, Outcome::kNotApplied,
                      absl::StrCat("this quorum is in epoch ", survivor.epoch.value(),
-                                  ", and empty nodes can't join a quorum beyond epoch ", raft::kEpochJumpMax,
+                                  ", and empty nodes can't join a quorum beyond epoch ", RecoveredEpochMax(survivor),
                                   ": recover from an earlier backup, or copy the data to a new cluster"));
   }
   const Epoch epoch(static_cast<int32_t>(next));

@@ -22,6 +22,8 @@ struct Survivor {
 };
 
 Survivor SurvivorOf(const StoreOwner& owner, const raft::RecoveredState& state);
+// The highest epoch in which empty replicas can join the survivor's quorum.
+int64_t RecoveredEpochMax(const Survivor& survivor);
 // The batch continues the survivor's log, in an epoch far ahead of the old quorum's.
 absl::StatusOr<Batch> MakeNewQuorumBatch(const Survivor& survivor, Random& random);
 

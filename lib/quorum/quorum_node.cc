@@ -227,6 +227,10 @@ class Handle final : public QuorumNode {
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&> done) override {
     node_->TakeSnapshot(std::move(done));
   }
+  void Backup(const std::string& directory, absl::Duration timeout,
+              absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) override {
+    node_->Backup(directory, timeout, std::move(done));
+  }
   uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override {
     return node_->WatchLeadership(std::move(watcher));
   }
@@ -311,6 +315,12 @@ void QuorumNode::OpenSession(absl::Duration timeout, absl::AnyInvocable<void(abs
 
 absl::Status QuorumNode::SetPriority(int /*priority*/) {
   return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode can't change its priority");
+}
+
+void QuorumNode::Backup(const std::string& /*directory*/, absl::Duration /*timeout*/,
+                        absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) {
+  if (done)
+    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode takes no backups"));
 }
 
 absl::string_view ToString(ReplicaRole role) {

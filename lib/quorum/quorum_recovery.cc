@@ -107,7 +107,7 @@ class StoppedReplica {
   // replica still has a non-empty log, so it halts when the new quorum contacts it.
   absl::StatusOr<std::string> Rejoin(Epoch epoch) {
     if (int64_t{epoch.value()} - stored_.epoch.value() < raft::kLeftBehindEpochGap ||
-        epoch.value() > raft::kEpochJumpMax) {
+        epoch.value() > stored_.epoch.value() + raft::kEpochJumpMax) {
       return RefuseRecovery(
           options_.path, " is in epoch ", stored_.epoch.value(), ", so epoch ", epoch.value(),
           " can't come from a recovery of its quorum: give the epoch that was reported when the new "

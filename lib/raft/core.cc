@@ -271,6 +271,8 @@ bool CoreImpl::IsForUs(const Message& message) const {
   // A directory that isn't recorded matches any, so its sender would be counted as whichever voter has that id (F-D16).
   if (message.from.directory.is_zero()) return false;
   const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
+  // Each restore and recovery skips epochs, so a newcomer may be any distance behind.
+  if (state_.log_is_empty() && message.standing.has_value() && epoch <= kJoinableEpochMax) return true;
   return epoch - state_.epoch.value() <= kEpochJumpMax;
 }
 
@@ -305,6 +307,11 @@ void CoreImpl::ReceiveResponsePart(Instant now, NodeId from, IncarnationId proce
 bool CoreImpl::HaltIfLeftBehind(const Message& message) {
   const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
   if (epoch - state_.epoch.value() < kLeftBehindEpochGap || state_.log.end_offset() == Offset(0)) return false;
+  // Restores skip epochs too, and their histories merely conflict with this one (M-45).
+  const Standing peer = message.standing.value_or(Standing());
+  if (state_.is_bound() && peer.bound && peer.history != state_.history() &&
+      OriginOf(peer.history) == HistoryOrigin::kFounded)
+    return false;
   roles_.HaltWith(
       Reason::kWrongCluster,
       absl::StrCat("this node was left behind: it is in epoch ", state_.epoch.value(), ", and node ",
@@ -590,12 +597,15 @@ HistoryStatus CoreImpl::history() const {
   } else if (state_.config.keeps_history && protocol_.joining.seat() != Seat::kSettled) {
     status.not_ready = node + protocol_.joining.DescribeWait();
     status.removed = protocol_.joining.seat() == Seat::kRemoved;
+  } else if (state_.voters_in_force().notes().awaits_majority) {
+    status.not_ready = node + "waits until a majority of the members has the restored state: start them";
   }
   return status;
 }
 
 bool CoreImpl::holds_proposals() const {
   const Leader* role = state_.As<Leader>();
+  if (role != nullptr && state_.voters_in_force().notes().awaits_majority) return true;
   return role != nullptr && (protocol_.history.IsFounding() || role->host_version.value_or(0) > agreed_host_version());
 }
 

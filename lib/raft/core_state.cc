@@ -33,9 +33,9 @@ CoreState::CoreState(CoreConfig core_config, const RecoveredState& recovered, Ra
 
 Standing CoreState::standing() const {
   // M-91. This isn't stored, so it ends when the operator moves the database away.
-  const bool forbids_founding = config.has_surviving_state && log_is_empty();
+  const bool forbids_founding = (config.has_surviving_state && log_is_empty()) || (config.backup != 0 && !is_bound());
   return {.history = history(),
-          .founding = stored.founding,
+          .founding = is_restoring() ? MarkOfBackup(config.backup) : stored.founding,
           .initial_voters = initial_voters_digest,
           .bound = is_bound(),
           .has_data = log.has_data(),

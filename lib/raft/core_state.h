@@ -71,6 +71,7 @@ struct CoreState {
   // A blank replica without records has nothing to keep, so it may still join another history.
   bool is_bound() const { return !stored.history.is_zero() && !(stored.blank && log_is_empty()); }
   HistoryId history() const { return stored.history.is_zero() ? log.voters().notes().history : stored.history; }
+  bool is_restoring() const { return config.backup != 0 && log_is_empty(); }
   Standing standing() const;
   // Whether `replica` may have lost records of this replica's history: it is blank, and had no part in the founding.
   bool MayHaveLostDisk(const Standing& replica) const {
@@ -80,6 +81,7 @@ struct CoreState {
   // ---- The voters ----
   const VoterSet& voters_in_force() const { return log.voters(); }
   bool is_voter() const { return voters_in_force().Contains(config.self); }
+  bool HasListedMajority() const { return voters_in_force().size() >= MajorityOf(config.initial_voters.size()); }
   const std::vector<Voter>* committed_voters() const;
   std::vector<ReplicaKey> OtherVoters() const;
   std::vector<Voter> FoundingVoters() const;  // for the first voters record

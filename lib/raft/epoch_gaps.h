@@ -18,6 +18,11 @@ inline constexpr int64_t kRecoveryEpochGap = 1 << 19;
 // A replica that is this many epochs behind has missed a quorum recovery. Following the new leader could truncate
 // records that exist only in this replica's log, so the replica halts instead.
 inline constexpr int64_t kLeftBehindEpochGap = kRecoveryEpochGap / 2;
+// A founding with state skips this many epochs, and up to as many again. That stays below kLeftBehindEpochGap, so a
+// mistaken restore can't halt a living quorum, and it leaves room for 16,000 restores.
+inline constexpr int64_t kRestoreEpochGap = 1 << 16;
+// An empty replica accepts any epoch up to this one.
+inline constexpr int64_t kJoinableEpochMax = INT32_MAX - kEpochJumpMax;
 
 }  // namespace quorate::raft
 

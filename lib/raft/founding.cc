@@ -26,6 +26,7 @@ void FoundingSurvey::Step() {
   }
   const bool may_found = runs && Decide();
   if (std::exchange(state_.may_found, may_found) == may_found || !state_.log_is_empty()) return;
+  if (state_.is_restoring()) ChooseFounders();
   elections_.PriorityChanged();
   // Nobody has named a leader, so there is no reason to wait for the election timeout.
   if (Unattached* role = state_.As<Unattached>(); role != nullptr && candidacy_.MayLead()) {
@@ -60,15 +61,36 @@ void FoundingSurvey::On(const Message& message, const ProbeResponse& response) {
     if (state_.config.links_are_monitored) state_.founders[message.from.id] = message.from.directory;
     if (!message.standing.has_value()) {
       question.answer = response.epoch == Epoch(0) ? Answer::kEmpty : Answer::kUnsure;
-    } else if (KnowsOfHistory(*message.standing)) {
-      // Hearsay isn't stored. Otherwise empty nodes would pass it on for ever, although the history is gone.
-      question.answer = Answer::kHeardOfHistory;
     } else {
-      const uint32_t theirs = message.standing->initial_voters;
-      question.answer = theirs == 0 || theirs == state_.initial_voters_digest ? Answer::kEmpty : Answer::kOtherVoters;
+      question.answer = Judge(peer, *message.standing);
     }
     return Step();
   }
+}
+
+FoundingSurvey::Answer FoundingSurvey::Judge(NodeId peer, const Standing& standing) const {
+  const uint64_t backup = standing.founding.value().high();
+  if (backup != 0 && standing.founding == MarkOfBackup(backup)) {
+    if (!state_.is_restoring()) return Answer::kRestores;
+    if (backup != state_.config.backup) return Answer::kOtherBackup;
+    if (peer > kNoNode && peer < state_.config.self.id) return Answer::kRestores;
+  } else if (KnowsOfHistory(standing)) {
+    // Hearsay isn't stored. Otherwise empty nodes would pass it on for ever, although the history is gone.
+    return Answer::kHeardOfHistory;
+  }
+  const uint32_t theirs = standing.initial_voters;
+  return theirs == 0 || theirs == state_.initial_voters_digest ? Answer::kEmpty : Answer::kOtherVoters;
+}
+
+// M-94. Only a replica that has the state may vote or lead, so the others join later, as new disks do.
+void FoundingSurvey::ChooseFounders() {
+  std::vector<Voter> founders = state_.config.initial_voters;
+  if (state_.may_found) {
+    founders = {*state_.voters_in_force().Find(state_.config.self)};
+    founders.front().key = state_.config.self;
+  }
+  state_.log.SetInitialVoters(VoterSet(std::move(founders)));
+  state_.peers.Recheck();
 }
 
 bool FoundingSurvey::Decide() {
@@ -82,6 +104,7 @@ bool FoundingSurvey::Decide() {
     if (peer > kNoNode && question.answer != Answer::kNone) ++voters;
   }
   if (all_empty) return true;
+  if (state_.is_restoring()) return false;
   if (state_.config.founding == Founding::kAll ? !all_answered : voters < MajorityOf(state_.voters_in_force().size()))
     return false;
   wait_until_ = std::min(wait_until_, state_.now + state_.timing.FoundingWait());
@@ -100,6 +123,15 @@ std::string FoundingSurvey::Describe() const {
   for (const auto& [peer, question] : questions_) {
     const std::string address = question.address.Address();
     if (question.answer == Answer::kNone) silent.push_back(address);
+    if (question.answer == Answer::kRestores)
+      return absl::StrCat("it waits for the node at ", address, " to restore a backup");
+    if (state_.is_restoring() &&
+        (question.answer == Answer::kOtherBackup || question.answer == Answer::kHeardOfHistory)) {
+      return absl::StrCat("it doesn't restore its backup, because the node at ", address,
+                          question.answer == Answer::kOtherBackup ? " is prepared from another one"
+                                                                  : " has a database, or remembers a quorum",
+                          ": move that node's directory and database away");
+    }
     if (question.answer == Answer::kHeardOfHistory) {
       return absl::StrCat(
           "it is empty, and founds no quorum because the node at ", address,
@@ -112,6 +144,10 @@ std::string FoundingSurvey::Describe() const {
     }
   }
   if (silent.empty()) return "";
+  if (state_.is_restoring()) {
+    return absl::StrCat("it waits for every member to answer before it restores its backup; no answer from ",
+                        absl::StrJoin(silent, ", "));
+  }
   return absl::StrCat("it is empty, and waits for ",
                       state_.config.founding == Founding::kAll ? "every member" : "a majority",
                       " to answer before it founds a quorum; no answer from ", absl::StrJoin(silent, ", "));

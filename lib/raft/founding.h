@@ -37,6 +37,8 @@ class FoundingSurvey {
     kEmpty,
     kHeardOfHistory,
     kOtherVoters,
+    kRestores,  // it is prepared from a backup, and goes first
+    kOtherBackup,
   };
   struct Question {
     Endpoint address;
@@ -47,6 +49,8 @@ class FoundingSurvey {
   bool Runs() const;
   void AskAll();
   bool Decide();
+  Answer Judge(NodeId peer, const Standing& standing) const;
+  void ChooseFounders();
 
   CoreState& state_;
   Candidacy& candidacy_;

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "quorate/limits.h"
+#include "raft/epoch_gaps.h"
 #include "raft/probes.h"
 #include "raft/quorum_notes.h"
 
@@ -152,10 +153,22 @@ bool History::IsFounding() const {
 void History::Campaigns() {
   if (!state_.stored.blank || !state_.log_is_empty()) return;
   state_.stored.founding = DrawHistoryId(HistoryOrigin::kFounded, state_.random);
+  if (state_.is_restoring()) {
+    state_.stored.founding = RestoredFrom(state_.config.backup, state_.stored.founding);
+    return;
+  }
   // These processes are older than the id.
   for (const auto& [node, process] : processes_) {
     SendProbe(state_.outbox, FounderNotice{process.key, process.incarnation});
   }
+}
+
+// Applications use epochs as fencing tokens, and the state's old quorum may have gone on after the copy was made.
+Epoch History::DrawNextEpoch() {
+  if (!state_.config.state_precedes_log || !state_.log_is_empty()) return state_.epoch + 1;
+  const int64_t jump = kRestoreEpochGap + static_cast<int64_t>(state_.random->Below(kRestoreEpochGap));
+  const int64_t next = std::min(state_.config.state_epoch.value() + jump, kJoinableEpochMax);
+  return std::max(state_.epoch + 1, Epoch(static_cast<int32_t>(next)));
 }
 
 // A process that is older than a history has lost none of its records, even if its vote came late or went elsewhere.
@@ -186,8 +199,23 @@ HistoryId History::AnnouncedBy(NodeId candidate) const {
 
 // ---- Peers ----
 
+// M-94. Following the sender would apply another history's records to the backup, or drop the restore without a word.
+bool History::RefusesRestore(const Message& message) {
+  if (!state_.is_restoring()) return false;
+  const Standing& peer = *message.standing;
+  if (peer.history.is_zero() ? !peer.has_data : peer.history == RestoredFrom(state_.config.backup, peer.history))
+    return false;
+  roles_.HaltWith(Reason::kWrongCluster,
+                  absl::StrCat("this node is prepared from a backup, but node ", message.from.id.value(), " has ",
+                               NameOfHistory(peer.history),
+                               ". To restore, stop all members, and move the others' directories and databases away. "
+                               "To join that quorum instead, empty this node's"));
+  return true;
+}
+
 bool History::Screen(const Message& message) {
   if (!message.standing.has_value()) {
+    if (state_.is_restoring()) return false;
     if (state_.stored.blank && ShowsHistory(message)) HearOfHistory();
     return true;
   }
@@ -197,6 +225,7 @@ bool History::Screen(const Message& message) {
     roles_.BecomeUnattached(std::max(state_.epoch, EpochIn(message)));
     DropLog();
   }
+  if (RefusesRestore(message)) return false;
   if (state_.stored.blank && HasHistory(peer)) HearOfHistory();
   if (state_.stored.blank && state_.log_is_empty()) WitnessFounding(message);
   NoteDisk(message);
@@ -353,6 +382,10 @@ std::string History::DescribeConflict() const {
 std::string History::DescribeBlankVoters() const {
   const VoterSet& voters = state_.voters_in_force();
   const bool exists = KnowsOfHistory(state_.standing());
+  if (state_.is_restoring() ||
+      (state_.config.has_surviving_state && state_.log_is_empty() && !state_.stored.heard_of_history)) {
+    return "";  // the survey names the remedy
+  }
   if (state_.LeaderForPeers().id != kNoNode || !conflicts_.empty() || (!exists && state_.log_is_empty())) return "";
   constexpr absl::string_view kRecover =
       "run quorate storage recover-quorum on a node that has the records, or call FormNewQuorum";

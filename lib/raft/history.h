@@ -35,6 +35,7 @@ class History {
   // The caller of Campaigns and VotedFor stores the standing together with the vote.
   void Campaigns();
   void VotedFor(const Message& message, const LogPosition& candidate_end);
+  Epoch DrawNextEpoch();  // for a candidate
   // The id that `candidate` drew after it had heard from this process, or zero.
   HistoryId AnnouncedBy(NodeId candidate) const;
 
@@ -66,6 +67,7 @@ class History {
   };
 
   void Store(const StoredStanding& next);
+  bool RefusesRestore(const Message& message);
   void HearOfHistory();
   void WitnessFounding(const Message& message);
   void NoteDisk(const Message& message);

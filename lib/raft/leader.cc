@@ -69,7 +69,8 @@ void Leading::AppendLeaderChange(Leader& role, const std::vector<ReplicaKey>& gr
     records.push_back(EncodeControlRecord(KRaftVersion{kKRaftVersion}));
     const QuorumNotes notes{.history = state_.is_bound() ? state_.history() : state_.stored.founding,
                             .level = state_.founding_level,
-                            .state_precedes_log = state_.config.state_precedes_log};
+                            .state_precedes_log = state_.config.state_precedes_log,
+                            .awaits_majority = state_.config.backup != 0 && !state_.HasListedMajority()};
     records.push_back(EncodeVoters(VoterSet(state_.FoundingVoters(), {}, notes)));
   }
   const std::vector<absl::string_view> views(records.begin(), records.end());

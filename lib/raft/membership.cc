@@ -171,11 +171,14 @@ void Membership::UpdateNotes(Leader& role) {
   const VoterSet& voters = state_.voters_in_force();
   const bool lacks_id = state_.config.keeps_history && voters.notes().history.is_zero();
   const int32_t host_version = role.host_version.value_or(voters.notes().host_version);
-  if (!lacks_id && host_version == voters.notes().host_version && role.level <= voters.notes().level) return;
+  const bool ends_restore = voters.notes().awaits_majority && state_.HasListedMajority();  // M-94
+  if (!ends_restore && !lacks_id && host_version == voters.notes().host_version && role.level <= voters.notes().level)
+    return;
   if (state_.high_watermark <= role.epoch_start || state_.committed_voters() != nullptr || transfers_.transferring())
     return;
   QuorumNotes notes = voters.notes();
   notes.host_version = host_version;
+  if (ends_restore) notes.awaits_majority = false;
   notes.level = std::max(notes.level, role.level);
   if (lacks_id)
     notes.history = state_.is_bound() ? state_.history() : DrawHistoryId(HistoryOrigin::kAdopted, state_.random);

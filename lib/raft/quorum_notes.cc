@@ -16,7 +16,7 @@ constexpr NodeId kNoteNode{INT32_MAX};
 // The last four bytes of a note's directory id are "QRN" and a type: a HistoryOrigin, or one of those below.
 constexpr uint64_t kNoteTag = 0x51524E00, kNoteTagMask = 0xFFFFFF00, kNoteTypeMask = 0xFF;
 constexpr uint64_t kHostVersionNote = 4, kReplacedNote = 5, kLevelNote = 6;
-constexpr uint64_t kStateNote = 7, kStatePrecedesLog = 1;
+constexpr uint64_t kStateNote = 7, kStatePrecedesLog = 1, kAwaitsMajority = 2;
 constexpr uint64_t kEpochNote = 8;
 
 bool IsNote(const ReplicaKey& key) {
@@ -64,6 +64,10 @@ HistoryId DrawHistoryId(HistoryOrigin origin, Random* random) {
 
 HistoryOrigin OriginOf(const HistoryId& id) { return static_cast<HistoryOrigin>(id.value().low() & kNoteTypeMask); }
 
+HistoryId RestoredFrom(uint64_t backup, const HistoryId& drawn) {
+  return HistoryId(Uuid((backup >> 32 << 32) | (drawn.value().high() & UINT32_MAX), drawn.value().low()));
+}
+
 QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed) {
   QuorumNotes notes;
   for (const ReplicaKey& key : removed) {
@@ -75,6 +79,7 @@ QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed) {
     if (type == kReplacedNote) notes.replaced = ReplacedIn(WithoutNotes(removed), key);
     if (type == kStateNote) {
       notes.state_precedes_log = (value.high() & kStatePrecedesLog) != 0;
+      notes.awaits_majority = (value.high() & kAwaitsMajority) != 0;
     }
     if (type < kHostVersionNote) notes.parent = std::exchange(notes.history, HistoryId(value));
   }
@@ -93,7 +98,8 @@ std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumN
   for (const HistoryId& id : {notes.parent, notes.history}) {
     if (!id.is_zero()) entries.push_back({kNoteNode, DirectoryId(id.value())});
   }
-  const uint64_t state = (notes.state_precedes_log ? kStatePrecedesLog : 0);
+  const uint64_t state =
+      (notes.state_precedes_log ? kStatePrecedesLog : 0) | (notes.awaits_majority ? kAwaitsMajority : 0);
   if (state != 0) entries.push_back(MakeNote(kStateNote, state));
   if (notes.host_version > 0) entries.push_back(MakeNote(kHostVersionNote, notes.host_version));
   if (notes.level > 0) entries.push_back(MakeNote(kLevelNote, notes.level));

@@ -33,6 +33,11 @@ enum class HistoryOrigin : uint8_t {
 HistoryId DrawHistoryId(HistoryOrigin origin, Random* random);
 HistoryOrigin OriginOf(const HistoryId& id);
 
+// A replica that is prepared from a backup sends this as Standing::founding. It is no history's id.
+inline HistoryId MarkOfBackup(uint64_t backup) { return HistoryId(Uuid(backup, 0)); }
+// The id of a history that begins with a backup shares its first 32 bits with the backup's checksum.
+HistoryId RestoredFrom(uint64_t backup, const HistoryId& drawn);
+
 struct QuorumNotes {
   HistoryId history = {};
   HistoryId parent = {};
@@ -41,6 +46,7 @@ struct QuorumNotes {
   int16_t level = 0;                      // quorate/quorum_level.h; 0: it has never risen
   std::vector<ReplicaKey> replaced = {};  // the removed replicas that gave way to another disk of their node
   bool state_precedes_log = false;        // M-90: the quorum began with data that no record contains
+  bool awaits_majority = false;           // M-94: too few of the listed members have the restored state
   friend bool operator==(const QuorumNotes&, const QuorumNotes&) = default;
 };
 

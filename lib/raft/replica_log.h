@@ -137,6 +137,7 @@ class ReplicaLog {
   // Drops everything for a snapshot that ends at `start`, which is not below the present one. It isn't told as durable
   // before the driver says so.
   void ResetTo(LogPosition start, const RecoveredState::VotersAt& of_snapshot);
+  void SetInitialVoters(VoterSet voters) { voters_.SetInitial(std::move(voters)); }
   // Drops the batches below `end` from memory only. Returns the bytes that stay.
   size_t TrimTail(Offset end) {
     tail_.TrimTo(end);

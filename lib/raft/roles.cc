@@ -99,7 +99,7 @@ void Roles::BecomeCandidate() {
     return HaltWith(Reason::kCorruption, "epochs are used up: the last one is 2147483647");
   LeaveRole();
   protocol_.history.Campaigns();
-  EnterEpoch(state_.epoch + 1, state_.config.self, LeaderInfo());
+  EnterEpoch(protocol_.history.DrawNextEpoch(), state_.config.self, LeaderInfo());
   state_.lost_records.VotedFor(state_.log.end(), state_.epoch);
   Candidate& role = state_.role.emplace<Candidate>(Candidate{.round = protocol_.elections.NewRound(),
                                                              .election_deadline = state_.now + state_.timing.Election(),

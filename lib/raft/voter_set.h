@@ -113,6 +113,7 @@ class VoterHistory {
   void TrimTo(Offset start);
   // The log was replaced by a snapshot, which has this set; offset kNoOffset: it has none.
   void ResetTo(const RecoveredState::VotersAt& voters);
+  void SetInitial(VoterSet initial) { initial_ = std::move(initial); }
 
   [[nodiscard]] const VoterSet& Latest() const { return entries_.empty() ? initial_ : entries_.back().voters; }
   // The set before the latest record, while that lies at or above `committed`; null: the latest set is committed, or

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
+#include "quorate/blocking.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "service/member_impl.h"
@@ -155,6 +156,10 @@ absl::Status QuorumMember::WaitUntilReady(absl::Duration timeout) {
     }
     PauseBetweenPolls();
   }
+}
+
+absl::StatusOr<BackupInfo> QuorumMember::Backup(const std::string& directory, absl::Duration timeout) {
+  return Await<absl::StatusOr<BackupInfo>>([&](auto done) { node()->Backup(directory, timeout, std::move(done)); });
 }
 
 absl::StatusOr<std::unique_ptr<QuorumMember>> service::OpenMember(QuorumMemberOptions options,

@@ -48,6 +48,8 @@ std::string ParentOf(absl::string_view path) {
   return std::string(slash == 0 ? "/" : path.substr(0, slash));
 }
 
+}  // namespace
+
 // Creates the directory and makes its name, and those of all its parents, durable. Parents that exist already are
 // synced too, because a format that was killed may have made them; but one that we may not read (the error for that is
 // ignored) wasn't made by us.
@@ -70,6 +72,8 @@ absl::Status CreateDirectoryDurably(FileSystem* files, const std::string& path) 
   }
   return absl::OkStatus();
 }
+
+namespace {
 
 // The file has no second copy, so its checksum serves to undo one flipped bit.
 absl::StatusOr<std::optional<std::vector<Voter>>> ParseBootstrapDespiteFlip(std::string bytes, DirectoryId directory,

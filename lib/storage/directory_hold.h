@@ -49,6 +49,8 @@ absl::StatusOr<std::unique_ptr<File>> LockDirectory(FileSystem* files, const std
 // interrupted.
 absl::StatusOr<bool> HoldsLog(FileSystem* files, const std::string& directory);
 
+absl::Status CreateDirectoryDurably(FileSystem* files, const std::string& path);
+
 }  // namespace quorate::storage
 
 #endif  // QUORATE_STORAGE_DIRECTORY_HOLD_H_

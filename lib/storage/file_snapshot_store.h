@@ -55,6 +55,7 @@ class FileSnapshotStore final : public SnapshotStore {
   absl::Status Remove(LogPosition id) override;
   absl::Status RemovePartial() override;
   [[nodiscard]] std::string NameOf(LogPosition id) const override;
+  [[nodiscard]] const SnapshotPlace& place() const { return place_; }
 
   struct State;  // shared with the writers
 

@@ -80,6 +80,11 @@ struct CoreConfig {
   std::function<absl::Duration()> time_lost = {};
   // The state machine has applied records of some log. Even with an empty log, this replica then lets nobody found.
   bool has_surviving_state = false;
+  // With state_precedes_log: the last epoch of the quorum that the state comes from. A founding begins far above it.
+  Epoch state_epoch = {};
+  // With state_precedes_log and keeps_history: a checksum of the backup that the state comes from, or 0. Once all
+  // others answer that they are empty, this replica founds the quorum alone, and they join it.
+  uint64_t backup = 0;
 };
 
 // The state that Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.

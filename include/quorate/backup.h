@@ -1,0 +1,55 @@
+// File: quorate/backup.h
+//
+// Backups of an embedded quorum's state, for a StateMachine with snapshots or a DiskStateMachine
+// (docs/manual/backup.md).
+//
+//   member->Backup("/backups/tuesday");                                     // on any running member
+//   quorate::Restore("/backups/tuesday", {.path = "/var/lib/counter"});     // offline, on one member
+//
+// After Restore, start all members with their usual options. They found a new quorum that has the backup's state.
+//
+// Link quorate::quorum. The functions block, and never change the backup.
+#ifndef QUORATE_BACKUP_H_
+#define QUORATE_BACKUP_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "quorate/file_system.h"
+#include "quorate/history.h"
+#include "quorate/types.h"
+
+namespace quorate {
+
+struct BackupInfo {
+  ClusterId cluster_id = {};
+  HistoryId history = {};
+  LogPosition position = {};  // the backup has the effects of all records below it
+  absl::Time created = {};
+  bool is_database = false;  // it has the files of a checkpoint, and so needs a DiskStateMachine
+  uint64_t bytes = 0;
+  uint64_t digest = 0;  // a checksum of the state
+  friend bool operator==(const BackupInfo&, const BackupInfo&) = default;
+};
+
+// Reads the whole backup. Fails with kCorruption and the cause if it is incomplete or damaged. `files` may be null for
+// PosixFileSystem().
+absl::StatusOr<BackupInfo> VerifyBackup(const std::string& backup, FileSystem* files = nullptr);
+
+struct RestoreOptions {
+  std::string path = {};  // the member's FileStorageOptions::path; missing, empty, or formatted and never used
+  // If set, a backup of another cluster fails with kWrongCluster. Otherwise only the member's start refuses it.
+  std::string cluster_name = {};
+  FileSystem* files = nullptr;  // null: PosixFileSystem()
+};
+
+// Verifies the backup, and copies it into the directory. A refusal changes nothing. Repeat a call that was interrupted.
+//
+// The member's database must be empty. Every other member must be empty too, or prepared from the same backup.
+absl::StatusOr<BackupInfo> Restore(const std::string& backup, const RestoreOptions& options);
+
+}  // namespace quorate
+
+#endif  // QUORATE_BACKUP_H_

@@ -1,0 +1,113 @@
+#include "quorum/backup_taker.h"
+
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/threads.h"
+#include "quorate/system.h"
+
+namespace quorate::quorum {
+
+BackupTaker::BackupTaker(ClusterId cluster, const QuorumDependencies& dependencies)
+    : cluster_(cluster),
+      files_(dependencies.files == nullptr ? PosixFileSystem() : dependencies.files),
+      clock_(dependencies.clock),
+      executors_(dependencies.executors),
+      log_sink_(dependencies.log_sink) {}
+
+absl::Status BackupTaker::Admit(const std::string& directory, absl::Duration timeout) {
+  if (directory.empty() || timeout <= absl::ZeroDuration() || timeout == absl::InfiniteDuration()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "a backup needs a directory, and a positive, finite timeout");
+  }
+  if (is_stopped_) return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was shut down");
+  if (done_)
+    return MakeError(Reason::kInUse, Outcome::kNotApplied,
+                     absl::StrCat("this node is still writing the backup ", directory_));
+  try {
+    if (thread_ == nullptr) thread_ = executors_->MakeSerial("quorate-backup");
+  } catch (const std::system_error& error) {
+    return NoThreadError(error);
+  }
+  return absl::OkStatus();
+}
+
+std::optional<uint64_t> BackupTaker::Begin(const std::string& directory, absl::Duration timeout, Done done) {
+  absl::Status refusal;
+  {
+    const MutexLock lock(mutex_);
+    refusal = Admit(directory, timeout);
+    if (refusal.ok()) {
+      directory_ = directory;
+      done_.swap(done);
+      deadline_ = thread_->PostAt(clock_->Now() + timeout, [this, number = ++number_] {
+        End(number,
+            MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "the backup wasn't complete within its timeout"));
+      });
+      return number_;
+    }
+  }
+  std::move(done)(refusal);
+  return std::nullopt;
+}
+
+void BackupTaker::Write(uint64_t number, HistoryId history, absl::StatusOr<CapturedState> captured) {
+  if (!captured.ok()) return End(number, captured.status());
+  if (captured->source == nullptr) {
+    return End(number, MakeError(Reason::kRefused, Outcome::kNotApplied,
+                                 "a backup needs a state machine with CaptureSnapshot, or a DiskStateMachine"));
+  }
+  // No session outlives a restore. These records come from memory.
+  for (uint64_t i = 0; i < captured->session_records; ++i) captured->source->Next().IgnoreError();
+  std::string directory;
+  {
+    const MutexLock lock(mutex_);
+    directory = directory_;
+  }
+  const BackupInfo info{cluster_, history, captured->position, clock_->WallNow(),
+                        captured->kind == SnapshotKind::kCheckpoint};
+  Continue(number, std::make_unique<BackupWriter>(files_, directory, info, std::move(captured->source)));
+}
+
+void BackupTaker::Continue(uint64_t number, std::unique_ptr<BackupWriter> writer) {
+  const MutexLock lock(mutex_);
+  if (is_stopped_ || number != number_ || !done_) return;
+  thread_->Post([this, number, writer = std::move(writer)]() mutable {
+    const absl::StatusOr<bool> complete = writer->Step();
+    if (complete.ok() && !*complete) return Continue(number, std::move(writer));
+    const BackupInfo info = writer->info();
+    writer.reset();  // cleans up before the caller tries again
+    complete.ok() ? End(number, info) : End(number, complete.status());
+  });
+}
+
+void BackupTaker::End(uint64_t number, absl::StatusOr<BackupInfo> result) {
+  Done done;
+  {
+    const MutexLock lock(mutex_);
+    if (number != number_ || !done_) return;
+    done.swap(done_);
+    if (thread_ != nullptr) thread_->Cancel(deadline_);
+  }
+  log_sink_->Write(result.ok() ? LogLevel::kInfo : LogLevel::kWarning, "snapshot",
+                   result.ok()
+                       ? absl::StrCat("event=backup_taken end=", result->position.end.value(), " bytes=", result->bytes)
+                       : absl::StrCat("event=backup_failed cause=\"", result.status().message(), "\""));
+  std::move(done)(std::move(result));
+}
+
+void BackupTaker::Stop() {
+  std::unique_ptr<Executor> thread;
+  uint64_t number = 0;
+  {
+    const MutexLock lock(mutex_);
+    is_stopped_ = true;
+    thread.swap(thread_);
+    number = number_;
+  }
+  thread.reset();
+  End(number, MakeError(Reason::kShuttingDown, Outcome::kUnknown, "this node was shut down during the backup"));
+}
+
+}  // namespace quorate::quorum

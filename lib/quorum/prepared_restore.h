@@ -1,0 +1,41 @@
+// File: quorum/prepared_restore.h
+//
+// The copy of a backup that Restore leaves in a data directory. It stands in for the member's first snapshot, and is
+// removed once that snapshot is durable (docs/internals/restore.md).
+//
+// Find runs first, while the node starts. Discard runs on the apply thread. All calls block.
+#ifndef QUORATE_QUORUM_PREPARED_RESTORE_H_
+#define QUORATE_QUORUM_PREPARED_RESTORE_H_
+
+#include <memory>
+#include <string>
+
+#include "quorate/backup.h"
+#include "quorum/snapshot_file.h"
+
+namespace quorate::quorum {
+
+class PreparedRestore {
+ public:
+  // Only the snapshot store of a DataDirectory can have one. `store` may be null.
+  PreparedRestore(ClusterId cluster, const SnapshotStore* store, bool has_database);
+
+  // Fails if the copy is needed, and this node can't use it.
+  absl::Status Find();
+  // Null unless the node starts from the copy.
+  [[nodiscard]] const BackupInfo* backup() const { return backup_.digest == 0 ? nullptr : &backup_; }
+  [[nodiscard]] absl::StatusOr<std::unique_ptr<SnapshotFileReader>> Open() const;
+  void Discard();
+
+ private:
+  const ClusterId cluster_;
+  const bool has_database_;
+  FileSystem* files_ = nullptr;
+  std::string directory_;
+  bool exists_ = false;
+  BackupInfo backup_;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_PREPARED_RESTORE_H_
