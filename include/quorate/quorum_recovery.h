@@ -63,6 +63,9 @@ absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage, Random& random);
 // FormNewQuorum. The old log and snapshots are saved in a subdirectory, and the function returns that subdirectory.
 // Afterwards, start the member with bootstrap_servers, and it joins as an observer. If the process crashes during the
 // call, repeat the call.
+//
+// Leave the member's database in place. Before a checkpoint replaces it, the member keeps a backup of it in its
+// checkpoint directory.
 absl::StatusOr<std::string> RejoinQuorum(FileStorageOptions storage, Epoch epoch);
 
 }  // namespace quorate

@@ -324,7 +324,7 @@ absl::Status Applier::LoadDatabase(const SnapshotToLoad& snapshot) {
     // The checkpoint's file is about to shrink, and the database may have come this far without a sync.
     return head.kind == SnapshotKind::kCheckpoint ? database.Sync() : absl::OkStatus();
   }
-  if (status = database.CheckReplaceable(head); !status.ok()) return status;
+  if (status = database.PrepareReplacement(head); !status.ok()) return status;
   if (head.kind == SnapshotKind::kCheckpoint) {
     return database.Install(*snapshot.records, head.position, [this] { parts_.owner->Progressed(); });
   }

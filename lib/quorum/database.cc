@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "quorate/status.h"
+#include "quorum/backup_files.h"
 #include "quorum/checkpoint_stream.h"
 #include "raft/voter_set.h"
 #include "storage/file_snapshot_store.h"
@@ -49,18 +50,28 @@ class Database::Gate {
   void Close() {
     const MutexLock lock(mutex_);
     apply_ = nullptr;
+    changed_.NotifyAll();
+  }
+  // Returns the result of the latest checkpoint.
+  absl::Status AwaitEnding() {
+    const MutexLock lock(mutex_);
+    while (!result_.has_value() && apply_ != nullptr) changed_.Wait(mutex_);
+    return result_.value_or(absl::CancelledError("this node stops"));
   }
 
   // Reports a checkpoint's end once, also if the application throws, or drops its callback.
   class Ending {
    public:
-    Ending(std::shared_ptr<Gate> gate, DiskStateMachine::Done done) : gate_(std::move(gate)), done_(std::move(done)) {}
+    Ending(std::shared_ptr<Gate> gate, DiskStateMachine::Done done) : gate_(std::move(gate)), done_(std::move(done)) {
+      gate_->SetResult(std::nullopt);
+    }
     ~Ending() { End(absl::CancelledError("Checkpoint has dropped its callback")); }
     Ending(const Ending&) = delete;
     Ending& operator=(const Ending&) = delete;
 
     void End(absl::Status status) {
       if (ended_.exchange(true)) return;
+      gate_->SetResult(status);
       gate_->Post([done = std::move(done_), status = std::move(status)]() mutable { std::move(done)(status); });
     }
 
@@ -71,7 +82,15 @@ class Database::Gate {
   };
 
  private:
+  void SetResult(std::optional<absl::Status> result) {
+    const MutexLock lock(mutex_);
+    result_ = std::move(result);
+    changed_.NotifyAll();
+  }
+
   Mutex mutex_;
+  CondVar changed_;
+  std::optional<absl::Status> result_ QUORATE_GUARDED_BY(mutex_) = absl::OkStatus();  // nullopt while one is made
   Executor* apply_ QUORATE_GUARDED_BY(mutex_);
 };
 
@@ -211,10 +230,39 @@ absl::Status Database::Misfit(absl::string_view evidence) const {
                         ", so the database has records that the quorum lacks");
 }
 
-absl::Status Database::CheckReplaceable(const SnapshotHead& head) const {
+absl::Status Database::PrepareReplacement(const SnapshotHead& head) {
   const HistoryId history = raft::VoterSet(head.voters).notes().history;
   if (!AreDifferent(stored_history(), history)) return absl::OkStatus();
-  return OtherHistory(note_.history, history);
+  if (raft::OriginOf(history) != raft::HistoryOrigin::kRecovered) return OtherHistory(note_.history, history);
+  const absl::Status kept = SetAside();
+  return kept.ok() ? kept
+                   : RefuseDatabase(Reason::kStorage,
+                                    "the database from before the recovery can't be set aside: ", kept.message());
+}
+
+absl::Status Database::SetAside() {
+  const std::string name = absl::StrCat("before-recovery-", note_.history.ToString(), "-", stored().end.value());
+  const std::string backup = storage::JoinPath(directory_, name);
+  const std::string made = storage::JoinPath(storage::JoinPath(directory_, kMadeFolder), name);
+  gate_->AwaitEnding().IgnoreError();  // of another checkpoint
+  if (VerifyBackup(backup, files_).ok()) return files_->SyncDirectory(backup);
+  absl::Status status = RemoveTree(files_, backup);
+  if (status.ok()) status = MakeEmpty(made);
+  const auto call = [&] {
+    const auto ending = std::make_shared<Gate::Ending>(gate_, [](const absl::Status&) {});
+    machine_->Checkpoint(made, [ending](absl::Status ended) { ending->End(std::move(ended)); });
+    return absl::OkStatus();
+  };
+  if (status.ok()) status = Call("Checkpoint", call);
+  if (status.ok()) status = gate_->AwaitEnding();
+  if (!status.ok()) return status;
+  BackupWriter writer(files_, backup, {cluster_, note_.history, stored(), clock_->WallNow(), /*is_database=*/true},
+                      ReadCheckpoint(files_, made));
+  absl::StatusOr<bool> complete = false;
+  while (complete.ok() && !*complete) complete = writer.Step();
+  if (complete.ok())
+    log_sink_->Write(LogLevel::kWarning, "snapshot", absl::StrCat("event=database_set_aside backup=", backup));
+  return complete.status();
 }
 
 std::vector<std::string> Database::TakeResults(Offset offset) {

@@ -65,8 +65,9 @@ class Database {
   void AfterCheckpoint(Task task) { after_checkpoint_.push_back(std::move(task)); }
   // `done` runs later, on the apply thread.
   void Checkpoint(CheckpointDone done);
-  // Fails if the database may have records that this snapshot lacks.
-  [[nodiscard]] absl::Status CheckReplaceable(const SnapshotHead& head) const;
+  // The database may have records that a snapshot of another history lacks. After a recovery, this keeps a backup of
+  // it. Otherwise it fails.
+  absl::Status PrepareReplacement(const SnapshotHead& head);
   absl::Status Install(SnapshotRecords& records, LogPosition position, absl::FunctionRef<void()> progressed);
 
  private:
@@ -79,6 +80,7 @@ class Database {
   absl::Status PrecedeLog(Epoch old_epoch, HistoryId backup);
   // Zero before the log's first record.
   [[nodiscard]] HistoryId stored_history() const { return stored().end > Offset(0) ? note_.history : HistoryId(); }
+  absl::Status SetAside();
   absl::Status MakeEmpty(const std::string& folder) const;
   [[nodiscard]] absl::Status CheckOwn() const;
 
