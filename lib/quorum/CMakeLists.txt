@@ -6,5 +6,5 @@ quorate_room(quorum
           damaged_log.cc log_healer.cc repair_link.cc scrubber.cc snapshot_copy.cc start_repair.cc
           applier.cc apply_overload.cc
           checkpoint_offer.cc checkpoint_stream.cc database.cc database_note.cc inline_executor.cc
-  COLD_SOURCES quorum_recovery.cc new_quorum.cc backup_files.cc backup_taker.cc prepared_restore.cc
+  COLD_SOURCES quorum_recovery.cc new_quorum.cc backup_files.cc backup_taker.cc prepared_restore.cc covered_damage.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

@@ -80,6 +80,7 @@ absl::Status Applier::AddChunk(const CommittedChunk& chunk) {
     if (is_resuming() && own > 0) return parts_.database->Misfit("a new proposal before that");
     absl::Status added = is_resuming() ? Pass(batch) : Add(batch, waiters.first(own));
     if (!added.ok()) return added;
+    if (parts_.database != nullptr) parts_.database->NoteVotersIn(batch);
     waiters.remove_prefix(own);
   }
   return absl::OkStatus();
@@ -318,6 +319,7 @@ absl::Status Applier::LoadDatabase(const SnapshotToLoad& snapshot) {
   absl::Status status = database.CheckFits(head.position.end, head.position, snapshot.append_time_ms);
   if (!status.ok()) return status;
   database.SetSnapshotEnd(head.position.end);
+  database.NoteVoters(head.voters.voters);
   // A node starts only from a small snapshot that its database has reached (StoreRecovery).
   if (head.kind == SnapshotKind::kSmall) return absl::OkStatus();
   if (database.stored().end >= head.position.end) {

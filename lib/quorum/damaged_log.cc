@@ -35,6 +35,7 @@ absl::Status DamagedLog::Visit(const Batch& batch) {
   if (runs_.empty() || runs_.back().epoch != batch.epoch())
     runs_.push_back({batch.epoch(), batch.base_offset(), {}, LeaderNamedIn(batch)});
   runs_.back().end = batch.end_offset();
+  if (raft::CarriesProposals(batch)) sessions_end_ = batch.end_offset();
   return absl::OkStatus();
 }
 

@@ -34,6 +34,8 @@ class DamagedLog {
   [[nodiscard]] std::optional<LogPosition> end() const;
   [[nodiscard]] const std::map<Offset, VotersAt>& voter_sets() const { return voter_sets_; }
   [[nodiscard]] bool IsLegible() const;
+  // The end of the last readable batch of client sessions.
+  [[nodiscard]] Offset sessions_end() const { return sessions_end_; }
 
   // ---- About the first gap ----
   [[nodiscard]] RepairRequest Request() const;
@@ -66,6 +68,7 @@ class DamagedLog {
   [[nodiscard]] std::optional<ReplicaKey> LeavingVoter(Epoch last_epoch) const;
   [[nodiscard]] bool MayStillLead(NodeId removed, Epoch epoch) const;
 
+  Offset sessions_end_;
   std::vector<EpochRun> runs_;  // ascending; a run includes the gaps between its batches
   std::map<Offset, VotersAt> voter_sets_ = {{kNoOffset, {kNoOffset, {}, {}}}};  // kNoOffset: the initial voters
 };

@@ -7,6 +7,7 @@
 #include "quorate/status.h"
 #include "quorum/backup_files.h"
 #include "quorum/checkpoint_stream.h"
+#include "raft/control_records.h"
 #include "raft/voter_set.h"
 #include "storage/file_snapshot_store.h"
 #include "storage/layout.h"
@@ -170,6 +171,12 @@ absl::StatusOr<StartingState> Database::Resume(const RecoveredStores& stores) {
   return StartingState{stored(), note_.precedes_log};
 }
 
+absl::StatusOr<DatabaseNote> Database::SyncedNote() {
+  if (!CheckOwn().ok() || !note_.has_records) return DatabaseNote();
+  if (absl::Status synced = Sync(); !synced.ok()) return synced;
+  return note_;
+}
+
 absl::Status Database::PrecedeLog(Epoch old_epoch, HistoryId backup) {
   const DatabaseNote note{cluster_, backup, {old_epoch, Offset(0)}, /*has_records=*/true, /*precedes_log=*/true};
   const absl::Status stored = Store(note, NoteEncoder(note).Finish());
@@ -212,6 +219,11 @@ absl::Status Database::SetHistory(HistoryId history) {
   const bool may_continue = raft::OriginOf(history) == raft::HistoryOrigin::kRecovered;
   return may_continue || !AreDifferent(stored_history(), history) ? absl::OkStatus()
                                                                   : OtherHistory(note_.history, history);
+}
+
+void Database::NoteVotersIn(const Batch& batch) {
+  const auto sets = raft::VoterSetsIn(batch);
+  if (sets.ok() && !sets->empty()) NoteVoters(sets->back().second.voters());
 }
 
 // Epochs never fall along a log.
@@ -282,8 +294,8 @@ absl::Status Database::Store(const DatabaseNote& note, std::string bytes) {
 
 absl::Status Database::Commit(LogPosition position, int64_t append_time_ms, bool has_records,
                               const SessionTable& sessions) {
-  const DatabaseNote note{cluster_,           history_,      position, has_records || note_.has_records,
-                          note_.precedes_log, append_time_ms};
+  const DatabaseNote note{cluster_,           history_,       position,       has_records || note_.has_records,
+                          note_.precedes_log, append_time_ms, has_sole_voter_};
   if (note == note_ && !has_records) return absl::OkStatus();
   NoteEncoder encoder(note);
   sessions.ForEachResult(snapshot_end_,

@@ -35,6 +35,8 @@ class Database {
   // See CommitSink::OpenState and CommitSink::Resume.
   absl::StatusOr<std::optional<Offset>> Open();
   absl::StatusOr<StartingState> Resume(const RecoveredStores& stores);
+  // See CommitSink::SyncedNote.
+  absl::StatusOr<DatabaseNote> SyncedNote();
   // Installs the backup first, unless an earlier start has. Refuses a database that has other data.
   absl::StatusOr<StartingState> ResumeFromBackup(const BackupInfo& backup, SnapshotFileReader& records,
                                                  const RecoveredStores& stores);
@@ -51,6 +53,9 @@ class Database {
   std::vector<std::string> TakeResults(Offset offset);
 
   absl::Status SetHistory(HistoryId history);
+  // The voters as of the next commit.
+  void NoteVoters(const std::vector<Voter>& voters) { has_sole_voter_ = voters.size() == 1; }
+  void NoteVotersIn(const Batch& batch);
   // The sessions' results below `end` are in a durable snapshot, so notes can omit them.
   void SetSnapshotEnd(Offset end) { snapshot_end_ = std::max(snapshot_end_, end); }
   // Whether the note lacks a new history, although no record may have been applied since.
@@ -100,6 +105,7 @@ class Database {
   bool has_foreign_data_ = false;  // data without a note
   SessionResults results_;
   HistoryId history_;
+  bool has_sole_voter_ = false;
   Offset snapshot_end_;
   bool makes_checkpoint_ = false;
   uint64_t checkpoints_ = 0;

@@ -14,6 +14,7 @@ namespace {
 constexpr uint8_t kNoteVersion = 1;
 constexpr uint8_t kHasRecords = 1;
 constexpr uint8_t kPrecedesLog = 2;
+constexpr uint8_t kHasSoleVoter = 4;
 
 void PutUuid(const Uuid& id, std::string* out) {
   AppendLittleEndian(id.high(), out);
@@ -36,7 +37,9 @@ absl::Status DamagedNote() {
 NoteEncoder::NoteEncoder(const DatabaseNote& note) {
   AppendLittleEndian(kNoteVersion, &bytes_);
   AppendLittleEndian(
-      static_cast<uint8_t>((note.has_records ? kHasRecords : 0) | (note.precedes_log ? kPrecedesLog : 0)), &bytes_);
+      static_cast<uint8_t>((note.has_records ? kHasRecords : 0) | (note.precedes_log ? kPrecedesLog : 0) |
+                           (note.has_sole_voter ? kHasSoleVoter : 0)),
+      &bytes_);
   PutUuid(note.cluster.value(), &bytes_);
   PutUuid(note.history.value(), &bytes_);
   AppendLittleEndian(note.position.epoch.value(), &bytes_);
@@ -71,6 +74,7 @@ absl::StatusOr<DatabaseNote> DecodeNote(absl::string_view bytes, SessionResults*
   const auto flags = in.Take<uint8_t>();
   note.has_records = (flags & kHasRecords) != 0;
   note.precedes_log = (flags & kPrecedesLog) != 0;
+  note.has_sole_voter = (flags & kHasSoleVoter) != 0;
   note.cluster = ClusterId(TakeUuid(&in));
   note.history = HistoryId(TakeUuid(&in));
   note.position.epoch = Epoch(in.Take<int32_t>());

@@ -27,6 +27,7 @@ struct DatabaseNote {
   bool precedes_log = false;  // the quorum began with data that no record of its log contains
   // Of the batch that ends at `position`. A log that was restored from a backup can repeat an epoch, but not this time.
   int64_t append_time_ms = 0;
+  bool has_sole_voter = false;  // as of `position`; release 0.4 never sets it
   friend bool operator==(const DatabaseNote&, const DatabaseNote&) = default;
 };
 

@@ -12,6 +12,7 @@
 #include "base/threads.h"
 #include "quorate/raft/observer.h"
 #include "quorum/commit_feed.h"
+#include "quorum/covered_damage.h"
 #include "quorum/engine_context.h"
 #include "quorum/guarded.h"
 #include "quorum/new_quorum.h"
@@ -161,6 +162,9 @@ absl::Status Engine::Start() {
                         &ending_, context_.options.initial_voters, &context_.metrics.repairs, *database_end,
                         /*state_may_precede_log=*/context_.dependencies.state_machine != nullptr});
   if (std::optional<absl::StatusOr<RecoveredStores>> opened = stores.Open()) return Join(*std::move(opened));
+  const absl::StatusOr<bool> covered = CoverDamageByDatabase(context_, stores);
+  if (!covered.ok()) return covered.status();
+  if (auto opened = *covered ? stores.Open() : std::nullopt) return Join(*std::move(opened));
   if (!StartRepair::IsPossible(context_, stores)) return Join(stores.OpenWithoutCopies());
   context_.strand.RunAndWait([&] { refusal = BeginRepair(std::move(stores)); });
   return refusal;
@@ -210,7 +214,9 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
     if (state.snapshot.has_value()) verified = state.snapshot->info;
     context_.snapshots->Adopt(recovered->snapshots, verified);
   }
-  if (!recovered->reset_log_to.has_value()) {
+  const std::optional<Batch> owed =
+      recovered->reset_log_to.has_value() ? std::nullopt : EndLostSessions(context_.options, &state);
+  if (!recovered->reset_log_to.has_value() && !owed.has_value()) {
     absl::Status started;
     context_.strand.RunAndWait([&] { started = StartCore(std::move(state)); });
     return started;
@@ -219,14 +225,19 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
   // would rest on the snapshot alone. Not waited for here: under virtual time the log's thread is this one.
   // Start has returned by then, so calls must hear that they may be repeated.
   context_.strand.RunAndWait([this] { context_.damage = "the log is being reset to its snapshot"; });
-  context_.dependencies.log->ResetTo(
-      *recovered->reset_log_to, [this, state = std::move(state)](absl::Status reset) mutable {
-        context_.strand.Run([this, reset = std::move(reset), state = std::move(state)]() mutable {
-          if (context_.stopped) return;
-          absl::Status started = reset.ok() ? StartCore(std::move(state)) : reset;
-          if (!started.ok()) Halt(std::move(started));
-        });
-      });
+  auto start = [this, state = std::move(state)](absl::Status reset) mutable {
+    context_.strand.Run([this, reset = std::move(reset), state = std::move(state)]() mutable {
+      if (context_.stopped) return;
+      absl::Status started = reset.ok() ? StartCore(std::move(state)) : reset;
+      if (!started.ok()) Halt(std::move(started));
+    });
+  };
+  if (owed.has_value()) {
+    context_.dependencies.log->Append(
+        {*owed}, [start = std::move(start)](const absl::StatusOr<Offset>& end) mutable { start(end.status()); });
+  } else {
+    context_.dependencies.log->ResetTo(*recovered->reset_log_to, std::move(start));
+  }
   return absl::OkStatus();
 }
 

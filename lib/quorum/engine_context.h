@@ -25,6 +25,7 @@
 #include "quorate/quorum_node.h"
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
+#include "quorum/database_note.h"
 #include "quorum/members.h"
 #include "quorum/pending.h"
 #include "quorum/recover.h"
@@ -81,6 +82,8 @@ class CommitSink {
   // stores, and returns StoreRecovery::Parts::database_end.
   virtual absl::StatusOr<std::optional<Offset>> OpenState() { return std::nullopt; }
   virtual absl::StatusOr<StartingState> Resume(const RecoveredStores& /*stores*/) { return StartingState(); }
+  // Likewise, between those two: syncs the database, and returns its note. The note is empty without a usable database.
+  virtual absl::StatusOr<DatabaseNote> SyncedNote() { return DatabaseNote(); }
   // Applies the chunk, now or later. The sink must call Engine::Applied(chunk.end()) for each chunk, in order. The
   // engine lets only a few chunks be outstanding at a time.
   virtual void Commit(CommittedChunk chunk) = 0;

@@ -146,9 +146,12 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   // The chunks that arrive while the apply thread is busy. They are applied together.
   using ChunkGroup = std::vector<CommittedChunk>;
 
-  // CommitSink, on the strand but for the first two.
+  // CommitSink, on the strand but for the first three.
   absl::StatusOr<std::optional<Offset>> OpenState() override;
   absl::StatusOr<StartingState> Resume(const RecoveredStores& stores) override;
+  absl::StatusOr<DatabaseNote> SyncedNote() override {
+    return database_ == nullptr ? DatabaseNote() : database_->SyncedNote();
+  }
   void Commit(CommittedChunk chunk) override;
   void Capture(CaptureDone done) override;
   void CaptureForPeer(CaptureDone done) override;

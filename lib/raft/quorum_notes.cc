@@ -17,7 +17,7 @@ constexpr NodeId kNoteNode{INT32_MAX};
 constexpr uint64_t kNoteTag = 0x51524E00, kNoteTagMask = 0xFFFFFF00, kNoteTypeMask = 0xFF;
 constexpr uint64_t kHostVersionNote = 4, kReplacedNote = 5, kLevelNote = 6;
 constexpr uint64_t kStateNote = 7, kStatePrecedesLog = 1, kAwaitsMajority = 2;
-constexpr uint64_t kEpochNote = 8;
+constexpr uint64_t kEpochNote = 8, kSessionsEndNote = 10;
 
 bool IsNote(const ReplicaKey& key) {
   return key.id == kNoteNode && (key.directory.value().low() & kNoteTagMask) == kNoteTag;
@@ -77,6 +77,7 @@ QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed) {
     if (type == kHostVersionNote) notes.host_version = static_cast<int32_t>(value.high() & INT32_MAX);
     if (type == kLevelNote) notes.level = static_cast<int16_t>(value.high() & INT16_MAX);
     if (type == kReplacedNote) notes.replaced = ReplacedIn(WithoutNotes(removed), key);
+    if (type == kSessionsEndNote) notes.sessions_end = Epoch(static_cast<int32_t>(value.high() & INT32_MAX));
     if (type == kStateNote) {
       notes.state_precedes_log = (value.high() & kStatePrecedesLog) != 0;
       notes.awaits_majority = (value.high() & kAwaitsMajority) != 0;
@@ -98,6 +99,7 @@ std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumN
   for (const HistoryId& id : {notes.parent, notes.history}) {
     if (!id.is_zero()) entries.push_back({kNoteNode, DirectoryId(id.value())});
   }
+  if (notes.sessions_end > Epoch(0)) entries.push_back(MakeNote(kSessionsEndNote, notes.sessions_end.value()));
   const uint64_t state =
       (notes.state_precedes_log ? kStatePrecedesLog : 0) | (notes.awaits_majority ? kAwaitsMajority : 0);
   if (state != 0) entries.push_back(MakeNote(kStateNote, state));

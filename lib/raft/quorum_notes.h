@@ -47,6 +47,7 @@ struct QuorumNotes {
   std::vector<ReplicaKey> replaced = {};  // the removed replicas that gave way to another disk of their node
   bool state_precedes_log = false;        // M-90: the quorum began with data that no record contains
   bool awaits_majority = false;           // M-94: too few of the listed members have the restored state
+  Epoch sessions_end = {};                // M-95: the epoch that begins by ending all client sessions; 0: none
   friend bool operator==(const QuorumNotes&, const QuorumNotes&) = default;
 };
 
