@@ -34,6 +34,8 @@ void AddGetOffsetsCommand(CLI::App* app, Context* context);          // get_offs
 void AddDeleteRecordsCommand(CLI::App* app, Context* context);       // delete_records_command.cc
 void AddConsumerGroupsCommand(CLI::App* app, Context* context);      // consumer_groups_command.cc
 void AddMigrateCommand(CLI::App* app, Context* context);             // migrate_command.cc
+void AddBackupCommand(CLI::App* app, Context* context);              // member_commands.cc
+void AddMemberCommand(CLI::App* app, Context* context);              // member_commands.cc
 
 // The imports and the export of `quorate storage`.
 void AddTransferCommands(CLI::App* storage, Context* context);  // transfer_commands.cc

@@ -129,6 +129,8 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
   AddHealthCommand(&app, context);
   AddStorageCommand(&app, context);
   AddMigrateCommand(&app, context);
+  AddBackupCommand(&app, context);
+  AddMemberCommand(&app, context);
   AddTopicsCommand(&app, context);
   AddConfigsCommand(&app, context);
   AddAclsCommand(&app, context);

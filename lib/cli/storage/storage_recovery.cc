@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/types/span.h"
 #include "cli/storage/storage_format.h"
+#include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/quorum_recovery.h"
 #include "quorate/storage_adapters.h"
@@ -30,6 +31,27 @@ struct Survivor {
   StoredQuorum stored = {};
 };
 
+absl::Status CheckComparable(const std::vector<Survivor>& survivors, const std::string& path,
+                             const StoredQuorum& stored, const RecoveryArgs& args) {
+  for (const Survivor& other : survivors) {
+    if (other.stored.cluster_id != stored.cluster_id) {
+      return Bad(absl::StrCat(path, " and ", other.storage.path, " belong to different clusters"));
+    }
+    if (args.rejoin_epoch == 0 && AreFoundedApart(other.stored, stored)) {
+      return Bad(absl::StrCat(path, " and ", other.storage.path,
+                              " were founded separately, so their logs can't be compared. Run this command on each "
+                              "alone, and then pass only the nodes of the history to keep"));
+    }
+    if (other.stored.contradicted != stored.contradicted) {
+      return Bad(absl::StrCat(stored.contradicted ? path : other.storage.path, kContradicted,
+                              ", and pass only the nodes of one side"));
+    }
+    if (other.options.id == stored.replica.id)
+      return Bad(absl::StrCat("node ", stored.replica.id.value(), " is given twice"));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args, const Context& context) {
   std::vector<Survivor> survivors;
   for (const std::string& config : args.configs) {
@@ -45,21 +67,7 @@ absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args,
       return Bad(absl::StrCat(*path, " belongs to node ", stored->replica.id.value(), ", but node.id in ", config,
                               " is ", options->id.value()));
     }
-    for (const Survivor& other : survivors) {
-      if (other.stored.cluster_id != stored->cluster_id) {
-        return Bad(absl::StrCat(*path, " and ", other.storage.path, " belong to different clusters"));
-      }
-      if (args.rejoin_epoch == 0 && AreFoundedApart(other.stored, *stored)) {
-        return Bad(absl::StrCat(*path, " and ", other.storage.path,
-                                " were founded separately, so their logs can't be compared. Run this command on each "
-                                "alone, and then pass only the nodes of the history to keep"));
-      }
-      if (other.stored.contradicted != stored->contradicted) {
-        return Bad(absl::StrCat(stored->contradicted ? *path : other.storage.path, kContradicted,
-                                ", and pass only the nodes of one side"));
-      }
-      if (other.options.id == options->id) return Bad(absl::StrCat("node ", options->id.value(), " is given twice"));
-    }
+    if (absl::Status fits = CheckComparable(survivors, *path, *stored, args); !fits.ok()) return fits;
     survivors.push_back({*std::move(options), storage, *std::move(stored)});
   }
   // Put the node with the most complete log first. If two logs are equally complete, prefer a controller, because a
@@ -68,6 +76,26 @@ absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args,
     return std::pair(a.stored.log_end, a.options.is_controller) > std::pair(b.stored.log_end, b.options.is_controller);
   });
   return survivors;
+}
+
+// The best log comes first.
+absl::StatusOr<std::vector<Survivor>> InspectMembers(const std::vector<std::string>& paths, const RecoveryArgs& args,
+                                                     const Context& context) {
+  std::vector<Survivor> members;
+  for (const std::string& path : paths) {
+    const FileStorageOptions storage{.path = path, .files = context.files};
+    const absl::StatusOr<StoredQuorum> stored = InspectQuorumDirectory(storage);
+    if (ReasonOf(stored.status()) == Reason::kNotFormatted)
+      return Bad(absl::StrCat("no member has run on ", path, ": name its storage.path"));
+    if (!stored.ok()) return stored.status();
+    if (absl::Status fits = CheckComparable(members, path, *stored, args); !fits.ok()) return fits;
+    if (stored->contradicted) Warn(context, absl::StrCat(path, kContradicted));
+    members.push_back({.storage = storage, .stored = *stored});
+    members.back().options.id = stored->replica.id;
+  }
+  std::stable_sort(members.begin(), members.end(),
+                   [](const Survivor& a, const Survivor& b) { return a.stored.log_end > b.stored.log_end; });
+  return members;
 }
 
 std::string AppendTimeText(absl::Time time) {
@@ -99,13 +127,13 @@ bool HasAcceptedLoss(const std::vector<Survivor>& survivors) {
   return std::ranges::any_of(survivors, [](const Survivor& each) { return each.stored.loss_accepted; });
 }
 
-void PrintMetadataLoss(const std::vector<Survivor>& survivors, const Context& context) {
+void PrintLogLoss(absl::string_view what, const std::vector<Survivor>& survivors, const Context& context) {
   const StoredQuorum& best = survivors.front().stored;
   std::vector<Voter> missing = best.voters;
   for (const Survivor& each : survivors) {
     std::erase_if(missing, [&](const Voter& voter) { return voter.key.Matches(each.stored.replica); });
   }
-  *context.out << "Lost metadata: all changes from offset " << best.log_end.end.value() << " on";
+  *context.out << "Lost " << what << ": all changes from offset " << best.log_end.end.value() << " on";
   if (!missing.empty())
     *context.out << ", which the missing voters (" << VoterIdsText(missing) << ") may have committed";
   *context.out << ".\n";
@@ -234,7 +262,7 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
     return rejoined.ok() ? kExitOk : Fail(context, rejoined);
   }
   PrintSurvivors(*survivors, out);
-  PrintMetadataLoss(*survivors, context);
+  PrintLogLoss("metadata", *survivors, context);
   if (absl::Status shown = PrintRecordLoss(*survivors, args, context); !shown.ok()) return Fail(context, shown);
   if (!args.execute) {
     out << (HasAcceptedLoss(*survivors) ? "\nDamaged records are set aside, as accept-loss asks."
@@ -264,6 +292,42 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
          "confirm-recovery\n";
   const absl::Status rejoined = RejoinSurvivors(absl::MakeConstSpan(*survivors).subspan(1), *epoch, out);
   return rejoined.ok() ? kExitOk : Fail(context, rejoined);
+}
+
+int RunMemberInspection(const std::vector<std::string>& paths, const Context& context) {
+  const absl::StatusOr<std::vector<Survivor>> members = InspectMembers(paths, {}, context);
+  if (!members.ok()) return Fail(context, members.status().message());
+  *context.out << "Cluster: " << ShownText(ReadClusterName(context.files, paths.front()).value_or("unknown")) << "\n\n";
+  PrintSurvivors(*members, *context.out);
+  return kExitOk;
+}
+
+int RunMemberRecovery(const std::vector<std::string>& paths, const RecoveryArgs& args, const Context& context) {
+  const absl::StatusOr<std::vector<Survivor>> members = InspectMembers(paths, args, context);
+  if (!members.ok()) return Fail(context, members.status().message());
+  std::ostream& out = *context.out;
+  absl::StatusOr<Epoch> epoch = Epoch(args.rejoin_epoch);
+  absl::Span<const Survivor> rejoining = *members;
+  if (args.rejoin_epoch == 0) {
+    PrintSurvivors(*members, out);
+    PrintLogLoss("data", *members, context);
+    if (!args.execute) {
+      out << "\nNo quorum was formed. Compare all survivors, then add --execute on the machine with the best log.\n";
+      return kExitOk;
+    }
+    epoch = FormNewQuorum(members->front().storage);
+    if (!epoch.ok()) return Fail(context, epoch.status().message());
+    out << "\nNode " << members->front().options.id.value() << " is the only voter of a new quorum.\n"
+        << "On each survivor that isn't listed above, run: quorate member recover DIR --rejoin " << epoch->value()
+        << "\nThen start all members as before, and leave their databases in place.\n";
+    rejoining.remove_prefix(1);
+  }
+  for (const Survivor& each : rejoining) {
+    const absl::StatusOr<std::string> kept = RejoinQuorum(each.storage, *epoch);
+    if (!kept.ok()) return Fail(context, kept.status().message());
+    out << "Node " << each.options.id.value() << " will join the new quorum. Its old log is in " << *kept << ".\n";
+  }
+  return kExitOk;
 }
 
 }  // namespace quorate::cli

@@ -22,6 +22,10 @@ struct RecoveryArgs {
 
 int RunStorageRecovery(const RecoveryArgs& args, const Context& context);
 
+// The same for the directories of an embedded quorum, which have no properties files.
+int RunMemberRecovery(const std::vector<std::string>& paths, const RecoveryArgs& args, const Context& context);
+int RunMemberInspection(const std::vector<std::string>& paths, const Context& context);
+
 }  // namespace quorate::cli
 
 #endif  // QUORATE_CLI_STORAGE_STORAGE_RECOVERY_H_
