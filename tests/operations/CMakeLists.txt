@@ -49,6 +49,15 @@ if(lacks_client)
   set_tests_properties(${tests} PROPERTIES DISABLED ON)
 endif()
 
+add_executable(restore_member restore_member.cc)
+target_include_directories(restore_member PRIVATE ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(restore_member PRIVATE quorate::service quorate::testing quorate_build_flags)
+quorate_optimize_lightly(restore_member)
+add_test(NAME operations_rounds_restore
+  COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/restore_rounds.py $<TARGET_FILE:quorate> $<TARGET_FILE:restore_member>)
+set_tests_properties(operations_rounds_restore PROPERTIES LABELS cluster)
+quorate_timeout(operations_rounds_restore 600)
+
 find_package(SQLite3)
 if(QUORATE_BUILD_EXAMPLES AND SQLite3_FOUND)
   add_test(NAME operations_rounds_sqlite

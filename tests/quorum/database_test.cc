@@ -281,7 +281,9 @@ TEST_CASE("A database of another history is left alone, unless it is to found a 
   cluster.PutDatabase(1, database);
   SECTION("as it is") {
     REQUIRE(cluster.Start(1).ok());
-    CHECK(absl::StrContains(cluster.AwaitFault(1), "the database is from history"));
+    cluster.executor().RunFor(absl::Seconds(5));
+    CHECK(absl::StrContains(cluster.At(1).node->Describe().not_ready, "no new quorum is founded"));
+    CHECK(cluster.At(1).node->Describe().log_end == Offset(0));
     cluster.Kill(1);
     cluster.Start(1).IgnoreError();
     cluster.executor().RunFor(absl::Seconds(5));

@@ -38,6 +38,20 @@ TEST_CASE("What Apply leaves for a record is the answer, by stream and by unary 
   }
 }
 
+TEST_CASE("A client that names its cluster writes into no other") {
+  ProposalCluster own;
+  const std::string name = own.member(own.Leader()).node->Describe().cluster_id.ToString();
+  for (const ProposalMode mode : {ProposalMode::kStream, ProposalMode::kUnary}) {
+    const auto stranger =
+        ProposalClient::Create({.servers = own.endpoints(), .mode = mode, .cluster_name = "another"}).value();
+    CHECK_FALSE(ProposeAndWait(*stranger, "astray", {.timeout = absl::Milliseconds(300)}).ok());
+    const auto client =
+        ProposalClient::Create({.servers = own.endpoints(), .mode = mode, .cluster_name = name}).value();
+    CHECK(ProposeAndWait(*client, "at home", {.timeout = absl::Minutes(1)}).ok());
+    CHECK(ReadAndWait(*client, "astray", absl::Minutes(1)).value().answer == "0");
+  }
+}
+
 TEST_CASE("Thousands at once are each answered once, with their own result, in few messages") {
   ProposalCluster cluster;
   const auto client = cluster.Client(ProposalMode::kStream);

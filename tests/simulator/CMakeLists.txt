@@ -3,7 +3,7 @@ quorate_simulated(quorate_simulated ROOMS raft storage transport quorum DEPENDS 
 
 # Of the simulator itself only the hooks differ. The rest comes from its archive, without the rooms that the target brings.
 add_executable(quorate-sim batch.cc cover.cc disasters.cc main.cc mutants.cc replay.cc sections.cc supervised_quorum.cc tally.cc
-  forgotten_vote.cc member_changes.cc slow_members.cc timed_apply.cc ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc)
+  forgotten_vote.cc member_changes.cc restores.cc slow_members.cc timed_apply.cc ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc)
 target_link_libraries(quorate-sim PRIVATE $<TARGET_FILE:quorate_testing> quorate_simulated quorate_flags quorate_build_flags)
 add_dependencies(quorate-sim quorate_testing)
 quorate_optimize_lightly(quorate-sim)
@@ -27,6 +27,7 @@ simulator_test(simulator TIMEOUT 900 ARGUMENTS --seeds 1..30 --lasting)
 simulator_test(simulator_long TIMEOUT 900 ARGUMENTS --fresh ${QUORATE_SIMULATOR_SEEDS} --lasting --jobs 2
   PROPERTIES PROCESSORS 2)
 simulator_test(simulator_members TIMEOUT 900 ARGUMENTS --seeds 1..30 --members)
+simulator_test(simulator_restores TIMEOUT 900 ARGUMENTS --seeds 1..40 --restores)
 simulator_test(simulator_far TIMEOUT 900 ARGUMENTS --seeds 1..12 --far)
 simulator_test(simulator_sessions TIMEOUT 900 ARGUMENTS --seeds 1..12 --sessions --static)
 simulator_test(simulator_database TIMEOUT 900 ARGUMENTS --seeds 80..95 --database)

@@ -34,6 +34,7 @@ struct Arguments {
   bool lasting = false;
   bool sessions = false;
   bool database = false;
+  bool restores = false;
   bool members = false;
   bool far_links = false;
   bool static_voters = false;

@@ -11,6 +11,7 @@
 #include "simulator/disasters.h"
 #include "simulator/member_changes.h"
 #include "simulator/replay.h"
+#include "simulator/restores.h"
 #include "simulator/sections.h"
 #include "simulator/slow_members.h"
 #include "simulator/tally.h"
@@ -50,6 +51,10 @@ class Batch {
         Note(plan, RunSlowMembers(*seed, OptionsOf(arguments_)));
         continue;
       }
+      if (arguments_.restores) {
+        Note(plan, RunRestores(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.disasters) {
         Note(plan, RunDisasters(*seed, OptionsOf(arguments_)));
         continue;
@@ -86,6 +91,7 @@ class Batch {
     }
     // A run of disasters, member changes or slow members has no plan to shrink. The report lists its failure.
     if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow) return;
+    if (arguments_.restores) return;  // likewise
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));
   }

@@ -45,6 +45,7 @@ int Main(int argc, char** argv) {
   parser.Add("--hashes", &arguments.hashes, "print the trace hash of each seed");
   parser.Add("--sessions", &arguments.sessions, "clients repeat their proposals in sessions");
   parser.Add("--database", &arguments.database, "the state is on disk, as a DiskStateMachine; includes --sessions");
+  parser.Add("--restores", &arguments.restores, "imports, backups, restores and lost databases, which clients outlive");
   parser.Add("--members", &arguments.members, "listed members retire, return, and boot without their volumes");
   parser.Add("--far", &arguments.far_links, "long and narrow links, large records, and mostly no fault");
   parser.Add("--static", &arguments.static_voters, "the voters are static, and lose many disks");

@@ -11,6 +11,7 @@
 #include "base/simulation.h"
 #include "simulator/disasters.h"
 #include "simulator/member_changes.h"
+#include "simulator/restores.h"
 #include "simulator/sections.h"
 #include "testing/simulator/plan.h"
 #include "testing/simulator/run.h"
@@ -61,6 +62,12 @@ const std::vector<Mutant>& Mutants() {
       {"M-39", "a node whose files are missing begins anew", "I-03 I-12"},
       {"M-40", "a snapshot carries the newest voter set, committed or not", ""},
       {"M-44", "a read round readmits a blank voter, although its forgotten vote may still count", "I-30 I-32"},
+      {"M-90", "a repair replays the trimmed log of a founder with existing state", "I-90"},
+      {"M-91", "a member with a surviving database helps to found a quorum", "I-30 I-90"},
+      {"M-92", "a session is named by its position, which a restore repeats", "I-91"},
+      {"M-93", "a snapshot replaces newer committed records", "I-90"},
+      {"M-94", "a restored quorum takes writes while one member has the state", "I-90"},
+      {"M-96", "a checkpoint of the recovered quorum halts a rejoining member", "I-30"},
       {"H-02", "an empty disk is taken for a new cluster", "I-30 I-32 I-33"},
       {"H-04", "damage in the log stops a member, although a copy exists", "I-28 I-30 I-31"},
       {"L-01", "a listed member that was removed is ready", "I-36"},
@@ -94,9 +101,10 @@ Hunt HuntFor(const Mutant& mutant, uint64_t first, uint64_t seeds_max) {
     if (absl::StartsWith(mutant.id, "S-")) DrawSessions(&plan);
     if (absl::StartsWith(mutant.id, "D-")) DrawDatabase(&plan);
     const bool needs_disasters = mutant.id == "H-02" || mutant.id == "M-44";
-    const RunResult result = absl::StartsWith(mutant.id, "L-") ? RunMemberChanges(seed, options)
-                             : needs_disasters                 ? RunDisasters(seed, options)
-                                                               : RunOwn(plan, options);
+    const RunResult result = absl::StartsWith(mutant.id, "L-")    ? RunMemberChanges(seed, options)
+                             : absl::StartsWith(mutant.id, "M-9") ? RunRestores(seed, options)
+                             : needs_disasters                    ? RunDisasters(seed, options)
+                                                                  : RunOwn(plan, options);
     hunt.reached = hunt.reached || result.mutant_was_reached;
     if (!result.violation.has_value()) continue;
     hunt.seed = seed;

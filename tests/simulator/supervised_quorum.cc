@@ -159,7 +159,7 @@ absl::Status SupervisedQuorum::Launch(int index) {
   Member& member = At(index);
   FileStorageOptions storage = StorageOf(index);
   if (options_.trace) storage.log_sink = std::make_shared<TraceLog>(this, index);
-  if (!member.files.Exists(storage.path).value_or(false)) {
+  if (!member.files.Exists(storage.path + "/meta.properties").value_or(false)) {
     const bool is_fixed = deployment_.style == Deployment::Style::kFixedDirectories;
     const DirectoryId directory = is_fixed ? FixedDirectory(index) : DirectoryId(RandomUuid(&member.random));
     const absl::Status formatted =
