@@ -129,12 +129,12 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
   AddHealthCommand(&app, context);
   AddStorageCommand(&app, context);
   AddMigrateCommand(&app, context);
-  AddBackupCommand(&app, context);
-  AddMemberCommand(&app, context);
   AddTopicsCommand(&app, context);
   AddConfigsCommand(&app, context);
   AddAclsCommand(&app, context);
   AddMetadataQuorumCommand(&app, context);
+  AddBackupCommand(&app, context);
+  AddMemberCommand(&app, context);
   AddBrokersCommand(&app, context);
   AddBrokerApiVersionsCommand(&app, context);
   AddClusterCommand(&app, context);

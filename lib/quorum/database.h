@@ -71,7 +71,7 @@ class Database {
   // `done` runs later, on the apply thread.
   void Checkpoint(CheckpointDone done);
   // The database may have records that a snapshot of another history lacks. After a recovery, this keeps a backup of
-  // it. Otherwise it fails.
+  // it. Otherwise it fails (M-96).
   absl::Status PrepareReplacement(const SnapshotHead& head);
   absl::Status Install(SnapshotRecords& records, LogPosition position, absl::FunctionRef<void()> progressed);
 

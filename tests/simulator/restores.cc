@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/backup.h"
 #include "quorate/quorum_recovery.h"
+#include "quorate/status.h"
 #include "quorum/checkpoint_stream.h"
 #include "simulator/supervised_quorum.h"
 #include "storage/layout.h"
