@@ -53,7 +53,6 @@ class Restores {
       (this->*kEpisodes[episode])();
       ExpectService();
     }
-    StopAll();
     result_.violation = quorum_.violation();
     result_.trace_hash = scheduler_.trace().value();
     result_.events = scheduler_.events();
@@ -223,6 +222,8 @@ class Restores {
   }
   void StopAll() {
     for (const int i : all_) Stop(i);
+    // A message that is still on its way would show a living quorum, and so refuse a restore.
+    RunFor(absl::Seconds(5));
   }
   void Start(int index) {
     quorum_.At(index).stays_down = false;
