@@ -16,6 +16,7 @@ constexpr NodeId kNoteNode{INT32_MAX};
 // The last four bytes of a note's directory id are "QRN" and a type: a HistoryOrigin, or one of those below.
 constexpr uint64_t kNoteTag = 0x51524E00, kNoteTagMask = 0xFFFFFF00, kNoteTypeMask = 0xFF;
 constexpr uint64_t kHostVersionNote = 4, kReplacedNote = 5, kLevelNote = 6;
+constexpr uint64_t kClosedNote = 9;
 constexpr uint64_t kStateNote = 7, kStatePrecedesLog = 1, kAwaitsMajority = 2;
 constexpr uint64_t kEpochNote = 8, kSessionsEndNote = 10;
 
@@ -74,6 +75,7 @@ QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed) {
     if (!IsNote(key)) continue;
     const Uuid& value = key.directory.value();
     const uint64_t type = value.low() & kNoteTypeMask;
+    if (type == kClosedNote) notes.is_closed = true;
     if (type == kHostVersionNote) notes.host_version = static_cast<int32_t>(value.high() & INT32_MAX);
     if (type == kLevelNote) notes.level = static_cast<int16_t>(value.high() & INT16_MAX);
     if (type == kReplacedNote) notes.replaced = ReplacedIn(WithoutNotes(removed), key);
@@ -99,6 +101,7 @@ std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumN
   for (const HistoryId& id : {notes.parent, notes.history}) {
     if (!id.is_zero()) entries.push_back({kNoteNode, DirectoryId(id.value())});
   }
+  if (notes.is_closed) entries.push_back(MakeNote(kClosedNote, 1));
   if (notes.sessions_end > Epoch(0)) entries.push_back(MakeNote(kSessionsEndNote, notes.sessions_end.value()));
   const uint64_t state =
       (notes.state_precedes_log ? kStatePrecedesLog : 0) | (notes.awaits_majority ? kAwaitsMajority : 0);

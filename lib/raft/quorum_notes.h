@@ -45,6 +45,7 @@ struct QuorumNotes {
   // A leader of release 0.4 drops the following notes when it removes a voter or changes a note.
   int16_t level = 0;                      // quorate/quorum_level.h; 0: it has never risen
   std::vector<ReplicaKey> replaced = {};  // the removed replicas that gave way to another disk of their node
+  bool is_closed = false;                 // SetVoters has chosen the members, so no other node joins by itself (M-113)
   bool state_precedes_log = false;        // M-90: the quorum began with data that no record contains
   bool awaits_majority = false;           // M-94: too few of the listed members have the restored state
   Epoch sessions_end = {};                // M-95: the epoch that begins by ending all client sessions; 0: none
