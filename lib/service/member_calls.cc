@@ -61,6 +61,11 @@ absl::Status QuorumMember::SetMembers(absl::string_view members, VoterChangeOpti
                                             [&](auto done) { node()->SetVoters(*voters, options, std::move(done)); });
 }
 
+absl::StatusOr<BackupInfo> QuorumMember::Backup(const std::string& directory, absl::Duration timeout) {
+  return AwaitOutsideCallback<absl::StatusOr<BackupInfo>>(
+      *node(), [&](auto done) { node()->Backup(directory, timeout, std::move(done)); });
+}
+
 absl::StatusOr<ReplicaComparison> QuorumMember::CompareReplicas(absl::Duration timeout) {
   return AwaitOutsideCallback<absl::StatusOr<ReplicaComparison>>(
       *node(), [&](auto done) { node()->CompareReplicas(timeout, std::move(done)); });
