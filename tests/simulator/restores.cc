@@ -321,6 +321,15 @@ class Restores {
     }
     is_restoring_ = true;
     StartAll();
+    if (OneIn(2)) {
+      const auto leads = [&](int i) {
+        return NodeOf(i) != nullptr && NodeOf(i)->Describe().role == ReplicaRole::kLeader;
+      };
+      Expect("a member leads", [&] { return std::ranges::any_of(all_, leads); });
+      for (const int i : all_) {
+        if (!leads(i)) quorum_.Kill(i, UpTo(3'000));
+      }
+    }
     CutPowerAtTimes();
   }
 
@@ -397,8 +406,11 @@ class Restores {
       Start(i);
     }
     are_clients_on_ = true;
+    ExpectWrites(other_side.size() - promised_.size() + 3);
+    // A later epoch leaves no trace of the conflict in the trimmed log.
+    for (const int i : all_) quorum_.Kill(i, UpTo(5));
     for (int round = 0; round < 2; ++round) {
-      ExpectWrites(round == 0 ? 15 : 1);
+      ExpectWrites(1);
       TakeSnapshots();
     }
     CutPowerAtTimes();
