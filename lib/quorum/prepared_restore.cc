@@ -100,10 +100,10 @@ absl::Status PreparedRestore::Find() {
   if (!names.ok()) return names.status();
   if (std::ranges::count(*names, kRestoreFolder) == 0) return absl::OkStatus();
   exists_ = true;
-  if (std::ranges::any_of(*names, NamesSnapshot)) return absl::OkStatus();
   const absl::StatusOr<BackupInfo> info = VerifyBackup(storage::JoinPath(directory_, kRestoreFolder), files_);
   const absl::Status usable = info.ok() ? CheckBackupsCluster(*info, cluster_) : info.status();
   if (!usable.ok()) {
+    if (std::ranges::any_of(*names, NamesSnapshot)) return absl::OkStatus();  // Discard was interrupted
     return RefuseRestore(ReasonOf(usable), "this node can't start from its restore. ", usable.message(),
                          ". Repeat the restore");
   }

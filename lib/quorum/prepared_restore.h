@@ -22,7 +22,7 @@ class PreparedRestore {
 
   // Fails if the copy is needed, and this node can't use it.
   absl::Status Find();
-  // Null unless the node starts from the copy.
+  // Null unless the start has found a usable copy.
   [[nodiscard]] const BackupInfo* backup() const { return backup_.digest == 0 ? nullptr : &backup_; }
   [[nodiscard]] absl::StatusOr<std::unique_ptr<SnapshotFileReader>> Open() const;
   void Discard();
