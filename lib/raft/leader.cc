@@ -298,7 +298,7 @@ void Leading::OfferSnapshot(Leader& role) {
     if (!replica.open() || replica.send_position() >= state_.log.start().end) continue;
     // The batches that it would be sent next are gone, and so are those that are being read for it.
     FetchResponse response = PushMessage(role, replica);
-    response.snapshot = snapshots_.ForFollower();
+    response.snapshot = snapshots_.Available();
     SendPush(key, replica, std::move(response));
     replica.pending_read = 0;
     replica.Close();

@@ -66,8 +66,12 @@ bool Snapshots::CheckRecovered() {
 LogPosition Snapshots::snapshot() const { return kept_.empty() ? LogPosition() : kept_.front().id; }
 
 LogPosition Snapshots::ForFollower() {
+  if (state_.config.offers_on_demand) state_.effects.snapshot_wanted = true;
+  return Available();
+}
+
+LogPosition Snapshots::Available() const {
   if (!state_.config.offers_on_demand) return snapshot();
-  state_.effects.snapshot_wanted = true;
   return FindSnapshot(offered_.id) == nullptr ? LogPosition() : offered_.id;
 }
 

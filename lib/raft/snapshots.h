@@ -52,6 +52,8 @@ class Snapshots {
   LogPosition snapshot() const;
   // The snapshot that a follower is told to fetch. {0, 0} makes it ask again. Reports Effects::snapshot_wanted.
   LogPosition ForFollower();
+  // The same for a follower that hasn't asked. It may be dead, so nothing is made for it.
+  LogPosition Available() const;
   void Offer(const SnapshotInfo& info) { offered_ = info; }
   void SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to);
   void SnapshotDamaged(LogPosition id);
