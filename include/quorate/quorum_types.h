@@ -5,6 +5,7 @@
 #define QUORATE_QUORUM_TYPES_H_
 
 #include <cstdint>
+#include <optional>
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
@@ -44,6 +45,10 @@ struct SnapshotPolicy {
   absl::Duration interval = absl::Hours(1);
   // What a leader sends of snapshots per second, to all followers together; 0: as fast as it goes.
   uint64_t send_bytes_per_second = 256u << 20;
+  // Snapshots leave at least this much log, so that a member that was away needs no copy of the state. Unset: a
+  // DiskStateMachine outside a QuorumHost keeps `log_bytes`, except at TakeSnapshot. The log also reaches back to the
+  // snapshot before the newest. A nearly full disk overrides both.
+  std::optional<uint64_t> retained_log_bytes = {};
 };
 
 // KRaft's states (KIP-595, 996); kHalted: this node stopped itself, see QuorumDescription::fault.

@@ -204,6 +204,7 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
     std::optional<SnapshotInfo> verified;
     if (state.snapshot.has_value()) verified = state.snapshot->info;
     context_.snapshots->Adopt(recovered->snapshots, verified);
+    context_.strand.RunAndWait([&] { snapshot_driver_.AdoptLog(std::move(recovered->log_sizes)); });
   }
   if (!recovered->reset_log_to.has_value()) {
     absl::Status started;

@@ -77,6 +77,10 @@ class Engine final {
   }
   void SuspectLeader(NodeId leader);
   void TakeSnapshot(SnapshotDone done);
+  // Makes the policy's next snapshot due. Unlike TakeSnapshot, it leaves the retained log.
+  void HastenSnapshot() {
+    context_.RunUnlessStopped([this] { snapshot_schedule_.Hasten(); });
+  }
   QuorumDescription Describe();
   void CollectMetrics(MetricsBuilder* out) { context_.metrics.Collect(Describe(), out); }
   HostVersion LowestHostVersion();

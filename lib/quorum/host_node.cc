@@ -379,9 +379,7 @@ void HostNode::BetweenCalls(Offset end, bool is_inside_batch) {
   is_inside_batch ? completions_.RunLate() : completions_.RunPosted();
 }
 
-void HostNode::WantSnapshot() {
-  engine_->TakeSnapshot([](const absl::StatusOr<LogPosition>&) {});
-}
+void HostNode::WantSnapshot() { engine_->HastenSnapshot(); }
 
 void HostNode::Fail(const absl::Status& cause) { StopApplyingAndHalt(&halted_, engine_.get(), cause); }
 

@@ -235,13 +235,17 @@ absl::StatusOr<RecoveredStores> StoreRecovery::OpenLog() {
   SnapshotStore* const snapshots = parts_.snapshots;
   const SnapshotStore::Contents& contents = contents_;
   raft::Recovery recovery;
-  absl::StatusOr<LogBounds> bounds =
-      log->Open([&](const Batch& batch) { return IsSet(parts_.give_up) ? GivenUp() : recovery.Visit(batch); });
+  LogSizes sizes;
+  absl::StatusOr<LogBounds> bounds = log->Open([&, covered = snapshot().id.end](const Batch& batch) {
+    if (batch.end_offset() <= covered) sizes.Add({batch.epoch(), batch.end_offset()}, batch.size());
+    return IsSet(parts_.give_up) ? GivenUp() : recovery.Visit(batch);
+  });
   if (!bounds.ok()) return bounds.status();
   log_is_open_ = true;
   RecoveredStores out;
   out.state = recovery.Finish(*bounds, election_, snapshot_);
   out.snapshots = contents.snapshots;
+  out.log_sizes = std::move(sizes);
   out.snapshot_kind = kind_;
   const LogPosition snapshot = out.state.snapshot.has_value() ? out.state.snapshot->info.id : LogPosition();
   if (out.state.log.start.end > snapshot.end) return Hole(out.state.log.start.end);

@@ -21,6 +21,7 @@
 #include "quorate/raft/core.h"
 #include "quorate/storage.h"
 #include "quorum/damaged_log.h"
+#include "quorum/log_sizes.h"
 #include "quorum/snapshot_file.h"
 
 namespace quorate::quorum {
@@ -32,6 +33,7 @@ struct RecoveredStores {
   // said about it. A crash between receiving a snapshot and resetting the log leaves this (M-22).
   std::optional<LogPosition> reset_log_to;
   SnapshotKind snapshot_kind = SnapshotKind::kWhole;  // of state.snapshot
+  LogSizes log_sizes = {};                            // up to state.snapshot
 };
 
 // `snapshots` may be null. kCorruption: with file and remedy. `give_up` may become true meanwhile: kShuttingDown, soon.

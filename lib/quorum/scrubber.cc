@@ -41,8 +41,7 @@ void Scrubber::OnStep(const absl::StatusOr<ScrubStep>& step) {
       return context_.RunLater(kPausePerMebibyte / kStepsPerMebibyte, [this, next = *step->next] { ScrubLog(next); });
     }
   }
-  // The older of the two snapshots ends where the log begins.
-  context_.snapshots == nullptr ? Schedule() : ScrubSnapshot(context_.core->log_start());
+  context_.snapshots == nullptr ? Schedule() : ScrubSnapshot(snapshots_.previous());
 }
 
 void Scrubber::ScrubSnapshot(LogPosition id) {

@@ -112,19 +112,37 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   context_.Log(LogLevel::kInfo, "snapshot",
                absl::StrCat("event=snapshot_taken end=", written->id.end.value(), " epoch=", written->id.epoch.value(),
                             " bytes=", written->bytes));
-  // Trim the log only up to the previous snapshot. If the new snapshot turns out corrupt, this node can rebuild the
-  // state from the previous snapshot and the log (F-D03).
-  const LogPosition previous = context_.core->snapshot();
-  if (offer_.Pins(previous)) {
-    context_.core->SnapshotTaken(context_.Now(), *written, context_.core->log_start());
-    context_.snapshots->RemoveOlderThan(previous);
-  } else {
-    context_.core->SnapshotTaken(context_.Now(), *written, previous);
-    if (previous.end > Offset()) log_.TrimLog(previous);
-  }
+  previous_ = context_.core->snapshot();
+  log_sizes_.Add(written->id, snapshot_schedule_.bytes_in_capture());
+  const LogPosition start = NextLogStart();
+  log_sizes_.ForgetBelow(start.end);
+  context_.core->SnapshotTaken(context_.Now(), *written, start);
+  if (start.end > Offset()) log_.TrimLog(start);
+  if (start.end < previous_.end) context_.snapshots->RemoveOlderThan(previous_);
   context_.sink->SnapshotTaken(written->id);
   snapshot_schedule_.NoteSize(written->bytes);
   snapshot_schedule_.Succeed(context_.Now(), written->id);
+}
+
+uint64_t SnapshotDriver::RetainedBytes() const {
+  const SnapshotPolicy& policy = context_.options.snapshots;
+  const bool is_requested = snapshot_schedule_.is_requested();
+  // A host requests snapshots to keep the log that its groups share within its bound.
+  if (context_.tenancy != nullptr) return is_requested ? 0 : policy.retained_log_bytes.value_or(0);
+  return policy.retained_log_bytes.value_or(context_.checkpoints == nullptr || is_requested ? 0 : policy.log_bytes);
+}
+
+// The log is trimmed at most to the previous snapshot. If the new snapshot turns out corrupt, this node can rebuild the
+// state from the previous snapshot and the log (F-D03).
+LogPosition SnapshotDriver::NextLogStart() const {
+  const uint64_t retained = RetainedBytes();
+  const LogPosition present = context_.core->log_start();
+  LogPosition start = previous_;
+  if (snapshot_schedule_.bytes_in_capture() < retained) {
+    const LogPosition kept = log_sizes_.StartOfLast(retained);
+    if (kept.end < start.end) start = kept.end > present.end ? kept : present;
+  }
+  return offer_.Pins(start) ? present : start;
 }
 
 // ---- Serving and receiving snapshots -----------------------------------------------------------------

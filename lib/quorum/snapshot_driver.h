@@ -8,7 +8,10 @@
 #ifndef QUORATE_QUORUM_SNAPSHOT_DRIVER_H_
 #define QUORATE_QUORUM_SNAPSHOT_DRIVER_H_
 
+#include <algorithm>
+#include <cstdint>
 #include <set>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -18,6 +21,7 @@
 #include "quorum/commit_feed.h"
 #include "quorum/engine_context.h"
 #include "quorum/log_driver.h"
+#include "quorum/log_sizes.h"
 #include "quorum/snapshot_schedule.h"
 
 namespace quorate::quorum {
@@ -27,6 +31,9 @@ class SnapshotDriver {
   SnapshotDriver(EngineContext& context, SnapshotSchedule& snapshot_schedule, LogDriver& log, CommitFeed& feed)
       : context_(context), snapshot_schedule_(snapshot_schedule), log_(log), feed_(feed) {}
 
+  void AdoptLog(LogSizes sizes) { log_sizes_ = std::move(sizes); }
+  // The snapshot before the newest. Until this process has taken one, the log's start stands in for it.
+  [[nodiscard]] LogPosition previous() const { return std::max(previous_, context_.core->log_start()); }
   [[nodiscard]] bool MayCapture() const;
   // No snapshot is captured until the state machine has applied the log up to `end`.
   void AwaitReplay(Offset end) { replay_end_ = end; }
@@ -56,6 +63,8 @@ class SnapshotDriver {
   [[nodiscard]] bool HasStateToCapture() const;
   void OnCaptured(absl::StatusOr<CapturedState>& captured);
   void OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written);
+  [[nodiscard]] uint64_t RetainedBytes() const;
+  [[nodiscard]] LogPosition NextLogStart() const;
   void RequestForRepair();
   void ReplaceDamaged();
   void TrimTo(const SnapshotInfo& info);
@@ -69,6 +78,8 @@ class SnapshotDriver {
   CommitFeed& feed_;
   CheckpointOffer offer_{context_, feed_};
 
+  LogSizes log_sizes_;
+  LogPosition previous_;
   Offset replay_end_;
   Instant progress_logged_at_;
   Offset capture_end_;  // the end offset of the snapshot being taken; INT64_MAX until the state is captured

@@ -32,6 +32,7 @@ bool SnapshotSchedule::WantedByPolicy(Instant now) const {
 }
 
 Instant SnapshotSchedule::DueAt(int factor) const {
+  if (hastened_) return Instant();
   const uint64_t bound = std::max(policy_.log_bytes, scales_ ? snapshot_bytes_ : 0);
   // Divided, because a policy's bytes times something may be more than there are numbers.
   if (policy_.log_bytes > 0 && bytes_ / static_cast<uint64_t>(factor) >= bound) return Instant();
@@ -72,6 +73,7 @@ void SnapshotSchedule::Expire(Instant now) {
 
 void SnapshotSchedule::Begin() {
   running_ = true;
+  hastened_ = false;
   bytes_in_capture_ = bytes_;
   current_ = std::exchange(waiting_, {});
 }

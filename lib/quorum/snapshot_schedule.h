@@ -57,11 +57,17 @@ class SnapshotSchedule {
   // Nevertheless one was removed before somebody had all of it: it waits twice as long from now on, until nobody loads
   // any more. A download needs what it needs, and one that never ends is worth nothing.
   void Overtaken() { patience_ = std::min(2 * patience_, kPatienceMax); }
+  // The policy's bounds count as reached.
+  void Hasten() { hastened_ = true; }
   // Takes `done`: it runs when a snapshot ends that begins from now on, or at once with a refusal.
   void Request(Instant now, SnapshotDone done);
 
   [[nodiscard]] bool IsDue(Instant now) const;
   [[nodiscard]] bool running() const { return running_; }
+  // Whether a caller waits for the running one.
+  [[nodiscard]] bool is_requested() const { return !current_.empty(); }
+  // The committed bytes that the running one adds to the last.
+  [[nodiscard]] uint64_t bytes_in_capture() const { return bytes_in_capture_; }
   // When to look again; Infinite: when something happens. `may_begin`: a snapshot that is due would be begun.
   [[nodiscard]] Instant NextDeadline(bool may_begin) const;
   // Answers requests whose time is up.
@@ -95,6 +101,7 @@ class SnapshotSchedule {
   uint64_t bytes_in_capture_ = 0;  // of them, those that the running one will stand for
   uint64_t snapshot_bytes_ = 0;
   bool scales_ = false;
+  bool hastened_ = false;
   bool running_ = false;
   int failures_ = 0;  // in a row
   Instant retry_at_;
