@@ -269,15 +269,17 @@ void Applier::CaptureForPeer(CaptureDone done) {
     parts_.owner->Fail(status);
     return std::move(done)(std::move(status));
   }
-  parts_.database->Checkpoint([this, captured = *std::move(whole), sessions = sessions_.Encode(),
-                               done = std::move(done)](absl::StatusOr<std::unique_ptr<SnapshotSource>> files) mutable {
-    if (!files.ok()) return std::move(done)(files.status());
-    captured.kind = SnapshotKind::kCheckpoint;
-    captured.session_records = sessions.size();
-    captured.source =
-        std::make_unique<KnownSource>(parts_.host, parts_.abandoned, std::move(sessions), *std::move(files));
-    std::move(done)(std::move(captured));
-  });
+  parts_.database->Checkpoint(
+      [this, captured = *std::move(whole), sessions = sessions_.Encode(),
+       done = std::move(done)](absl::StatusOr<std::unique_ptr<CheckpointSource>> files) mutable {
+        if (!files.ok()) return std::move(done)(files.status());
+        captured.kind = SnapshotKind::kCheckpoint;
+        captured.folder = (*files)->folder();
+        captured.session_records = sessions.size();
+        captured.source =
+            std::make_unique<KnownSource>(parts_.host, parts_.abandoned, std::move(sessions), *std::move(files));
+        std::move(done)(std::move(captured));
+      });
 }
 
 // ---- Loading ----

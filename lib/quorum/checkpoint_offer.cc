@@ -50,10 +50,12 @@ void CheckpointOffer::OnCaptured(absl::StatusOr<CapturedState>& captured) {
   if (!context_.fault.ok()) return;
   absl::StatusOr<SnapshotHead> head = captured.ok() ? context_.HeadOf(*captured) : captured.status();
   if (!head.ok()) return OnWritten(head.status());
-  context_.checkpoints->Write(*std::move(head), std::move(captured->source),
-                              [this](absl::StatusOr<SnapshotInfo> written) {
-                                context_.RunUnlessStopped([this, written = std::move(written)] { OnWritten(written); });
-                              });
+  context_.checkpoints->Write(
+      *std::move(head), std::move(captured->source),
+      [this](absl::StatusOr<SnapshotInfo> written) {
+        context_.RunUnlessStopped([this, written = std::move(written)] { OnWritten(written); });
+      },
+      captured->folder);
 }
 
 void CheckpointOffer::OnWritten(const absl::StatusOr<SnapshotInfo>& written) {

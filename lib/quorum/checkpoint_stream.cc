@@ -17,23 +17,15 @@
 namespace quorate::quorum {
 namespace {
 
-// The first byte of a record. A relative path follows, or the next bytes of the last file.
-constexpr char kDirectoryRecord = 'D';
-constexpr char kFileRecord = 'F';
-constexpr char kBytesRecord = 'B';
-
 constexpr size_t kPieceBytes = 512u << 10;
 // Few dirty pages keep the log's own syncs quick.
 constexpr uint64_t kUnsyncedBytesMax = 16u << 20;
 
-class CheckpointSource final : public SnapshotSource {
+class FolderSource final : public CheckpointSource {
  public:
-  CheckpointSource(FileSystem* files, std::string directory) : files_(files), directory_(std::move(directory)) {}
-  // What stays is removed before the next checkpoint.
-  ~CheckpointSource() override {
-    file_.reset();
-    RemoveTree(files_, directory_).IgnoreError();
-  }
+  FolderSource(FileSystem* files, std::string directory) : files_(files), directory_(std::move(directory)) {}
+
+  [[nodiscard]] std::shared_ptr<OwnedFolder> folder() const override { return folder_; }
 
   absl::StatusOr<std::optional<std::string>> Next() override {
     if (!std::exchange(begun_, true)) {
@@ -82,6 +74,7 @@ class CheckpointSource final : public SnapshotSource {
 
   FileSystem* const files_;
   const std::string directory_;
+  const std::shared_ptr<OwnedFolder> folder_ = std::make_shared<OwnedFolder>(files_, directory_);
   bool begun_ = false;
   std::vector<std::string> pending_;  // relative paths
   std::unique_ptr<File> file_;
@@ -106,11 +99,7 @@ class CheckpointWriter {
     const char type = record.empty() ? '\0' : record.front();
     const absl::string_view body = record.substr(std::min<size_t>(1, record.size()));
     if (type == kBytesRecord && file_ != nullptr) return Append(body);
-    if ((type != kDirectoryRecord && type != kFileRecord) || !IsPathInside(body)) {
-      return MakeError(
-          Reason::kCorruption, Outcome::kNotApplied,
-          absl::StrCat("the checkpoint has the invalid record \"", absl::CEscape(record.substr(0, 80)), "\""));
-    }
+    if (absl::Status valid = CheckNameRecord(record); !valid.ok()) return valid;
     if (absl::Status closed = CloseFile(); !closed.ok()) return closed;
     const std::string path = storage::JoinPath(directories_.front(), body);
     if (type == kDirectoryRecord) return files_->CreateDirectories(directories_.emplace_back(path));
@@ -159,8 +148,19 @@ class CheckpointWriter {
 
 }  // namespace
 
-std::unique_ptr<SnapshotSource> ReadCheckpoint(FileSystem* files, std::string directory) {
-  return std::make_unique<CheckpointSource>(files, std::move(directory));
+absl::Status CheckNameRecord(absl::string_view record) {
+  const bool has_name = !record.empty() && (record.front() == kDirectoryRecord || record.front() == kFileRecord);
+  if (has_name && IsPathInside(record.substr(1))) return absl::OkStatus();
+  return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                   absl::StrCat("the checkpoint has the invalid record \"", absl::CEscape(record.substr(0, 80)), "\""));
+}
+
+OwnedFolder::~OwnedFolder() {
+  if (!kept_) RemoveTree(files_, path_).IgnoreError();  // the next start tries again
+}
+
+std::unique_ptr<CheckpointSource> ReadCheckpoint(FileSystem* files, std::string directory) {
+  return std::make_unique<FolderSource>(files, std::move(directory));
 }
 
 absl::Status WriteCheckpoint(FileSystem* files, const std::string& directory, SnapshotRecords& records,

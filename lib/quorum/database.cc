@@ -221,14 +221,14 @@ absl::Status Database::Sync() {
 void Database::Checkpoint(CheckpointDone done) {
   const std::string made = storage::JoinPath(directory_, kMadeFolder);
   // The name is new each time, because the application may still fill the directory of an earlier node in this process.
-  const std::string directory = storage::JoinPath(made, absl::StrCat(absl::ToUnixNanos(clock_->WallNow())));
+  const std::string directory =
+      storage::JoinPath(made, absl::StrCat(absl::ToUnixNanos(clock_->WallNow()), "-", ++checkpoints_));
   const auto ending = std::make_shared<Gate::Ending>(
       gate_, [files = files_, directory, done = std::move(done)](absl::Status status) mutable {
-        std::unique_ptr<SnapshotSource> source = ReadCheckpoint(files, directory);
+        std::unique_ptr<CheckpointSource> source = ReadCheckpoint(files, directory);
         status.ok() ? std::move(done)(std::move(source)) : std::move(done)(std::move(status));
       });
-  absl::Status status = MakeEmpty(made);
-  if (status.ok()) status = files_->CreateDirectories(directory);
+  absl::Status status = files_->CreateDirectories(directory);
   // Somebody may have cleaned up since the start.
   if (status.ok()) status = files_->CreateDirectories(storage::JoinPath(directory_, kSendingFolder));
   const auto call = [&] {
@@ -239,14 +239,19 @@ void Database::Checkpoint(CheckpointDone done) {
   if (!status.ok()) ending->End(std::move(status));
 }
 
-absl::Status Database::Install(SnapshotRecords& records, LogPosition position, absl::FunctionRef<void()> progressed) {
-  const std::string received = storage::JoinPath(directory_, kReceivedFolder);
-  absl::Status status = MakeEmpty(received);
-  if (status.ok()) status = WriteCheckpoint(files_, received, records, progressed);
-  if (status.ok()) status = files_->SyncDirectory(directory_);
+absl::Status Database::Install(SnapshotFileReader& records, LogPosition position,
+                               absl::FunctionRef<void()> progressed) {
+  std::string received = records.files_in_place();
+  absl::Status status;
+  std::optional<OwnedFolder> unpacked;
+  if (received.empty()) {
+    received = unpacked.emplace(files_, storage::JoinPath(directory_, kReceivedFolder)).path();
+    status = MakeEmpty(received);
+    if (status.ok()) status = WriteCheckpoint(files_, received, records, progressed);
+    if (status.ok()) status = files_->SyncDirectory(directory_);
+  }
   if (status.ok()) status = Call("Install", [&] { return machine_->Install(received); });
   if (status.ok()) status = ReadNote();
-  RemoveTree(files_, received).IgnoreError();  // the next start tries again
   if (!status.ok()) return status;
   if (note_.cluster != cluster_ || note_.position != position) {
     return MakeError(Reason::kHalted, Outcome::kUnknown,

@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "quorate/quorum_node.h"
 #include "quorum/application_code.h"
+#include "quorum/checkpoint_stream.h"
 #include "quorum/database_note.h"
 #include "quorum/engine_context.h"
 #include "quorum/session_table.h"
@@ -25,7 +26,7 @@ namespace quorate::quorum {
 
 class Database {
  public:
-  using CheckpointDone = absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<SnapshotSource>>) &&>;
+  using CheckpointDone = absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<CheckpointSource>>) &&>;
 
   // The pointers outlive this object.
   Database(const QuorumOptions& options, const QuorumDependencies& dependencies, HostCode* host,
@@ -60,7 +61,7 @@ class Database {
   void Checkpoint(CheckpointDone done);
   // Fails if the database may have records that this snapshot lacks.
   [[nodiscard]] absl::Status CheckReplaceable(const SnapshotHead& head) const;
-  absl::Status Install(SnapshotRecords& records, LogPosition position, absl::FunctionRef<void()> progressed);
+  absl::Status Install(SnapshotFileReader& records, LogPosition position, absl::FunctionRef<void()> progressed);
 
  private:
   class Gate;
@@ -84,13 +85,14 @@ class Database {
 
   DatabaseNote note_;  // the last one that was stored
   size_t note_bytes_ = 0;
+  uint64_t checkpoints_ = 0;
   bool has_foreign_data_ = false;  // data without a note
   SessionResults results_;
   HistoryId history_;
   Offset snapshot_end_;
 };
 
-// Holds the checkpoint that this node sends, as a snapshot file.
+// Holds the whole snapshot that this node sends while its quorum is being converted.
 std::unique_ptr<SnapshotStore> MakeCheckpointStore(const QuorumDependencies& dependencies);
 
 }  // namespace quorate::quorum

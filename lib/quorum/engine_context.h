@@ -55,6 +55,7 @@ struct CapturedState {
   std::unique_ptr<SnapshotSource> source;  // null if the sink takes no snapshots
   uint64_t session_records = 0;            // the source begins with this many client session records
   SnapshotKind kind = SnapshotKind::kWhole;
+  std::weak_ptr<OwnedFolder> folder = {};  // a checkpoint's files, which the source owns
 };
 using CaptureDone = absl::AnyInvocable<void(absl::StatusOr<CapturedState>) &&>;
 

@@ -131,6 +131,8 @@ absl::Status SnapshotFileWriter::Finish() {
   return impl_->out->Finish();
 }
 
+SnapshotInfo SnapshotFileWriter::info() const { return impl_->encoder.info(); }
+
 // ---- Reading -----------------------------------------------------------------------------------------
 
 struct SnapshotFileReader::Impl {
@@ -143,6 +145,7 @@ struct SnapshotFileReader::Impl {
   std::shared_ptr<const std::atomic<bool>> stopping;
   SnapshotHead head;
   absl::Status status;
+  std::string files_in_place;
 };
 
 SnapshotFileReader::SnapshotFileReader(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -175,6 +178,8 @@ absl::StatusOr<std::unique_ptr<SnapshotFileReader>> SnapshotFileReader::Open(
 const SnapshotHead& SnapshotFileReader::head() const { return impl_->head; }
 const absl::Status& SnapshotFileReader::status() const { return impl_->status; }
 SnapshotInfo SnapshotFileReader::info() const { return impl_->decoder.info(); }
+const std::string& SnapshotFileReader::files_in_place() const { return impl_->files_in_place; }
+void SnapshotFileReader::set_files_in_place(std::string directory) { impl_->files_in_place = std::move(directory); }
 
 absl::StatusOr<std::optional<absl::string_view>> SnapshotFileReader::Next() {
   if (!impl_->status.ok()) return impl_->status;

@@ -45,6 +45,8 @@ class SnapshotFileWriter {
   absl::Status Add(absl::string_view record);
   // Writes the footer; the file is durable when it returns.
   absl::Status Finish();
+  // After Finish.
+  [[nodiscard]] SnapshotInfo info() const;
 
  private:
   struct Impl;
@@ -67,6 +69,9 @@ class SnapshotFileReader final : public SnapshotRecords {
   [[nodiscard]] const absl::Status& status() const;
   // Of the whole file; once Next returned the end.
   [[nodiscard]] SnapshotInfo info() const;
+  // The directory that has this checkpoint's files already, for as long as this reader lives. Empty: there is none.
+  [[nodiscard]] const std::string& files_in_place() const;
+  void set_files_in_place(std::string directory);
 
  private:
   struct Impl;

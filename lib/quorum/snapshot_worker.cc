@@ -42,6 +42,12 @@ void SnapshotWorker::Stop() {
   thread_.reset();  // runs what is left: slices end at once
 }
 
+void SnapshotWorker::KeepCheckpointsInPlace(CheckpointStore::Options options) {
+  auto store = std::make_unique<CheckpointStore>(std::move(store_), std::move(options));
+  in_place_ = store.get();
+  store_ = std::move(store);
+}
+
 void SnapshotWorker::Adopt(const std::vector<LogPosition>& files, const std::optional<SnapshotInfo>& verified) {
   for (const LogPosition& file : files) Published(file);
   if (verified.has_value()) verified_[verified->id] = *verified;
@@ -50,14 +56,15 @@ void SnapshotWorker::Adopt(const std::vector<LogPosition>& files, const std::opt
 // ---- Writing one of our own ------------------------------------------------------------------------
 
 void SnapshotWorker::Write(SnapshotHead head, std::unique_ptr<SnapshotSource> source,
-                           Done<absl::StatusOr<SnapshotInfo>> done) {
+                           Done<absl::StatusOr<SnapshotInfo>> done, std::weak_ptr<OwnedFolder> folder) {
   auto job = std::make_unique<WriteJob>();
   job->generation = wanted_write_.load();
   job->head = std::move(head);
   job->source = std::move(source);
   job->done = std::move(done);
-  executor_->Post([this, job = std::move(job)]() mutable {
-    absl::StatusOr<std::unique_ptr<SnapshotWriter>> writer = store_->Create(job->head.position);
+  executor_->Post([this, job = std::move(job), folder = std::move(folder)]() mutable {
+    absl::StatusOr<std::unique_ptr<SnapshotWriter>> writer =
+        folder.expired() ? store_->Create(job->head.position) : in_place_->CreateInPlace(job->head, folder.lock());
     if (!writer.ok()) return std::move(job->done)(writer.status());
     job->file = std::make_unique<SnapshotFileWriter>(*std::move(writer), job->head, cluster_);
     WriteSlice(std::move(job));
@@ -109,10 +116,15 @@ void SnapshotWorker::FinishWrite(std::unique_ptr<WriteJob> job) {
     return std::move(job->done)(known->second);
   }
   absl::Status finished = job->file->Finish();
+  const SnapshotInfo written = job->file->info();
   job->file.reset();
   job->source.reset();
   if (!finished.ok()) return std::move(job->done)(finished);
   const uint64_t publication = Published(id);
+  if (job->head.kind == SnapshotKind::kCheckpoint && IsInPlace(id)) {
+    verified_[id] = written;
+    return std::move(job->done)(written);
+  }
   // what was written is worth nothing before it was read.
   ReadBack({id, 0, 0}, [this, id, publication, done = std::move(job->done)](absl::StatusOr<SnapshotInfo> info) mutable {
     if (!IsStill(id, publication)) {
@@ -172,6 +184,10 @@ void SnapshotWorker::VerifySlice(std::unique_ptr<VerifyJob> job) {
 void SnapshotWorker::OpenRecords(LogPosition id, Done<absl::StatusOr<std::unique_ptr<SnapshotFileReader>>> done) {
   executor_->Post([this, id, done = std::move(done)]() mutable {
     absl::StatusOr<std::unique_ptr<SnapshotFileReader>> file = OpenFile(id);
+    if (file.ok() && IsInPlace(id)) {
+      (*file)->set_files_in_place(in_place_->DirectoryOf(id));
+      installing_ = id;
+    }
     if (!IsOutOfDescriptors(file.status()) || stopping_->load()) return std::move(done)(std::move(file));
     executor_->PostAt(clock_->Now() + kDescriptorBackoff,
                       [this, id, done = std::move(done)]() mutable { OpenRecords(id, std::move(done)); });
@@ -241,6 +257,7 @@ void SnapshotWorker::Check(LogPosition id, Done<absl::Status> done, absl::Durati
     auto judge = [this, id, publication = files_[id],
                   done = std::move(done)](const absl::StatusOr<SnapshotInfo>& read) mutable {
       if (!IsStill(id, publication) || damaged_.contains(id)) return std::move(done)(GivenUp("it isn't in use"));
+      if (installing_ == id) return std::move(done)(GivenUp("it is being installed"));
       absl::Status found = read.status();
       if (absl::IsNotFound(found)) {
         found = MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat(store_->NameOf(id), " is missing"));
@@ -388,7 +405,8 @@ void SnapshotWorker::VerifyReceived(std::unique_ptr<ReceivedJob> job) {
     }
     std::move(done)(std::move(voters));
   };
-  ReadBack(info, std::move(verified));
+  // The store has just read a checkpoint's files back, and a second pass would take as long again.
+  IsInPlace(info.id) ? verified(info) : ReadBack(info, std::move(verified));
 }
 
 bool SnapshotWorker::IsStill(LogPosition id, uint64_t publication) const {
@@ -427,22 +445,16 @@ void SnapshotWorker::Shrink(LogPosition id) {
 }
 
 absl::Status SnapshotWorker::ShrinkNow(LogPosition id) {
-  const absl::StatusOr<std::unique_ptr<SnapshotFileReader>> whole = OpenFile(id);
-  if (!whole.ok()) return whole.status();
-  SnapshotHead head = (*whole)->head();
-  head.kind = SnapshotKind::kSmall;
-  absl::StatusOr<std::unique_ptr<SnapshotWriter>> writer = store_->Create(id);
-  if (!writer.ok()) return writer.status();
-  SnapshotFileWriter small(*std::move(writer), head, cluster_);
-  for (uint64_t i = 0; i < head.session_records; ++i) {
-    const absl::StatusOr<std::optional<absl::string_view>> record = (*whole)->Next();
-    absl::Status added = record.ok() ? small.Add(record->value_or("")) : record.status();
-    if (!added.ok()) return added;
-  }
   // Even after an error, the name may belong to either file.
   Published(id);
   verified_[id] = {id, 0, 0};
-  return small.Finish();
+  if (IsInPlace(id)) {
+    installing_.reset();
+    in_place_->Release(id);
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<std::unique_ptr<SnapshotFileReader>> whole = OpenFile(id);
+  return whole.ok() ? WriteSmallSnapshot(**whole, cluster_, store_.get()) : whole.status();
 }
 
 void SnapshotWorker::Remove(LogPosition id) {
@@ -460,6 +472,7 @@ void SnapshotWorker::RemoveOlderThan(LogPosition id) {
 
 void SnapshotWorker::RemoveNow(LogPosition id) {
   verified_.erase(id);
+  if (IsInPlace(id)) readers_.erase(id);  // a reader would keep a whole database's space
   // Whoever reads it goes on: the reader outlasts the file, and is closed when it is idle.
   if (absl::Status removed = store_->Remove(id); !removed.ok()) {
     log_sink_->Write(

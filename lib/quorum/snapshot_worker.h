@@ -32,6 +32,7 @@
 #include "quorate/raft/core.h"
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
+#include "quorum/checkpoint_store.h"
 #include "quorum/snapshot_copy.h"
 #include "quorum/snapshot_file.h"
 
@@ -47,6 +48,8 @@ class SnapshotWorker {
                  std::shared_ptr<LogSink> log_sink);
   ~SnapshotWorker() { Stop(); }
 
+  // First of all, for a DiskStateMachine.
+  void KeepCheckpointsInPlace(CheckpointStore::Options options);
   // Before anything else: what is there, and the one that was verified.
   [[nodiscard]] SnapshotStore* store() { return store_.get(); }
   void Adopt(const std::vector<LogPosition>& files, const std::optional<SnapshotInfo>& verified);
@@ -54,8 +57,10 @@ class SnapshotWorker {
   // Runs `task` on the snapshot thread: for a sink that loads a snapshot and has no thread of its own.
   void Post(Task task) { executor_->Post(std::move(task)); }
 
-  // Writes one, finishes it, reads it back. One at a time.
-  void Write(SnapshotHead head, std::unique_ptr<SnapshotSource> source, Done<absl::StatusOr<SnapshotInfo>> done);
+  // Writes one, finishes it, reads it back. One at a time. If `source` reads the checkpoint in `folder`, the files stay
+  // there, and nothing is written.
+  void Write(SnapshotHead head, std::unique_ptr<SnapshotSource> source, Done<absl::StatusOr<SnapshotInfo>> done,
+             std::weak_ptr<OwnedFolder> folder = {});
   // The one being written is of no use any more: it ends soon, with an error.
   void CancelWrite() { ++wanted_write_; }
   // Destroys a source that won't be written. That happens on the worker's thread, or at once after Stop.
@@ -146,6 +151,9 @@ class SnapshotWorker {
     return files_[id] = ++publications_;
   }
   bool IsStill(LogPosition id, uint64_t publication) const;
+  [[nodiscard]] bool IsInPlace(LogPosition id) const {
+    return in_place_ != nullptr && !in_place_->DirectoryOf(id).empty();
+  }
   absl::Status ShrinkNow(LogPosition id);
   void RemoveNow(LogPosition id);
   void CloseIdleReaders();
@@ -156,12 +164,14 @@ class SnapshotWorker {
   const std::shared_ptr<std::atomic<bool>> stopping_ = std::make_shared<std::atomic<bool>>(false);
   std::atomic<uint64_t> wanted_write_{0};  // a write of another generation gives up
   std::unique_ptr<SnapshotStore> store_;
+  CheckpointStore* in_place_ = nullptr;  // the same, or null
 
   // The snapshot thread's.
   std::map<LogPosition, uint64_t> files_;  // finished ones, and the numbers of their publications
   uint64_t publications_ = 0;
   std::map<LogPosition, SnapshotInfo> verified_;  // those that may be handed out
   std::set<LogPosition> damaged_;
+  std::optional<LogPosition> installing_;  // the application may move this checkpoint's files
   SnapshotCopyWriter copy_;
   std::optional<Receiving> receiving_;
   uint64_t abandoned_ = 0;  // how often

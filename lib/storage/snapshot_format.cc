@@ -55,6 +55,10 @@ absl::Status SnapshotEncoder::Add(absl::string_view record, std::string* out) {
   if (!group_sizes_.empty() && group_.size() + record.size() > kSnapshotGroupBytes) {
     if (absl::Status status = FlushGroup(out); !status.ok()) return status;
   }
+  if (group_sizes_.empty() && record.size() >= kSnapshotGroupBytes) {  // it fills a batch, so it needn't be copied
+    ++records_;
+    return Emit(BatchKind::kData, {record}, out);
+  }
   group_.append(record.data(), record.size());
   group_sizes_.push_back(group_.size());
   ++records_;
