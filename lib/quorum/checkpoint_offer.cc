@@ -9,8 +9,11 @@
 namespace quorate::quorum {
 namespace {
 
+constexpr char kCheckpointFailing[] = "checkpoint_failing";
 // A minute by default, which lets a follower restart and resume its download.
 constexpr int kIdleFetchTimeouts = 100;
+// A follower repeats its wish within a fetch timeout, for as long as it verifies the copy.
+constexpr int kQuietFetchTimeouts = 2;
 
 }  // namespace
 
@@ -24,7 +27,7 @@ void CheckpointOffer::Want() {
 void CheckpointOffer::Advance(bool may_capture) {
   if (is_offered() && offered_.id.end < context_.core->log_start().end) Drop("the log begins after it");
   if (pinned_from_.has_value()) {
-    const uint64_t unit = std::max({offered_.bytes, context_.options.snapshots.log_bytes, SnapshotPolicy().log_bytes});
+    const uint64_t unit = std::max({copy_bytes_, context_.options.snapshots.log_bytes, SnapshotPolicy().log_bytes});
     const int factor = making_ ? SnapshotSchedule::kPatienceMax : patience_;
     if ((feed_.handed_out_bytes() - bytes_when_pinned_) / static_cast<uint64_t>(factor) > unit) {
       patience_ = std::min(2 * patience_, SnapshotSchedule::kPatienceMax);
@@ -70,7 +73,7 @@ void CheckpointOffer::OnWritten(const absl::StatusOr<SnapshotInfo>& written) {
                    absl::StrCat("event=checkpoint_failed cause=\"", written.status().message(),
                                 "\" next=\"tried again later; a member waits for it\"", lasts));
     });
-    return;
+    return ReportFailure(written.status().message());
   }
   failures_ = 0;
   failing_.Ends(context_.Now(), [](absl::string_view) {});  // checkpoint_made reports the recovery
@@ -78,6 +81,9 @@ void CheckpointOffer::OnWritten(const absl::StatusOr<SnapshotInfo>& written) {
                absl::StrCat("event=checkpoint_made end=", written->id.end.value(), " epoch=", written->id.epoch.value(),
                             " bytes=", written->bytes, " ms=", absl::ToInt64Milliseconds(context_.Now() - began_at_)));
   offered_ = *written;
+  copy_bytes_ = written->bytes;
+  is_delivered_ = false;
+  context_.problems.Clear(kCheckpointFailing);
   pinned_from_ = written->id.end;
   needed_at_ = context_.Now();
   context_.core->OfferSnapshot(offered_);
@@ -85,23 +91,42 @@ void CheckpointOffer::OnWritten(const absl::StatusOr<SnapshotInfo>& written) {
 }
 
 void CheckpointOffer::DropIfIdle() {
-  // A follower that has installed the checkpoint still needs the log that the next snapshot would trim.
+  const Offset from = pinned_from_.value_or(offered_.id.end);
+  bool is_awaited = !is_delivered_;
   for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
-    const bool catches_up =
-        replica.durable_end >= offered_.id.end && replica.durable_end < context_.core->snapshot().end;
-    if (catches_up) needed_at_ = std::max(needed_at_, replica.last_fetch.value_or(Instant()));
+    const Instant seen = replica.last_fetch.value_or(Instant());
+    // A follower that has installed the checkpoint still needs the log that the next snapshot would trim.
+    const bool catches_up = replica.durable_end >= from && replica.durable_end < context_.core->snapshot().end;
+    if (catches_up) needed_at_ = std::max(needed_at_, seen);
+    if (replica.durable_end < from && seen >= began_at_) is_awaited = true;
   }
-  const absl::Duration left = needed_at_ + IdleMax() - context_.Now();
-  if (is_offered() && left <= absl::ZeroDuration()) {
+  const absl::Duration idle = context_.Now() - needed_at_;
+  const absl::Duration fetch = context_.options.timeouts.fetch;
+  if (idle >= IdleMax() && !making_) {
     patience_ = SnapshotSchedule::kPatience;
-    Drop("no member needs it");
+    watches_idleness_ = false;
+    context_.problems.Clear(kCheckpointFailing);
+    return Drop("no member needs it");
   }
-  watches_idleness_ = is_offered();
-  if (watches_idleness_) context_.RunLater(left, [this] { DropIfIdle(); });
+  if (!is_awaited && idle >= kQuietFetchTimeouts * fetch) Withdraw("the members have it");
+  watches_idleness_ = true;
+  context_.RunLater(fetch, [this] { DropIfIdle(); });
+}
+
+void CheckpointOffer::ReportFailure(absl::string_view cause) {
+  context_.problems.Raise(
+      {.kind = kCheckpointFailing,
+       .message = absl::StrCat("a member waits for a checkpoint, and this one can't make it: ", cause),
+       .remedy = "Remove that cause, or transfer the leadership."});
+  if (!watches_idleness_) DropIfIdle();
 }
 
 void CheckpointOffer::Drop(absl::string_view why) {
   pinned_from_.reset();
+  Withdraw(why);
+}
+
+void CheckpointOffer::Withdraw(absl::string_view why) {
   if (!is_offered()) return;
   const LogPosition id = std::exchange(offered_, {}).id;
   context_.core->OfferSnapshot({});
@@ -115,14 +140,16 @@ void CheckpointOffer::ReadChunk(LogPosition id, uint64_t position, uint32_t byte
   if (id == offered_.id) needed_at_ = context_.Now();
   context_.checkpoints->ReadChunk(
       id, position, bytes_max,
-      [this, file = offered_, id, done = std::move(done)](absl::StatusOr<raft::SnapshotChunk> chunk) mutable {
-        context_.RunUnlessStopped([this, file, id, chunk = std::move(chunk), done = std::move(done)]() mutable {
-          // The file is only a copy, so an error costs the offer and not the node.
-          const bool is_current = id == file.id && file == offered_;
-          if (is_current && !chunk.ok()) Drop(chunk.status().message());
-          if (!is_current || !chunk.ok()) chunk = absl::NotFoundError("the checkpoint is gone");
-          std::move(done)(std::move(chunk));
-        });
+      [this, file = offered_, id, position, done = std::move(done)](absl::StatusOr<raft::SnapshotChunk> chunk) mutable {
+        context_.RunUnlessStopped(
+            [this, file, id, position, chunk = std::move(chunk), done = std::move(done)]() mutable {
+              // The file is only a copy, so an error costs the offer and not the node.
+              const bool is_current = id == file.id && file == offered_;
+              if (is_current && !chunk.ok()) Drop(chunk.status().message());
+              if (!is_current || !chunk.ok()) chunk = absl::NotFoundError("the checkpoint is gone");
+              if (chunk.ok()) is_delivered_ = position + chunk->data.size() == file.bytes;
+              std::move(done)(std::move(chunk));
+            });
       });
 }
 

@@ -1,7 +1,8 @@
 // File: quorum/checkpoint_offer.h
 //
 // The copy of a DiskStateMachine's state that this node offers to its peers. It is made when a peer needs one, and is
-// removed when none has for a while. Meanwhile the log after it stays, so that the peer can go on from there.
+// removed when the peers have it, or none has asked for a while. The log after it stays for that while, so that a peer
+// can go on from there.
 //
 // A peer that never catches up must not make the log grow for ever. The offer therefore also ends when the log has
 // grown by a multiple of the copy's size. That multiple doubles each time, as in SnapshotSchedule.
@@ -48,6 +49,9 @@ class CheckpointOffer {
   void OnCaptured(absl::StatusOr<CapturedState>& captured);
   void OnWritten(const absl::StatusOr<SnapshotInfo>& written);
   void DropIfIdle();
+  void ReportFailure(absl::string_view cause);
+  // Withdraw removes the copy, and Drop also lets the log go.
+  void Withdraw(absl::string_view why);
   void Drop(absl::string_view why);
 
   EngineContext& context_;
@@ -56,6 +60,7 @@ class CheckpointOffer {
   SnapshotInfo offered_;
   bool wanted_ = false;
   bool making_ = false;
+  bool is_delivered_ = false;  // the latest read was of its last byte
   bool checking_ = false;
   bool watches_idleness_ = false;
   Instant needed_at_;
@@ -64,6 +69,7 @@ class CheckpointOffer {
   int failures_ = 0;  // in a row
   std::optional<Offset> pinned_from_;
   uint64_t bytes_when_pinned_ = 0;  // CommitFeed::handed_out_bytes
+  uint64_t copy_bytes_ = 0;
   int patience_ = SnapshotSchedule::kPatience;
   LastingCondition failing_;
 };
