@@ -3,7 +3,7 @@ quorate_room(quorum
           host_version.cc level_gate.cc log_driver.cc member_survey.cc peer_links.cc pending.cc pending_reads.cc
           quorum_node.cc recover.cc snapshot_driver.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc
           session_table.cc watchers.cc
-          damaged_log.cc log_healer.cc repair_link.cc scrubber.cc snapshot_copy.cc start_repair.cc
+          damaged_log.cc log_healer.cc repair_link.cc scrubber.cc snapshot_receiver.cc start_repair.cc
           checkpoint_layout.cc checkpoint_store.cc incoming_checkpoint.cc
           applier.cc apply_overload.cc
           checkpoint_offer.cc checkpoint_stream.cc database.cc database_note.cc inline_executor.cc

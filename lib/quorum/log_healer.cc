@@ -183,11 +183,12 @@ void LogHealer::OnAnswer(const Message& message, const RepairResponse& response)
 
 void LogHealer::OnPiece(const RepairResponse& response) {
   const SnapshotInfo info = response.chunk.info;
-  context_.snapshots->WriteCopy(response.request.position, response.chunk, [this, info](absl::StatusOr<bool> complete) {
-    context_.RunUnlessStopped([this, info, complete = std::move(complete)] {
-      if (complete.ok() && !*complete) return copy_.Continue();
+  context_.snapshots->WriteCopy(response.request.position, response.chunk, [this, info](absl::StatusOr<uint64_t> here) {
+    context_.RunUnlessStopped([this, info, here = std::move(here)] {
+      if (here.ok() && *here < info.bytes) return copy_.ContinueAt(*here);
       copy_.Cancel();
-      if (complete.ok() && snapshots_.MaySkipTo(info.id)) snapshots_.SkipTo(info);
+      if (!here.ok()) return snapshots_.ReportFailedDownload(info.id, here.status().message());
+      if (snapshots_.MaySkipTo(info.id)) snapshots_.SkipTo(info);
     });
   });
 }
@@ -199,15 +200,7 @@ void LogHealer::Serve(const Message& message, const RepairRequest& request) {
   ++serving_;
   const raft::Core& core = *context_.core;
   if (request.snapshot.has_value() && context_.snapshots != nullptr) {
-    // Otherwise the peer would copy a damaged file again and again.
-    if (request.position == 0) snapshots_.CheckServed(*request.snapshot);
-    return snapshots_.ReadChunk(*request.snapshot, request.position, kRepairBytesMax,
-                                [this, message, request](const absl::StatusOr<raft::SnapshotChunk>& chunk) {
-                                  context_.RunUnlessStopped([this, message, request, chunk] {
-                                    Answer(message,
-                                           {.request = request, .chunk = chunk.value_or(raft::SnapshotChunk())});
-                                  });
-                                });
+    return ServePiece(message, request, *request.snapshot);
   }
   // The peer asks all members, and one checkpoint is enough.
   const bool others_serve = core.role() == ReplicaRole::kFollower;
@@ -223,6 +216,20 @@ void LogHealer::Serve(const Message& message, const RepairRequest& request) {
           Answer(message, {.request = request, .batches = batches.value_or(std::vector<Batch>())});
         });
       });
+}
+
+void LogHealer::ServePiece(const Message& message, const RepairRequest& request, LogPosition id) {
+  // Otherwise the peer would copy a damaged file again and again.
+  if (request.position == 0) snapshots_.CheckServed(id);
+  const raft::SnapshotTurn turn = context_.core->BookSnapshotPiece(context_.Now(), kRepairBytesMax);
+  context_.RunLater(turn.at - context_.Now(), [this, message, request, id, turn] {
+    snapshots_.ReadChunk(id, request.position, turn.bytes_max,
+                         [this, message, request](const absl::StatusOr<raft::SnapshotChunk>& chunk) {
+                           context_.RunUnlessStopped([this, message, request, chunk] {
+                             Answer(message, {.request = request, .chunk = chunk.value_or(raft::SnapshotChunk())});
+                           });
+                         });
+  });
 }
 
 void LogHealer::Answer(const Message& message, RepairResponse response) {

@@ -21,7 +21,6 @@
 #include "quorum/commit_feed.h"
 #include "quorum/engine_context.h"
 #include "quorum/repair_link.h"
-#include "quorum/snapshot_copy.h"
 #include "quorum/snapshot_driver.h"
 
 namespace quorate::quorum {
@@ -55,6 +54,7 @@ class LogHealer {
   void OnAnswer(const Message& message, const RepairResponse& response);
   void OnPiece(const RepairResponse& response);
   void Serve(const Message& message, const RepairRequest& request);
+  void ServePiece(const Message& message, const RepairRequest& request, LogPosition id);
   void Answer(const Message& message, RepairResponse response);
   [[nodiscard]] Holds Has(LogPosition position) const;
   void KeepOwn(std::vector<Batch>* batches) const;
@@ -73,7 +73,7 @@ class LogHealer {
   std::set<NodeId> unable_;        // peers of an earlier release
   int round_ = 0;                  // since the last progress
   bool round_armed_ = false;
-  SnapshotCopy copy_{link_};
+  PieceRequests copy_{link_};
   int serving_ = 0;
   LastingCondition damaged_;
 };

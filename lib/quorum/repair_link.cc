@@ -18,6 +18,8 @@ namespace {
 
 // Marks the request ids of repairs. The core counts its own from 1.
 constexpr uint64_t kRepairIdBit = uint64_t{1} << 62;
+constexpr int kRoundsPerPiece = 3;  // a repeated piece delays the next one on a slow link
+constexpr int kSilentRoundsMax = 12;
 
 void PutPosition(const std::optional<LogPosition>& position, std::string* out) {
   const LogPosition value = position.value_or(LogPosition{Epoch(), kNoOffset});
@@ -174,6 +176,34 @@ void RepairLink::OnMessage(Message message) {
   if (message.cluster_id != identity_->cluster_id || message.from.id == identity_->self.id) return;
   if (message.from.id < NodeId(0) || message.from.directory.is_zero()) return;
   if (!answers || message.request_incarnation == identity_->incarnation) on_repair_(std::move(message));
+}
+
+void PieceRequests::Offer(NodeId peer, LogPosition id) {
+  if (request_.has_value()) return;
+  peer_ = peer;
+  request_ = RepairRequest{.snapshot = id};
+  silent_rounds_ = 0;
+  writing_ = false;
+}
+
+void PieceRequests::NextRound() {
+  if (!request_.has_value() || writing_) return;
+  if (silent_rounds_ == kSilentRoundsMax) return Cancel();
+  if (silent_rounds_++ % kRoundsPerPiece == 0) link_.Ask(peer_, *request_);
+}
+
+bool PieceRequests::Takes(const RepairResponse& response) {
+  if (request_ != response.request || writing_) return false;
+  writing_ = response.chunk.data.size() > 0;
+  if (!writing_) Cancel();
+  return writing_;
+}
+
+void PieceRequests::ContinueAt(uint64_t position) {
+  if (!request_.has_value() || !std::exchange(writing_, false)) return;
+  request_->position = position;
+  silent_rounds_ = 0;
+  NextRound();
 }
 
 }  // namespace quorate::quorum

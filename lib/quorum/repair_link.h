@@ -91,6 +91,29 @@ class RepairLink final : public PeerHandler {
   std::optional<TransportIdentity> identity_;
 };
 
+// Asks any peer for the pieces that a SnapshotReceiver lacks. The core's own requests need a leader, and end in a reset
+// of the log, whose later batches may be last copies. One thread at a time uses an object.
+class PieceRequests {
+ public:
+  explicit PieceRequests(RepairLink& link) : link_(link) {}
+
+  // The first request goes out in the next round, because another peer may still send the batches, which are cheaper.
+  void Offer(NodeId peer, LogPosition id);
+  // Repeats the request, and gives a silent peer up.
+  void NextRound();
+  // Whether `response` has the awaited piece. If so, the caller stores it, and then calls ContinueAt or Cancel.
+  bool Takes(const RepairResponse& response);
+  void ContinueAt(uint64_t position);
+  void Cancel() { request_.reset(); }
+
+ private:
+  RepairLink& link_;
+  NodeId peer_ = kNoNode;
+  std::optional<RepairRequest> request_;
+  int silent_rounds_ = 0;
+  bool writing_ = false;
+};
+
 }  // namespace quorate::quorum
 
 #endif  // QUORATE_QUORUM_REPAIR_LINK_H_

@@ -53,6 +53,10 @@ bool SnapshotDriver::IsStateOutsideLog() const {
 
 void SnapshotDriver::AdvanceSnapshots() {
   replay_end_ = std::min(replay_end_, context_.core->log_end().end);  // the recovered log may have been truncated
+  if (failed_download_end_.has_value() && feed_.applied_end() >= *failed_download_end_) {
+    failed_download_end_.reset();
+    context_.problems.Clear(kTransferFailing);
+  }
   if (damaged_end_ > Offset(0)) ReplaceDamaged();
   // Once the log begins after a snapshot, no member can miss the existing state.
   if (IsStateOutsideLog() && feed_.applied_end() > Offset(0)) Cover(Offset(0));
@@ -180,9 +184,11 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   if (effects.abandon_snapshot) context_.snapshots->Abandon();
   if (effects.write_snapshot.has_value()) {
     const uint64_t id = effects.write_snapshot->id;
+    const LogPosition file = effects.write_snapshot->info.id;
     LogProgress(effects.write_snapshot->info, effects.write_snapshot->position);
-    context_.snapshots->WriteChunk(*std::move(effects.write_snapshot), [this, id](absl::Status written) {
-      context_.RunUnlessStopped([this, id, written = std::move(written)] {
+    context_.snapshots->WriteChunk(*std::move(effects.write_snapshot), [this, id, file](absl::Status written) {
+      context_.RunUnlessStopped([this, id, file, written = std::move(written)] {
+        if (!written.ok()) ReportFailedDownload(file, written.message());
         context_.core->SnapshotChunkWritten(context_.Now(), id, written);
       });
     });
@@ -227,6 +233,12 @@ void SnapshotDriver::CheckServed(LogPosition id) {
   context_.checkpoints == nullptr ? CheckSnapshot(id) : offer_.Check(id);
 }
 
+void SnapshotDriver::ReportFailedDownload(LogPosition id, absl::string_view cause) {
+  if (feed_.applied_end() >= id.end) return;
+  failed_download_end_ = feed_.applied_end() + 1;
+  context_.problems.Raise(TransferProblem(cause));
+}
+
 void SnapshotDriver::LogProgress(const SnapshotInfo& info, uint64_t bytes) {
   if (bytes > 0 && context_.Now() < progress_logged_at_ + kProgressInterval) return;
   progress_logged_at_ = context_.Now();
@@ -236,6 +248,7 @@ void SnapshotDriver::LogProgress(const SnapshotInfo& info, uint64_t bytes) {
 }
 
 void SnapshotDriver::LogRefusedSnapshot(const SnapshotInfo& info, const absl::Status& why) {
+  ReportFailedDownload(info.id, why.message());
   refused_snapshots_.Holds(context_.Now(), [&](absl::string_view lasts) {
     context_.Log(LogLevel::kWarning, "snapshot",
                  absl::StrCat("event=snapshot_refused leader=", context_.core->leader().id.value(),
@@ -247,6 +260,7 @@ void SnapshotDriver::LogRefusedSnapshot(const SnapshotInfo& info, const absl::St
 void SnapshotDriver::LogOvertaken(const raft::OvertakenDownload& download) {
   const bool ours = download.follower == context_.options.self.id;
   if (!ours) snapshot_schedule_.Overtaken();
+  if (ours) ReportFailedDownload(download.snapshot, "the leader doesn't have that copy any more");
   overtaken_downloads_.Holds(context_.Now(), [&](absl::string_view lasts) {
     context_.Log(LogLevel::kWarning, "snapshot",
                  absl::StrCat("event=snapshot_overtaken follower=", download.follower.value(),

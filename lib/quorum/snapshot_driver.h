@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -48,6 +49,8 @@ class SnapshotDriver {
   void ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max,
                  SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done);
   void CheckServed(LogPosition id);
+  // The problem lasts until this node applies more, by whatever way.
+  void ReportFailedDownload(LogPosition id, absl::string_view cause);
 
   // Verifies a snapshot's file, and replaces it from memory if it is damaged or missing.
   void CheckSnapshot(LogPosition id);
@@ -81,6 +84,7 @@ class SnapshotDriver {
   LogSizes log_sizes_;
   LogPosition previous_;
   Offset replay_end_;
+  std::optional<Offset> failed_download_end_;
   Instant progress_logged_at_;
   Offset capture_end_;  // the end offset of the snapshot being taken; INT64_MAX until the state is captured
   Offset damaged_end_;  // the end of the newest damaged snapshot that isn't replaced yet, or 0

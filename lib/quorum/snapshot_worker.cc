@@ -16,6 +16,8 @@ namespace {
 
 // A snapshot that can't be read halts the node, so a lack of descriptors is waited out (F-P09).
 constexpr absl::Duration kDescriptorBackoff = absl::Milliseconds(100);
+// A download from the leader counts as running for this long after each of its steps.
+constexpr absl::Duration kDownloadPauseMax = absl::Seconds(2);
 
 absl::Status GivenUp(absl::string_view why) {
   return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, absl::StrCat("the snapshot was given up: ", why));
@@ -281,26 +283,30 @@ void SnapshotWorker::RemoveDamaged() {
   });
 }
 
-void SnapshotWorker::WriteCopy(uint64_t position, raft::SnapshotChunk chunk, Done<absl::StatusOr<bool>> done) {
+void SnapshotWorker::WriteCopy(uint64_t position, raft::SnapshotChunk chunk, Done<absl::StatusOr<uint64_t>> done) {
   executor_->Post([this, position, chunk = std::move(chunk), done = std::move(done)]() mutable {
     const SnapshotInfo info = chunk.info;
     if (const auto known = verified_.find(info.id); known != verified_.end()) {
       if (known->second != info) return std::move(done)(GivenUp("this node has another one of that name"));
     } else {
-      const absl::StatusOr<bool> complete = copy_.Write(store_.get(), position, chunk);
-      if (!complete.value_or(false)) return std::move(done)(complete);
-      Published(info.id);
+      if (clock_->Now() < downloads_until_) return std::move(done)(GivenUp("the leader's is being downloaded"));
+      receives_copy_ = true;
+      const absl::StatusOr<uint64_t> here = receiver_.Take(store_.get(), info, position, chunk.data.view());
+      if (!here.ok()) AbandonNow();
+      if (!here.ok() || *here < info.bytes) return std::move(done)(here);
     }
-    auto verified = [done = std::move(done)](const absl::StatusOr<VotersAt>& voters) mutable {
-      voters.ok() ? std::move(done)(true) : std::move(done)(voters.status());
+    auto verified = [info, done = std::move(done)](const absl::StatusOr<VotersAt>& voters) mutable {
+      voters.ok() ? std::move(done)(info.bytes) : std::move(done)(voters.status());
     };
     if (verified_.contains(info.id)) return verified(VotersIn(info.id));
-    VerifyReceived(std::make_unique<ReceivedJob>(ReceivedJob{info, std::move(verified)}));
+    CheckSlice(std::make_unique<ReceivedJob>(ReceivedJob{info, std::move(verified)}));
   });
 }
 
 void SnapshotWorker::DiscardCopy() {
-  executor_->Post([this] { copy_.Discard(); });
+  executor_->Post([this] {
+    if (receives_copy_) AbandonNow();
+  });
 }
 
 void SnapshotWorker::CloseIdleReaders() {
@@ -314,62 +320,48 @@ void SnapshotWorker::CloseIdleReaders() {
 
 void SnapshotWorker::WriteChunk(raft::WriteSnapshotChunk chunk, Done<absl::Status> done) {
   executor_->Post([this, chunk = std::move(chunk), done = std::move(done)]() mutable {
-    absl::Status written = WriteChunkNow(chunk);
-    if (!written.ok()) receiving_.reset();  // what is there stays, to be resumed
-    std::move(done)(std::move(written));
+    if (chunk.begin) receiver_.Close();
+    if (absl::Status opened = OpenReceived(chunk.info, chunk.position); !opened.ok()) return std::move(done)(opened);
+    if (in_place_ != nullptr && in_place_->is_receiving_in_place()) {
+      // A database is large, so the next piece travels while this one is written.
+      std::move(done)(absl::OkStatus());
+      return receiver_.AppendBehind(chunk.data.view());
+    }
+    std::move(done)(receiver_.Take(store_.get(), chunk.info, chunk.position, chunk.data.view()).status());
   });
-}
-
-absl::Status SnapshotWorker::WriteChunkNow(const raft::WriteSnapshotChunk& chunk) {
-  if (chunk.begin || !receiving_.has_value() || receiving_->info != chunk.info) {
-    receiving_.reset();
-    absl::StatusOr<std::unique_ptr<SnapshotWriter>> writer = store_->Receive(chunk.info);
-    if (!writer.ok()) return writer.status();
-    receiving_ = Receiving{chunk.info, *std::move(writer)};
-  }
-  SnapshotWriter& writer = *receiving_->writer;
-  if (writer.size() != chunk.position) {
-    return MakeError(Reason::kStorage, Outcome::kNotApplied,
-                     absl::StrCat("a piece of a snapshot belongs at byte ", chunk.position, ", but ", writer.size(),
-                                  " bytes are here"));
-  }
-  return writer.Append(chunk.data.view());
 }
 
 void SnapshotWorker::Verify(SnapshotInfo info, Done<absl::StatusOr<VotersAt>> done) {
   executor_->Post([this, job = std::make_unique<ReceivedJob>(ReceivedJob{info, std::move(done)})]() mutable {
-    if (absl::Status opened = OpenReceived(job->info); !opened.ok()) return std::move(job->done)(opened);
+    if (absl::Status opened = OpenReceived(job->info, job->info.bytes); !opened.ok())
+      return std::move(job->done)(opened);
     CheckSlice(std::move(job));
   });
 }
 
-absl::Status SnapshotWorker::OpenReceived(const SnapshotInfo& info) {
-  if (!receiving_.has_value() || receiving_->info != info) {
-    // All of it was here when the node started, and only this last step was missing.
-    receiving_.reset();
-    absl::StatusOr<std::unique_ptr<SnapshotWriter>> writer = store_->Receive(info);
-    if (!writer.ok()) return writer.status();
-    receiving_ = Receiving{info, *std::move(writer)};
-  }
-  const uint64_t size = receiving_->writer->size();
-  if (size == info.bytes) return absl::OkStatus();
-  receiving_.reset();
+absl::Status SnapshotWorker::OpenReceived(const SnapshotInfo& info, uint64_t bytes) {
+  receives_copy_ = false;
+  downloads_until_ = clock_->Now() + kDownloadPauseMax;
+  const absl::StatusOr<uint64_t> here = receiver_.Open(store_.get(), info);
+  if (!here.ok() || *here == bytes) return here.status();
+  receiver_.Close();
   return MakeError(
       Reason::kStorage, Outcome::kNotApplied,
-      absl::StrCat("the snapshot up to offset ", info.id.end.value(), " has ", size, " of ", info.bytes, " bytes"));
+      absl::StrCat("the snapshot up to offset ", info.id.end.value(), " has ", *here, " of ", bytes, " bytes"));
 }
 
 void SnapshotWorker::CheckSlice(std::unique_ptr<ReceivedJob> job) {
   if (stopping_->load()) {
-    receiving_.reset();  // what is there stays, to be resumed
+    receiver_.Close();  // what is there stays, to be resumed
     return std::move(job->done)(GivenUp("this node stops"));
   }
-  if (!receiving_.has_value() || receiving_->info != job->info) {
+  if (!receiver_.Has(job->info)) {
     return std::move(job->done)(GivenUp("it was abandoned"));
   }
-  const absl::StatusOr<bool> all = receiving_->writer->CheckSome(kSliceBytes);
+  if (!receives_copy_) downloads_until_ = clock_->Now() + kDownloadPauseMax;
+  const absl::StatusOr<bool> all = receiver_.writer().CheckSome(kSliceBytes);
   if (!all.ok()) {
-    receiving_.reset();
+    receiver_.Close();
     return std::move(job->done)(all.status());
   }
   if (*all) return FinishReceived(std::move(job));
@@ -378,14 +370,14 @@ void SnapshotWorker::CheckSlice(std::unique_ptr<ReceivedJob> job) {
 
 void SnapshotWorker::FinishReceived(std::unique_ptr<ReceivedJob> job) {
   const LogPosition id = job->info.id;
-  const Receiving whole = *std::exchange(receiving_, std::nullopt);
+  const std::unique_ptr<SnapshotWriter> whole = receiver_.Close();
   if (const auto known = verified_.find(id); known != verified_.end()) {
     // This node took one there meanwhile. What is good isn't replaced, not even by the same.
     if (absl::Status removed = store_->RemovePartial(); !removed.ok()) return std::move(job->done)(removed);
     const bool same = known->second == job->info;
     return std::move(job->done)(same ? VotersIn(id) : GivenUp("this node has another one of that name"));
   }
-  if (absl::Status finished = whole.writer->Finish(); !finished.ok()) return std::move(job->done)(finished);
+  if (absl::Status finished = whole->Finish(); !finished.ok()) return std::move(job->done)(finished);
   Published(id);
   VerifyReceived(std::move(job));
 }
@@ -421,14 +413,17 @@ absl::StatusOr<SnapshotWorker::VotersAt> SnapshotWorker::VotersIn(LogPosition id
 }
 
 void SnapshotWorker::Abandon() {
-  executor_->Post([this] {
-    ++abandoned_;
-    receiving_.reset();
-    if (absl::Status removed = store_->RemovePartial(); !removed.ok()) {
-      log_sink_->Write(LogLevel::kWarning, "snapshot",
-                       absl::StrCat("event=remove_partial_failed cause=\"", removed.message(), "\""));
-    }
-  });
+  executor_->Post([this] { AbandonNow(); });
+}
+
+void SnapshotWorker::AbandonNow() {
+  ++abandoned_;
+  receives_copy_ = false;
+  receiver_.Close();
+  if (absl::Status removed = store_->RemovePartial(); !removed.ok()) {
+    log_sink_->Write(LogLevel::kWarning, "snapshot",
+                     absl::StrCat("event=remove_partial_failed cause=\"", removed.message(), "\""));
+  }
 }
 
 // ---- Removing --------------------------------------------------------------------------------------

@@ -33,8 +33,8 @@
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
 #include "quorum/checkpoint_store.h"
-#include "quorum/snapshot_copy.h"
 #include "quorum/snapshot_file.h"
+#include "quorum/snapshot_receiver.h"
 
 namespace quorate::quorum {
 
@@ -74,8 +74,9 @@ class SnapshotWorker {
   void Check(LogPosition id, Done<absl::Status> done, absl::Duration pause = absl::ZeroDuration());
   void RemoveDamaged();
 
-  // A piece of a peer's snapshot, for a repair. True: the file is complete and verified.
-  void WriteCopy(uint64_t position, raft::SnapshotChunk chunk, Done<absl::StatusOr<bool>> done);
+  // A piece of a peer's snapshot, for a repair. The result is the number of bytes that are here. If that is all, the
+  // file is verified too.
+  void WriteCopy(uint64_t position, raft::SnapshotChunk chunk, Done<absl::StatusOr<uint64_t>> done);
   void DiscardCopy();
 
   // A piece from the leader, and what follows from it.
@@ -114,10 +115,6 @@ class SnapshotWorker {
     std::unique_ptr<SnapshotFileReader> file;
     Done<absl::StatusOr<SnapshotInfo>> done;
   };
-  struct Receiving {
-    SnapshotInfo info;
-    std::unique_ptr<SnapshotWriter> writer;
-  };
   struct ReceivedJob {
     SnapshotInfo info;
     Done<absl::StatusOr<VotersAt>> done;
@@ -138,9 +135,8 @@ class SnapshotWorker {
   absl::StatusOr<std::unique_ptr<SnapshotFileReader>> OpenFile(LogPosition id);
   absl::StatusOr<raft::SnapshotChunk> ReadChunkNow(LogPosition id, uint64_t position, uint32_t bytes_max);
   absl::StatusOr<CachedReader*> ReaderOf(LogPosition id);
-  absl::Status WriteChunkNow(const raft::WriteSnapshotChunk& chunk);
   absl::StatusOr<VotersAt> VotersIn(LogPosition id);
-  absl::Status OpenReceived(const SnapshotInfo& info);
+  absl::Status OpenReceived(const SnapshotInfo& info, uint64_t bytes);
   void CheckSlice(std::unique_ptr<ReceivedJob> job);
   void FinishReceived(std::unique_ptr<ReceivedJob> job);
   void VerifyReceived(std::unique_ptr<ReceivedJob> job);
@@ -155,6 +151,7 @@ class SnapshotWorker {
     return in_place_ != nullptr && !in_place_->DirectoryOf(id).empty();
   }
   absl::Status ShrinkNow(LogPosition id);
+  void AbandonNow();
   void RemoveNow(LogPosition id);
   void CloseIdleReaders();
 
@@ -172,9 +169,10 @@ class SnapshotWorker {
   std::map<LogPosition, SnapshotInfo> verified_;  // those that may be handed out
   std::set<LogPosition> damaged_;
   std::optional<LogPosition> installing_;  // the application may move this checkpoint's files
-  SnapshotCopyWriter copy_;
-  std::optional<Receiving> receiving_;
-  uint64_t abandoned_ = 0;  // how often
+  SnapshotReceiver receiver_;
+  bool receives_copy_ = false;
+  Instant downloads_until_;  // the store has one partial snapshot, and the leader's goes first
+  uint64_t abandoned_ = 0;   // how often
   std::map<LogPosition, CachedReader> readers_;
   bool sweep_armed_ = false;
 

@@ -79,7 +79,6 @@ void StartRepair::Connect(const std::map<NodeId, Endpoint>& addresses) {
 void StartRepair::Proceed(const absl::Status& changed) {
   if (!changed.ok()) return Finish(changed);
   copy_.Cancel();
-  writer_.Discard();
   answers_.clear();
   last_verdict_.reset();
   if (std::optional<absl::StatusOr<RecoveredStores>> opened = stores_.Open()) return Finish(*std::move(opened));
@@ -147,17 +146,26 @@ void StartRepair::Serve(const Message& message, const RepairRequest& request) {
   const auto hides = [&](const LogGap& gap) { return gap.begin <= request.from && request.from < gap.end; };
   if (request.snapshot.has_value()) {
     if (request.snapshot == response.snapshot && request.position < stores_.snapshot_for_peers().bytes) {
-      const auto reader = context_.snapshots->store()->OpenReader(response.snapshot);
-      std::string data;
-      if (reader.ok() && (*reader)->ReadAt(request.position, kRepairBytesMax, &data).ok()) {
-        response.chunk = {stores_.snapshot(), Bytes::FromString(std::move(data))};
-      }
+      return ServePiece(message, std::move(response));
     }
   } else if (request.from < log.survey.end && std::none_of(log.survey.gaps.begin(), log.survey.gaps.end(), hides)) {
     const auto batches = context_.dependencies.log->repair()->ReadIntact(request.from, kRepairBytesMax);
     if (batches.ok()) response.batches = *batches;
   }
   link_.Answer(message, std::move(response));
+}
+
+void StartRepair::ServePiece(const Message& message, RepairResponse response) {
+  if (budget_.ready_at() > context_.Now() + context_.options.timeouts.request) return;  // the peer asks again
+  const raft::SnapshotTurn turn = budget_.Book(context_.Now(), kRepairBytesMax);
+  const auto reader = context_.snapshots->store()->OpenReader(response.snapshot);
+  std::string data;
+  if (reader.ok() && (*reader)->ReadAt(response.request.position, turn.bytes_max, &data).ok()) {
+    response.chunk = {stores_.snapshot(), Bytes::FromString(std::move(data))};
+  }
+  executor_->PostAt(turn.at, [this, message, response = std::move(response)] {
+    if (!ended_) link_.Answer(message, response);
+  });
 }
 
 void StartRepair::OnAnswer(const Message& message, RepairResponse response) {
@@ -202,13 +210,28 @@ void StartRepair::OnVerdict(const DamagedLog::GiveUp& verdict) {
 }
 
 void StartRepair::OnPiece(const RepairResponse& response) {
-  const absl::StatusOr<bool> complete =
-      writer_.Write(context_.snapshots->store(), response.request.position, response.chunk);
-  if (!complete.ok()) {
-    copy_.Cancel();
-    return Report(absl::StrCat("; the copy of a snapshot failed: ", complete.status().message()));
+  const SnapshotInfo& info = response.chunk.info;
+  SnapshotStore* const store = context_.snapshots->store();
+  const absl::StatusOr<uint64_t> here =
+      receiver_.Take(store, info, response.request.position, response.chunk.data.view());
+  if (here.ok() && *here < info.bytes) return copy_.ContinueAt(*here);
+  const absl::Status status = here.ok() ? PublishReceived() : here.status();
+  if (ended_) return;
+  if (status.ok()) return Proceed(stores_.AddSnapshot(info.id));
+  copy_.Cancel();
+  store->RemovePartial().IgnoreError();  // it may be what fills the disk
+  context_.problems.Raise(TransferProblem(status.message()));
+  Report(absl::StrCat("; the copy of a snapshot failed: ", status.message()));
+}
+
+absl::Status StartRepair::PublishReceived() {
+  const std::unique_ptr<SnapshotWriter> whole = receiver_.Close();
+  while (!ended_) {
+    const absl::StatusOr<bool> checked = whole->CheckSome(kRepairBytesMax);
+    if (!checked.ok()) return checked.status();
+    if (*checked) return whole->Finish();
   }
-  *complete ? Proceed(stores_.AddSnapshot(response.chunk.info.id)) : copy_.Continue();
+  return absl::CancelledError("this node stops");
 }
 
 void StartRepair::OnUnableToHelp(NodeId peer) {
@@ -223,7 +246,12 @@ void StartRepair::OnUnableToHelp(NodeId peer) {
 
 void StartRepair::Finish(absl::StatusOr<RecoveredStores> result) {
   ended_ = true;
-  writer_.Discard();
+  // Batches have closed the gap before the snapshot was complete.
+  if (receiver_.Close() != nullptr && result.ok()) {
+    context_.snapshots->store()->RemovePartial().IgnoreError();  // the next download tries again
+    result->state.partial_snapshot.reset();
+  }
+  context_.problems.Clear(kTransferFailing);
   // The core must see each of its connections being made.
   for (const NodeId peer : peers_) context_.dependencies.transport->ForgetPeer(peer);
   std::move(done_)(std::move(result));

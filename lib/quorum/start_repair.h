@@ -23,7 +23,8 @@
 #include "quorum/engine_context.h"
 #include "quorum/recover.h"
 #include "quorum/repair_link.h"
-#include "quorum/snapshot_copy.h"
+#include "quorum/snapshot_receiver.h"
+#include "raft/snapshots.h"
 
 namespace quorate::quorum {
 
@@ -50,9 +51,11 @@ class StartRepair {
   void Report(absl::string_view trouble);
   void Connect(const std::map<NodeId, Endpoint>& addresses);
   void Serve(const Message& message, const RepairRequest& request);
+  void ServePiece(const Message& message, RepairResponse response);
   void OnAnswer(const Message& message, RepairResponse response);
   void OnVerdict(const DamagedLog::GiveUp& verdict);
   void OnPiece(const RepairResponse& response);
+  absl::Status PublishReceived();
   void OnUnableToHelp(NodeId peer);
   void Finish(absl::StatusOr<RecoveredStores> result);
 
@@ -69,8 +72,9 @@ class StartRepair {
   std::set<NodeId> unable_;                       // of an earlier release or another history
   uint64_t poll_ = 0;
   std::optional<DamagedLog::GiveUp> last_verdict_;  // of the previous poll about the present gap
-  SnapshotCopy copy_{link_};
-  SnapshotCopyWriter writer_;
+  PieceRequests copy_{link_};
+  SnapshotReceiver receiver_;
+  raft::SendBudget budget_{context_.options.snapshots.send_bytes_per_second};
   int round_ = 0;
   Executor::TimerId timer_ = Executor::kNoTimer;
   LastingCondition waiting_;

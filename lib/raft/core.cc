@@ -112,6 +112,9 @@ class CoreImpl final : public Core {
     if (Leader* role = state_.As<Leader>()) role->holds_control_records = hold;
   }
   void OfferSnapshot(const SnapshotInfo& info) override { protocol_.snapshots.Offer(info); }
+  SnapshotTurn BookSnapshotPiece(Instant now, uint32_t bytes_max) override {
+    return protocol_.snapshots.budget().Book(now, bytes_max);
+  }
   bool asleep() const override { return protocol_.sleeping.asleep(); }
   size_t TrimTail(Offset end) override { return state_.log.TrimTail(end); }
 

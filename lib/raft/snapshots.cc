@@ -37,6 +37,12 @@ void SendBudget::Spend(Instant now, uint64_t bytes) {
   paid_at_ = std::max(paid_at_, now) + absl::Seconds(bytes) / static_cast<int64_t>(rate_);
 }
 
+SnapshotTurn SendBudget::Book(Instant now, uint32_t bytes_max) {
+  const SnapshotTurn turn{std::max(now, ready_at()), std::min(bytes_max, PieceBytesMax())};
+  Spend(turn.at, turn.bytes_max);
+  return turn;
+}
+
 namespace {
 
 // The newest, and the one before, which some follower may be loading.

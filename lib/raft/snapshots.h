@@ -36,6 +36,8 @@ class SendBudget {
   [[nodiscard]] uint32_t PieceBytesMax() const;
   // Charges `bytes` that are sent now. `now` must not be before ready_at().
   void Spend(Instant now, uint64_t bytes);
+  // Charges the next free turn, which may lie ahead.
+  SnapshotTurn Book(Instant now, uint32_t bytes_max);
 
  private:
   uint64_t rate_;
@@ -61,6 +63,7 @@ class Snapshots {
   // must fetch, or records that the leader needs for comparing the two logs.
   bool NeedsSnapshot(const FetchRequest& request) const;
   void On(const Message& message, const SnapshotRequest& request);
+  SendBudget& budget() { return snapshot_budget_; }
   // Starts the chunk reads that are allowed now.
   void ReadSnapshots(Leader& role);
   void SnapshotChunkRead(uint64_t id, absl::StatusOr<SnapshotChunk> chunk);

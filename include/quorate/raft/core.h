@@ -260,6 +260,12 @@ struct ReplicaProgress {
   bool asleep = false;  // it is caught up and reachable now, however old the two times are
 };
 
+// When a piece of a snapshot may be sent, and how large it may be.
+struct SnapshotTurn {
+  Instant at;
+  uint32_t bytes_max = 0;
+};
+
 class Core {
  public:
   // Null if `random` is null.
@@ -379,6 +385,8 @@ class Core {
   virtual void HoldControlRecords(bool /*hold*/) {}
   // An event: `bytes` more of a response have arrived, and its rest is on its way (PeerHandler::OnPeerMessagePart).
   virtual void ReceiveResponsePart(Instant /*now*/, NodeId /*from*/, IncarnationId /*process*/, size_t /*bytes*/) {}
+  // Charges CoreConfig::snapshot_bytes_per_second for a piece of up to `bytes_max` that the driver sends by itself.
+  virtual SnapshotTurn BookSnapshotPiece(Instant now, uint32_t bytes_max) { return {now, bytes_max}; }
 };
 
 }  // namespace quorate::raft
