@@ -87,6 +87,10 @@ struct QuorumOptions {
   bool existing_state = false;
   // This node raises the quorum's level no higher (quorate/quorum_level.h). It doesn't lower a level that has risen.
   int level_max = kQuorumLevelMax;
+  // Proposals fail with kDiskFull while the log's disk has less free (docs/manual/state-on-disk.md). Unset: 64 MiB, and
+  // less on a disk below 1,280 MiB. 0: no reserve. It needs QuorumDependencies::files and ::snapshots, which a
+  // QuorumMember sets. A QuorumHost's groups have none.
+  std::optional<uint64_t> disk_reserve_bytes = {};
 };
 
 // What the node runs on. Pointers outlive the node; unique_ptrs are the node's.
@@ -107,9 +111,11 @@ struct QuorumDependencies {
   // Instead of `state_machine`. It needs `snapshots` and `checkpoint_directory`.
   DiskStateMachine* disk_state_machine = nullptr;
   // Holds checkpoints on their way to or from the database, best on its file system. The node owns the folders "made",
-  // "sending" and "received" in it, and empties them at each start.
+  // "sending" and "received" in it, and empties them at each start. A download lies in "incoming".
   std::string checkpoint_directory = {};
-  FileSystem* files = nullptr;  // for `checkpoint_directory`; null: PosixFileSystem()
+  // For `checkpoint_directory` and the disk's reserve. Null: PosixFileSystem() with a DiskStateMachine, else no
+  // reserve.
+  FileSystem* files = nullptr;
 };
 
 struct Proposal {
@@ -121,6 +127,8 @@ struct Proposal {
   int32_t host_version = 0;
   // If set: the records apply once, however often a proposal with this id is made (quorate/client_session.h).
   std::optional<ProposalId> id = {};
+  // The records make the state smaller, so they may use QuorumOptions::disk_reserve_bytes.
+  bool frees_space = false;
 };
 struct Proposed {
   Offset base_offset = {};  // of the first record

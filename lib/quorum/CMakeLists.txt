@@ -4,7 +4,7 @@ quorate_room(quorum
           quorum_node.cc recover.cc snapshot_driver.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc
           session_table.cc watchers.cc
           damaged_log.cc log_healer.cc repair_link.cc scrubber.cc snapshot_receiver.cc start_repair.cc
-          checkpoint_layout.cc checkpoint_store.cc incoming_checkpoint.cc
+          checkpoint_layout.cc checkpoint_store.cc incoming_checkpoint.cc disk_room.cc disk_watch.cc
           applier.cc apply_overload.cc
           checkpoint_offer.cc checkpoint_stream.cc database.cc database_note.cc inline_executor.cc
   COLD_SOURCES quorum_recovery.cc new_quorum.cc

@@ -186,6 +186,11 @@ void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
   }
   if (refusal.ok()) refusal = CheckTimeout(proposal.timeout);
   if (refusal.ok()) refusal = overload_.Admit(NextOffset(), proposal.timeout);
+  if (refusal.ok()) {
+    // A client may need a new session before it can free space.
+    const bool frees_space = proposal.frees_space || (proposal.id.has_value() && proposal.id->opens_session());
+    refusal = context_.disk_room.Admit(log_.logged_bytes() + proposals_.queued_bytes() + waiter->bytes, frees_space);
+  }
   if (refusal.ok() && proposal.host_version > 0) {
     refusal = peers_.CheckReaders(proposal.host_version);
     if (proposal.host_version > context_.core->agreed_host_version()) peers_.AgreeOnHostVersion();

@@ -36,7 +36,17 @@ void CheckpointOffer::Advance(bool may_capture) {
   }
   // A peer repeats its request until it gets an offer, so no wish has to be remembered.
   if (!std::exchange(wanted_, false) || making_ || is_offered()) return;
+  if (context_.disk_room.refuses_checkpoints()) return ReportFailure(context_.disk_room.Text());
   if (may_capture && feed_.applied_end() > Offset(0) && context_.Now() >= retry_at_) Make();
+}
+
+void CheckpointOffer::GiveWay() {
+  if (is_offered()) {
+    retry_at_ =
+        context_.Now() + ExponentialBackoff(SnapshotSchedule::kRetryMin, SnapshotSchedule::kRetryMax, given_way_++);
+    ReportFailure(context_.disk_room.Text());
+  }
+  Drop("the disk is nearly full");
 }
 
 void CheckpointOffer::Make() {
@@ -105,6 +115,7 @@ void CheckpointOffer::DropIfIdle() {
   if (idle >= IdleMax() && !making_) {
     patience_ = SnapshotSchedule::kPatience;
     watches_idleness_ = false;
+    given_way_ = 0;
     context_.problems.Clear(kCheckpointFailing);
     return Drop("no member needs it");
   }

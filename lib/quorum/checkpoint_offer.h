@@ -31,6 +31,8 @@ class CheckpointOffer {
   void Want();
   // Call it after each event. `may_capture`: the state machine's state can be captured now.
   void Advance(bool may_capture);
+  // The disk is full, and the copy and its log may be the cause.
+  void GiveWay();
   // NotFound unless `id` is offered and can be read.
   void ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max,
                  SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done);
@@ -66,7 +68,8 @@ class CheckpointOffer {
   Instant needed_at_;
   Instant began_at_;
   Instant retry_at_;
-  int failures_ = 0;  // in a row
+  int failures_ = 0;   // in a row
+  int given_way_ = 0;  // since the members last needed nothing
   std::optional<Offset> pinned_from_;
   uint64_t bytes_when_pinned_ = 0;  // CommitFeed::handed_out_bytes
   uint64_t copy_bytes_ = 0;

@@ -12,6 +12,7 @@
 #include "base/little_endian.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorum/disk_room.h"
 #include "storage/layout.h"
 
 namespace quorate::quorum {
@@ -198,6 +199,14 @@ absl::StatusOr<std::unique_ptr<SnapshotWriter>> CheckpointStore::BeginReceiving(
   if (!file.ok() || (*file)->head().kind != SnapshotKind::kCheckpoint) {
     inner_partial_ = info;
     return inner_->Receive(info);
+  }
+  const std::string& disk = options_.checkpoint_directory;
+  const uint64_t reserve = ReserveOn(options_.files, disk, options_.reserve_bytes);
+  if (const uint64_t free = options_.files->FreeBytes(disk).value_or(UINT64_MAX);
+      free - std::min(free, reserve) < info.bytes) {
+    return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
+                     absl::StrCat("the checkpoint needs ", info.bytes, " bytes beside the reserve of ", reserve,
+                                  ", and ", disk, " has ", free, " free"));
   }
   const std::string name = absl::StrCat(storage::PartialSnapshotName(info), "_", ++last_folder_);
   const auto folder = std::make_shared<OwnedFolder>(options_.files, storage::JoinPath(incoming_directory_, name));

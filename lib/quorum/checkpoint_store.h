@@ -31,6 +31,7 @@ class CheckpointStore final : public SnapshotStore {
     ClusterId cluster = {};
     FileSystem* files = nullptr;
     std::string checkpoint_directory = {};
+    std::optional<uint64_t> reserve_bytes = {};  // a download leaves this free
   };
   CheckpointStore(std::unique_ptr<SnapshotStore> inner, Options options);
 

@@ -297,6 +297,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   absl::Status started = link_.Start(identity);
   context_.damage.clear();
   scrubber_.Schedule();
+  disk_watch_.Start();
   if (started.ok()) context_.core->Start(Now());
   return started;
 }
@@ -439,6 +440,7 @@ void Engine::Flush() {
     survey_.AfterEvents();
     calls_.EndCalls(feed_.applied_end());
     snapshot_driver_.AdvanceSnapshots();
+    disk_watch_.AfterEvents();
     AdvanceShutdown();
     // A sink that applies on the strand may have proposed something just now.
   } while (calls_.IsBatchDue() && !context_.stopped);

@@ -31,6 +31,7 @@
 #include "quorate/quorum_node.h"
 #include "quorum/calls.h"
 #include "quorum/commit_feed.h"
+#include "quorum/disk_watch.h"
 #include "quorum/engine_context.h"
 #include "quorum/health.h"
 #include "quorum/level_gate.h"
@@ -176,6 +177,7 @@ class Engine final {
   Calls calls_{context_, peers_, health_, log_};
   CommitFeed feed_{context_, snapshot_schedule_, calls_};
   SnapshotDriver snapshot_driver_{context_, snapshot_schedule_, log_, feed_};
+  DiskWatch disk_watch_{context_, log_, snapshot_driver_};
   RepairLink link_{context_.dependencies.transport.get(), &peers_,
                    [this](Message message) { OnRepairMessage(std::move(message)); }};
   LogHealer healer_{context_, link_, feed_, snapshot_driver_};

@@ -57,7 +57,8 @@ EngineContext::EngineContext(QuorumOptions quorum_options, QuorumDependencies ad
   if (dependencies.disk_state_machine != nullptr) {
     checkpoints = std::make_unique<SnapshotWorker>(options.cluster_id, MakeCheckpointStore(dependencies),
                                                    dependencies.executors, dependencies.clock, dependencies.log_sink);
-    const CheckpointStore::Options place{options.cluster_id, dependencies.files, dependencies.checkpoint_directory};
+    const CheckpointStore::Options place{options.cluster_id, dependencies.files, dependencies.checkpoint_directory,
+                                         options.disk_reserve_bytes};
     checkpoints->KeepCheckpointsInPlace(place);
     // An interrupted Install can use up the only copy of the files, and only a repair fetches them again.
     if (dependencies.transport->carries_repairs() && dependencies.log->repair() != nullptr)

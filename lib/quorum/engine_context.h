@@ -25,6 +25,7 @@
 #include "quorate/quorum_node.h"
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
+#include "quorum/disk_room.h"
 #include "quorum/members.h"
 #include "quorum/pending.h"
 #include "quorum/recover.h"
@@ -172,6 +173,7 @@ struct EngineContext {
   std::unique_ptr<SnapshotWorker> snapshots;    // null without a snapshot store
   std::unique_ptr<SnapshotWorker> checkpoints;  // for CheckpointOffer; null without a DiskStateMachine
   StartingState starting_state;
+  DiskRoom disk_room;
   Tenancy* tenancy = nullptr;   // null unless a QuorumHost runs this node; set before the start
   bool applies_inline = false;  // see inline_executor.h; likewise
 

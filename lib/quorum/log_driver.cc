@@ -76,6 +76,7 @@ void LogDriver::AppendToLog(std::vector<Batch> batches, uint64_t generation) {
   ++appends_in_flight_;
   size_t bytes = 0;
   for (const Batch& batch : batches) bytes += batch.size();
+  logged_bytes_ += bytes;
   bytes_in_flight_ += bytes;
   // M-14: the Raft core counts these batches as stored only after the log reports that they are durable.
   const Instant began = context_.Now();

@@ -27,6 +27,7 @@ class LogDriver {
   [[nodiscard]] bool HasRoom() const {
     return appends_in_flight_ < kAppendsInFlightMax && bytes_in_flight_ < context_.options.pending_bytes_max;
   }
+  [[nodiscard]] uint64_t logged_bytes() const { return logged_bytes_; }
 
  private:
   static constexpr int kAppendsInFlightMax = 4096;
@@ -38,6 +39,7 @@ class LogDriver {
 
   EngineContext& context_;
 
+  uint64_t logged_bytes_ = 0;  // of all appends so far
   int appends_in_flight_ = 0;  // the number of appends that aren't durable yet
   size_t bytes_in_flight_ = 0;
 };

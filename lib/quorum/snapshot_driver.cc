@@ -23,6 +23,7 @@ namespace {
 // After a follower has requested a chunk, its download counts as active for this many fetch timeouts.
 constexpr int kServingFetches = 5;
 constexpr absl::Duration kProgressInterval = absl::Seconds(10);
+constexpr absl::Duration kSparesFollowersMax = absl::Seconds(10);
 
 absl::Status NoStore() { return absl::NotFoundError("this node has no store for snapshots"); }
 
@@ -129,6 +130,7 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
 }
 
 uint64_t SnapshotDriver::RetainedBytes() const {
+  if (context_.disk_room.is_short()) return 0;
   const SnapshotPolicy& policy = context_.options.snapshots;
   const bool is_requested = snapshot_schedule_.is_requested();
   // A host requests snapshots to keep the log that its groups share within its bound.
@@ -147,6 +149,29 @@ LogPosition SnapshotDriver::NextLogStart() const {
     if (kept.end < start.end) start = kept.end > present.end ? kept : present;
   }
   return offer_.Pins(start) ? present : start;
+}
+
+void SnapshotDriver::MakeRoom() {
+  const DiskRoom& room = context_.disk_room;
+  const raft::Core& core = *context_.core;
+  if (room.is_full()) offer_.GiveWay();
+  // A follower that loses its place in the log needs a checkpoint, which this node may have to refuse.
+  const bool follower_lags = std::ranges::any_of(core.Progress(), [&](const raft::ReplicaProgress& replica) {
+    return replica.durable_end >= core.log_start().end && replica.durable_end < core.snapshot().end &&
+           replica.last_fetch > context_.Now() + -context_.options.timeouts.fetch;
+  });
+  spares_followers_until_ = follower_lags && room.is_short()
+                                ? std::min(spares_followers_until_, context_.Now() + kSparesFollowersMax)
+                                : Instant::Infinite();
+  if (!room.is_short() || !MayTakeSnapshot() || (follower_lags && context_.Now() < spares_followers_until_)) return;
+  if (core.snapshot().end > core.log_start().end) {
+    if (!offer_.Pins(core.snapshot())) Cover(core.log_start().end);
+    return;
+  }
+  // A database's snapshot is small, also if the last one was a checkpoint.
+  const bool fits = context_.checkpoints != nullptr || snapshot_schedule_.last_size() < room.free() / 2;
+  const bool pays = snapshot_schedule_.bytes_since_last() > (room.is_full() ? 0 : room.reserve() / 4);
+  if (fits && pays && !snapshot_schedule_.running()) snapshot_schedule_.Hasten();
 }
 
 // ---- Serving and receiving snapshots -----------------------------------------------------------------

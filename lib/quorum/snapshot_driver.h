@@ -41,6 +41,8 @@ class SnapshotDriver {
   // The state machine has existing data, and a peer could still replay the log without them.
   [[nodiscard]] bool IsStateOutsideLog() const;
   void AdvanceSnapshots();
+  // Takes the next step towards the shortest log, if the disk is short of room. Call it after each measurement.
+  void MakeRoom();
   void PerformSnapshotEffects(raft::Effects& effects);
 
   // Peers get this node's newest snapshot or, with a DiskStateMachine, a checkpoint. {0, 0}: none is ready.
@@ -86,6 +88,7 @@ class SnapshotDriver {
   Offset replay_end_;
   std::optional<Offset> failed_download_end_;
   Instant progress_logged_at_;
+  Instant spares_followers_until_ = Instant::Infinite();  // see MakeRoom
   Offset capture_end_;  // the end offset of the snapshot being taken; INT64_MAX until the state is captured
   Offset damaged_end_;  // the end of the newest damaged snapshot that isn't replaced yet, or 0
   std::set<LogPosition> checking_;

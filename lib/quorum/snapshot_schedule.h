@@ -68,6 +68,8 @@ class SnapshotSchedule {
   [[nodiscard]] bool is_requested() const { return !current_.empty(); }
   // The committed bytes that the running one adds to the last.
   [[nodiscard]] uint64_t bytes_in_capture() const { return bytes_in_capture_; }
+  [[nodiscard]] uint64_t bytes_since_last() const { return bytes_; }
+  [[nodiscard]] uint64_t last_size() const { return snapshot_bytes_; }
   // When to look again; Infinite: when something happens. `may_begin`: a snapshot that is due would be begun.
   [[nodiscard]] Instant NextDeadline(bool may_begin) const;
   // Answers requests whose time is up.

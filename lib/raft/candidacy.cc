@@ -4,7 +4,7 @@
 
 namespace quorate::raft {
 
-uint8_t Candidacy::Priority() const { return apply_stalled_ ? kPriorityNever : own_priority_; }
+uint8_t Candidacy::Priority() const { return apply_stalled_ || state_.disk_is_full ? kPriorityNever : own_priority_; }
 
 bool Candidacy::IsBusy() const {
   const bool loads = backlog_.Lacks(state_.log.start().end);

@@ -55,6 +55,7 @@ class CoreImpl final : public Core {
   void ApplyStalled(Instant now, bool stalled) override;
   void NoteApplied(Offset end) override { protocol_.candidacy.NoteApplied(end); }
   void SetPriority(Instant now, uint8_t priority) override;
+  void SetDiskRoom(Instant now, bool is_full, uint32_t credit_bytes) override;
   void SuspectLeader(Instant now, NodeId leader) override;
   void SnapshotTaken(Instant now, const SnapshotInfo& info, LogPosition trim_to) override;
   void SnapshotDamaged(Instant now, LogPosition id) override;
@@ -403,6 +404,18 @@ void CoreImpl::SetPriority(Instant now, uint8_t priority) {
   const uint8_t before = protocol_.candidacy.Priority();
   protocol_.candidacy.set_own_priority(std::min(priority, kPriorityMax));
   if (runs && protocol_.candidacy.Priority() != before) PriorityChanged(absl::ZeroDuration());
+}
+
+void CoreImpl::SetDiskRoom(Instant now, bool is_full, uint32_t credit_bytes) {
+  if (!Begin(now)) return;
+  const uint8_t before = protocol_.candidacy.Priority();
+  state_.disk_is_full = is_full;
+  const bool has_other_credit = std::exchange(state_.disk_credit_bytes, credit_bytes) != credit_bytes;
+  // A leader never lowers the credit of a running session.
+  Follower* const follower = state_.As<Follower>();
+  if (has_other_credit && follower != nullptr && follower->session.has_value()) protocol_.link.OpenSession(*follower);
+  // A shorter log may make room before the hand-over.
+  if (protocol_.candidacy.Priority() != before) PriorityChanged(state_.timing.Relief());
 }
 
 // `relief_in`: when a leader considers whether to hand over.

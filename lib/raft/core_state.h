@@ -136,6 +136,8 @@ struct CoreState {
   Role role;
   LeaderWatch leader;  // the leader of `epoch`; a Prospective replica keeps its last leader here
   ReceiveWindow window;
+  bool disk_is_full = false;  // see Core::SetDiskRoom
+  uint32_t disk_credit_bytes = UINT32_MAX;
   Peers peers;
 };
 

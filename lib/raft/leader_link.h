@@ -4,6 +4,7 @@
 #ifndef QUORATE_RAFT_LEADER_LINK_H_
 #define QUORATE_RAFT_LEADER_LINK_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -26,7 +27,9 @@ class LeaderLink {
   // response's records or snapshot chunk. `in_session` is false for a fetch response from outside the current session.
   void MeasureLink(Epoch epoch, PeerError error, size_t bytes, bool in_session);
   // The bytes that the leader may send ahead of this follower's acknowledgement.
-  uint32_t Credit() const { return state_.window.Limit(state_.config.fetch_credit_bytes); }
+  uint32_t Credit() const {
+    return state_.window.Limit(std::min(state_.config.fetch_credit_bytes, state_.disk_credit_bytes));
+  }
   // Call it when the leader has evidently died or stepped down. If this follower is allowed to lead, it then campaigns.
   // Otherwise it searches for a new leader.
   void LeaderIsGone();

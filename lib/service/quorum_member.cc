@@ -92,7 +92,7 @@ class QuorumMemberImpl final : public QuorumMember {
     dependencies.state_machine = options->state_machine;
     dependencies.disk_state_machine = options->disk_state_machine;
     dependencies.checkpoint_directory = options->checkpoint_directory;
-    dependencies.files = files;
+    dependencies.files = files == nullptr ? PosixFileSystem() : files;
     dependencies.executors = options->executors;
     dependencies.on_fault = std::move(options->on_fault);
     dependencies.log_sink = options->log_sink;

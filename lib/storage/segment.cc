@@ -227,10 +227,12 @@ void SegmentPreparer::Prepare() {
 
 absl::StatusOr<std::unique_ptr<File>> SegmentPreparer::MakeFile() {
   const std::string path = JoinPath(directory_, kPreparedSegmentName);
-  // Every commit repeats a failed attempt, and zeros that can't fit would fill the disk each time.
-  if (const uint64_t free_bytes = files_->FreeBytes(directory_).value_or(bytes_); free_bytes < bytes_) {
+  // Every commit repeats a failed attempt, and zeros that can't fit would fill the disk each time. As much again stays
+  // free, so that zeros don't use up the quorum's reserve.
+  const uint64_t needed = 2 * bytes_;
+  if (const uint64_t free_bytes = files_->FreeBytes(directory_).value_or(needed); free_bytes < needed) {
     return MakeError(Reason::kStorage, Outcome::kNotApplied,
-                     absl::StrCat(path, " needs ", bytes_, " bytes, and ", free_bytes, " are free"));
+                     absl::StrCat(path, " needs ", needed, " bytes, and ", free_bytes, " are free"));
   }
   absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files_, path, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();

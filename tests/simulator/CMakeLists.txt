@@ -3,7 +3,7 @@ quorate_simulated(quorate_simulated ROOMS raft storage transport quorum DEPENDS 
 
 # Of the simulator itself only the hooks differ. The rest comes from its archive, without the rooms that the target brings.
 add_executable(quorate-sim batch.cc cover.cc disasters.cc main.cc mutants.cc replay.cc sections.cc supervised_quorum.cc tally.cc
-  forgotten_vote.cc member_changes.cc slow_members.cc timed_apply.cc ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc)
+  forgotten_vote.cc full_disks.cc member_changes.cc slow_members.cc timed_apply.cc ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc)
 target_link_libraries(quorate-sim PRIVATE $<TARGET_FILE:quorate_testing> quorate_simulated quorate_flags quorate_build_flags)
 add_dependencies(quorate-sim quorate_testing)
 quorate_optimize_lightly(quorate-sim)
@@ -33,6 +33,7 @@ simulator_test(simulator_database TIMEOUT 900 ARGUMENTS --seeds 80..95 --databas
 simulator_test(simulator_disasters TIMEOUT 900 ARGUMENTS --seeds 1..40 --disasters)
 simulator_test(simulator_disasters_long TIMEOUT 900 ARGUMENTS --seeds 1..${QUORATE_SIMULATOR_SEEDS} --disasters)
 simulator_test(simulator_slow TIMEOUT 900 ARGUMENTS --seeds 1..12 --slow)
+simulator_test(simulator_full TIMEOUT 900 ARGUMENTS --seeds 1..9 --full)
 simulator_test(simulator_rot TIMEOUT 900 ARGUMENTS --seeds 1..20 --rot)
 quorate_label(TESTS simulator_long simulator_disasters_long LABELS long)
 if(stored)

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "simulator/cover.h"
 #include "simulator/disasters.h"
+#include "simulator/full_disks.h"
 #include "simulator/member_changes.h"
 #include "simulator/replay.h"
 #include "simulator/sections.h"
@@ -46,6 +47,10 @@ class Batch {
   void Work() {
     while (const std::optional<uint64_t> seed = TakeSeed()) {
       SimulationPlan plan = DrawPlan(*seed);
+      if (arguments_.full) {
+        Note(plan, RunFullDisks(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.slow) {
         Note(plan, RunSlowMembers(*seed, OptionsOf(arguments_)));
         continue;
@@ -84,8 +89,11 @@ class Batch {
       }
       TellProgress();
     }
-    // A run of disasters, member changes or slow members has no plan to shrink. The report lists its failure.
-    if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow) return;
+    // A run of disasters, member changes, slow members or full disks has no plan to shrink. The report lists its
+    // failure.
+    if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow ||
+        arguments_.full)
+      return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));
   }

@@ -387,6 +387,9 @@ class Core {
   virtual void ReceiveResponsePart(Instant /*now*/, NodeId /*from*/, IncarnationId /*process*/, size_t /*bytes*/) {}
   // Charges CoreConfig::snapshot_bytes_per_second for a piece of up to `bytes_max` that the driver sends by itself.
   virtual SnapshotTurn BookSnapshotPiece(Instant now, uint32_t bytes_max) { return {now, bytes_max}; }
+  // An event: a replica whose disk is full has priority 0. As a follower, it lets its leader send at most
+  // `credit_bytes` ahead, and so no records at all with 0.
+  virtual void SetDiskRoom(Instant /*now*/, bool /*is_full*/, uint32_t /*credit_bytes*/) {}
 };
 
 }  // namespace quorate::raft

@@ -1,0 +1,59 @@
+#include "quorum/disk_room.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "quorate/status.h"
+
+namespace quorate::quorum {
+
+uint64_t ReserveOn(FileSystem* files, const std::string& path, std::optional<uint64_t> configured) {
+  if (configured.has_value()) return *configured;
+  const uint64_t total = files->TotalBytes(path).value_or(UINT64_MAX);
+  // The log grows by 4 MiB at a time on a nearly full disk.
+  return std::min(total / 8, std::clamp<uint64_t>(total / 20, 8u << 20, 64u << 20));
+}
+
+void DiskRoom::Measured(uint64_t free, uint64_t reserve, uint64_t logged) {
+  free_ = free;
+  reserve_ = reserve;
+  logged_ = logged;
+  // The margin keeps the leadership from moving with each file that comes and goes.
+  is_full_ = free < reserve || (is_full_ && free - reserve < reserve / 8);
+  if (free >= reserve / 2) {
+    exhausted_at_.reset();
+  } else if (!exhausted_at_.has_value()) {
+    exhausted_at_ = logged;
+  }
+}
+
+// Another program may have used up the reserve. A new leader's first records, and a few that free space, still pass.
+uint64_t DiskRoom::LastBytes() const { return std::min<uint64_t>(reserve_ / 8, 256u << 10); }
+
+uint64_t DiskRoom::outdated_at() const {
+  if (reserve_ == 0) return UINT64_MAX;
+  return logged_ + 1 + (exhausted_at_.has_value() ? LastBytes() / 4 : std::max(reserve_, free_) / 32);
+}
+
+uint32_t DiskRoom::FetchCredit() const {
+  if (!is_short()) return UINT32_MAX;
+  if (exhausted_at_.has_value() && logged_ - *exhausted_at_ >= LastBytes()) return 0;
+  return static_cast<uint32_t>(std::clamp<uint64_t>(reserve_ / 16, 1, UINT32_MAX));
+}
+
+absl::Status DiskRoom::Admit(uint64_t logged, bool frees_space) const {
+  if (reserve_ == 0) return absl::OkStatus();
+  // A burst can outrun the measurements. Each of its bytes goes to the log, and probably to the state.
+  const uint64_t left = free_ - std::min(free_, 2 * (logged - logged_));
+  bool fits = !is_full_ && left >= reserve_ / 4 * 3;
+  if (frees_space) fits = exhausted_at_.has_value() ? logged - *exhausted_at_ <= LastBytes() / 2 : left >= reserve_ / 4;
+  if (fits) return absl::OkStatus();
+  return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
+                   absl::StrCat("the leader has no room for the proposal: ", Text(), ". Free space there"));
+}
+
+std::string DiskRoom::Text() const {
+  return absl::StrCat("the log's disk has ", free_, " bytes free, and its reserve is ", reserve_);
+}
+
+}  // namespace quorate::quorum

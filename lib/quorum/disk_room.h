@@ -1,0 +1,58 @@
+// File: quorum/disk_room.h
+//
+// Decides what a member gives up as the log's disk fills, so that it doesn't halt on a failed write (M-101):
+//
+//   free space below    the member
+//   2 reserves          shortens its log
+//   1.5 reserves        makes no checkpoint
+//   1 reserve           refuses proposals that free no space, and lets another voter lead
+//   0.5 reserves        takes a few more records, and then none
+//
+// DiskWatch supplies the measurements. A DiskRoom belongs to the engine's strand.
+#ifndef QUORATE_QUORUM_DISK_ROOM_H_
+#define QUORATE_QUORUM_DISK_ROOM_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "quorate/file_system.h"
+
+namespace quorate::quorum {
+
+// Resolves QuorumOptions::disk_reserve_bytes for the disk of `path`. Blocks.
+uint64_t ReserveOn(FileSystem* files, const std::string& path, std::optional<uint64_t> configured);
+
+class DiskRoom {
+ public:
+  // `logged` counts all bytes that this process has handed to its log. Here it is the count before the measurement.
+  void Measured(uint64_t free, uint64_t reserve, uint64_t logged);
+
+  [[nodiscard]] bool is_short() const { return free_ / 2 < reserve_; }
+  [[nodiscard]] bool refuses_checkpoints() const { return free_ / 3 < reserve_ / 2; }
+  [[nodiscard]] bool is_full() const { return is_full_; }
+  // For Core::SetDiskRoom.
+  [[nodiscard]] uint32_t FetchCredit() const;
+  // Fails with kDiskFull unless the count may grow to `logged`.
+  [[nodiscard]] absl::Status Admit(uint64_t logged, bool frees_space) const;
+  // The count at which the measurement is outdated.
+  [[nodiscard]] uint64_t outdated_at() const;
+
+  [[nodiscard]] uint64_t free() const { return free_; }
+  [[nodiscard]] uint64_t reserve() const { return reserve_; }
+  [[nodiscard]] std::string Text() const;
+
+ private:
+  [[nodiscard]] uint64_t LastBytes() const;
+
+  uint64_t free_ = 0;
+  uint64_t reserve_ = 0;  // 0: nothing is limited
+  uint64_t logged_ = 0;
+  bool is_full_ = false;
+  std::optional<uint64_t> exhausted_at_;  // the count when less than half the reserve was left
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_DISK_ROOM_H_

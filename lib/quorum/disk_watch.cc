@@ -1,0 +1,63 @@
+#include "quorum/disk_watch.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace quorate::quorum {
+
+void DiskWatch::Start() {
+  // A host's groups share one log, which the host bounds.
+  if (context_.tenancy != nullptr || context_.dependencies.files == nullptr || context_.snapshots == nullptr) return;
+  place_ = context_.dependencies.log->place();
+  if (!place_.empty() && context_.options.disk_reserve_bytes != uint64_t{0}) Tick();
+}
+
+void DiskWatch::Tick() {
+  if (!context_.fault.ok()) return;
+  Measure();
+  context_.RunLater(absl::Seconds(1), [this] { Tick(); });
+}
+
+void DiskWatch::Measure() {
+  measure_at_ = UINT64_MAX;
+  if (std::exchange(measuring_, true)) return;
+  context_.snapshots->Post([this, logged = log_.logged_bytes()] {
+    FileSystem* const files = context_.dependencies.files;
+    const absl::StatusOr<uint64_t> measured = files->FreeBytes(place_);
+    // A disk that can't be measured limits nothing.
+    const uint64_t reserve = measured.ok() ? ReserveOn(files, place_, context_.options.disk_reserve_bytes) : 0;
+    context_.RunUnlessStopped(
+        [this, free = measured.value_or(0), reserve, logged] { OnMeasured(free, reserve, logged); });
+  });
+}
+
+void DiskWatch::OnMeasured(uint64_t free, uint64_t reserve, uint64_t logged) {
+  measuring_ = false;
+  if (!context_.fault.ok()) return;
+  DiskRoom& room = context_.disk_room;
+  const bool was_short = room.is_short();
+  room.Measured(free, reserve, logged);
+  measure_at_ = room.outdated_at();
+  if (!was_short && !room.is_short()) return;
+  context_.core->SetDiskRoom(context_.Now(), room.is_full(), room.FetchCredit());
+  snapshots_.MakeRoom();
+  Report();
+}
+
+void DiskWatch::Report() {
+  constexpr char kKind[] = "disk_full";
+  const DiskRoom& room = context_.disk_room;
+  if (!room.is_short()) return context_.problems.Clear(kKind);
+  absl::string_view effect = "retains no log";
+  if (room.refuses_checkpoints()) effect = "retains no log, and makes no checkpoint";
+  if (room.is_full()) effect = "refuses proposals that free no space, and lets another voter lead";
+  if (room.FetchCredit() == 0) effect = "takes no more records";
+  context_.problems.Raise({.kind = kKind,
+                           .message = absl::StrCat(room.Text(), ", so this member ", effect),
+                           .remedy = absl::StrCat("Free space on the disk of ", place_, ", or enlarge it."),
+                           .severity = room.is_full() ? HealthSeverity::kError : HealthSeverity::kWarning,
+                           .blocks = room.is_full() ? Blocks::kNextStop : Blocks::kNothing});
+}
+
+}  // namespace quorate::quorum

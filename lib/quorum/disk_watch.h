@@ -1,0 +1,45 @@
+// File: quorum/disk_watch.h
+//
+// Measures the free space of the log's disk, each second and as the log grows, and acts on what DiskRoom decides.
+//
+// All calls must run on the engine's strand (its serial executor). The measurements run on the snapshot thread.
+#ifndef QUORATE_QUORUM_DISK_WATCH_H_
+#define QUORATE_QUORUM_DISK_WATCH_H_
+
+#include <cstdint>
+#include <string>
+
+#include "quorum/engine_context.h"
+#include "quorum/log_driver.h"
+#include "quorum/snapshot_driver.h"
+
+namespace quorate::quorum {
+
+class DiskWatch {
+ public:
+  DiskWatch(EngineContext& context, LogDriver& log, SnapshotDriver& snapshots)
+      : context_(context), log_(log), snapshots_(snapshots) {}
+
+  void Start();
+  void AfterEvents() {
+    if (log_.logged_bytes() >= measure_at_) Measure();
+  }
+
+ private:
+  void Tick();
+  void Measure();
+  void OnMeasured(uint64_t free, uint64_t reserve, uint64_t logged);
+  void Report();
+
+  EngineContext& context_;
+  LogDriver& log_;
+  SnapshotDriver& snapshots_;
+
+  std::string place_;
+  uint64_t measure_at_ = UINT64_MAX;
+  bool measuring_ = false;
+};
+
+}  // namespace quorate::quorum
+
+#endif  // QUORATE_QUORUM_DISK_WATCH_H_
