@@ -96,6 +96,10 @@ absl::Status SimulatedDatabase::Rewrite() {
 
 void SimulatedDatabase::Checkpoint(const std::string& directory, Done done) {
   if (instead_of_checkpoint) return instead_of_checkpoint(directory, std::move(done));
+  CopyInto(directory, std::move(done));
+}
+
+void SimulatedDatabase::CopyInto(const std::string& directory, Done done) {
   const std::string folder = directory + kCheckpointFolder;
   absl::Status status = files_->CreateDirectories(folder);
   if (status.ok()) status = WriteNewFile(files_, directory + "/empty", "", /*syncs=*/false);

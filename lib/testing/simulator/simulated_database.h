@@ -33,6 +33,7 @@ class SimulatedDatabase final : public DiskStateMachine {
   absl::Status Commit(absl::string_view note) override;
   absl::Status Sync() override;
   void Checkpoint(const std::string& directory, Done done) override;
+  void CopyInto(const std::string& directory, Done done);  // what Checkpoint does by itself
   absl::Status Install(const std::string& directory) override;
 
   bool keeps_whole_snapshots = false;
