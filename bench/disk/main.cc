@@ -5,10 +5,14 @@
 //
 // The notes under the tables say what the figures mean.
 
+#include <sched.h>
+#include <sys/mount.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <stdexcept>
 
 #include "absl/strings/numbers.h"
@@ -41,6 +45,7 @@ struct Flags {
   int rate = 1000;
   int restarts = 5;
   int send_mib = 0;
+  int full = 0;
   std::string directory = BenchFolder();
   std::string out;
 };
@@ -66,6 +71,7 @@ class Children {
   }
   ~Children() {
     while (!processes_.empty()) Kill(processes_.begin()->first);
+    for (const std::string& path : mounts_) umount2(path.c_str(), MNT_DETACH);
     std::error_code ignored;
     fs::remove_all(folder_, ignored);
     ForgetFolder(folder_);
@@ -82,6 +88,14 @@ class Children {
     CleanUpProcess(process->pid());
     processes_[id] = std::move(process);
   }
+  // Gives a child a file system of its own, in memory, or resizes it.
+  void SetDiskSize(int id, uint64_t bytes) {
+    fs::create_directory(PathOf(id));
+    const int how = mounts_.insert(PathOf(id)).second ? 0 : MS_REMOUNT;
+    if (mount("tmpfs", PathOf(id).c_str(), "tmpfs", how, absl::StrCat("size=", bytes).c_str()) != 0) {
+      throw std::runtime_error("can't mount " + PathOf(id));
+    }
+  }
   void Kill(int id) {
     ForgetProcess(processes_.at(id)->pid());
     processes_.erase(id);
@@ -89,6 +103,7 @@ class Children {
 
  private:
   std::string folder_;
+  std::set<std::string> mounts_;
   std::map<int, std::unique_ptr<testing::Process>> processes_;
 };
 
@@ -96,6 +111,7 @@ class Children {
 class DiskQuorum {
  public:
   DiskQuorum(const Flags& flags, bool sqlite) : children(flags), send_mib_(flags.send_mib), sqlite_(sqlite) {
+    for (int id = 1; id <= 3 && flags.full > 0; ++id) children.SetDiskSize(id, uint64_t{1} << 40);
     for (int id = 1; id <= 3; ++id) Start(id);
     for (int id = 1; id <= 3; ++id) AwaitReady(id);
   }
@@ -231,6 +247,12 @@ void MeasureRocksDb(const Flags& flags, Results* results) {
   const int leader = quorum.Find(/*leads=*/true);
   const auto copy = [&] { return PlainCopy(quorum.children.PathOf(leader) + "/db", quorum.children.PathOf(0)); };
   const double copy_before = copy();
+  if (flags.full > 0) {
+    const fs::space_info disk = fs::space(quorum.children.PathOf(leader));
+    quorum.children.SetDiskSize(leader, (disk.capacity - disk.free) * 100 / flags.full);
+    add("leader_free_mib", "free on the leader's disk, MiB",
+        static_cast<double>(fs::space(quorum.children.PathOf(leader)).free) / kMib);
+  }
   const int64_t written = quorum.Sum(&MemberReport::acknowledged);
   const int64_t failed = quorum.Sum(&MemberReport::failed);
   began = absl::Now();
@@ -238,6 +260,8 @@ void MeasureRocksDb(const Flags& flags, Results* results) {
   const MemberReport newcomer = quorum.AwaitReady(kNewcomer);
   const double took = SecondsSince(began);
   if (newcomer.installed_bytes == 0) throw std::runtime_error("the new member needed no checkpoint; raise --gb");
+  if (flags.full > 0 && quorum.Ask(leader).checkpoints == 0)
+    throw std::runtime_error("another member has sent the checkpoint");
   const double rate = static_cast<double>(newcomer.installed_bytes) / kMib / took;
   add("catch_up_s", "a new member's catch-up, s", took);
   add("catch_up_writes_per_s", "writes meanwhile, per second",
@@ -341,11 +365,15 @@ int Main(int argc, char** argv) {
   testing::FlagParser parser("Measures a database as the state machine: restarts, memory, catch-up and throughput");
   parser.Add("--rocksdb", &flags.rocksdb, "only the part with RocksDB");
   parser.Add("--sqlite", &flags.sqlite, "only the part with SQLite");
-  parser.Add("--gb", &flags.gb, "RocksDB's state; needs six times as much free disk").Range(0.05, 1000.0);
+  parser.Add("--gb", &flags.gb, "RocksDB's state; needs five times as much free disk").Range(0.05, 1000.0);
   parser.Add("--seconds", &flags.seconds, "of each steady measurement").Range(0.1, 3600.0);
   parser.Add("--rate", &flags.rate, "writes per second during restarts and catch-up").Range(1, 1'000'000);
   parser.Add("--restarts", &flags.restarts, "of a follower").Range(1, 1000);
   parser.Add("--send-mib", &flags.send_mib, "throttles checkpoints to so many MiB/s; 0: not at all").Range(0, 100'000);
+  parser
+      .Add("--full", &flags.full,
+           "the leader's disk is so many percent full when a member joins; puts the voters in tmpfs")
+      .Range(0, 99);
   parser.Add("--directory", &flags.directory, "where data goes; a folder is made in it and removed again");
   parser.Add("--out", &flags.out, "folder for JSON");
   parser.Add("--member", &child.id, "for a child process: be this member");
@@ -364,6 +392,10 @@ int Main(int argc, char** argv) {
     } else if (alone > 0) {
       Require(RunUnreplicated(flags.directory, alone, sync, flags.seconds));
     } else {
+      if (flags.full > 0 &&
+          (unshare(CLONE_NEWNS) != 0 || mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0)) {
+        throw std::runtime_error("--full needs a mount namespace: run as root, or under unshare --map-root-user");
+      }
       CleanUpOnSignals();
       Results results;
       results.benchmark = "disk";

@@ -2,7 +2,8 @@
 # Measures a database as the state machine, with members that are processes on this machine.
 #
 #   bench/disk/run.sh                       both parts, with 0.5 GB of state in RocksDB
-#   bench/disk/run.sh --rocksdb --gb 5      restarts, memory, checkpoints and a new member's catch-up; needs 30 GB of disk
+#   bench/disk/run.sh --rocksdb --gb 5      restarts, memory, checkpoints and a new member's catch-up; needs 25 GB of disk
+#   bench/disk/run.sh --rocksdb --full 80 --rate 100    a member joins while its leader's disk is 80 % full
 #   bench/disk/run.sh --sqlite              three replicated SQLite databases beside three unreplicated ones
 #
 # All flags go to the program `disk`, whose --help lists more.
