@@ -48,11 +48,13 @@ class DiskStateMachine : public StateMachine {
   // Puts a copy of the database as of the last Commit, note included, into `directory`, which exists and is empty. Hard
   // links to files that never change will do, and nothing needs a sync. Fix the copy's contents before you return,
   // because Apply follows. Call `done` once, now or later and on any thread, when the files are complete. An error
-  // costs only this checkpoint. Only one is made at a time.
+  // costs only this checkpoint. Only one is made at a time. The files must not change afterwards, because they are sent
+  // where they lie.
   virtual void Checkpoint(const std::string& directory, Done done) = 0;
 
   // Replaces the database by another member's checkpoint, atomically and durably. The files in `directory` are verified
-  // and synced, and may be moved away. After a crash, the call is repeated unless Open shows that it took effect.
+  // and synced, and may be moved away. After a crash, the call is repeated unless Open shows that it took effect. If
+  // files are missing by then, they are fetched again, so prefer hard links.
   virtual absl::Status Install(const std::string& directory) = 0;
 
   [[nodiscard]] bool keeps_state_on_disk() const final { return true; }
