@@ -15,6 +15,7 @@
 #include "simulator/sections.h"
 #include "simulator/slow_members.h"
 #include "simulator/tally.h"
+#include "simulator/writers.h"
 
 namespace quorate::testing::simulator {
 namespace {
@@ -63,6 +64,10 @@ class Batch {
         Note(plan, RunMemberChanges(*seed, OptionsOf(arguments_)));
         continue;
       }
+      if (arguments_.writers) {
+        Note(plan, RunWriters(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.rot) DrawRot(&plan);
       if (arguments_.static_voters) DrawStaticVoters(&plan);
       if (arguments_.lasting) DrawLasting(&plan);
@@ -89,10 +94,9 @@ class Batch {
       }
       TellProgress();
     }
-    // A run of disasters, member changes, slow members or full disks has no plan to shrink. The report lists its
-    // failure.
+    // A run of a supervised quorum has no plan to shrink. The report lists its failure.
     if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow ||
-        arguments_.full)
+        arguments_.writers || arguments_.full)
       return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));
