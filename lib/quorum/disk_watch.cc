@@ -7,8 +7,7 @@
 namespace quorate::quorum {
 
 void DiskWatch::Start() {
-  // A host's groups share one log, which the host bounds.
-  if (context_.tenancy != nullptr || context_.dependencies.files == nullptr || context_.snapshots == nullptr) return;
+  if (context_.dependencies.files == nullptr || context_.snapshots == nullptr) return;
   place_ = context_.dependencies.log->place();
   if (!place_.empty() && context_.options.disk_reserve_bytes != uint64_t{0}) Tick();
 }

@@ -304,6 +304,7 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> quorum::CreateNode(QuorumOptions opt
   }
   if (absl::Status foreign = quorum::CheckOwners(options, dependencies); !foreign.ok()) return foreign;
   quorum::FillDefaults(&dependencies);
+  if (tenancy != nullptr) options.disk_reserve_bytes = 0;  // the groups share one log, which their host bounds
   try {
     auto node = std::make_unique<quorum::HostNode>(std::move(options), std::move(dependencies), tenancy);
     return std::make_unique<quorum::Handle>(std::move(node));

@@ -37,6 +37,7 @@ std::string EncodeProposeCall(const Proposal& proposal) {
   AppendLittleEndian(proposal.id->sequence, &out);
   AppendLittleEndian(proposal.id->settled_below, &out);
   AppendLittleEndian(proposal.host_version, &out);
+  AppendLittleEndian(static_cast<uint8_t>(proposal.frees_space), &out);
   PutTexts(proposal.records, &out);
   return out;
 }
@@ -47,6 +48,7 @@ std::optional<Proposal> DecodeProposeCall(absl::string_view bytes) {
   proposal.id =
       ProposalId{{Epoch(in.Take<int32_t>()), Offset(in.Take<int64_t>())}, in.Take<uint64_t>(), in.Take<uint64_t>()};
   proposal.host_version = in.Take<int32_t>();
+  proposal.frees_space = in.Take<uint8_t>() != 0;
   proposal.records = TakeTexts(&in);
   if (!in.AtEnd()) return std::nullopt;
   return proposal;
