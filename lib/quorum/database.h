@@ -18,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "quorate/quorum_node.h"
 #include "quorum/application_code.h"
+#include "quorum/checkpoint_stream.h"
 #include "quorum/database_note.h"
 #include "quorum/engine_context.h"
 #include "quorum/session_table.h"
@@ -26,7 +27,7 @@ namespace quorate::quorum {
 
 class Database {
  public:
-  using CheckpointDone = absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<SnapshotSource>>) &&>;
+  using CheckpointDone = absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<CheckpointSource>>) &&>;
 
   // The pointers outlive this object.
   Database(const QuorumOptions& options, const QuorumDependencies& dependencies, HostCode* host,
@@ -73,7 +74,7 @@ class Database {
   // The database may have records that a snapshot of another history lacks. After a recovery, this keeps a backup of
   // it. Otherwise it fails (M-96).
   absl::Status PrepareReplacement(const SnapshotHead& head);
-  absl::Status Install(SnapshotRecords& records, LogPosition position, absl::FunctionRef<void()> progressed);
+  absl::Status Install(SnapshotFileReader& records, LogPosition position, absl::FunctionRef<void()> progressed);
 
  private:
   class Gate;
@@ -102,17 +103,17 @@ class Database {
 
   DatabaseNote note_;  // the last one that was stored
   size_t note_bytes_ = 0;
+  uint64_t checkpoints_ = 0;
   bool has_foreign_data_ = false;  // data without a note
   SessionResults results_;
   HistoryId history_;
   bool has_sole_voter_ = false;
   Offset snapshot_end_;
   bool makes_checkpoint_ = false;
-  uint64_t checkpoints_ = 0;
   std::vector<Task> after_checkpoint_;
 };
 
-// Holds the checkpoint that this node sends, as a snapshot file.
+// Holds the whole snapshot that this node sends while its quorum is being converted.
 std::unique_ptr<SnapshotStore> MakeCheckpointStore(const QuorumDependencies& dependencies);
 
 }  // namespace quorate::quorum

@@ -213,6 +213,7 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
     std::optional<SnapshotInfo> verified;
     if (state.snapshot.has_value()) verified = state.snapshot->info;
     context_.snapshots->Adopt(recovered->snapshots, verified);
+    context_.strand.RunAndWait([&] { snapshot_driver_.AdoptLog(std::move(recovered->log_sizes)); });
   }
   const std::optional<Batch> owed =
       recovered->reset_log_to.has_value() ? std::nullopt : EndLostSessions(context_.options, &state);
@@ -328,6 +329,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   absl::Status started = link_.Start(identity);
   context_.damage.clear();
   scrubber_.Schedule();
+  disk_watch_.Start();
   if (started.ok()) context_.core->Start(Now());
   return started;
 }
@@ -477,6 +479,7 @@ void Engine::Flush() {
     calls_.EndCalls(feed_.applied_end());
     any_member_.AfterEvents();
     snapshot_driver_.AdvanceSnapshots();
+    disk_watch_.AfterEvents();
     AdvanceShutdown();
     // A sink that applies on the strand may have proposed something just now.
   } while (calls_.IsBatchDue() && !context_.stopped);

@@ -32,6 +32,7 @@
 #include "quorum/any_member.h"
 #include "quorum/calls.h"
 #include "quorum/commit_feed.h"
+#include "quorum/disk_watch.h"
 #include "quorum/engine_context.h"
 #include "quorum/health.h"
 #include "quorum/level_gate.h"
@@ -79,6 +80,10 @@ class Engine final {
   }
   void SuspectLeader(NodeId leader);
   void TakeSnapshot(SnapshotDone done);
+  // Makes the policy's next snapshot due. Unlike TakeSnapshot, it leaves the retained log.
+  void HastenSnapshot() {
+    context_.RunUnlessStopped([this] { snapshot_schedule_.Hasten(); });
+  }
   QuorumDescription Describe();
   void CollectMetrics(MetricsBuilder* out) { context_.metrics.Collect(Describe(), out); }
   HostVersion LowestHostVersion();
@@ -175,6 +180,7 @@ class Engine final {
   Calls calls_{context_, peers_, health_, log_};
   CommitFeed feed_{context_, snapshot_schedule_, calls_};
   SnapshotDriver snapshot_driver_{context_, snapshot_schedule_, log_, feed_};
+  DiskWatch disk_watch_{context_, log_, snapshot_driver_};
   RepairLink link_{context_.dependencies.transport.get(), &peers_,
                    [this](Message message) { OnRepairMessage(std::move(message)); }};
   AnyMember any_member_{context_, peers_, link_, calls_, feed_};

@@ -8,7 +8,11 @@
 #ifndef QUORATE_QUORUM_SNAPSHOT_DRIVER_H_
 #define QUORATE_QUORUM_SNAPSHOT_DRIVER_H_
 
+#include <algorithm>
+#include <cstdint>
+#include <optional>
 #include <set>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -18,6 +22,7 @@
 #include "quorum/commit_feed.h"
 #include "quorum/engine_context.h"
 #include "quorum/log_driver.h"
+#include "quorum/log_sizes.h"
 #include "quorum/snapshot_schedule.h"
 
 namespace quorate::quorum {
@@ -27,12 +32,17 @@ class SnapshotDriver {
   SnapshotDriver(EngineContext& context, SnapshotSchedule& snapshot_schedule, LogDriver& log, CommitFeed& feed)
       : context_(context), snapshot_schedule_(snapshot_schedule), log_(log), feed_(feed) {}
 
+  void AdoptLog(LogSizes sizes) { log_sizes_ = std::move(sizes); }
+  // The snapshot before the newest. Until this process has taken one, the log's start stands in for it.
+  [[nodiscard]] LogPosition previous() const { return std::max(previous_, context_.core->log_start()); }
   [[nodiscard]] bool MayCapture() const;
   // No snapshot is captured until the state machine has applied the log up to `end`.
   void AwaitReplay(Offset end) { replay_end_ = end; }
   // The state machine has existing data, and a peer could still replay the log without them.
   [[nodiscard]] bool IsStateOutsideLog() const;
   void AdvanceSnapshots();
+  // Takes the next step towards the shortest log, if the disk is short of room. Call it after each measurement.
+  void MakeRoom();
   void PerformSnapshotEffects(raft::Effects& effects);
 
   // Peers get this node's newest snapshot or, with a DiskStateMachine, a checkpoint. {0, 0}: none is ready.
@@ -41,6 +51,8 @@ class SnapshotDriver {
   void ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max,
                  SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done);
   void CheckServed(LogPosition id);
+  // The problem lasts until this node applies more, by whatever way.
+  void ReportFailedDownload(LogPosition id, absl::string_view cause);
 
   // Verifies a snapshot's file, and replaces it from memory if it is damaged or missing.
   void CheckSnapshot(LogPosition id);
@@ -56,6 +68,8 @@ class SnapshotDriver {
   [[nodiscard]] bool HasStateToCapture() const;
   void OnCaptured(absl::StatusOr<CapturedState>& captured);
   void OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written);
+  [[nodiscard]] uint64_t RetainedBytes() const;
+  [[nodiscard]] LogPosition NextLogStart() const;
   void RequestForRepair();
   void ReplaceDamaged();
   void TrimTo(const SnapshotInfo& info);
@@ -69,8 +83,12 @@ class SnapshotDriver {
   CommitFeed& feed_;
   CheckpointOffer offer_{context_, feed_};
 
+  LogSizes log_sizes_;
+  LogPosition previous_;
   Offset replay_end_;
+  std::optional<Offset> failed_download_end_;
   Instant progress_logged_at_;
+  Instant spares_followers_until_ = Instant::Infinite();  // see MakeRoom
   Offset capture_end_;  // the end offset of the snapshot being taken; INT64_MAX until the state is captured
   Offset damaged_end_;  // the end of the newest damaged snapshot that isn't replaced yet, or 0
   std::set<LogPosition> checking_;
