@@ -239,6 +239,10 @@ class Handle final : public QuorumNode {
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&> done) override {
     node_->TakeSnapshot(std::move(done));
   }
+  void Backup(const std::string& directory, absl::Duration timeout,
+              absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) override {
+    node_->Backup(directory, timeout, std::move(done));
+  }
   uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override {
     return node_->WatchLeadership(std::move(watcher));
   }
@@ -306,6 +310,7 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> quorum::CreateNode(QuorumOptions opt
   }
   if (absl::Status foreign = quorum::CheckOwners(options, dependencies); !foreign.ok()) return foreign;
   quorum::FillDefaults(&dependencies);
+  if (tenancy != nullptr) options.disk_reserve_bytes = 0;  // the groups share one log, which their host bounds
   try {
     auto node = std::make_unique<quorum::HostNode>(std::move(options), std::move(dependencies), tenancy);
     return std::make_unique<quorum::Handle>(std::move(node));
@@ -343,6 +348,12 @@ void QuorumNode::CompareReplicas(absl::Duration /*timeout*/,
 
 absl::Status QuorumNode::SetPriority(int /*priority*/) {
   return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode can't change its priority");
+}
+
+void QuorumNode::Backup(const std::string& /*directory*/, absl::Duration /*timeout*/,
+                        absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) {
+  if (done)
+    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode takes no backups"));
 }
 
 absl::string_view ToString(ReplicaRole role) {

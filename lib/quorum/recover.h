@@ -21,6 +21,7 @@
 #include "quorate/raft/core.h"
 #include "quorate/storage.h"
 #include "quorum/damaged_log.h"
+#include "quorum/log_sizes.h"
 #include "quorum/snapshot_file.h"
 
 namespace quorate::quorum {
@@ -32,6 +33,7 @@ struct RecoveredStores {
   // said about it. A crash between receiving a snapshot and resetting the log leaves this (M-22).
   std::optional<LogPosition> reset_log_to;
   SnapshotKind snapshot_kind = SnapshotKind::kWhole;  // of state.snapshot
+  LogSizes log_sizes = {};                            // up to state.snapshot
 };
 
 // `snapshots` may be null. kCorruption: with file and remedy. `give_up` may become true meanwhile: kShuttingDown, soon.
@@ -53,6 +55,7 @@ class StoreRecovery {
     EventCounter* repairs = nullptr;
     // A small snapshot beyond this offset lacks its database, and so counts as a bad one.
     std::optional<Offset> database_end = {};
+    bool state_may_precede_log = false;  // true for any application, because release 0.4 left no note of that
   };
   explicit StoreRecovery(Parts parts);
 
@@ -63,9 +66,13 @@ class StoreRecovery {
   // Succeeds only if the damage is in the last write, which is then cut (storage/lost_tail.h).
   absl::StatusOr<RecoveredStores> OpenWithoutCopies();
   absl::Status AddSnapshot(LogPosition id);
+  // Whether the log may go back to the newest intact snapshot, which revives the trimmed batches that its files have.
+  [[nodiscard]] bool MayExtendLog() const;
+  // Writes a peer's copies into the first gap. Returns false if they are of no use.
+  absl::StatusOr<bool> Fill(const RepairResponse& response);
   absl::Status Cut(const DamagedLog::GiveUp& verdict);
   void NoteRepair(Offset at, absl::string_view source) const;
-  // No intact snapshot reaches the log's start. Otherwise the log has a gap.
+  // No intact snapshot reaches the log's start. What lies between them is then the first gap.
   [[nodiscard]] bool lacks_prefix() const { return damaged_.survey.begin > snapshot().id.end; }
   [[nodiscard]] const DamagedLog& log() const { return damaged_; }
   [[nodiscard]] SnapshotInfo snapshot() const { return snapshot_.has_value() ? snapshot_->info : SnapshotInfo(); }

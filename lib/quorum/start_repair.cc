@@ -63,9 +63,7 @@ void StartRepair::Begin() {
     if (ended_) return;
     addresses_as_of_ = stores_.log().voter_sets().rbegin()->first;
     Connect(KnownAddresses(context_.options, stores_.log()));
-    if (!stores_.lacks_prefix()) return Round();
-    // What a lost snapshot stood for becomes a gap, so that a peer can help with any snapshot, or with its log alone.
-    Proceed(context_.dependencies.log->repair()->MoveStart(stores_.snapshot().id));
+    Round();
   });
 }
 
@@ -79,7 +77,6 @@ void StartRepair::Connect(const std::map<NodeId, Endpoint>& addresses) {
 void StartRepair::Proceed(const absl::Status& changed) {
   if (!changed.ok()) return Finish(changed);
   copy_.Cancel();
-  writer_.Discard();
   answers_.clear();
   last_verdict_.reset();
   if (std::optional<absl::StatusOr<RecoveredStores>> opened = stores_.Open()) return Finish(*std::move(opened));
@@ -95,6 +92,8 @@ RepairRequest StartRepair::Request() const {
 
 void StartRepair::Round() {
   if (ended_) return;
+  // What a lost snapshot stood for becomes a gap, so that a peer can help with any snapshot, or with its log alone.
+  if (stores_.MayExtendLog()) return Proceed(context_.dependencies.log->repair()->MoveStart(stores_.snapshot().id));
   Report("");
   for (const NodeId peer : peers_) link_.Ask(peer, Request());
   copy_.NextRound();
@@ -147,17 +146,26 @@ void StartRepair::Serve(const Message& message, const RepairRequest& request) {
   const auto hides = [&](const LogGap& gap) { return gap.begin <= request.from && request.from < gap.end; };
   if (request.snapshot.has_value()) {
     if (request.snapshot == response.snapshot && request.position < stores_.snapshot_for_peers().bytes) {
-      const auto reader = context_.snapshots->store()->OpenReader(response.snapshot);
-      std::string data;
-      if (reader.ok() && (*reader)->ReadAt(request.position, kRepairBytesMax, &data).ok()) {
-        response.chunk = {stores_.snapshot(), Bytes::FromString(std::move(data))};
-      }
+      return ServePiece(message, std::move(response));
     }
   } else if (request.from < log.survey.end && std::none_of(log.survey.gaps.begin(), log.survey.gaps.end(), hides)) {
     const auto batches = context_.dependencies.log->repair()->ReadIntact(request.from, kRepairBytesMax);
     if (batches.ok()) response.batches = *batches;
   }
   link_.Answer(message, std::move(response));
+}
+
+void StartRepair::ServePiece(const Message& message, RepairResponse response) {
+  if (budget_.ready_at() > context_.Now() + context_.options.timeouts.request) return;  // the peer asks again
+  const raft::SnapshotTurn turn = budget_.Book(context_.Now(), kRepairBytesMax);
+  const auto reader = context_.snapshots->store()->OpenReader(response.snapshot);
+  std::string data;
+  if (reader.ok() && (*reader)->ReadAt(response.request.position, turn.bytes_max, &data).ok()) {
+    response.chunk = {stores_.snapshot(), Bytes::FromString(std::move(data))};
+  }
+  executor_->PostAt(turn.at, [this, message, response = std::move(response)] {
+    if (!ended_) link_.Answer(message, response);
+  });
 }
 
 void StartRepair::OnAnswer(const Message& message, RepairResponse response) {
@@ -171,7 +179,7 @@ void StartRepair::OnAnswer(const Message& message, RepairResponse response) {
     AddAddresses(response.voters.voters, context_.options.self.id, &addresses);
     Connect(addresses);
   }
-  const absl::StatusOr<bool> filled = context_.dependencies.log->repair()->Fill(log.Proven(response));
+  const absl::StatusOr<bool> filled = stores_.Fill(response);
   if (!filled.ok()) return Finish(filled.status());
   if (*filled) {
     stores_.NoteRepair(gap.begin, absl::StrCat("a copy from node ", message.from.id.value()));
@@ -185,6 +193,7 @@ void StartRepair::OnAnswer(const Message& message, RepairResponse response) {
   std::erase_if(answers_, [&](const auto& answer) { return answer.first.id == message.from.id; });
   answers_[message.from] = std::move(response);
   if (gap.anchor.has_value() && gap.anchor->end <= committed.end) return;  // M-47: whoever denies it has lost it
+  if (stores_.lacks_prefix()) return;                                      // only committed records are trimmed
   if (const auto verdict = log.Judge(answers_, context_.options.self.id, stores_.election().epoch)) OnVerdict(*verdict);
 }
 
@@ -202,13 +211,28 @@ void StartRepair::OnVerdict(const DamagedLog::GiveUp& verdict) {
 }
 
 void StartRepair::OnPiece(const RepairResponse& response) {
-  const absl::StatusOr<bool> complete =
-      writer_.Write(context_.snapshots->store(), response.request.position, response.chunk);
-  if (!complete.ok()) {
-    copy_.Cancel();
-    return Report(absl::StrCat("; the copy of a snapshot failed: ", complete.status().message()));
+  const SnapshotInfo& info = response.chunk.info;
+  SnapshotStore* const store = context_.snapshots->store();
+  const absl::StatusOr<uint64_t> here =
+      receiver_.Take(store, info, response.request.position, response.chunk.data.view());
+  if (here.ok() && *here < info.bytes) return copy_.ContinueAt(*here);
+  const absl::Status status = here.ok() ? PublishReceived() : here.status();
+  if (ended_) return;
+  if (status.ok()) return Proceed(stores_.AddSnapshot(info.id));
+  copy_.Cancel();
+  store->RemovePartial().IgnoreError();  // it may be what fills the disk
+  context_.problems.Raise(TransferProblem(status.message()));
+  Report(absl::StrCat("; the copy of a snapshot failed: ", status.message()));
+}
+
+absl::Status StartRepair::PublishReceived() {
+  const std::unique_ptr<SnapshotWriter> whole = receiver_.Close();
+  while (!ended_) {
+    const absl::StatusOr<bool> checked = whole->CheckSome(kRepairBytesMax);
+    if (!checked.ok()) return checked.status();
+    if (*checked) return whole->Finish();
   }
-  *complete ? Proceed(stores_.AddSnapshot(response.chunk.info.id)) : copy_.Continue();
+  return absl::CancelledError("this node stops");
 }
 
 void StartRepair::OnUnableToHelp(NodeId peer) {
@@ -223,7 +247,12 @@ void StartRepair::OnUnableToHelp(NodeId peer) {
 
 void StartRepair::Finish(absl::StatusOr<RecoveredStores> result) {
   ended_ = true;
-  writer_.Discard();
+  // Batches have closed the gap before the snapshot was complete.
+  if (receiver_.Close() != nullptr && result.ok()) {
+    context_.snapshots->store()->RemovePartial().IgnoreError();  // the next download tries again
+    result->state.partial_snapshot.reset();
+  }
+  context_.problems.Clear(kTransferFailing);
   // The core must see each of its connections being made.
   for (const NodeId peer : peers_) context_.dependencies.transport->ForgetPeer(peer);
   std::move(done_)(std::move(result));

@@ -55,6 +55,7 @@ class CoreImpl final : public Core {
   void ApplyStalled(Instant now, bool stalled) override;
   void NoteApplied(Offset end) override { protocol_.candidacy.NoteApplied(end); }
   void SetPriority(Instant now, uint8_t priority) override;
+  void SetDiskRoom(Instant now, bool is_full, uint32_t credit_bytes) override;
   void SuspectLeader(Instant now, NodeId leader) override;
   void SnapshotTaken(Instant now, const SnapshotInfo& info, LogPosition trim_to) override;
   void SnapshotDamaged(Instant now, LogPosition id) override;
@@ -90,6 +91,9 @@ class CoreImpl final : public Core {
   const std::vector<Voter>* committed_voters() const override { return state_.committed_voters(); }
   RecoveredState::VotersAt VotersAsOf(Offset end) const override;
   Epoch EpochAt(Offset offset) const override;
+  RecoveredState::VotersAt WithLineage(RecoveredState::VotersAt voters, Offset end) const override {
+    return state_.log.lineage().AddTo(std::move(voters), end);
+  }
   std::optional<PendingVoterChange> voter_change() const override { return protocol_.membership.voter_change(); }
   bool transferring() const override { return protocol_.transfers.transferring(); }
   std::vector<ReplicaProgress> Progress() const override;
@@ -120,6 +124,9 @@ class CoreImpl final : public Core {
     if (Leader* role = state_.As<Leader>()) role->holds_control_records = hold;
   }
   void OfferSnapshot(const SnapshotInfo& info) override { protocol_.snapshots.Offer(info); }
+  SnapshotTurn BookSnapshotPiece(Instant now, uint32_t bytes_max) override {
+    return protocol_.snapshots.budget().Book(now, bytes_max);
+  }
   bool asleep() const override { return protocol_.sleeping.asleep(); }
   size_t TrimTail(Offset end) override { return state_.log.TrimTail(end); }
 
@@ -276,6 +283,8 @@ bool CoreImpl::IsForUs(const Message& message) const {
   // A directory that isn't recorded matches any, so its sender would be counted as whichever voter has that id (F-D16).
   if (message.from.directory.is_zero()) return false;
   const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
+  // Each restore and recovery skips epochs, so a newcomer may be any distance behind.
+  if (state_.log_is_empty() && message.standing.has_value() && epoch <= kJoinableEpochMax) return true;
   return epoch - state_.epoch.value() <= kEpochJumpMax;
 }
 
@@ -310,6 +319,11 @@ void CoreImpl::ReceiveResponsePart(Instant now, NodeId from, IncarnationId proce
 bool CoreImpl::HaltIfLeftBehind(const Message& message) {
   const int64_t epoch = std::visit([](const auto& body) { return int64_t{body.epoch.value()}; }, message.body);
   if (epoch - state_.epoch.value() < kLeftBehindEpochGap || state_.log.end_offset() == Offset(0)) return false;
+  // Restores skip epochs too, and their histories merely conflict with this one (M-45).
+  const Standing peer = message.standing.value_or(Standing());
+  if (state_.is_bound() && peer.bound && peer.history != state_.history() &&
+      OriginOf(peer.history) == HistoryOrigin::kFounded)
+    return false;
   roles_.HaltWith(
       Reason::kWrongCluster,
       absl::StrCat("this node was left behind: it is in epoch ", state_.epoch.value(), ", and node ",
@@ -408,6 +422,18 @@ void CoreImpl::SetPriority(Instant now, uint8_t priority) {
   const uint8_t before = protocol_.candidacy.Priority();
   protocol_.candidacy.set_own_priority(std::min(priority, kPriorityMax));
   if (runs && protocol_.candidacy.Priority() != before) PriorityChanged(absl::ZeroDuration());
+}
+
+void CoreImpl::SetDiskRoom(Instant now, bool is_full, uint32_t credit_bytes) {
+  if (!Begin(now)) return;
+  const uint8_t before = protocol_.candidacy.Priority();
+  state_.disk_is_full = is_full;
+  const bool has_other_credit = std::exchange(state_.disk_credit_bytes, credit_bytes) != credit_bytes;
+  // A leader never lowers the credit of a running session.
+  Follower* const follower = state_.As<Follower>();
+  if (has_other_credit && follower != nullptr && follower->session.has_value()) protocol_.link.OpenSession(*follower);
+  // A shorter log may make room before the hand-over.
+  if (protocol_.candidacy.Priority() != before) PriorityChanged(state_.timing.Relief());
 }
 
 // `relief_in`: when a leader considers whether to hand over.
@@ -595,12 +621,15 @@ HistoryStatus CoreImpl::history() const {
   } else if (state_.config.keeps_history && protocol_.joining.seat() != Seat::kSettled) {
     status.not_ready = node + protocol_.joining.DescribeWait();
     status.removed = protocol_.joining.seat() == Seat::kRemoved;
+  } else if (state_.voters_in_force().notes().awaits_majority) {
+    status.not_ready = node + "waits until a majority of the members has the restored state: start them";
   }
   return status;
 }
 
 bool CoreImpl::holds_proposals() const {
   const Leader* role = state_.As<Leader>();
+  if (role != nullptr && state_.voters_in_force().notes().awaits_majority) return true;
   return role != nullptr && (protocol_.history.IsFounding() || role->host_version.value_or(0) > agreed_host_version());
 }
 

@@ -17,6 +17,8 @@ constexpr NodeId kNoteNode{INT32_MAX};
 constexpr uint64_t kNoteTag = 0x51524E00, kNoteTagMask = 0xFFFFFF00, kNoteTypeMask = 0xFF;
 constexpr uint64_t kHostVersionNote = 4, kReplacedNote = 5, kLevelNote = 6;
 constexpr uint64_t kClosedNote = 9;
+constexpr uint64_t kStateNote = 7, kStatePrecedesLog = 1, kAwaitsMajority = 2;
+constexpr uint64_t kEpochNote = 8, kSessionsEndNote = 10;
 
 bool IsNote(const ReplicaKey& key) {
   return key.id == kNoteNode && (key.directory.value().low() & kNoteTagMask) == kNoteTag;
@@ -63,6 +65,10 @@ HistoryId DrawHistoryId(HistoryOrigin origin, Random* random) {
 
 HistoryOrigin OriginOf(const HistoryId& id) { return static_cast<HistoryOrigin>(id.value().low() & kNoteTypeMask); }
 
+HistoryId RestoredFrom(uint64_t backup, const HistoryId& drawn) {
+  return HistoryId(Uuid((backup >> 32 << 32) | (drawn.value().high() & UINT32_MAX), drawn.value().low()));
+}
+
 QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed) {
   QuorumNotes notes;
   for (const ReplicaKey& key : removed) {
@@ -73,6 +79,11 @@ QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed) {
     if (type == kHostVersionNote) notes.host_version = static_cast<int32_t>(value.high() & INT32_MAX);
     if (type == kLevelNote) notes.level = static_cast<int16_t>(value.high() & INT16_MAX);
     if (type == kReplacedNote) notes.replaced = ReplacedIn(WithoutNotes(removed), key);
+    if (type == kSessionsEndNote) notes.sessions_end = Epoch(static_cast<int32_t>(value.high() & INT32_MAX));
+    if (type == kStateNote) {
+      notes.state_precedes_log = (value.high() & kStatePrecedesLog) != 0;
+      notes.awaits_majority = (value.high() & kAwaitsMajority) != 0;
+    }
     if (type < kHostVersionNote) notes.parent = std::exchange(notes.history, HistoryId(value));
   }
   return notes;
@@ -91,6 +102,10 @@ std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumN
     if (!id.is_zero()) entries.push_back({kNoteNode, DirectoryId(id.value())});
   }
   if (notes.is_closed) entries.push_back(MakeNote(kClosedNote, 1));
+  if (notes.sessions_end > Epoch(0)) entries.push_back(MakeNote(kSessionsEndNote, notes.sessions_end.value()));
+  const uint64_t state =
+      (notes.state_precedes_log ? kStatePrecedesLog : 0) | (notes.awaits_majority ? kAwaitsMajority : 0);
+  if (state != 0) entries.push_back(MakeNote(kStateNote, state));
   if (notes.host_version > 0) entries.push_back(MakeNote(kHostVersionNote, notes.host_version));
   if (notes.level > 0) entries.push_back(MakeNote(kLevelNote, notes.level));
   const size_t room = limits::kRemovedVotersMax - entries.size() - (notes.replaced.empty() ? 0 : 1);
@@ -98,6 +113,20 @@ std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumN
   if (!notes.replaced.empty()) entries.push_back(ReplacedNote(removed, notes.replaced));
   removed.insert(removed.end(), entries.begin(), entries.end());
   return removed;
+}
+
+ReplicaKey EpochNote(const RecoveredState::EpochStart& epoch) {
+  return MakeNote(kEpochNote,
+                  static_cast<uint64_t>(epoch.start.value()) << 16 | (epoch.fingerprint & kNotedFingerprintMask),
+                  epoch.epoch.value());
+}
+
+std::optional<RecoveredState::EpochStart> EpochNotedIn(const ReplicaKey& key) {
+  const Uuid& value = key.directory.value();
+  if (!IsNote(key) || (value.low() & kNoteTypeMask) != kEpochNote) return std::nullopt;
+  return RecoveredState::EpochStart{Epoch(static_cast<int32_t>(value.low() >> 32)),
+                                    Offset(static_cast<int64_t>(value.high() >> 16)),
+                                    static_cast<uint32_t>(value.high() & kNotedFingerprintMask)};
 }
 
 ReplicaKey ProcessNote(const IncarnationId& process) { return {kNoteNode, DirectoryId(process.value())}; }

@@ -37,6 +37,12 @@ void SendBudget::Spend(Instant now, uint64_t bytes) {
   paid_at_ = std::max(paid_at_, now) + absl::Seconds(bytes) / static_cast<int64_t>(rate_);
 }
 
+SnapshotTurn SendBudget::Book(Instant now, uint32_t bytes_max) {
+  const SnapshotTurn turn{std::max(now, ready_at()), std::min(bytes_max, PieceBytesMax())};
+  Spend(turn.at, turn.bytes_max);
+  return turn;
+}
+
 namespace {
 
 // The newest, and the one before, which some follower may be loading.
@@ -66,8 +72,12 @@ bool Snapshots::CheckRecovered() {
 LogPosition Snapshots::snapshot() const { return kept_.empty() ? LogPosition() : kept_.front().id; }
 
 LogPosition Snapshots::ForFollower() {
+  if (state_.config.offers_on_demand) state_.effects.snapshot_wanted = true;
+  return Available();
+}
+
+LogPosition Snapshots::Available() const {
   if (!state_.config.offers_on_demand) return snapshot();
-  state_.effects.snapshot_wanted = true;
   return FindSnapshot(offered_.id) == nullptr ? LogPosition() : offered_.id;
 }
 

@@ -397,6 +397,11 @@ TEST_CASE("A member keeps its committed records from voters that start from olde
 
 TEST_CASE("A member that a restored leader has contradicted takes no snapshot from it", "[quorum]") {
   EmptyDisks cluster(1);
+  // From level 3 on, the lineage shows the conflict before a snapshot is offered (M-93).
+  cluster.adjust = [usual = cluster.adjust](QuorumOptions& options) {
+    if (usual) usual(options);
+    options.level_max = 2;
+  };
   cluster.AddMember();
   cluster.segment_bytes = 8192;
   cluster.Run({1, 2});

@@ -41,11 +41,13 @@ int Main(int argc, char** argv) {
   parser.Add("--replay", &arguments.replay, "run the plans in these files");
   parser.Add("!--no-shrink", &arguments.shrink, "report failures as they were drawn");
   parser.Add("--slow", &arguments.slow, "the disk or state machine of one member, or of all, turns slow");
+  parser.Add("--full", &arguments.full, "the disk of one member, or of all, fills up to its reserve");
   parser.Add("--rot", &arguments.rot, "logs and snapshots are damaged again and again");
   parser.Add("--writers", &arguments.writers, "clients call Write on every member, and an operator calls SetVoters");
   parser.Add("--hashes", &arguments.hashes, "print the trace hash of each seed");
   parser.Add("--sessions", &arguments.sessions, "clients repeat their proposals in sessions");
   parser.Add("--database", &arguments.database, "the state is on disk, as a DiskStateMachine; includes --sessions");
+  parser.Add("--restores", &arguments.restores, "imports, backups, restores and lost databases, which clients outlive");
   parser.Add("--members", &arguments.members, "listed members retire, return, and boot without their volumes");
   parser.Add("--far", &arguments.far_links, "long and narrow links, large records, and mostly no fault");
   parser.Add("--static", &arguments.static_voters, "the voters are static, and lose many disks");
