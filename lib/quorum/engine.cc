@@ -372,6 +372,14 @@ void Engine::SuspectLeader(NodeId leader) {
   context_.RunUnlessStopped([this, leader] { context_.core->SuspectLeader(Now(), leader); });
 }
 
+void Engine::AnnounceLongWork() {
+  context_.strand.Run([this] {
+    if (!context_.runs()) return;
+    context_.core->AnnounceLongWork(Now());
+    PerformEffects(TakeEffects());  // the work may come before this round's flush
+  });
+}
+
 void Engine::TakeSnapshot(SnapshotDone done) {
   context_.strand.Run([this, done = std::move(done)]() mutable {
     if (!context_.fault.ok() || context_.stopping || context_.stopped || context_.core == nullptr)

@@ -76,6 +76,8 @@ class Engine final {
     context_.strand.Run([this] { survey_.Enable(); });
   }
   void SuspectLeader(NodeId leader);
+  // Call it before posting work that keeps the strand for many milliseconds (M-62).
+  void AnnounceLongWork();
   void TakeSnapshot(SnapshotDone done);
   QuorumDescription Describe();
   void CollectMetrics(MetricsBuilder* out) { context_.metrics.Collect(Describe(), out); }

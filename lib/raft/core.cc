@@ -56,6 +56,7 @@ class CoreImpl final : public Core {
   void NoteApplied(Offset end) override { protocol_.candidacy.NoteApplied(end); }
   void SetPriority(Instant now, uint8_t priority) override;
   void SuspectLeader(Instant now, NodeId leader) override;
+  void AnnounceLongWork(Instant now) override;
   void SnapshotTaken(Instant now, const SnapshotInfo& info, LogPosition trim_to) override;
   void SnapshotDamaged(Instant now, LogPosition id) override;
   void SnapshotChunkRead(Instant now, uint64_t id, absl::StatusOr<SnapshotChunk> chunk) override;
@@ -387,6 +388,11 @@ void CoreImpl::SuspectLeader(Instant now, NodeId leader) {
   if (!Begin(now) || state_.As<Follower>() == nullptr || state_.leader.id() != leader) return;
   // As good as a broken connection, and no better: a voter that still hears the leader refuses its pre-vote.
   protocol_.link.LeaderIsGone();
+}
+
+void CoreImpl::AnnounceLongWork(Instant now) {
+  if (!Begin(now)) return;
+  if (Leader* const leader = state_.As<Leader>()) protocol_.leading.AnnounceLongWork(*leader);
 }
 
 void CoreImpl::ApplyStalled(Instant now, bool stalled) {

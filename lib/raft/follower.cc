@@ -36,6 +36,7 @@ void Following::On(const Message& message, const BeginEpochRequest& request) {
   roles_.BecomeFollower(request.epoch, LeaderInfo{message.from.id, request.leader_endpoints});
   Follower* const role = state_.As<Follower>();
   if (role == nullptr) return;  // halted
+  if (message.request_id == kLongWorkNoticeId) state_.leader.ExpectLongWork(state_.now);
   link_.HeardLeader(*role);
   if (!message.to.Matches(state_.config.self))
     return reply(PeerError::kWrongVoter);  // F-N10; after the transition (KIP-853)

@@ -97,13 +97,22 @@ void Leading::SendBeginEpoch(Leader& role) {
   }
 }
 
+void Leading::AnnounceLongWork(Leader& role) {
+  if (state_.now < role.announce_at) return;
+  role.announce_at = state_.now + state_.timing.Fetch();
+  for (const ReplicaKey& voter : state_.OtherVoters()) {
+    state_.outbox.Answer({voter, state_.config.incarnation, kLongWorkNoticeId},
+                         BeginEpochRequest{.epoch = state_.epoch, .leader_endpoints = state_.leader.endpoints()});
+  }
+}
+
 void Leading::On(const Message& message, const BeginEpochResponse& response) {
   if (state_.As<Leader>() == nullptr || !roles_.AcceptAnswer(message, response.epoch, response.leader)) return;
   Leader* const role = state_.As<Leader>();
   const Voter* voter = state_.voters_in_force().Find(message.from);
   if (role == nullptr || voter == nullptr || response.error != PeerError::kNone) return;
   Progress& replica = role->replicas.ForVoter(voter->key);
-  if (message.request_id != replica.begin_id) return;
+  if (message.request_id == kLongWorkNoticeId || message.request_id != replica.begin_id) return;
   replica.begin_acknowledged = true;
   // M-09: the answer came on the leader's connection, and fetches come on the voter's, which a firewall may refuse. A
   // voter that only answers acknowledges nothing, so it counts for a limited time after its last fetch.

@@ -30,6 +30,7 @@ class Leading {
                                         int64_t wall_ms);
   void AppendLeaderChange(Leader& role, const std::vector<ReplicaKey>& granting);
   void SendBeginEpoch(Leader& role);
+  void AnnounceLongWork(Leader& role);
   void On(const Message& message, const BeginEpochResponse& response);
   void On(const Message& message, const FetchRequest& request);
   // Appends a barrier if a blank voter needs one, and serves the replicas whose wait is over (readmission.h).

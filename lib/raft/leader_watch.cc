@@ -90,6 +90,7 @@ void LeaderWatch::Found(const LeaderInfo& leader) {
   gone_ = false;
   heard_.reset();
   read_round_ = 0;
+  works_until_ = Instant();
   arriving_.Ended();
   silence_.Reset();
 }
@@ -104,6 +105,7 @@ void LeaderWatch::Spoke(Instant now, NodeId peer, const IncarnationId& life) {
 }
 
 void LeaderWatch::Heard(Instant now, bool connected) {
+  if (IsAtLongWork()) silence_.Interrupted();  // an announced delay says nothing about later ones
   heard_ = now;
   gone_ = !connected;
   silence_.Heard(now);

@@ -112,6 +112,10 @@ class SilenceDetector {
   absl::Duration worst_before_;  // the worst delay in the period before
 };
 
+// A BeginEpoch with this request id, which no other request has, is a notice of long work (M-62). A follower of an
+// earlier release takes it for an ordinary reminder.
+inline constexpr uint64_t kLongWorkNoticeId = 0;
+
 class LeaderWatch {
  public:
   LeaderWatch(NodeId self, const Timing& timing)
@@ -140,6 +144,8 @@ class LeaderWatch {
   // Records bytes of an unfinished response. Returns true if they show that the leader lives (arriving_message.h).
   bool CountsPart(Instant now, NodeId peer, const IncarnationId& life, size_t bytes);
   void ResponseEnded() { arriving_.Ended(); }
+  // Call it before Heard. The notice outlasts the leader's next one, which comes after a fetch timeout and a long turn.
+  void ExpectLongWork(Instant now) { works_until_ = now + 3 * silence_.longest(); }
   void IsGone() { gone_ = true; }
   void IsBack() { gone_ = false; }
   void IsDeposed() { deposed_ = true; }
@@ -156,8 +162,9 @@ class LeaderWatch {
   [[nodiscard]] absl::Duration patience() const { return silence_.Timeout(); }
   // The timeout for the present silence. In the middle of a response it is the upper bound: a large message fills the
   // link's queues until packets are dropped, and TCP then stalls for longer than any heartbeat has shown.
+  // It is the upper bound after a notice of long work, too.
   [[nodiscard]] absl::Duration present_patience() const {
-    return arriving_.is_under_way() ? silence_.longest() : patience();
+    return arriving_.is_under_way() || IsAtLongWork() ? silence_.longest() : patience();
   }
   // Call it when this replica's own process was paused. The current silence then proves nothing about the leader.
   void Interrupted() { silence_.Interrupted(); }
@@ -172,6 +179,7 @@ class LeaderWatch {
  private:
   // Called when the epoch ends. Remembers a leader that timed out, in case it has only paused.
   void NoteGivenUp(Instant now);
+  [[nodiscard]] bool IsAtLongWork() const { return heard_.has_value() && *heard_ < works_until_; }
 
   const NodeId self_;
   LeaderInfo info_;
@@ -181,6 +189,7 @@ class LeaderWatch {
   bool deposed_ = false;
   uint64_t read_round_ = 0;
   ArrivingMessage arriving_;
+  Instant works_until_;
 
   NodeId silent_ = kNoNode;
   struct GivenUp {

@@ -142,6 +142,7 @@ struct Leader {
   Instant since;
   Instant quorum_deadline;  // when to look whether a majority still fetches
   Instant tick_at;          // when to remind voters that don't
+  Instant announce_at;      // the earliest time for the next notice of long work
   // When a leader that only leads because nobody better could looks for a successor (again).
   Instant relief_at = Instant::Infinite();
 

@@ -187,6 +187,7 @@ void ActiveController::Carry(std::vector<metadata::Record> records, uint64_t num
 
 // Hands records to the log and replays them. An error: the log didn't take them, nothing happened.
 absl::Status ActiveController::Propose(absl::Span<const metadata::Record> records, uint64_t number, Completion done) {
+  if (records.size() >= kLongWorkRecords) engine_->AnnounceLongWork();  // its commit and further slices follow
   std::vector<std::string> encoded;
   encoded.reserve(records.size());
   for (const metadata::Record& record : records) encoded.push_back(metadata::EncodeRecord(record));

@@ -47,6 +47,10 @@
 
 namespace quorate::requests {
 
+// A change of this many records takes milliseconds, which an overloaded machine stretches beyond the followers'
+// shortest timeout. So the controller announces it (M-62).
+inline constexpr size_t kLongWorkRecords = 200;
+
 // One turn in the decision of a request. A request with a long list takes several.
 struct Turn {
   controller::Controller& controller;

@@ -8,6 +8,7 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "quorum/engine.h"
+#include "requests/active_controller.h"
 #include "requests/broker_codec.h"
 #include "requests/change_log.h"
 
@@ -291,6 +292,9 @@ void Service::Decide(ControllerCall call, ControllerReply reply) {
   };
   if (absl::Status over = ChargeMutations(row, call, &done); !over.ok()) return std::move(done)(std::move(over));
   LateAudit late_audit = Audit(row, call, &done);
+  if (row.CountMutations(call.request.get(), nullptr, *Image(), parts_.file) >= kLongWorkRecords) {
+    engine_->AnnounceLongWork();
+  }
   row.Decide({parts_.controller, engine_, std::move(late_audit)}, call.request, call.timeout, std::move(done));
 }
 

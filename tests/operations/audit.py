@@ -50,9 +50,6 @@ def timed_out(nodes: Nodes) -> None:
 
 
 def many_names(nodes: Nodes) -> None:
-    """An election would end the request halfway, so the followers wait out a stall of the machine."""
-    for node in IDS:
-        nodes.settings[node] |= {"controller.quorum.fetch.timeout.ms": 5000, "quorate.quorum.silence.min.ms": 5000}
     start(nodes)
     names = [f"t{i}" for i in range(1200)]
     create(nodes, names, [[1]])

@@ -379,6 +379,8 @@ class Core {
   virtual void HoldControlRecords(bool /*hold*/) {}
   // An event: `bytes` more of a response have arrived, and its rest is on its way (PeerHandler::OnPeerMessagePart).
   virtual void ReceiveResponsePart(Instant /*now*/, NodeId /*from*/, IncarnationId /*process*/, size_t /*bytes*/) {}
+  // An event: the driver is about to do work that delays the next events. A leader asks its followers for patience.
+  virtual void AnnounceLongWork(Instant /*now*/) {}
 };
 
 }  // namespace quorate::raft
