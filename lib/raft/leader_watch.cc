@@ -46,19 +46,25 @@ void SilenceDetector::Heard(Instant now) {
   longest_gap_ = absl::ZeroDuration();
 }
 
-void SilenceDetector::RememberWorst(Instant now, absl::Duration late) {
-  if (!worst_begun_.has_value()) worst_begun_ = now;
-  if (now - *worst_begun_ >= kMemory) {
-    worst_before_ = worst_;
-    worst_ = absl::ZeroDuration();
-    worst_begun_ = now;
+void SilenceDetector::Period::Add(absl::Duration late) {
+  for (absl::Duration& kept : worst) {
+    if (late > kept) std::swap(late, kept);
   }
-  worst_ = std::max(worst_, late);
+}
+
+SilenceDetector::Period& SilenceDetector::PeriodAt(Instant now) {
+  if (!period_begun_.has_value() || now - *period_begun_ >= kMemory) {
+    period_before_ = std::exchange(period_, {});
+    period_begun_ = now;
+  }
+  return period_;
 }
 
 void SilenceDetector::GaveUpTooSoon(Instant now, absl::Duration silence) {
   // With no patience that is allowed would we have waited for longer than this.
-  if (silence < longest_) RememberWorst(now, std::max(silence - beat_, absl::ZeroDuration()));
+  if (silence >= longest_) return;
+  Period& period = PeriodAt(now);
+  period.false_alarm = std::max(period.false_alarm, silence - beat_);
 }
 
 void SilenceDetector::TakeSample(Instant now) {
@@ -66,7 +72,7 @@ void SilenceDetector::TakeSample(Instant now) {
   const absl::Duration error = late > mean_ ? late - mean_ : mean_ - late;
   deviation_ = Approach(deviation_, error);
   mean_ = Approach(mean_, late);
-  RememberWorst(now, late);
+  PeriodAt(now).Add(longest_gap_ < longest_ ? longest_gap_ - beat_ : late);
   samples_ = std::min(samples_ + 1, kSamplesMin);
   samples_of_leader_ = std::min(samples_of_leader_ + 1, kSamplesOfLeaderMin);
   UpdateTimeout();
@@ -75,8 +81,11 @@ void SilenceDetector::TakeSample(Instant now) {
 void SilenceDetector::UpdateTimeout() {
   timeout_ = longest_;
   if (samples_ < kSamplesMin || samples_of_leader_ < kSamplesOfLeaderMin) return;
-  const absl::Duration worst = std::max(worst_, worst_before_);
-  timeout_ = std::clamp(2 * beat_ + std::max(mean_ + 4 * deviation_, 2 * worst), shortest_, longest_);
+  Period both = period_;
+  for (const absl::Duration late : period_before_.worst) both.Add(late);
+  const absl::Duration false_alarm = std::max(period_.false_alarm, period_before_.false_alarm);
+  const absl::Duration delay = std::max({mean_ + 4 * deviation_, both.worst.back() * 5 / 4, 2 * false_alarm});
+  timeout_ = std::clamp(2 * beat_ + delay, shortest_, longest_);
 }
 
 void LeaderWatch::EnterEpoch(Instant now, const LeaderInfo& leader) {

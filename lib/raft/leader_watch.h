@@ -19,6 +19,7 @@
 #ifndef QUORATE_RAFT_LEADER_WATCH_H_
 #define QUORATE_RAFT_LEADER_WATCH_H_
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -46,22 +47,22 @@ namespace quorate::raft {
 // leader in place.
 //
 // The mean covers only the last few seconds, and misses rare delays that recur. For example, a lost packet on an idle
-// connection may cost a quarter of a second every few minutes. So this class also remembers the worst delay of the last
-// five to ten minutes. The timeout is at least two intervals plus twice that delay. If the same delay happens again, it
-// causes no election.
+// connection may cost a quarter of a second every few minutes. So this class also remembers the worst delays of the
+// last five to ten minutes. The timeout is at least two intervals plus 1.25 times the third worst. A delay that recurs
+// thus causes no election, and one outlier doesn't slow failover down for minutes.
 //
 // Details:
 //  - Each heartbeat interval gives one sample: the longest gap between two messages. Under load there are thousands of
 //    tiny gaps. Sampling all of them would lower the estimate, and the timeout would be too short once the load ends.
 //  - The estimate rises quickly and falls slowly.
-//  - A sample is capped at the current timeout. Otherwise a one-second pause would slow down detection for minutes.
+//  - A sample counts towards the mean only up to the current timeout, so that one long pause is soon forgotten.
 //  - A gap isn't sampled if this replica's own process was paused during the gap.
 //  - The timeout stays at the upper bound until there are eight samples, three of them from the current leader. Samples
 //    from earlier leaders stay valid, because most delay comes from this machine and the network. Three samples are
 //    enough to adapt to a slow new leader, because the estimate rises quickly.
 //  - A leader that pauses for longer than the timeout is replaced, so the samples miss that pause. If the old leader is
-//    heard again in a later epoch, its whole pause counts towards the worst delay. The timeout thus grows, and an equal
-//    pause causes no second election. A pause that reaches the upper bound is ignored, as no timeout could cover it.
+//    heard again in a later epoch, the timeout covers twice that delay for five to ten minutes. An equal pause then
+//    causes no second election. A pause that reaches the upper bound is ignored, as no timeout could cover it.
 //
 // Followers needn't agree on the timeout. If one follower times out too early, the other voters still hear the leader,
 // and refuse that follower's pre-vote. The follower then keeps following that leader.
@@ -91,10 +92,16 @@ class SilenceDetector {
   static constexpr int kSamplesOfLeaderMin = 3;
   static constexpr absl::Duration kMemory = absl::Minutes(5);
 
+  struct Period {
+    void Add(absl::Duration late);
+    std::array<absl::Duration, 3> worst = {};  // the longest delay first
+    absl::Duration false_alarm = {};           // the longest delay that has cost a living leader its epoch
+  };
+
   void TakeSample(Instant now);
   void UpdateTimeout();
-  // Records a delay for the current and the next kMemory period.
-  void RememberWorst(Instant now, absl::Duration late);
+  // Returns the current period, which begins anew after kMemory.
+  Period& PeriodAt(Instant now);
 
   absl::Duration shortest_;
   absl::Duration longest_;
@@ -107,9 +114,9 @@ class SilenceDetector {
   int samples_of_leader_ = 0;   // from the current leader; capped at kSamplesOfLeaderMin
   absl::Duration mean_;         // the mean delay: how far the longest gap exceeds the interval
   absl::Duration deviation_;    // the mean deviation from mean_
-  std::optional<Instant> worst_begun_;
-  absl::Duration worst_;         // the worst delay since worst_begun_
-  absl::Duration worst_before_;  // the worst delay in the period before
+  std::optional<Instant> period_begun_;
+  Period period_;
+  Period period_before_;
 };
 
 // A BeginEpoch with this request id, which no other request has, is a notice of long work (M-62). A follower of an

@@ -42,7 +42,7 @@ TEST_CASE("a later leader is trusted after three beats, with what was measured o
   CHECK(l.detector.Timeout() == Milliseconds(150));
 
   // The weather is the same whoever leads.
-  l.Beat(Milliseconds(130));
+  l.Steady(3, Milliseconds(130));
   const absl::Duration before = l.detector.Timeout();
   CHECK(before > Milliseconds(200));
   l.detector.Reset();
@@ -91,7 +91,7 @@ TEST_CASE("an unsteady rhythm earns patience, in proportion, and a steady one lo
   CHECK(l.detector.Timeout() == Milliseconds(150));
 }
 
-TEST_CASE("what is rare and comes back surprises only once") {
+TEST_CASE("what is rare and comes back soon stops surprising") {
   // A packet gets lost every two minutes or so, and a retransmission takes a quarter of a second.
   Xoshiro random(5);
   Listener l;
@@ -102,7 +102,17 @@ TEST_CASE("what is rare and comes back surprises only once") {
     surprises += gap >= l.detector.Timeout() ? 1 : 0;
     l.Beat(gap);
   }
-  CHECK(surprises == 1);
+  CHECK(surprises <= 4);  // of 30: three to learn it, and five minutes sometimes hold only two
+}
+
+TEST_CASE("two outliers are forgotten within half a minute, and the third one isn't") {
+  Listener l;
+  l.Steady(100);
+  for (const int timeout_ms : {150, 150, 360}) {
+    l.Beat(Milliseconds(270));
+    l.Steady(1000);
+    CHECK(l.detector.Timeout() == Milliseconds(timeout_ms));
+  }
 }
 
 TEST_CASE("the timeout is longer than any gap that a jittery rhythm has shown in a while") {
