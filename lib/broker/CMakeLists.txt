@@ -2,7 +2,7 @@
 quorate_room(broker
   SOURCES affected_partitions.cc batch_walk.cc node_replicas.cc partition_table.cc
           broker_metrics.cc producer_snapshots.cc coordinator/coordinator_shard.cc coordinator/coordinator_shards.cc
-          coordinator/coordinator_loader.cc producer_budget.cc
+          coordinator/coordinator_loader.cc producer_budget.cc remote_requests.cc
           coordinator/node_transactions.cc coordinator/transaction_verifier.cc
           lifecycle/lifecycle.cc lifecycle/log_doubts.cc lifecycle/metadata_lease.cc lifecycle/strays.cc
           replication/fetch_session_client.cc replication/fetchers.cc replication/isr_keeper.cc

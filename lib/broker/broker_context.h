@@ -115,6 +115,7 @@ class FollowerStalls final : public partition::StallCounts {
 
 class MarkerSearches;
 class Partition;
+class RemoteRequests;
 
 // Callbacks from a partition to the broker-wide components, such as the replica fetchers. The hooks are set before the
 // first partition exists; each may be null.
@@ -157,6 +158,7 @@ struct BrokerContext {
   std::atomic<int32_t> recovery_epoch{0};        // see ReplicaOptions::recovery_epoch
   std::atomic<bool> awaits_registration{false};  // see Replicas::AwaitRegistration
   std::atomic<uint64_t> coordinator_bytes{0};    // the used part of ReplicasOptions::coordinator_state_bytes
+  std::shared_ptr<RemoteRequests> remote;        // null without a channel to other brokers
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
   // The time for every decision to delete something because of its age.

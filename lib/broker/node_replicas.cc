@@ -19,6 +19,7 @@
 #include "broker/lifecycle/strays.h"
 #include "broker/marker_search.h"
 #include "broker/partition_table.h"
+#include "broker/remote_requests.h"
 #include "broker/replicas.h"
 #include "broker/replication/fetchers.h"
 #include "broker/replication/isr_proposals.h"
@@ -270,6 +271,15 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
       std::bind_front(&LeaderCheck::Confirm, LeaderCheck(table_, dependencies_.metadata_barrier, context_->contact));
   context_->hooks.on_removed = CallWeakly(removed_, &RemovedReplicas::Add);
   if (dependencies_.channel != nullptr) {
+    context_->remote = std::make_shared<RemoteRequests>(
+        [clock = context_->clock, weak = std::weak_ptr(table_)]() -> std::optional<RemoteRequests::View> {
+          const std::shared_ptr<PartitionTable> table = weak.lock();
+          if (table == nullptr) return std::nullopt;
+          return {{clock->Now(), table->image()}};
+        },
+        [context = context_.get()](absl::Duration delay, Task task) {
+          context->executor->PostAt(context->clock->Now() + delay, std::move(task));
+        });
     fetchers_ = Fetchers::Make(context_, dependencies_.channel);
     context_->hooks.on_fetch = CallWeakly(fetchers_, &Fetchers::OnChange);
     wakeups_ = std::make_shared<Wakeups>(context_, dependencies_.channel);

@@ -3,7 +3,7 @@
 # The library also holds the six modules around node, because applications get all of them from quorate::node. As
 # libraries of their own, they would form a cycle with it, and each would instantiate the same templates again.
 quorate_room(node
-  SOURCES metadata_applier.cc publisher_hub.cc record_access.cc remote_requests.cc
+  SOURCES metadata_applier.cc publisher_hub.cc record_access.cc
           ../shards/hosted_shard.cc ../shards/lease_renewer.cc ../shards/messenger.cc
   COLD_SOURCES broker_role.cc broker_settings.cc kafka_plane.cc first_format.cc log_dirs.cc networks.cc node.cc
           node_impl.cc node_ports.cc status_board.cc

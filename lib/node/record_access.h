@@ -17,10 +17,10 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "base/mutex.h"
+#include "broker/remote_requests.h"
 #include "broker/replicas.h"
 #include "broker/replication/replica_channel.h"
 #include "client/local_node.h"
-#include "node/remote_requests.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 
@@ -119,7 +119,12 @@ class RecordAccess final : public client::LocalNode {
                           absl::FunctionRef<void(broker::ConsumerChannel*, NodeId)> send);
 
   const Parts parts_;
-  RemoteRequests remote_{this};
+  broker::RemoteRequests remote_{[this]() -> std::optional<broker::RemoteRequests::View> {
+                                   const std::optional<client::NodeView> view = View();
+                                   if (!view.has_value()) return std::nullopt;
+                                   return {{view->now, view->image}};
+                                 },
+                                 [this](absl::Duration delay, Task task) { PostAfter(delay, std::move(task)); }};
   Mutex mutex_;
   CondVar unused_;  // signalled when users_ reaches 0
   Running running_ QUORATE_GUARDED_BY(mutex_);

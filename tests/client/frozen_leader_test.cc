@@ -1,5 +1,7 @@
 // The in-process clients, on simulated time, while the broker that they use is frozen.
 #include <memory>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include "kafka/rpc_replica_channel.h"
@@ -81,6 +83,45 @@ TEST_CASE("M-80: a commit leaves a frozen coordinator") {
   REQUIRE(cluster.Await([&] { return coordinator_at(Other(first)) != first; }));
   cluster.executor().RunFor(absl::Milliseconds(1500));
   CHECK(commits == std::vector<absl::Status>(2));
+}
+
+TEST_CASE("M-80: a broker's verification leaves a frozen coordinator, and a marker a frozen leader") {
+  const bool freezes_coordinator = GENERATE(true, false);
+  CAPTURE(freezes_coordinator);
+  RecordsCluster cluster(3);
+  cluster.Configure([](NodeOptions& options) { options.broker.transaction_log_partitions = 1; });
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 3, 3).ok());
+  const auto complete = [&](auto call) {
+    std::optional<absl::Status> result;
+    call([&](absl::Status status) { result = std::move(status); });
+    REQUIRE(cluster.Await([&] { return result.has_value(); }));
+    REQUIRE(*result == absl::OkStatus());
+  };
+  std::unique_ptr<Producer> producer = cluster.MakeProducer(1, {.transactional_id = "t"});
+  complete([&](auto done) { producer->BeginTransaction(done); });
+  const int coordinator = cluster.Partition(1, "__transaction_state", 0)->leader.value();
+  const int32_t index = cluster.Partition(1, "orders", 0)->leader.value() == coordinator ? 1 : 0;
+  const int leader = cluster.Partition(1, "orders", index)->leader.value();
+  const int third = 6 - leader - coordinator;
+  producer = cluster.MakeProducer(third, {.transactional_id = "t"});
+  complete([&](auto done) { producer->BeginTransaction(done); });
+  const ProducerRecord record{.topic = "orders", .partition = index, .value = "v"};
+  if (!freezes_coordinator) REQUIRE(cluster.Send(*producer, record).ok());
+  cluster.executor().RunFor(absl::Milliseconds(500));  // the first probes show that the peers are near
+
+  const NodeId victim(freezes_coordinator ? coordinator : leader);
+  const FrozenBroker frozen(cluster, victim.value());
+  const Instant began = cluster.clock().Now();
+  if (!freezes_coordinator) {
+    complete([&](auto done) { producer->AbortTransaction(done); });
+    complete([&](auto done) { producer->BeginTransaction(done); });
+  }
+  Stored stored;
+  producer->Send(record, [&](auto result) { stored = std::move(result); });
+  REQUIRE(cluster.Await([&] { return stored.has_value(); }));
+  CHECK(stored->ok());
+  CHECK(cluster.clock().Now() - began < absl::Seconds(2));  // the shorter of the two requests' timeouts
 }
 
 }  // namespace

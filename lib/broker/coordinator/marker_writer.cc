@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "broker/remote_requests.h"
 #include "quorate/status.h"
 
 namespace quorate::broker {
@@ -117,11 +118,17 @@ void MarkerWriter::SendTo(NodeId leader, Topics topics, const std::shared_ptr<Jo
     return Write(request, [finish](const wire::WriteTxnMarkersResponse& response) { finish(&response); });
   }
   if (channel_ == nullptr) return finish(nullptr);
+  ReplicaChannel::Done<wire::WriteTxnMarkersResponse> done = [finish](const auto& received) {
+    finish(received.ok() ? received->response.get() : nullptr);
+  };
+  const auto& first = request.markers.front().topics.front();
+  const MetadataImagePtr image = table_->image();
+  if (const std::optional<TopicInfo> topic = image->FindTopic(first.name)) {
+    context_->remote->Watch({leader, {topic->id, first.partition_indexes.front()}, /*is_repeatable=*/true}, &done);
+  }
   channel_->WriteTxnMarkers(leader, std::make_shared<const wire::WriteTxnMarkersRequest>(std::move(request)),
                             kFirstMarkerTimeout * (1 << std::min(job->rounds, kMarkerTimeoutDoublingsMax)),
-                            [finish](const absl::StatusOr<Received<wire::WriteTxnMarkersResponse>>& received) {
-                              finish(received.ok() ? received->response.get() : nullptr);
-                            });
+                            std::move(done));
 }
 
 void MarkerWriter::AddPositions(Topics* topics) {

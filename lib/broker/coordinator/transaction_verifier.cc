@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "absl/strings/string_view.h"
+#include "broker/remote_requests.h"
 #include "wire/coordinator_key.h"
 
 namespace quorate::broker {
@@ -164,13 +165,14 @@ void TransactionVerifier::Ask(std::vector<Check> checks) {
   }
   auto request = std::make_shared<wire::AddPartitionsToTxnRequest>();
   request->transactions.push_back(std::move(add));
-  channel_->AddPartitionsToTxn(
-      log->leader, std::move(request), kVerificationTimeout,
+  ReplicaChannel::Done<wire::AddPartitionsToTxnResponse> done =
       [finish = std::move(finish)](const absl::StatusOr<Received<wire::AddPartitionsToTxnResponse>>& received) mutable {
         const bool has_result = received.ok() && received->response->error_code == wire::kNone &&
                                 !received->response->results_by_transaction.empty();
         finish(has_result ? VerdictsOf(received->response->results_by_transaction.front()) : PartitionVerdicts());
-      });
+      };
+  context_->remote->Watch({log->leader, {topic->id, index}, /*is_repeatable=*/true}, &done);
+  channel_->AddPartitionsToTxn(log->leader, std::move(request), kVerificationTimeout, std::move(done));
 }
 
 }  // namespace quorate::broker

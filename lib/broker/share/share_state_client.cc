@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "broker/remote_requests.h"
 #include "wire/coordinator_key.h"
 
 namespace quorate::broker {
@@ -26,16 +27,18 @@ NodeId ShareCoordinatorOf(const MetadataImage& image, absl::string_view group) {
 }
 
 void ShareStateClient::Send(wire::ShareGroupStateRequest request, Done done) const {
-  const NodeId coordinator = ShareCoordinatorOf(*table_->image(), request.group_id);
+  const MetadataImagePtr image = table_->image();
+  const NodeId coordinator = ShareCoordinatorOf(*image, request.group_id);
   if (coordinator == context_->options.self) return Serve(std::move(request), std::move(done));
   if (coordinator == kNoNode || channel_ == nullptr)
     return std::move(done)(ShareStateError(wire::kCoordinatorNotAvailable));
-  channel_->ShareGroupState(
-      coordinator, std::make_shared<const wire::ShareGroupStateRequest>(std::move(request)),
-      context_->options.share_write_timeout,
+  ReplicaChannel::Done<wire::ShareGroupStateResponse> finish =
       [done = std::move(done)](const absl::StatusOr<Received<wire::ShareGroupStateResponse>>& received) mutable {
         std::move(done)(received.ok() ? *received->response : ShareStateError(wire::kCoordinatorNotAvailable));
-      });
+      };
+  context_->remote->Watch({coordinator, *ShareStateLogOf(*image, request.group_id)}, &finish);
+  channel_->ShareGroupState(coordinator, std::make_shared<const wire::ShareGroupStateRequest>(std::move(request)),
+                            context_->options.share_write_timeout, std::move(finish));
 }
 
 void ShareStateClient::Serve(wire::ShareGroupStateRequest request, Done done) const {

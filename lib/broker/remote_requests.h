@@ -1,11 +1,11 @@
-// File: node/remote_requests.h
+// File: broker/remote_requests.h
 //
-// Tracks the requests that in-process producers and consumers have sent to other brokers, and ends those whose
+// Tracks the requests that a broker or its in-process clients have sent to other brokers, and ends those whose
 // partition has a new leader (M-80). They would otherwise wait at a frozen broker until their timeouts.
 //
 // Thread-safe.
-#ifndef QUORATE_NODE_REMOTE_REQUESTS_H_
-#define QUORATE_NODE_REMOTE_REQUESTS_H_
+#ifndef QUORATE_BROKER_REMOTE_REQUESTS_H_
+#define QUORATE_BROKER_REMOTE_REQUESTS_H_
 
 #include <functional>
 #include <memory>
@@ -15,10 +15,10 @@
 
 #include "base/mutex.h"
 #include "base/succession.h"
-#include "client/local_node.h"
+#include "quorate/environment.h"
 #include "quorate/metadata.h"
 
-namespace quorate::node {
+namespace quorate::broker {
 
 class RemoteRequests {
  public:
@@ -28,12 +28,19 @@ class RemoteRequests {
     bool is_repeatable = false;
   };
 
-  // The node's worker thread must end before this object does.
-  explicit RemoteRequests(client::LocalNode* node) : node_(node) {}
+  struct View {
+    Instant now;
+    MetadataImagePtr image;
+  };
+
+  // `view` returns nullopt once the node has stopped. The worker thread of `post_after` must end before this object
+  // does.
+  RemoteRequests(std::function<std::optional<View>()> view, std::function<void(absl::Duration, Task)> post_after)
+      : view_(std::move(view)), post_after_(std::move(post_after)) {}
 
   // Replaces `*done` by the callback for the broker's response. The original gets that response or an error, once.
   template <typename Response>
-  void Watch(const Destination& destination, client::LocalNode::Done<Response>* done) {
+  void Watch(const Destination& destination, absl::AnyInvocable<void(absl::StatusOr<Response>) &&>* done) {
     const auto raced = std::make_shared<RacedCallback<Response>>(std::move(*done));
     *done = [raced](absl::StatusOr<Response> response) { raced->Run(std::move(response)); };
     Add({destination, [raced] { return raced->taken(); }, [raced] { raced->Run(LeaderWasReplaced()); }});
@@ -51,13 +58,14 @@ class RemoteRequests {
 
   void Add(Request request);
   void Sweep();
-  static bool IsHopeless(const client::NodeView& view, Request* request);
+  static bool IsHopeless(const View& view, Request* request);
 
-  client::LocalNode* const node_;
+  const std::function<std::optional<View>()> view_;
+  const std::function<void(absl::Duration, Task)> post_after_;
   Mutex mutex_;
   std::vector<Request> requests_ QUORATE_GUARDED_BY(mutex_);  // a sweep is planned unless it is empty
 };
 
-}  // namespace quorate::node
+}  // namespace quorate::broker
 
-#endif  // QUORATE_NODE_REMOTE_REQUESTS_H_
+#endif  // QUORATE_BROKER_REMOTE_REQUESTS_H_

@@ -1,6 +1,6 @@
-#include "node/remote_requests.h"
+#include "broker/remote_requests.h"
 
-namespace quorate::node {
+namespace quorate::broker {
 namespace {
 
 // One periodic sweep is cheaper than a timer for each request.
@@ -14,7 +14,7 @@ void RemoteRequests::Add(Request request) {
     requests_.push_back(std::move(request));
     if (requests_.size() > 1) return;
   }
-  node_->PostAfter(kRemoteSweepInterval, [this] { Sweep(); });
+  post_after_(kRemoteSweepInterval, [this] { Sweep(); });
 }
 
 void RemoteRequests::Clear() {
@@ -23,7 +23,7 @@ void RemoteRequests::Clear() {
   forgotten.swap(requests_);
 }
 
-bool RemoteRequests::IsHopeless(const client::NodeView& view, Request* request) {
+bool RemoteRequests::IsHopeless(const View& view, Request* request) {
   const Destination& to = request->destination;
   const std::optional<PartitionInfo> info = view.image->FindPartition(to.partition.topic, to.partition.partition);
   const bool is_replaced = info.has_value() && info->leader != kNoNode && info->leader != to.broker;
@@ -43,7 +43,7 @@ void RemoteRequests::Sweep() {
   {
     const MutexLock lock(mutex_);
     // The view is taken under the lock, so that no request was routed by newer metadata.
-    const std::optional<client::NodeView> view = node_->View();
+    const std::optional<View> view = view_();
     if (!view.has_value()) return;
     for (Request& request : std::exchange(requests_, {})) {
       if (request.has_ended()) continue;
@@ -52,8 +52,8 @@ void RemoteRequests::Sweep() {
     }
     any_left = !requests_.empty();
   }
-  if (any_left) node_->PostAfter(kRemoteSweepInterval, [this] { Sweep(); });
+  if (any_left) post_after_(kRemoteSweepInterval, [this] { Sweep(); });
   for (const Request& request : hopeless) request.abandon();
 }
 
-}  // namespace quorate::node
+}  // namespace quorate::broker
