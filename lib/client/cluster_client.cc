@@ -35,6 +35,9 @@ constexpr absl::Duration kFirstProbeMax = absl::Seconds(1);
 // If there are several bootstrap servers, the client probes a server again after this much silence. A change that went
 // to a frozen server would have an unknown outcome. A busy client gets responses more often, so it sends no probes.
 constexpr absl::Duration kProbeAfterSilence = absl::Milliseconds(100);
+// The Server::patience of a change. A false alarm costs the change its outcome, so this covers a new connection with
+// TLS and a login between continents.
+constexpr absl::Duration kChangePatience = absl::Milliseconds(2500);
 constexpr absl::Duration kRetryBackoffMin = absl::Milliseconds(20);
 constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // Kafka's default retry.backoff.ms
 constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // caps the backoff that a server suggests
@@ -277,13 +280,14 @@ absl::Status ClusterClient::TryServers(const Route& route, Effect effect, const 
       any_responded |= server.ok();
       const Instant began = SystemClock()->Now();
       if (server.ok()) server = Resolve(route, WithPatience(*server, patience));
-      // Only a read leaves a frozen server early. The server could apply an abandoned change when it wakes up, and so
-      // undo a later change.
-      if (server.ok()) server->patience = effect == Effect::kNone ? patience : absl::InfiniteDuration();
+      if (server.ok()) server->patience = effect == Effect::kNone ? patience : std::max(patience, kChangePatience);
       const absl::Status status = server.ok() ? attempt(*server) : WithOutcome(server.status(), Outcome::kNotApplied);
       const bool timed_out = ReasonOf(status) == Reason::kDeadlineExceeded;
       if (bootstraps) first_server_ = timed_out || WasNotReached(status) ? (i + 1) % endpoints.size() : i;
       if (status.ok()) return status;
+      // A frozen server could apply an abandoned change when it wakes up, and so undo a later change. A repetition that
+      // succeeds would hide that from the caller.
+      if (effect != Effect::kNone && HasServerFrozen(status) && MayHaveApplied(status)) return status;
       if (!MayRepeat(status, effect) || (timed_out && SystemClock()->Now() >= deadline.at)) {
         return timed_out ? Explain(endpoints[i], status) : status;
       }
@@ -317,6 +321,7 @@ absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::v
   const auto send_batch = [&](Server server, const std::vector<Key>& batch) {
     // Give each broker at most a third of the timeout, so that a hung broker leaves time for the other brokers.
     if (effect != Effect::kOnce) server.deadline = std::min(deadline.at, SystemClock()->Now() + deadline.timeout / 3);
+    if (effect != Effect::kOnce) server.patience = kChangePatience;
     absl::StatusOr<Statuses<Key>> outcomes = send(server, batch);
     for (const Key& key : batch) {
       const absl::Status status = !outcomes.ok()            ? outcomes.status()

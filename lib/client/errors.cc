@@ -1,6 +1,7 @@
 #include "client/errors.h"
 
 #include "absl/strings/cord.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace quorate::client {
@@ -114,6 +115,14 @@ absl::Status MalformedResponse(absl::string_view problem) {
 }
 
 absl::Status MismatchedResponse() { return MalformedResponse("it doesn't match the request"); }
+
+absl::Status ServerFroze(Outcome outcome) {
+  return MakeError(Reason::kUnreachable, outcome, "the server has stopped responding");
+}
+
+bool HasServerFrozen(const absl::Status& status) {
+  return absl::EndsWith(status.message(), ServerFroze(Outcome::kUnknown).message());
+}
 
 absl::Status NodeStopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down"); }
 

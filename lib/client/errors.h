@@ -47,6 +47,9 @@ absl::Status WithOutcome(const absl::Status& status, Outcome outcome);
 
 absl::Status MalformedResponse(absl::string_view problem);
 absl::Status MismatchedResponse();
+// The error of a request that the client has abandoned at a silent server. The test also sees through WithContext.
+absl::Status ServerFroze(Outcome outcome);
+bool HasServerFrozen(const absl::Status& status);
 absl::Status NodeStopped();
 absl::Status NoBroker();
 

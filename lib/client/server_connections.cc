@@ -174,7 +174,7 @@ std::shared_ptr<ServerConnections::Flight> ServerConnections::Start(const Server
       if (flight->connection != nullptr) {
         idle_.emplace(address, std::exchange(flight->connection, nullptr));
       } else if (!response.ok()) {
-        response = MakeError(Reason::kUnreachable, OutcomeOf(response.status()), "the server has stopped responding");
+        response = ServerFroze(OutcomeOf(response.status()));
       }
       if (const auto known = probed_.find(address); known != probed_.end() && response.ok()) {
         known->second.last_response = SystemClock()->Now();

@@ -13,6 +13,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/cluster_client.h"
 #include "client/server_connections.h"
 #include "kafka/test_port.h"
 #include "quorate/admin_client.h"
@@ -471,6 +472,23 @@ TEST_CASE("A call moves on if the server that responded last has frozen", "[clie
     });
     CHECK(admin->DeleteTopics({"mail"}).status() == absl::OkStatus());
   }
+}
+
+TEST_CASE("A change ends as unknown, and isn't repeated, if its server freezes", "[client]") {
+  ScriptedBroker first, second;
+  first.Start();
+  second.Start();
+  ClusterClient cluster({.servers = {first.endpoint(), second.endpoint()}, .timeout = absl::Seconds(30)});
+  int attempts = 0;
+  const absl::Status status =
+      cluster.Retry(Route::Controller(), Effect::kIdempotent, cluster.NewDeadline(), [&](const Server& server) {
+        ++attempts;
+        const Freeze freeze((server.endpoint.port == first.endpoint().port ? first : second).threads());
+        return cluster.FetchBrokers(server).status();
+      });
+  CHECK(ReasonOf(status) == Reason::kUnreachable);
+  CHECK(OutcomeOf(status) == Outcome::kUnknown);
+  CHECK(attempts == 1);
 }
 
 TEST_CASE("A call of an admin.proto method gives up on a frozen server before its deadline", "[client]") {
