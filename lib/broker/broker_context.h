@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <limits>
 #include <map>
@@ -56,6 +57,15 @@ class PeerContact {
   void SetRedirectsClients(bool redirects) { redirects_clients_.store(redirects, std::memory_order_relaxed); }
   [[nodiscard]] bool redirects_clients() const { return redirects_clients_.load(std::memory_order_relaxed); }
 
+  // The round trip to the farthest broker that this one probes, or zero.
+  void SetRoundTrip(absl::Duration time) {
+    round_trip_micros_.store(static_cast<int32_t>(absl::ToInt64Microseconds(std::min(time, absl::Minutes(1)))),
+                             std::memory_order_relaxed);
+  }
+  [[nodiscard]] absl::Duration round_trip() const {
+    return absl::Microseconds(round_trip_micros_.load(std::memory_order_relaxed));
+  }
+
   // Records that the registered broker `from` has probed this broker.
   void OnProbe(NodeId from, Instant now) {
     const MutexLock lock(mutex_);
@@ -78,6 +88,7 @@ class PeerContact {
   std::atomic<bool> isolated_{false};
   std::atomic<bool> disk_hangs_{false};
   std::atomic<bool> redirects_clients_{false};
+  std::atomic<int32_t> round_trip_micros_{0};
   mutable Mutex mutex_;
   std::map<NodeId, Instant> probed_at_ QUORATE_GUARDED_BY(mutex_);
 };
@@ -105,10 +116,30 @@ class FollowerStalls final : public partition::StallCounts {
     return found == counts_.end() ? 0 : found->second;
   }
 
+  // Records a Fetch response. The kernel doesn't tell when it has arrived, so this assumes TCP at its slowest: one
+  // initial window per round trip. Short links get no allowance, which keeps their failover quick under load.
+  void OnSent(NodeId follower, uint64_t bytes, absl::Duration round_trip, const partition::SilenceBounds& bounds,
+              Clock* clock) {
+    constexpr uint64_t kWindowBytes = 16u << 10;
+    constexpr absl::Duration kLongLink = absl::Milliseconds(10);
+    if (bytes < kWindowBytes || round_trip < kLongLink) return;
+    const Instant now = clock->Now();
+    const MutexLock lock(mutex_);
+    Instant& until = in_transit_until_[follower];
+    until = std::min(std::max(until, now + bounds.min) + round_trip * static_cast<int64_t>(bytes / kWindowBytes),
+                     now + 2 * bounds.max);
+  }
+  [[nodiscard]] Instant InTransitUntil(NodeId follower) const override {
+    const MutexLock lock(mutex_);
+    const auto found = in_transit_until_.find(follower);
+    return found == in_transit_until_.end() ? Instant() : found->second;
+  }
+
  private:
   std::atomic<bool> has_any_{false};  // false while `counts_` is empty, so that callers can skip the lock
   mutable Mutex mutex_;
   std::map<NodeId, int> counts_ QUORATE_GUARDED_BY(mutex_);
+  std::map<NodeId, Instant> in_transit_until_ QUORATE_GUARDED_BY(mutex_);
 };
 
 // ---- Broker context -------------------------------------------------------------------------------------------------

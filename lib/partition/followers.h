@@ -66,6 +66,8 @@ class StallCounts {
   // Resets the count. Call it when the follower has stored new records of any partition.
   virtual void OnProgress(NodeId follower) = 0;
   [[nodiscard]] virtual int StallsOf(NodeId follower) const = 0;
+  // Returns until when records of any partition may still be on their way to the follower.
+  [[nodiscard]] virtual Instant InTransitUntil(NodeId follower) const = 0;
 };
 
 class Followers {

@@ -529,6 +529,13 @@ absl::Duration Leading::Shortened(absl::Duration time, const Follower& follower)
   return stalls == 0 ? time : time / (int64_t{1} << (2 * std::min(stalls, kStallsCountedMax)));
 }
 
+// Returns whether the round's records may still be crossing a long link, perhaps behind those of other partitions. The
+// other followers' pace says nothing about that, because each has its own link and its own queue.
+bool Leading::MayBeReceiving(const Follower& follower, Instant now) const {
+  if (options_.stalls == nullptr || follower.CannotAppend() || round_->waited >= options_.silence.max) return false;
+  return options_.stalls->StallsOf(follower.id) == 0 && now < options_.stalls->InTransitUntil(follower.id);
+}
+
 void Leading::ScheduleCheck(Instant now) {
   const absl::Duration usual = options_.silence.check_interval();
   absl::Duration interval = usual;
@@ -594,7 +601,7 @@ void Leading::CheckRound(Instant now, Effects* out) {
     if (!MayStall(follower, now, progress)) continue;
     // A follower that hasn't fetched yet gets twice the time, because it must learn of this leader and open its log.
     const absl::Duration limit = follower.end == kNoOffset ? std::min(2 * allowed, options_.silence.max) : allowed;
-    if (round_->waited < Shortened(limit, follower)) continue;
+    if (round_->waited < Shortened(limit, follower) || MayBeReceiving(follower, now)) continue;
     followers_.MarkStalled(now, follower.id);
     if (options_.stalls != nullptr && !follower.CannotAppend()) options_.stalls->OnStall(follower.id);
     round_->found_stall = true;

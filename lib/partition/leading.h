@@ -128,6 +128,7 @@ class Leading {
   [[nodiscard]] bool MayStall(const Follower& follower, Instant now, const RoundProgress& progress) const;
   [[nodiscard]] absl::Duration Shortened(absl::Duration time, const Follower& follower) const;
   void ScheduleCheck(Instant now);
+  [[nodiscard]] bool MayBeReceiving(const Follower& follower, Instant now) const;
   void TrackRound(Instant now);
   void CheckRound(Instant now, Effects* out);
 

@@ -20,6 +20,10 @@ namespace {
 constexpr size_t kProbeTargetsMax = 4;
 // The timeout for reporting a silent target to the controller. It is short, because the controller may hang too.
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
+// A request on a new connection takes seven round trips with TLS and a SCRAM login. One more is the margin.
+constexpr int kConnectRoundTrips = 8;
+constexpr absl::Duration kRoundTripMax = absl::Milliseconds(300);    // assumed until a target has responded
+constexpr absl::Duration kRoundTripRiseMax = absl::Milliseconds(1);  // per probe, so that a hiccup doesn't count
 constexpr absl::Duration kSilenceLogInterval = absl::Seconds(30);
 constexpr absl::Duration kShortLagTimeMax = absl::Seconds(5);
 // This broker considers itself isolated once this many consecutive checks have found all targets silent. The first such
@@ -69,6 +73,12 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
   });
   others.resize(std::min(others.size(), kProbeTargetsMax));
   return others;
+}
+
+// Any probe may have to open a connection, which between continents takes longer than the shortest timeout.
+absl::Duration BrokerProbes::TimeoutOf(const Target& target, Instant now) const {
+  const absl::Duration connecting = kConnectRoundTrips * target.round_trip.value_or(kRoundTripMax);
+  return std::max(target.timeout.Get(now, parts_.bounds), std::min(connecting, parts_.bounds.max));
 }
 
 // Returns true if this broker needn't report the suspected target `broker`. Two conditions must hold:
@@ -123,10 +133,12 @@ void BrokerProbes::Check(Instant due) {
   std::vector<const BrokerInfo*> to_report;
   std::vector<NodeId> to_log;
   size_t silent = 0;
+  absl::Duration round_trip;
   for (const BrokerInfo* broker : chosen) {
     Target& target = targets_[broker->id];
     target.epoch = broker->epoch;
-    if (target.silence >= std::max(target.timeout.Get(now, parts_.bounds), own_timeout_.Get(now, parts_.bounds))) {
+    round_trip = std::max(round_trip, target.round_trip.value_or(absl::ZeroDuration()));
+    if (target.silence >= std::max(TimeoutOf(target, now), own_timeout_.Get(now, parts_.bounds))) {
       target.suspected = true;
     }
     target.silence += parts_.bounds.check_interval();
@@ -138,6 +150,7 @@ void BrokerProbes::Check(Instant due) {
     target.log_again_at = now + kSilenceLogInterval;
     to_log.push_back(broker->id);
   }
+  parts_.contact->SetRoundTrip(round_trip);
   const bool is_lonely = silent > 0 && silent == chosen.size();
   lonely_checks_ = is_lonely ? std::min(lonely_checks_ + 1, kLonelyChecksUntilIsolated) : 0;
   parts_.contact->SetIsolated(lonely_checks_ == kLonelyChecksUntilIsolated);
@@ -170,7 +183,9 @@ void BrokerProbes::OnProbed(NodeId broker, Instant sent_at, bool responded) {
   const Instant now = parts_.clock->Now();
   // Ignore a suspected target's response if it took longer than the timeout. The target stays suspected, and its
   // timeout doesn't grow.
-  if (target.suspected && now - sent_at > target.timeout.Get(now, parts_.bounds)) return;
+  if (target.suspected && now - sent_at > TimeoutOf(target, now)) return;
+  target.round_trip =
+      std::min({now - sent_at, target.round_trip.value_or(kRoundTripMax) + kRoundTripRiseMax, kRoundTripMax});
   target.timeout.Observe(now, std::min(now - sent_at, parts_.bounds.min / 2));
   target.silence = absl::ZeroDuration();
   target.suspected = false;
@@ -185,7 +200,8 @@ void BrokerProbes::SendReport(const BrokerInfo& broker, BrokerEpoch own_epoch) {
   request.silent = true;
   CallContext context;
   context.as_node = true;
-  context.deadline = parts_.clock->Now() + kSilenceReportTimeout;
+  context.deadline =
+      parts_.clock->Now() + std::max(kSilenceReportTimeout, kConnectRoundTrips * parts_.contact->round_trip());
   parts_.requests->Call(
       request, context,
       [weak = weak_from_this(), id = broker.id](const absl::StatusOr<controller::BrokerGoneResponse>& response) {

@@ -17,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -62,6 +63,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
     BrokerEpoch epoch = kNoBrokerEpoch;
     absl::Duration silence;  // time since the broker last responded to a probe in time
     partition::AdaptiveTimeout timeout;
+    std::optional<absl::Duration> round_trip;  // follows the quickest recent probes
     bool probing = false;
     bool reporting = false;
     bool suspected = false;
@@ -69,6 +71,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
   };
 
   [[nodiscard]] std::vector<const BrokerInfo*> ChooseTargets(const MetadataImage& image) const;
+  [[nodiscard]] absl::Duration TimeoutOf(const Target& target, Instant now) const;
   [[nodiscard]] bool IsLeftToLagTimeout(NodeId broker, Instant now) const;
   bool CheckOwnDisk(bool has_probe_targets);  // returns false if this broker's disk hangs
   void ScheduleCheck(Instant now) QUORATE_REQUIRES(mutex_);

@@ -65,11 +65,13 @@ class Relay:
 class LinkedNodes(Nodes):
     """Nodes that reach each other only through relays. Clients connect directly."""
 
+    relay = Relay
+
     def __init__(self, program: str, folder: Path, settings: dict[str, object]) -> None:
         super().__init__(program, folder, settings)
         self.internal_ports = dict(zip(IDS, free_ports(len(IDS)), strict=True))
-        self.broker_relays = {node: Relay(port) for node, port in self.internal_ports.items()}
-        self.controller_relays = {node: Relay(port) for node, port in self.controller_ports.items()}
+        self.broker_relays = {node: self.relay(port) for node, port in self.internal_ports.items()}
+        self.controller_relays = {node: self.relay(port) for node, port in self.controller_ports.items()}
 
     def config(self, node: int) -> dict[str, object]:
         def listeners(internal: int, controller: int) -> str:

@@ -183,6 +183,7 @@ TEST_CASE("A leader that hears from no other node fails a waiting write within t
   options.idempotence = false;  // without idempotence, the producer doesn't retry
   const std::unique_ptr<Producer> producer = cluster.MakeProducer(leader, options);
   REQUIRE(cluster.Send(*producer, record).ok());
+  cluster.executor().RunFor(absl::Milliseconds(500));  // the first probes show that the peers are near
 
   cluster.Crash(Other(leader));
   cluster.Crash(Other(Other(leader)));

@@ -193,6 +193,10 @@ void FetchSession::ArmTimer() {
 
 void FetchSession::SendResponse() {
   QUORATE_INVARIANT(request_.has_value() && reading_ == nullptr, "request=", number_);
+  if (const NodeId follower = params().follower; follower != kNoNode) {
+    context_->stalls->OnSent(follower, response_bytes_, context_->contact->round_trip(), context_->options.silence,
+                             context_->clock);
+  }
   wire::FetchResponse response = MakeResponse();
   Call request = EndRequest();
   const bool is_last = request.session_id == 0;
