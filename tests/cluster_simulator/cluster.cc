@@ -7,6 +7,7 @@ namespace quorate::cluster_simulator {
 
 Cluster::Cluster(const Plan& plan, const RunOptions& options)
     : plan_(plan), scheduler_(~plan.seed), report_(&scheduler_, options), network_(&scheduler_, plan.latency) {
+  if (plan.distance.has_value()) network_.SetDistance(*plan.distance);
   for (int id = 1; id <= plan.nodes(); ++id) {
     machines_.push_back(std::make_unique<Machine>(id, plan, &scheduler_, &network_, &metadata_, &shards_, &report_));
   }

@@ -127,7 +127,10 @@ std::unique_ptr<Executor> Machine::MakeSerial(absl::string_view name) {
                         name == "quorate-sync" || name == "quorate-copy";
   const bool for_metadata = name == "quorate-log" || name == "quorate-vote" || name == "quorate-prepare";
   const bool waits_for_disk = for_data || (for_metadata && !options_.is_controller);
-  const Gate* const gate = name == "quorate-plane" ? &plane_gate_ : waits_for_disk ? &disk_gate_ : &process_gate_;
+  const Gate* gate = for_metadata ? &metadata_gate_ : &process_gate_;
+  if (waits_for_disk) gate = &disk_gate_;
+  if (name == "quorate-plane") gate = &plane_gate_;
+  if (name == "quorate-apply" || name == "quorate-image") gate = &apply_gate_;
   return std::make_unique<Lane>(scheduler_, gate, clock_rate_);
 }
 
@@ -279,6 +282,12 @@ void Machine::RollBackRecords(const Backup& earlier) {
   disk_.RollBackRecords(earlier.disk);
   shard_logs_ = earlier.shard_logs;
   shards_->OnWritesForgotten(options_.id);
+}
+
+void Machine::SlowDown(Slowness part, absl::Duration lag) {
+  if (part == Slowness::kDataDisk) disk_gate_.lag = lag;
+  if (part == Slowness::kMetadataDisk) metadata_gate_.lag = lag;
+  if (part == Slowness::kStateMachine) apply_gate_.lag = lag;
 }
 
 void Machine::FailDisk(std::optional<size_t> directory) {

@@ -71,6 +71,8 @@ class Machine final : private Clock, private ExecutorFactory {
   void StarveDataPlane() { plane_gate_.closed = true; }
   void HangDisk() { disk_gate_.closed = true; }
   void SlowDisk(absl::Duration delay_max) { disk_gate_.delay_nanos_max = absl::ToInt64Nanoseconds(delay_max); }
+  // Each task of that part takes `lag`, for good.
+  void SlowDown(Slowness part, absl::Duration lag);
   // These two faults hit one data directory, or all.
   void FailDisk(std::optional<size_t> directory);
   void FillDisk(std::optional<size_t> directory);
@@ -138,6 +140,8 @@ class Machine final : private Clock, private ExecutorFactory {
   Gate process_gate_;
   Gate disk_gate_;
   Gate plane_gate_{.outer = &process_gate_};
+  Gate metadata_gate_{.outer = &process_gate_};
+  Gate apply_gate_{.outer = &process_gate_};
   ClockRate clock_rate_;
   ShardLogs shard_logs_;  // in the first data directory
   absl::Duration wall_offset_;

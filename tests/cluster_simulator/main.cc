@@ -23,6 +23,7 @@ constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,.
   --shares            add a share group
   --shares-only       the same without the checks that follow the group's, which is quicker
   --moves             move replicas between their brokers' directories, and interrupt the moves
+  --far               instead of faults: long and narrow links, with large writes or one slow part
   --trace             print events, client results and the nodes' log lines
   --shrink            remove the events that a failure doesn't need
   --with KIND,...     run only the seeds that have one of these events
@@ -42,6 +43,7 @@ struct Arguments {
   bool shares = false;
   bool shares_only = false;
   bool moves = false;
+  bool far = false;
   bool shrink = false;
   bool twice = false;
   bool counts = false;
@@ -64,6 +66,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
                                                  {"--shares", &arguments.shares},
                                                  {"--shares-only", &arguments.shares_only},
                                                  {"--moves", &arguments.moves},
+                                                 {"--far", &arguments.far},
                                                  {"--shrink", &arguments.shrink},
                                                  {"--twice", &arguments.twice},
                                                  {"--counts", &arguments.counts}};
@@ -86,6 +89,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
 }
 
 Plan PlanOf(uint64_t seed, const Arguments& arguments) {
+  if (arguments.far) return DrawFarPlan(seed);
   Plan plan = DrawPlan(seed);
   if (arguments.shards || arguments.shards_only) AddShards(&plan);
   if (arguments.shards_only) plan.has_kafka_clients = plan.transactions = false;

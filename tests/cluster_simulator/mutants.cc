@@ -17,6 +17,8 @@ bool HasLongTimeouts(const Plan& plan) {
   return IsReplicated(plan) && plan.options.broker.replica_lag_time_max >= absl::Seconds(10) &&
          plan.options.broker_session_timeout >= absl::Seconds(9);
 }
+bool HasNoSlowPart(const Plan& plan) { return plan.distance->slowness == Slowness::kNone; }
+bool HasSlowDataDisk(const Plan& plan) { return plan.distance->slowness == Slowness::kDataDisk; }
 bool ReadsFromDisk(const Plan& plan) { return plan.options.broker.tail_bytes <= 4096; }
 bool ReplicasReadFromDisk(const Plan& plan) { return IsReplicated(plan) && ReadsFromDisk(plan); }
 bool DedicatedReadFromDisk(const Plan& plan) { return IsDedicated(plan) && ReadsFromDisk(plan); }
@@ -148,6 +150,14 @@ std::vector<Mutant> AllMutants() {
       {"P-06", "a follower acknowledges records it hasn't flushed", loses, power_losses},
       {"P-09", "a follower doesn't track producer state", {"exactly-once", "in-sequence"}, leader_changes},
       {"P-11", "a follower omits LastFetchedEpoch and keeps divergent records", {"durable", "rejoins"}, failovers},
+      {"P-12",
+       "a follower counts as stalled while its records cross a long link",
+       {"keeps-leaders"},
+       {.suits = HasNoSlowPart, .events = {}, .far = true}},
+      {"P-13",
+       "a slow follower stays in the ISR for as long as it fetches",
+       {"keeps-pace"},
+       {.suits = HasSlowDataDisk, .events = {}, .far = true}},
       {"O-01",
        "a successor waits only half a lease",
        {"one-owner"},
@@ -202,7 +212,7 @@ std::vector<Mutant> AllMutants() {
 }
 
 std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
-  Plan plan = DrawBasicPlan(seed);
+  Plan plan = focus.far ? DrawFarPlan(seed) : DrawBasicPlan(seed);
   if (!focus.suits(plan)) return std::nullopt;
   const std::vector<Event> drawn = std::exchange(plan.events, {});
   for (const Focus::Step& step : focus.events) {

@@ -26,6 +26,7 @@ struct Focus {
   bool shards = false;
   bool shares = false;
   bool moves = false;
+  bool far = false;  // the plans of --far, even without --focused
 };
 
 struct Mutant {

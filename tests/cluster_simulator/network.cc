@@ -1,5 +1,6 @@
 #include "cluster_simulator/network.h"
 
+#include <variant>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -27,6 +28,10 @@ bool IsMarker(absl::string_view method, absl::string_view payload) {
   return method == kafka::kKafkaCall && ApiKeyOf(payload) == wire::ApiKey::kWriteTxnMarkers;
 }
 
+std::string KindOfCall(absl::string_view method, absl::string_view payload) {
+  return std::string(method == kafka::kKafkaCall ? payload.substr(0, sizeof(int16_t)) : method);
+}
+
 absl::Status Refused(const Endpoint& to) {
   return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
                    absl::StrCat("can't connect to ", to.Address(), ": Connection refused"));
@@ -39,11 +44,17 @@ absl::Status Refused(const Endpoint& to) {
 class PeerRelay final : public PeerHandler {
  public:
   PeerRelay(std::unique_ptr<Transport> transport, Scheduler* scheduler, const Gate* gate,
-            absl::AnyInvocable<bool(int)> hears)
-      : hears_(std::move(hears)), lane_(scheduler, gate), transport_(std::move(transport)) {}
+            absl::AnyInvocable<bool(int)> hears, Wires* wires, int host)
+      : scheduler_(scheduler),
+        wires_(wires),
+        host_(host),
+        hears_(std::move(hears)),
+        lane_(scheduler, gate),
+        transport_(std::move(transport)) {}
 
   void OnMessage(Message message) override {
     if (!hears_(message.from.id.value())) return;
+    if (wires_ != nullptr) return Carry(std::move(message));
     Relay([this, message = std::move(message)]() mutable { handler_->OnMessage(std::move(message)); });
   }
   void OnPeerDisconnected(NodeId peer) override {
@@ -61,6 +72,27 @@ class PeerRelay final : public PeerHandler {
   Transport& transport() { return *transport_; }
 
  private:
+  // Like the TCP transport, this reports the parts of a message that takes long.
+  void Carry(Message message) {
+    constexpr absl::Duration kPartInterval = absl::Milliseconds(20);
+    size_t bytes = 100;
+    if (const auto* response = std::get_if<FetchResponse>(&message.body)) {
+      for (const Batch& batch : response->batches) bytes += batch.size();
+    }
+    const auto [first, last] = wires_->Send(scheduler_->Now(), message.from.id.value(), host_,
+                                            message.IsResponse() ? "raft response" : "raft", bytes, /*dials=*/false);
+    const int64_t parts = (last - first) / kPartInterval;
+    for (int64_t i = 0; i < parts; ++i) {
+      const PeerMessagePart part{message.from.id, message.from_incarnation, message.IsResponse(),
+                                 bytes / static_cast<size_t>(parts)};
+      lane_.PostAt(first + i * kPartInterval, [this, part] {
+        if (handler_ != nullptr) handler_->OnPeerMessagePart(part);
+      });
+    }
+    lane_.PostAt(last, [this, message = std::move(message)]() mutable {
+      if (handler_ != nullptr) handler_->OnMessage(std::move(message));
+    });
+  }
   void Relay(Task task) {
     if (handler_ == nullptr) return;
     lane_.Post([this, task = std::move(task)]() mutable {
@@ -68,6 +100,9 @@ class PeerRelay final : public PeerHandler {
     });
   }
 
+  Scheduler* const scheduler_;
+  Wires* const wires_;
+  const int host_;
   absl::AnyInvocable<bool(int)> hears_;
   PeerHandler* handler_ = nullptr;
   Lane lane_;
@@ -84,7 +119,8 @@ class Network::PeerTransport final : public Transport {
         host_(host),
         relay_(std::make_unique<PeerRelay>(
             network->peers_->MakeTransport(self), network->scheduler_, gate,
-            [network, host](int from) { return network->LinkOf(from, host) != Link::kDropping; })) {}
+            [network, host](int from) { return network->LinkOf(from, host) != Link::kDropping; }, network->wires_.get(),
+            host)) {}
   ~PeerTransport() override { Stop(); }
 
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
@@ -174,8 +210,12 @@ class Network::Client final : public RpcClient {
     const Executor::TimerId timer = lane_.PostAt(network->scheduler_->Now() + timeout, [network, id] {
       network->Complete(id, MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "no response in time"));
     });
-    network->calls_[id] = {this, host_, -1, timer, std::move(done), network->DelayOf(host_, method, payload)};
-    const absl::Duration delay = network->latency_ + network->DelayOf(host_, method, payload);
+    const std::string kind = KindOfCall(method, payload);
+    network->calls_[id] = {this,    host_, -1, timer, std::move(done), network->DelayOf(host_, method, payload),
+                           nullptr, kind};
+    const absl::Duration delay =
+        network->TravelTime(host_, HostOf(to), kind, payload.size(), method == kafka::kKafkaCall) +
+        network->DelayOf(host_, method, payload);
     if (network->hosts_[host_] != HostState::kRunning) return;
     const bool stalls = network->Stalls(host_, method, payload);
     RpcRequest request{{}, std::move(payload), timeout, absl::StrCat("node-", host_)};
@@ -258,9 +298,8 @@ void Network::StallRequests(absl::Duration span, uint64_t seed) {
 // Only some kinds of requests stall, so that the cluster moves on while they wait.
 bool Network::Stalls(int from, absl::string_view method, absl::string_view payload) {
   if (from == kClientHost || !stalls()) return false;
-  const bool is_kafka = method == kafka::kKafkaCall;
   const bool is_marker = IsMarker(method, payload);
-  const std::string kind(is_kafka ? payload.substr(0, sizeof(int16_t)) : method);
+  const std::string kind = KindOfCall(method, payload);
   return stalled_kinds_.try_emplace(kind, is_marker || random_.Below(3) == 0).first->second && random_.Below(3) == 0;
 }
 
@@ -279,6 +318,12 @@ int Network::Resolve(int from, const Endpoint& to) {
 absl::Duration Network::DelayOf(int from, absl::string_view method, absl::string_view payload) const {
   if (delay_ == nullptr || from == kClientHost || method != kafka::kKafkaCall) return absl::ZeroDuration();
   return delay_(ApiKeyOf(payload));
+}
+
+absl::Duration Network::TravelTime(int from, int to, const std::string& connection, size_t bytes, bool dials) {
+  if (wires_ == nullptr || from == kClientHost || to == kClientHost) return latency_;
+  const Instant now = scheduler_->Now();
+  return latency_ + (wires_->Send(now, from, to, connection, bytes, dials).last_byte - now);
 }
 
 Link Network::LinkOf(int from, int to) const {
@@ -337,9 +382,14 @@ void Network::DeliverAbandoned(Packet packet) {
 
 void Network::Respond(uint64_t call, int host, absl::StatusOr<std::string> response) {
   const auto known = calls_.find(call);
-  const absl::Duration delay =
-      known == calls_.end() ? absl::ZeroDuration() : std::exchange(known->second.response_delay, {});
-  scheduler_->After(latency_ + delay, [this, call, host, response = std::move(response)]() mutable {
+  absl::Duration delay = latency_;
+  if (known != calls_.end()) {
+    PendingCall& caller = known->second;
+    delay =
+        std::exchange(caller.response_delay, {}) +
+        TravelTime(host, caller.from, caller.kind + " response", response.ok() ? response->size() : 0, /*dials=*/false);
+  }
+  scheduler_->After(delay, [this, call, host, response = std::move(response)]() mutable {
     const auto pending = calls_.find(call);
     if (pending == calls_.end()) return;
     if (LinkOf(host, pending->second.from) == Link::kDropping) {

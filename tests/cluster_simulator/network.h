@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "cluster_simulator/scheduler.h"
+#include "cluster_simulator/wires.h"
 #include "quorate/node.h"
 #include "wire/api.h"
 
@@ -45,6 +46,8 @@ class Network {
 
   // Returns the network interface for one process. The process's handlers and callbacks wait while `gate` is closed.
   std::shared_ptr<NodeNetwork> Attach(int host, const Gate* gate);
+  // Makes the bytes between nodes take time. Call it before the nodes start.
+  void SetDistance(const Distance& distance) { wires_ = std::make_unique<Wires>(distance); }
   void SetHostState(int host, HostState state);
   void SetLink(int from, int to, Link link);
   // Also ends the two faults below.
@@ -90,6 +93,7 @@ class Network {
     RpcReply done;
     absl::Duration response_delay = {};
     std::optional<Connection>* connection = nullptr;  // the client's, once the request has arrived
+    std::string kind = {};                            // each kind of request has its own connection on the wires
   };
 
   [[nodiscard]] Link LinkOf(int from, int to) const;
@@ -100,12 +104,14 @@ class Network {
   void DeliverAbandoned(Packet packet);
   void Respond(uint64_t call, int host, absl::StatusOr<std::string> response);
   void Complete(uint64_t call, absl::StatusOr<std::string> response);
+  absl::Duration TravelTime(int from, int to, const std::string& connection, size_t bytes, bool dials);
   void ResetCallsTo(int host);
   [[nodiscard]] absl::Duration DelayOf(int from, absl::string_view method, absl::string_view payload) const;
 
   Scheduler* const scheduler_;
   const absl::Duration latency_;
   const std::unique_ptr<InProcessNetwork> peers_;
+  std::unique_ptr<Wires> wires_;  // null if bytes take no time
   std::map<int, HostState> hosts_;
   std::map<std::pair<int, int>, Link> links_;
   std::map<std::pair<int, uint16_t>, Listener*> listeners_;  // by host and port

@@ -161,6 +161,22 @@ Plan DrawPlan(uint64_t seed) {
   return plan;
 }
 
+Plan DrawFarPlan(uint64_t seed) {
+  using enum Slowness;
+  Xoshiro random(seed * 0x9e3779b97f4a7c15 + 7);
+  Plan plan;
+  plan.seed = seed;
+  plan.latency = absl::Microseconds(50);
+  Distance& distance = plan.distance.emplace();
+  distance.round_trip = PickMillis(random, {2, 30, 30, 150, 150, 300});
+  const bool is_narrow = distance.round_trip > absl::Milliseconds(2) && random.Below(3) != 0;
+  distance.bytes_per_second = is_narrow ? 1'250'000 : 12'500'000;
+  distance.handshakes = Pick(random, {2, 6});
+  distance.slowness = Pick(random, {kNone, kNone, kNone, kDataDisk, kMetadataDisk, kStateMachine});
+  distance.wide_node = Pick(random, {0, 1, 2, 3});
+  return plan;
+}
+
 void AddShards(Plan* plan) {
   using enum EventKind;
   Xoshiro random(plan->seed * 0x9e3779b97f4a7c15 + 6);
@@ -253,6 +269,12 @@ Plan DrawBasicPlan(uint64_t seed) {
 std::string Describe(const Event& event) { return absl::StrCat(NameOf(event.kind), "(", event.node, ")"); }
 
 std::string Describe(const Plan& plan) {
+  if (const std::optional<Distance>& far = plan.distance; far.has_value()) {
+    static constexpr std::array<absl::string_view, 4> kSlow = {"none", "data-disk", "metadata-disk", "state-machine"};
+    return absl::StrCat("round-trip=", absl::FormatDuration(far->round_trip), " bytes/s=", far->bytes_per_second,
+                        " wide=", far->wide_node, " handshakes=", far->handshakes,
+                        " slow=", kSlow[static_cast<size_t>(far->slowness)]);
+  }
   static constexpr std::array<absl::string_view, 3> kShapes = {"single", "combined", "dedicated"};
   static constexpr std::array<absl::string_view, 3> kSetups = {"", " auto-join", " static"};
   std::string text = absl::StrCat(

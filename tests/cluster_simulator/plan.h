@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -108,6 +109,17 @@ struct Event {
   absl::Duration after = {};  // the time until the next event
 };
 
+enum class Slowness : uint8_t { kNone, kDataDisk, kMetadataDisk, kStateMachine };
+
+// The world of a seed of --far (far_cluster.h).
+struct Distance {
+  absl::Duration round_trip;
+  int64_t bytes_per_second = 0;
+  int handshakes = 0;  // the round trips that open a connection for Kafka's requests
+  Slowness slowness = Slowness::kNone;
+  int wide_node = 0;  // the links to this node have ten times the bandwidth
+};
+
 struct Plan {
   uint64_t seed = 0;
   Shape shape = Shape::kCombined;
@@ -129,6 +141,7 @@ struct Plan {
   bool supervised = false;     // a halted node restarts within a second, even while its fault lasts
   VoterSetup voter_setup = VoterSetup::kInitialControllers;
   bool founding_needs_all = false;  // quorate.quorum.founding=all
+  std::optional<Distance> distance;
 
   [[nodiscard]] int brokers() const { return shape == Shape::kSingle ? 1 : 3; }
   [[nodiscard]] int nodes() const { return shape == Shape::kDedicated ? 4 : brokers(); }
@@ -139,6 +152,8 @@ struct Plan {
 Plan DrawPlan(uint64_t seed);
 // The same without the events after kHeal.
 Plan DrawBasicPlan(uint64_t seed);
+// Three combined nodes with default settings and a `distance`, and no events.
+Plan DrawFarPlan(uint64_t seed);
 // Sets `shards`, and inserts the events.
 void AddShards(Plan* plan);
 // Sets `shares`, and draws the settings of share groups.

@@ -90,7 +90,7 @@ void Lane::ScheduleTurn() {
   constexpr int64_t kClosedPollNanos = 50'000'000;
   const int64_t bound = gate_->IsClosed() ? kClosedPollNanos : gate_->delay_nanos_max;
   const auto delay = static_cast<int64_t>(scheduler_->random().Next() % static_cast<uint64_t>(bound));
-  turn_ = scheduler_->PostAt(Instant::FromNanos(scheduler_->Now().nanos() + delay), [this] { RunTurn(); });
+  turn_ = scheduler_->PostAt(Instant::FromNanos(scheduler_->Now().nanos() + delay) + gate_->lag, [this] { RunTurn(); });
 }
 
 void Lane::RunTurn() {

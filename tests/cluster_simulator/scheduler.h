@@ -60,6 +60,7 @@ struct Gate {
   bool closed = false;
   int64_t delay_nanos_max = 20'000;  // the longest delay before a task
   const Gate* outer = nullptr;       // a closed outer gate closes this one, too
+  absl::Duration lag = {};           // is added to each delay
 
   [[nodiscard]] bool IsClosed() const { return closed || (outer != nullptr && outer->closed); }
 };

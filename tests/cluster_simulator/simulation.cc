@@ -10,6 +10,7 @@
 #include "cluster_simulator/directory_moves.h"
 #include "cluster_simulator/disasters.h"
 #include "cluster_simulator/events.h"
+#include "cluster_simulator/far_cluster.h"
 #include "cluster_simulator/fencing.h"
 #include "cluster_simulator/health.h"
 #include "cluster_simulator/repairs.h"
@@ -545,7 +546,12 @@ Verdict Simulate(const Plan& plan, const RunOptions& options) {
   SetInvariantHook([](const char* text) {
     if (current_report != nullptr) current_report->Violate("invariant", text);
   });
-  return Simulation(plan, options).Run();
+  if (!plan.distance.has_value()) return Simulation(plan, options).Run();
+  Cluster cluster(plan, options);
+  current_report = &cluster.report();
+  RunFarCluster(cluster);
+  current_report = nullptr;
+  return cluster.report().verdict();
 }
 
 Plan Shrink(Plan plan, const RunOptions& options, const std::string& property) {
