@@ -2,11 +2,17 @@
 
 #include <unistd.h>
 
+#include <atomic>
+#include <cstdlib>
 #include <iostream>
 #include <mutex>
 
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
+#include "callers.h"
 #include "member_faults.h"
+#include "member_settings.h"
 #include "member_trace.h"
 #include "quorate/quorum_node.h"
 #include "quorate/status.h"
@@ -16,6 +22,15 @@
 
 namespace quorate::bench {
 namespace {
+
+struct MemberOptions {
+  ClusterId cluster_id;
+  ReplicaKey self;
+  std::vector<Voter> voters;
+  uint16_t port = 0;  // behind a relay, not that of the voter set
+  std::string directory = "data";
+  MemberSettings settings;
+};
 
 // Every line with the time that the parent's figures are on: to see where the milliseconds of a trial went.
 class StderrSink final : public LogSink {
@@ -30,8 +45,10 @@ class StderrSink final : public LogSink {
 class FirstOfEpoch final : public StateMachine {
  public:
   explicit FirstOfEpoch(MemberTrace* trace) : trace_(trace) {}
+  void set_apply_ms(double each) { apply_ms_ = each; }
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     for (const CommittedRecord& record : records) {
+      if (const double ms = apply_ms_; ms > 0) absl::SleepFor(absl::Milliseconds(ms));
       if (record.epoch == epoch_) continue;
       epoch_ = record.epoch;
       // Who proposed it says "acked" in a moment, and one waking of the parent is enough.
@@ -47,6 +64,7 @@ class FirstOfEpoch final : public StateMachine {
  private:
   MemberTrace* const trace_;
   Epoch epoch_{-1};
+  std::atomic<double> apply_ms_{0};
 };
 
 int FailMember(const absl::Status& status) {
@@ -56,8 +74,8 @@ int FailMember(const absl::Status& status) {
 
 class Member {
  public:
-  explicit Member(const MemberOptions& options)
-      : options_(options), disk_(PosixFileSystem()), observer_(&trace_), state_machine_(&trace_) {}
+  Member(const MemberOptions& options, MemberPort* port)
+      : options_(options), port_(port), disk_(PosixFileSystem()), observer_(&trace_), state_machine_(&trace_) {}
 
   absl::Status Start();
   void Run();
@@ -68,9 +86,13 @@ class Member {
   void OnLeadership(const Leadership& leadership);
   void Call(Epoch epoch);
   void SayWhenReady();
-  void Obey(const std::string& command);
+  void Obey(const std::string& line);
+  void Read(const Callers::Done& done);
+  void Write(std::optional<Epoch> epoch, const Callers::Done& done);
+  void Rest();
 
   const MemberOptions options_;
+  MemberPort* const port_;
   MemberTrace trace_{STDOUT_FILENO};
   StallingFileSystem disk_;
   RoleObserver observer_;
@@ -81,9 +103,22 @@ class Member {
   std::unique_ptr<TcpListener> listener_;
   Epoch wrote_in_{-1};  // apply thread: this node's newest leadership
   std::unique_ptr<QuorumNode> node_;
+  Callers caller_{"", &trace_, [this](const Callers::Done& done) { Read(done); }};
+  Callers readers_{"reads", &trace_, [this](const Callers::Done& done) { Read(done); }};
+  Callers writers_{"writes", &trace_, [this](const Callers::Done& done) { Write(std::nullopt, done); }};
 };
 
 absl::StatusOr<QuorumDependencies> Member::Dependencies() {
+  if (!disk_.Exists(options_.directory).value_or(false)) {
+    DirectoryIdentity identity;
+    identity.cluster_id = options_.cluster_id;
+    identity.node_id = options_.self.id;
+    identity.directory_id = options_.self.directory;
+    identity.initial_voters = options_.voters;
+    if (absl::Status done = FormatDirectory(PosixFileSystem(), options_.directory, identity); !done.ok()) return done;
+  }
+  disk_.set_sync_ms(options_.settings.sync_ms);
+  state_machine_.set_apply_ms(options_.settings.apply_ms);
   FileStorageOptions storage;
   storage.path = options_.directory;
   storage.files = &disk_;
@@ -95,11 +130,12 @@ absl::StatusOr<QuorumDependencies> Member::Dependencies() {
   for (const Voter& voter : options_.voters) {
     if (voter.key == options_.self) listening.bind = voter.endpoints.front();
   }
-  absl::StatusOr<std::unique_ptr<TcpListener>> listener = TcpListener::Create(std::move(listening));
+  listening.bind.port = options_.port;
+  absl::StatusOr<std::unique_ptr<TcpListener>> listener = port_->Listen(std::move(listening));
   if (!listener.ok()) return listener.status();
   listener_ = *std::move(listener);
 
-  if (options_.log) log_sink_ = std::make_shared<StderrSink>();
+  if (options_.settings.log) log_sink_ = std::make_shared<StderrSink>();
   TcpTransportOptions tcp;
   tcp.listener = listener_.get();
   tcp.log_sink = log_sink_;
@@ -128,14 +164,15 @@ absl::Status Member::Start() {
   quorum.self = options_.self;
   quorum.initial_voters = options_.voters;
   for (const Voter& voter : options_.voters) {
-    if (voter.key != options_.self || options_.advertise.empty()) continue;
+    if (voter.key != options_.self || options_.settings.advertise.empty()) continue;
     quorum.advertised_endpoints = voter.endpoints;
-    quorum.advertised_endpoints.front().listener = options_.advertise;
+    quorum.advertised_endpoints.front().listener = options_.settings.advertise;
   }
-  quorum.timeouts = options_.timeouts;
+  quorum.timeouts = TimeoutsOf(options_.settings);
   absl::StatusOr<std::unique_ptr<QuorumNode>> node = QuorumNode::Create(std::move(quorum), *std::move(dependencies));
   if (!node.ok()) return node.status();
   node_ = *std::move(node);
+  if (absl::Status served = port_->ServeClients(node_.get()); !served.ok()) return served;
   if (absl::Status started = listener_->Start(); !started.ok()) return started;
   node_->WatchLeadership([this](const Leadership& leadership) { OnLeadership(leadership); });
   if (absl::Status started = node_->Start(); !started.ok()) return started;
@@ -151,21 +188,36 @@ void Member::OnLeadership(const Leadership& leadership) {
   wrote_in_ = leadership.epoch;
   Proposal first;
   first.records = {"first write of this leader"};
+  first.timeout = absl::Minutes(1);  // it may wait behind large records
   first.expected_epoch = leadership.epoch;
   node_->Propose(std::move(first), [this, epoch = leadership.epoch](absl::StatusOr<Proposed> result) {
     if (result.ok()) trace_.Say(NowNanos(), "acked", epoch.value());
   });
-  for (int i = 0; i < options_.load; ++i) Call(leadership.epoch);
+  for (int i = 0; i < options_.settings.load; ++i) Call(leadership.epoch);
 }
 
 // One caller: writes again as soon as it was answered, until this node leads no more.
 void Member::Call(Epoch epoch) {
-  Proposal proposal;
-  proposal.records = {std::string(100, 'w')};
-  proposal.expected_epoch = epoch;
-  node_->Propose(std::move(proposal), [this, epoch](const absl::StatusOr<Proposed>& result) {
-    if (result.ok()) Call(epoch);
+  Write(epoch, [this, epoch](const absl::Status& status) {
+    if (status.ok() || absl::IsDeadlineExceeded(status)) Call(epoch);
   });
+}
+
+void Member::Write(std::optional<Epoch> epoch, const Callers::Done& done) {
+  Proposal proposal;
+  proposal.records.emplace_back(options_.settings.record_bytes, 'w');
+  proposal.expected_epoch = epoch;
+  proposal.timeout = DeadlineOf(options_.settings);
+  node_->Propose(std::move(proposal), [done](const absl::StatusOr<Proposed>& result) { done(result.status()); });
+}
+
+void Member::Read(const Callers::Done& done) {
+  node_->ReadBarrier(DeadlineOf(options_.settings),
+                     [done](const absl::StatusOr<Offset>& read) { done(read.status()); });
+}
+
+void Member::Rest() {
+  for (Callers* callers : {&caller_, &readers_, &writers_}) callers->Rest();
 }
 
 void Member::SayWhenReady() {
@@ -178,12 +230,15 @@ void Member::SayWhenReady() {
   });
 }
 
-void Member::Obey(const std::string& command) {
+void Member::Obey(const std::string& line) {
+  const std::pair<std::string, std::string> words = absl::StrSplit(line, ' ');
+  const std::string& command = words.first;
+  const double value = std::atof(words.second.c_str());
   if (command == "ready") {
     SayWhenReady();
   } else if (command == "status") {
     const QuorumDescription now = node_->Describe();
-    trace_.Say(NowNanos(), "status", now.epoch.value(), now.leader.value(),
+    trace_.Say(NowNanos(), "status", now.epoch.value(), ToString(now.role),
                absl::ToInt64Nanoseconds(now.silence_timeout));
   } else if (command == "write") {
     Proposal proposal;
@@ -200,6 +255,15 @@ void Member::Obey(const std::string& command) {
     Obey("write");  // a disk that nobody waits for isn't stalled
   } else if (command == "unstall") {
     disk_.Stall(false);
+  } else if (command == "sync" || command == "apply") {
+    trace_.Say(NowNanos(), "did", command);
+    command == "sync" ? disk_.set_sync_ms(value) : state_machine_.set_apply_ms(value);
+  } else if (command == "call") {
+    caller_.Start(1);
+  } else if (command == "writers" || command == "readers") {
+    (command == "writers" ? writers_ : readers_).Start(static_cast<int>(value));
+  } else if (command == "rest") {
+    Rest();
   } else if (command == "transfer") {
     trace_.Note(NowNanos(), "did", command);
     node_->TransferLeadership(std::nullopt, absl::Seconds(5), [this](const absl::Status& status) {
@@ -218,30 +282,46 @@ void Member::Run() {
 
 void Member::Stop() {
   disk_.Stall(false);
+  Rest();
+  port_->StopServing();
   (void)node_->Shutdown(absl::Seconds(2));
   listener_->Stop(absl::Seconds(1));
 }
 
 }  // namespace
 
-absl::StatusOr<QuorumTimeouts> TimeoutsByName(const std::string& name) {
-  QuorumTimeouts timeouts;
-  if (name == "default") return timeouts;
-  if (name != "tuned") {
-    return absl::InvalidArgumentError(absl::StrCat("there are no timeouts ", name, "; there are default and tuned"));
+int MemberMain(int argc, char** argv, MemberPort* port) {
+  testing::FlagParser parser("One voter; started by the benchmark itself");
+  MemberOptions options;
+  std::string cluster_id;
+  int id = 0;
+  std::vector<std::string> voters;
+  parser.Add("--cluster-id", &cluster_id).Required();
+  parser.Add("--id", &id).Required();
+  parser.Add("--port", &options.port).Required();
+  parser.Add("--voter", &voters, "HOST:PORT, in the order of the ids").Required();
+  AddChildFlags(&parser, &options.settings);
+  if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
+  const absl::StatusOr<ClusterId> cluster = ClusterId::Parse(cluster_id);
+  if (!cluster.ok()) return FailMember(cluster.status());
+  const absl::StatusOr<std::vector<Endpoint>> endpoints = ParseAddresses(voters);
+  if (!endpoints.ok()) return FailMember(endpoints.status());
+  options.cluster_id = *cluster;
+  const auto key_of = [](int node) {
+    return ReplicaKey{NodeId(node), DirectoryId(Uuid(1, static_cast<uint64_t>(node)))};
+  };
+  options.self = key_of(id);
+  for (const Endpoint& endpoint : *endpoints) {
+    Voter& voter = options.voters.emplace_back();
+    voter.key = key_of(static_cast<int>(options.voters.size()));
+    voter.endpoints = {endpoint};
   }
-  timeouts.election = absl::Milliseconds(100);
-  timeouts.fetch = absl::Milliseconds(200);
-  timeouts.election_backoff_max = absl::Milliseconds(100);
-  timeouts.request = absl::Milliseconds(200);
-  timeouts.silence_min = absl::Milliseconds(50);
-  timeouts.disk_stall = absl::Milliseconds(200);
-  return timeouts;
-}
 
-int RunMember(const MemberOptions& options) {
-  Member member(options);
-  if (absl::Status started = member.Start(); !started.ok()) return FailMember(started);
+  Member member(options, port);
+  if (absl::Status started = member.Start(); !started.ok()) {
+    port->StopServing();
+    return FailMember(started);
+  }
   member.Run();
   member.Stop();
   return 0;

@@ -3,39 +3,38 @@
 // (member_trace.h):
 //
 //   ready       say when a linearizable read succeeds
-//   status      epoch, leader, and the silence that this follower would bear
+//   status      epoch, role, and this follower's timeout
 //   write       propose one record, if this node leads
 //   cut, heal   the network; stall, unstall: the disk (member_faults.h)
+//   sync MS     add this time to each sync; apply MS: to each record in the state machine
+//   call        start the timed caller, which reads; writers N, readers N: start a crowd; rest: stop all (callers.h)
 //   transfer    hand leadership to whom it thinks best
 //   stop        shut down in order, and end
 #ifndef QUORATE_BENCH_ELECTION_MEMBER_H_
 #define QUORATE_BENCH_ELECTION_MEMBER_H_
 
-#include <string>
-#include <vector>
+#include <memory>
+#include <utility>
 
 #include "absl/status/statusor.h"
-#include "quorate/quorum_types.h"
-#include "quorate/types.h"
+#include "quorate/quorum_node.h"
+#include "quorate/transport_adapters.h"
 
 namespace quorate::bench {
 
-// "default" is quorate's own; "tuned" is what suits a quiet network of one room: everything shorter.
-absl::StatusOr<QuorumTimeouts> TimeoutsByName(const std::string& name);
-
-struct MemberOptions {
-  ClusterId cluster_id;
-  ReplicaKey self;
-  std::vector<Voter> voters;
-  std::string directory;
-  QuorumTimeouts timeouts;
-  std::string advertise;  // the listener name under which it tells its address; empty: that of the voter set
-  int load = 0;           // callers that write in a closed loop wherever the leader is, 100 bytes each
-  bool log = false;       // events to standard error
+// A member's port. This one serves only the other members, and needs no gRPC.
+class MemberPort {
+ public:
+  virtual ~MemberPort() = default;
+  virtual absl::StatusOr<std::unique_ptr<TcpListener>> Listen(TcpListenerOptions options) {
+    return TcpListener::Create(std::move(options));
+  }
+  virtual absl::Status ServeClients(QuorumNode* /*node*/) { return absl::OkStatus(); }
+  virtual void StopServing() {}
 };
 
-// Runs until standard input ends, or "stop". Returns the exit code.
-int RunMember(const MemberOptions& options);
+// Runs in the working directory until standard input ends, or "stop". Returns the exit code.
+int MemberMain(int argc, char** argv, MemberPort* port);
 
 }  // namespace quorate::bench
 

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "absl/time/clock.h"
+
 namespace quorate::bench {
 
 // ---- The network --------------------------------------------------------------------------------------------------
@@ -69,7 +71,7 @@ class StallingFile final : public File {
     return inner_->ReadAt(offset, length, out);
   }
   absl::Status Sync() override {
-    disk_->Wait();
+    disk_->WaitToSync();
     absl::Status synced = inner_->Sync();
     disk_->Wait();  // a stall that began meanwhile holds the device's answer back
     return synced;
@@ -96,6 +98,11 @@ void StallingFileSystem::Stall(bool stalled) {
   std::lock_guard<std::mutex> lock(mutex_);
   stalled_ = stalled;
   if (!stalled) moves_.notify_all();
+}
+
+void StallingFileSystem::WaitToSync() {
+  absl::SleepFor(absl::Milliseconds(sync_ms_.load()));
+  Wait();
 }
 
 void StallingFileSystem::Wait() {
@@ -126,7 +133,7 @@ absl::Status StallingFileSystem::Remove(const std::string& path) {
 }
 
 absl::Status StallingFileSystem::SyncDirectory(const std::string& path) {
-  Wait();
+  WaitToSync();
   return inner_->SyncDirectory(path);
 }
 

@@ -9,6 +9,7 @@
 #ifndef QUORATE_BENCH_ELECTION_MEMBER_FAULTS_H_
 #define QUORATE_BENCH_ELECTION_MEMBER_FAULTS_H_
 
+#include <atomic>
 #include <condition_variable>
 #include <map>
 #include <memory>
@@ -30,6 +31,7 @@ class CuttableTransport final : public Transport, private PeerHandler {
   void Heal();
 
   [[nodiscard]] bool carries_standing() const override { return inner_->carries_standing(); }
+  [[nodiscard]] bool carries_repairs() const override { return inner_->carries_repairs(); }
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override;
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }
   void ForgetPeer(NodeId peer) override { inner_->ForgetPeer(peer); }
@@ -38,6 +40,7 @@ class CuttableTransport final : public Transport, private PeerHandler {
 
  private:
   void OnMessage(Message message) override;
+  absl::Status OnIntroduction(const PeerIntroduction& peer) override { return handler_->OnIntroduction(peer); }
   void OnPeerMessagePart(const PeerMessagePart& part) override {
     if (!IsCut()) handler_->OnPeerMessagePart(part);
   }
@@ -59,6 +62,7 @@ class StallingFileSystem final : public FileSystem {
   explicit StallingFileSystem(FileSystem* inner) : inner_(inner) {}
 
   void Stall(bool stalled);
+  void set_sync_ms(double added) { sync_ms_ = added; }
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
   absl::StatusOr<std::vector<std::string>> List(const std::string& directory) override {
@@ -74,12 +78,15 @@ class StallingFileSystem final : public FileSystem {
 
   // Returns when the disk isn't stalled.
   void Wait();
+  // The same, after the time that is added to each sync.
+  void WaitToSync();
 
  private:
   FileSystem* const inner_;
   std::mutex mutex_;
   std::condition_variable moves_;
   bool stalled_ = false;
+  std::atomic<double> sync_ms_{0};
 };
 
 }  // namespace quorate::bench

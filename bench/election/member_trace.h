@@ -7,7 +7,7 @@
 //   acked <epoch> <ns>               the first write of this node's leadership is acknowledged
 //   applied <epoch> <ns>             the state machine got the first record of that epoch
 //   ready <ns>                       a linearizable read has succeeded
-//   status <epoch> <leader> <silence ns> <ns>
+//   status <epoch> <role> <silence ns> <ns>
 //   did <command> <ns>               a command of the parent begins to take effect
 //   ended <command> <ok|failed> <ns> a command that takes its time is done
 //

@@ -1,14 +1,22 @@
 #!/usr/bin/env bash
 # Measures elections: three voters run as processes on this machine, and lose their leader again and again. The result is
-# a table and a histogram of the times from the fault to the next leader's first acknowledged write.
+# the time of an election, a caller's wait, failed calls, needless elections, and a drawing of one failover.
 #
-#   bench/election/run.sh                        the leader is killed 10 times, and frozen 10 times
-#   bench/election/run.sh --trials 100           more trials
-#   bench/election/run.sh --cut --voters 3,5,7   other faults: --kill, --hang, --cut, --disk-stall, --stop, --transfer
-#   bench/election/run.sh --timeouts both        with default and with shorter timeouts
-#   bench/election/run.sh --out results          the folder for JSON and SVG charts (default: build/election-results)
+#   bench/election/run.sh                          the leader is killed 10 times, and frozen 10 times
+#   bench/election/run.sh --trials 100             more trials
+#   bench/election/run.sh --cut --voters 3,5,7     other faults: --kill, --hang, --pauses, --cut, --deaf, --mute, --mtu-hole,
+#                                                  --disk-stall, --slow-disk, --slow-apply, --stop, --transfer
+#   bench/election/run.sh --hang --duration 100    a fault that lasts 100 ms
+#   bench/election/run.sh --preset zones           links of one room, three zones or three continents
+#   bench/election/run.sh --round-trip 30          your links and disks: --jitter, --loss, --bandwidth, --sync-time
+#   bench/election/run.sh --steady 10 --load 64    10 s without a fault; also --readers, --record-bytes
+#   bench/election/run.sh --timeouts both          with default and with shorter timeouts; also --fetch-timeout
+#   bench/election/run.sh --caller client          the caller is a ProposalClient; builds the release preset, with gRPC
+#   bench/election/run.sh --peers                  the same beside Kafka's controllers and etcd, which it fetches into build/
+#   bench/election/run.sh --launch 'ssh {host}' --hosts a,b,c      on your machines
+#   bench/election/run.sh --out results            the folder for JSON and SVG charts (default: build/election-results)
 #
-# All flags go to the program `election`, whose --help lists more.
+# All flags go to the program `election`, whose --help lists more. docs/manual/sizing-a-quorum.md explains them.
 #
 # The first run installs missing packages, with apt or conda (docs/manual/install.md). It then builds the quorum
 # without gRPC and the broker, and with little optimisation, in build/election. If build/release exists, or with
@@ -16,13 +24,17 @@
 # temporary folder); it must be on a disk, or the syncs cost nothing.
 set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
-[[ -n ${QUORATE_PRESET:-} || -d $here/../../build/release/bench/election ]] || QUORATE_PRESET=election
+words=" ${*//=/ } "
+targets=(election)
+[[ $words != *" --peers "* && $words != *" --caller client "* ]] || targets+=(election_grpc)
+[[ -n ${QUORATE_PRESET:-} || ${#targets[@]} -gt 1 || -d $here/../../build/release/bench/election ]] || QUORATE_PRESET=election
 # shellcheck source=/dev/null
 source "$here/../../cmake/setup.sh"
 
 # The program refuses a flag that is given twice, so each default applies only without the caller's flag.
 faults=(--kill --hang)
 trials=(--trials 10)
+[[ $words != *" --peers "* ]] || trials=(--trials 3) # a frozen Kafka takes up to 45 s for each
 settle=(--settle 500)
 default_out=$SETUP_ROOT/build/election-results
 out=(--out "$default_out")
@@ -33,6 +45,7 @@ for argument in "$@"; do
       exit 0
       ;;
     --kill | --hang | --cut | --disk-stall | --stop | --transfer) faults=() ;;
+    --pauses | --deaf | --mute | --mtu-hole | --slow-disk | --slow-apply | --steady) faults=() ;;
     --virtual | --unequal-logs | --stability | --stability-real | --lasting) faults=() ;;
     --trials) trials=() ;;
     --settle) settle=() ;;
@@ -40,16 +53,43 @@ for argument in "$@"; do
   esac
 done
 
+# Whether this peer runs, and the flags don't say where it is.
+must_find() {
+  local chosen=" --only [a-z, ]*$1"
+  [[ $words == *" --peers "* && $words != *" --$1 "* && ($words != *" --only "* || $words =~ $chosen) ]]
+}
+
+# Unpacks Debian's etcd into a folder. Installing it would need root, and start a service.
+unpack_etcd() (
+  setup_say "Fetching etcd with apt into $1"
+  mkdir -p "$1"
+  cd "$1"
+  rm -f etcd-server_*.deb
+  apt-get -qq download etcd-server ||
+    setup_fail "etcd can't be fetched." "Run apt-get update, or name its program with --etcd, or add --only quorate,kafka."
+  dpkg -x etcd-server_*.deb .
+)
+
 setup_now_ms
 began=$REPLY
 if [[ $SETUP_PRESET == election ]]; then setup_packages election; else setup_packages build; fi
-(setup_build election) # it changes the directory, and paths in the flags are relative to the caller's
+peers=()
+if must_find kafka; then
+  setup_packages java
+  setup_kafka
+  peers+=(--kafka "$SETUP_KAFKA")
+fi
+if must_find etcd && ! command -v etcd >/dev/null; then
+  [[ -x $SETUP_ROOT/build/etcd/usr/bin/etcd ]] || unpack_etcd "$SETUP_ROOT/build/etcd"
+  peers+=(--etcd "$SETUP_ROOT/build/etcd/usr/bin/etcd")
+fi
+(setup_build "${targets[@]}") # it changes the directory, and paths in the flags are relative to the caller's
 
 setup_say "Measuring"
 # Charts of other faults, from an earlier run, would pass for results of this one.
 ((${#out[@]} == 0)) || rm -f "$default_out"/election*
 program=$SETUP_BUILD/bench/election/election
-"$program" "${faults[@]}" "${trials[@]}" "${settle[@]}" --summary "${out[@]}" "$@" ||
+"$program" "${faults[@]}" "${trials[@]}" "${settle[@]}" "${peers[@]}" --summary "${out[@]}" "$@" ||
   setup_fail "The benchmark failed, for the reason above." "$program --help lists its flags."
 
 printf '\n'

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "posix.h"
 #include "sim_cluster.h"
 
 namespace quorate::bench {
@@ -60,7 +61,7 @@ absl::StatusOr<uint64_t> RunStability(const StabilityOptions& options, Results* 
   uint64_t needless = 0;
   for (const World& world : {Lan(), BusyLan(), Wan()}) {
     for (int voters : {3, 5}) {
-      absl::FPrintF(stderr, "\r  stability: %s, %d voters   ", world.caption, voters);
+      ShowProgress(absl::StrFormat("stability: %s, %d voters", world.caption, voters));
       absl::StatusOr<Count> count = RunCell(world, voters, options);
       if (!count.ok()) return count.status();
       if (options.cancelled->load()) return absl::CancelledError("stopped by a signal");
@@ -72,7 +73,7 @@ absl::StatusOr<uint64_t> RunStability(const StabilityOptions& options, Results* 
       results->figures[prefix + "suspicions"] = static_cast<double>(count->suspicions);
     }
   }
-  absl::FPrintF(stderr, "\n");
+  ShowProgress("");
   results->tables.push_back(std::move(table));
   return needless;
 }

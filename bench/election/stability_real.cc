@@ -52,7 +52,7 @@ struct Watch {
     }
     if (line.kind() == "status") {
       newest_epoch = std::max(newest_epoch, line.number(1));
-      longest_patience = std::max<int64_t>(longest_patience, line.number(3));
+      longest_patience = std::max<int64_t>(longest_patience, absl::ToInt64Nanoseconds(line.span(3)));
     }
   }
 };
@@ -90,12 +90,12 @@ absl::StatusOr<uint64_t> RunStabilityReal(const ClusterOptions& options, absl::D
       if (absl::Status s = ListenUntil(**cluster, next, &watch); !s.ok()) return s;
     }
     (*cluster)->TellAll("status");
-    absl::FPrintF(stderr, "\r  stability: %d s of %d, %d needless elections, %d suspicions   ", second + 1,
-                  absl::ToInt64Seconds(span), watch.newest_epoch - watch.first_epoch, watch.suspicions);
+    ShowProgress(absl::StrFormat("stability: %d s of %d, %d needless elections, %d suspicions", second + 1,
+                                 absl::ToInt64Seconds(span), watch.newest_epoch - watch.first_epoch, watch.suspicions));
   }
   (*cluster)->TellAll("status");  // whatever is still kept comes with the answer
   if (absl::Status s = ListenUntil(**cluster, clock->Now() + absl::Milliseconds(500), &watch); !s.ok()) return s;
-  absl::FPrintF(stderr, "\n");
+  ShowProgress("");
 
   const auto needless = static_cast<uint64_t>(watch.newest_epoch - watch.first_epoch);
   const double patience_ms = static_cast<double>(watch.longest_patience) / 1e6;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "posix.h"
 #include "sim_cluster.h"
 #include "support/samples.h"
 
@@ -139,14 +140,14 @@ absl::Status RunSweep(const SweepOptions& options, Results* results) {
   std::vector<Chart> charts;
   const int each = std::max<int>(1, options.elections / static_cast<int>(cells.size()));
   for (size_t i = 0; i < cells.size(); ++i) {
-    absl::FPrintF(stderr, "\r  virtual: cell %d of %d, %d elections each   ", i + 1, cells.size(), each);
+    ShowProgress(absl::StrFormat("virtual: cell %d of %d, %d elections each", i + 1, cells.size(), each));
     absl::StatusOr<SweepOutcome> outcome = RunSweepCell(cells[i], options, each);
     if (!outcome.ok()) return outcome.status();
     if (options.cancelled->load()) return absl::CancelledError("stopped by a signal");
     AddRow(cells[i], *outcome, &table, results);
     AddToCharts(cells[i], outcome->written, &charts);
   }
-  absl::FPrintF(stderr, "\n");
+  ShowProgress("");
   results->tables.push_back(std::move(table));
   results->charts.insert(results->charts.end(), charts.begin(), charts.end());
   return absl::OkStatus();

@@ -10,6 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/xoshiro.h"
 #include "plain_raft.h"
+#include "posix.h"
 #include "sim_cluster.h"
 #include "support/samples.h"
 
@@ -157,7 +158,7 @@ absl::Status RunUnequalLogs(const UnequalLogsOptions& options, Results* results)
     std::vector<Samples> lines;
     for (const auto& [min_ms, max_ms] : raft) lines.push_back(RunPlainRaft(min_ms, max_ms, options));
     for (const UnequalLine& line : ours) {
-      absl::FPrintF(stderr, "\r  unequal logs: %s                    ", line.name);
+      ShowProgress(absl::StrFormat("unequal logs: %s", line.name));
       absl::StatusOr<Samples> samples = RunQuorate(line, options);
       if (!samples.ok()) return samples.status();
       lines.push_back(*std::move(samples));
@@ -176,7 +177,7 @@ absl::Status RunUnequalLogs(const UnequalLogsOptions& options, Results* results)
       !done.ok()) {
     return done;
   }
-  absl::FPrintF(stderr, "\n");
+  ShowProgress("");
   results->tables.push_back(std::move(table));
   results->notes.push_back(
       "unequal logs: plain Raft is cut off at 10 s, where its votes split for ever; its curves are our simulation of "
