@@ -1,12 +1,13 @@
 // The calls of a QuorumMember that work on any member. Its QuorumNode does the work.
+#include <exception>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "quorate/blocking.h"
 #include "quorate/quorum_member.h"
 #include "quorate/status.h"
-#include "quorum/guarded.h"
 
 namespace quorate {
 namespace {
@@ -17,6 +18,18 @@ Result AwaitOutsideCallback(const QuorumNode& node, Call call) {
   return MakeError(Reason::kRefused, Outcome::kNotApplied,
                    "a blocking call inside a callback or the state machine would wait for its own thread; use the form "
                    "that takes a callback");
+}
+
+// A read changes nothing, so its exception needn't halt the node as that of a callback does.
+absl::Status RunReadFunction(absl::AnyInvocable<void()>& read) {
+  try {
+    read();
+    return absl::OkStatus();
+  } catch (const std::exception& error) {
+    return MakeError(Reason::kRefused, Outcome::kNotApplied, absl::StrCat("the read threw ", error.what()));
+  } catch (...) {
+    return MakeError(Reason::kRefused, Outcome::kNotApplied, "the read threw something that is no std::exception");
+  }
 }
 
 }  // namespace
@@ -39,14 +52,10 @@ void QuorumMember::Write(std::string record, absl::AnyInvocable<void(absl::Statu
 
 void QuorumMember::RunRead(absl::AnyInvocable<void()> read, absl::Duration timeout,
                            absl::AnyInvocable<void(absl::Status) &&> done) {
-  node()->ReadBarrier(
-      timeout, [read = std::move(read), done = std::move(done)](const absl::StatusOr<Offset>& barrier) mutable {
-        const auto run = [&] {
-          read();
-          return absl::OkStatus();
-        };
-        std::move(done)(barrier.ok() ? quorum::Guarded("the read failed", run, Reason::kRefused) : barrier.status());
-      });
+  node()->ReadBarrier(timeout,
+                      [read = std::move(read), done = std::move(done)](const absl::StatusOr<Offset>& barrier) mutable {
+                        std::move(done)(barrier.ok() ? RunReadFunction(read) : barrier.status());
+                      });
 }
 
 absl::Status QuorumMember::RunReadAndWait(absl::AnyInvocable<void()> read, absl::Duration timeout) {

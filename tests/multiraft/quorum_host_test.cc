@@ -182,6 +182,19 @@ TEST_CASE("Hosts spread their leaders, let idle groups sleep, and need no descri
   CHECK(Soon(is_even_and_asleep));
 }
 
+TEST_CASE("A group takes writes on every host", "[multiraft]") {
+  Hosts hosts(1, {});
+  hosts.Write(0, "a");
+  for (const int id : {1, 2, 3}) {
+    REQUIRE(Soon([&] { return hosts.running[id]->Find(Shard(0)) != nullptr; }));
+    const auto replica = hosts.running[id]->Find(Shard(0));
+    const auto written = Await<absl::StatusOr<Proposed>>(
+        [&](auto done) { replica->node->Write({.records = {"b"}, .timeout = absl::Seconds(60)}, std::move(done)); });
+    REQUIRE(written.status() == absl::OkStatus());
+    CHECK(replica->node->Describe().applied_end > written->base_offset);
+  }
+}
+
 TEST_CASE("Groups keep a held level, and rise once the hold ends and every host has connected", "[multiraft]") {
   Hosts hosts(1, {.host = {.level_max = kQuorumLevelMin}});
   REQUIRE(hosts.host(1).CreateGroup(Shard(1), *ParseMembers(hosts.Members(1))).ok());

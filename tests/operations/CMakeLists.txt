@@ -50,7 +50,7 @@ if(lacks_client)
 endif()
 
 add_executable(counter_member counter_member.cc)
-target_link_libraries(counter_member PRIVATE quorate::member absl::synchronization quorate_build_flags)
+target_link_libraries(counter_member PRIVATE quorate::member quorate_build_flags)
 quorate_optimize_lightly(counter_member)
 add_test(NAME operations_any_member
   COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/any_member.py $<TARGET_FILE:counter_member>)

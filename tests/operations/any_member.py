@@ -68,8 +68,11 @@ class Counters(Nodes):
         return [line.split()[1:-1] for line in lines if line.startswith(kind) and line.endswith(".")]
 
     def await_writes(self, *nodes: int) -> None:
-        goals = {node: len(self.history("wrote", node)) + WRITES_PER_STEP for node in nodes}
-        wait_until(f"members {nodes} write", lambda: all(len(self.history("wrote", n)) >= goals[n] for n in nodes))
+        def written(node: int) -> int:
+            return (self.folder / f"history-{node}").read_bytes().count(b"wrote")
+
+        goals = {node: written(node) + WRITES_PER_STEP for node in nodes}
+        wait_until(f"members {nodes} write", lambda: all(written(node) >= goals[node] for node in nodes))
 
 
 def check_history(members: Counters) -> None:

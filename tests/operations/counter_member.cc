@@ -1,5 +1,6 @@
 // A member that counts records, with clients of its own. any_member.py steers it by lines on its standard input.
 #include <chrono>
+#include <condition_variable>
 #include <fstream>
 #include <functional>
 #include <iostream>
@@ -15,7 +16,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "absl/synchronization/blocking_counter.h"
 #include "quorate/blocking.h"
 #include "quorate/quorum_member.h"
 #include "quorate/status.h"
@@ -102,7 +102,12 @@ class CounterCommands {
     for (int i = std::stoi(argument); i > 0; --i) {
       clients_.emplace_back([this, name = absl::StrCat("w", member_.node()->Describe().self.id.value(), "-", i)](
                                 const std::stop_token& stop) {
-        while (!stop.stop_requested()) WriteAndRead(name);
+        // The pause leaves the processors to the tests that run beside this one.
+        std::mutex mutex;
+        std::condition_variable_any stopped;
+        std::unique_lock<std::mutex> lock(mutex);
+        while (!stopped.wait_for(lock, stop, std::chrono::milliseconds(10), [&] { return stop.stop_requested(); }))
+          WriteAndRead(name);
       });
     }
     return "";
@@ -115,7 +120,6 @@ class CounterCommands {
     const absl::StatusOr<std::string> place = member_.Write(record);
     if (place.ok()) history_.Add("wrote", began, MonotonicNs(), *place, record);
     if (!place.ok()) history_.Add(ToString(OutcomeOf(place.status())), record);
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
     began = MonotonicNs();
     const absl::StatusOr<int64_t> count = member_.Read([&] { return counter_.count; });
     if (count.ok()) history_.Add("read", began, MonotonicNs(), *count);
@@ -125,18 +129,20 @@ class CounterCommands {
   std::string Load(int callers) {
     constexpr int64_t kSeconds = 2;
     const int64_t end = MonotonicNs() + kSeconds * 1'000'000'000;
-    absl::BlockingCounter running(callers);
+    int running = callers;
+    absl::AnyInvocable<void(int64_t)> finish;
     int64_t written = 0;
     const std::function<void()> write = [&] {
       member_.Write(std::string(100, 'x'), [&](const absl::StatusOr<std::string>& result) {
-        if (MonotonicNs() >= end) return static_cast<void>(running.DecrementCount());
         if (result.ok()) ++written;
-        write();
+        if (MonotonicNs() < end) return write();
+        if (--running == 0) std::exchange(finish, nullptr)(written / kSeconds);
       });
     };
-    for (int i = 0; i < callers; ++i) write();
-    running.Wait();
-    return absl::StrCat(written / kSeconds);
+    return absl::StrCat(Await<int64_t>([&](auto done) {
+      finish = std::move(done);
+      for (int i = 0; i < callers; ++i) write();
+    }));
   }
 
   QuorumMember& member_;
