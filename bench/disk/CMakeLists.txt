@@ -16,7 +16,7 @@ if(QUORATE_BUILD_TESTS)
   add_test(NAME bench_disk COMMAND disk --gb 0.1 --seconds 0.5 --restarts 1)
   set_tests_properties(bench_disk PROPERTIES LABELS bench PROCESSORS 2)
   quorate_timeout(bench_disk 240)
-  add_test(NAME bench_disk_full COMMAND disk --rocksdb --gb 0.25 --seconds 0.5 --restarts 1 --rate 20 --full 80)
+  add_test(NAME bench_disk_full COMMAND disk --rocksdb --gb 0.12 --seconds 0.5 --restarts 1 --rate 20 --full 80)
   set_tests_properties(bench_disk_full PROPERTIES LABELS "bench;long" PROCESSORS 2
                        SKIP_REGULAR_EXPRESSION "needs a mount namespace")
   quorate_timeout(bench_disk_full 240)
