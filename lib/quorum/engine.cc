@@ -204,6 +204,7 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
     std::optional<SnapshotInfo> verified;
     if (state.snapshot.has_value()) verified = state.snapshot->info;
     context_.snapshots->Adopt(recovered->snapshots, verified);
+    context_.strand.RunAndWait([&] { snapshot_driver_.AdoptLog(std::move(recovered->log_sizes)); });
   }
   if (!recovered->reset_log_to.has_value()) {
     absl::Status started;
@@ -296,6 +297,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   absl::Status started = link_.Start(identity);
   context_.damage.clear();
   scrubber_.Schedule();
+  disk_watch_.Start();
   if (started.ok()) context_.core->Start(Now());
   return started;
 }
@@ -445,6 +447,7 @@ void Engine::Flush() {
     calls_.EndCalls(feed_.applied_end());
     any_member_.AfterEvents();
     snapshot_driver_.AdvanceSnapshots();
+    disk_watch_.AfterEvents();
     AdvanceShutdown();
     // A sink that applies on the strand may have proposed something just now.
   } while (calls_.IsBatchDue() && !context_.stopped);

@@ -25,6 +25,7 @@
 #include "quorate/quorum_node.h"
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
+#include "quorum/disk_room.h"
 #include "quorum/members.h"
 #include "quorum/pending.h"
 #include "quorum/recover.h"
@@ -55,6 +56,7 @@ struct CapturedState {
   std::unique_ptr<SnapshotSource> source;  // null if the sink takes no snapshots
   uint64_t session_records = 0;            // the source begins with this many client session records
   SnapshotKind kind = SnapshotKind::kWhole;
+  std::weak_ptr<OwnedFolder> folder = {};  // a checkpoint's files, which the source owns
 };
 using CaptureDone = absl::AnyInvocable<void(absl::StatusOr<CapturedState>) &&>;
 
@@ -171,6 +173,7 @@ struct EngineContext {
   std::unique_ptr<SnapshotWorker> snapshots;    // null without a snapshot store
   std::unique_ptr<SnapshotWorker> checkpoints;  // for CheckpointOffer; null without a DiskStateMachine
   StartingState starting_state;
+  DiskRoom disk_room;
   Tenancy* tenancy = nullptr;   // null unless a QuorumHost runs this node; set before the start
   bool applies_inline = false;  // see inline_executor.h; likewise
 

@@ -36,6 +36,8 @@ class SendBudget {
   [[nodiscard]] uint32_t PieceBytesMax() const;
   // Charges `bytes` that are sent now. `now` must not be before ready_at().
   void Spend(Instant now, uint64_t bytes);
+  // Charges the next free turn, which may lie ahead.
+  SnapshotTurn Book(Instant now, uint32_t bytes_max);
 
  private:
   uint64_t rate_;
@@ -52,6 +54,8 @@ class Snapshots {
   LogPosition snapshot() const;
   // The snapshot that a follower is told to fetch. {0, 0} makes it ask again. Reports Effects::snapshot_wanted.
   LogPosition ForFollower();
+  // The same for a follower that hasn't asked. It may be dead, so nothing is made for it.
+  LogPosition Available() const;
   void Offer(const SnapshotInfo& info) { offered_ = info; }
   void SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to);
   void SnapshotDamaged(LogPosition id);
@@ -59,6 +63,7 @@ class Snapshots {
   // must fetch, or records that the leader needs for comparing the two logs.
   bool NeedsSnapshot(const FetchRequest& request) const;
   void On(const Message& message, const SnapshotRequest& request);
+  SendBudget& budget() { return snapshot_budget_; }
   // Starts the chunk reads that are allowed now.
   void ReadSnapshots(Leader& role);
   void SnapshotChunkRead(uint64_t id, absl::StatusOr<SnapshotChunk> chunk);

@@ -260,6 +260,12 @@ struct ReplicaProgress {
   bool asleep = false;  // it is caught up and reachable now, however old the two times are
 };
 
+// When a piece of a snapshot may be sent, and how large it may be.
+struct SnapshotTurn {
+  Instant at;
+  uint32_t bytes_max = 0;
+};
+
 class Core {
  public:
   // Null if `random` is null.
@@ -383,6 +389,11 @@ class Core {
   virtual void AnnounceCommitsAtOnce() {}
   // Leader, from level 3 on: notes in the log that a replica joins by itself only to replace a voter's lost disk.
   virtual void CloseMembership() {}
+  // Charges CoreConfig::snapshot_bytes_per_second for a piece of up to `bytes_max` that the driver sends by itself.
+  virtual SnapshotTurn BookSnapshotPiece(Instant now, uint32_t bytes_max) { return {now, bytes_max}; }
+  // An event: a replica whose disk is full has priority 0. As a follower, it lets its leader send at most
+  // `credit_bytes` ahead, and so no records at all with 0.
+  virtual void SetDiskRoom(Instant /*now*/, bool /*is_full*/, uint32_t /*credit_bytes*/) {}
 };
 
 }  // namespace quorate::raft
