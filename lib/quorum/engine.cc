@@ -204,6 +204,7 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
     std::optional<SnapshotInfo> verified;
     if (state.snapshot.has_value()) verified = state.snapshot->info;
     context_.snapshots->Adopt(recovered->snapshots, verified);
+    context_.strand.RunAndWait([&] { snapshot_driver_.AdoptLog(std::move(recovered->log_sizes)); });
   }
   if (!recovered->reset_log_to.has_value()) {
     absl::Status started;
@@ -296,6 +297,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   absl::Status started = link_.Start(identity);
   context_.damage.clear();
   scrubber_.Schedule();
+  disk_watch_.Start();
   if (started.ok()) context_.core->Start(Now());
   return started;
 }
@@ -305,6 +307,12 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
 void Engine::Propose(Proposal proposal, ProposalDone done) {
   context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
     calls_.Propose(std::move(proposal), std::move(done), IsActiveLeader());
+  });
+}
+
+void Engine::Write(Proposal proposal, ProposalDone done) {
+  context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
+    any_member_.Write(std::move(proposal), std::move(done));
   });
 }
 
@@ -407,6 +415,7 @@ QuorumDescription Engine::Describe() {
       out.not_ready = out.fault.ok() ? health_.NoLeaderText() : std::string(out.fault.message());
     if (out.not_ready.empty() && snapshot_driver_.IsStateOutsideLog())
       out.not_ready = "no snapshot has the existing state yet";
+    if (out.not_ready.empty()) out.not_ready = WhatBlocks(context_.problems.List(), Blocks::kReadiness);
   });
   return out;
 }
@@ -444,7 +453,9 @@ void Engine::Flush() {
     health_.AfterEvents();
     survey_.AfterEvents();
     calls_.EndCalls(feed_.applied_end());
+    any_member_.AfterEvents();
     snapshot_driver_.AdvanceSnapshots();
+    disk_watch_.AfterEvents();
     AdvanceShutdown();
     // A sink that applies on the strand may have proposed something just now.
   } while (calls_.IsBatchDue() && !context_.stopped);
@@ -517,6 +528,7 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   if (effects.history_changed && context_.fault.ok()) {
     const raft::HistoryStatus history = context_.core->history();
     health_.LogHistory(history);
+    any_member_.SetHistory(history.id);
     context_.sink->HistoryChanged(history);
   }
   if (effects.halt.has_value()) Halt(*std::move(effects.halt));
@@ -560,7 +572,7 @@ void Engine::ArmTimer() {
   Instant next = context_.core->NextDeadline();
   if (context_.tenancy != nullptr && next < timer_armed_for_) next = context_.tenancy->Stretch(Now(), next);
   next = std::min({next, calls_.NextDeadline(), snapshot_schedule_.NextDeadline(snapshot_driver_.MayCapture()),
-                   feed_.ApplyStallDeadline()});
+                   feed_.ApplyStallDeadline(), any_member_.NextDeadline()});
   if (context_.stopping && !context_.stopped) next = std::min(next, resigned_ ? shutdown_deadline_ : drain_deadline_);
   // An armed timer that is early enough stays: it costs one needless look, re-arming costs a lock each event.
   if (next.is_infinite() || timer_armed_for_ <= next) return;
@@ -578,6 +590,7 @@ void Engine::OnTimer() {
   feed_.WatchApply();
   peers_.AgreeOnHostVersion();
   calls_.OnTime(now);
+  any_member_.OnTime(now);
   snapshot_schedule_.Expire(now);
 }
 
@@ -590,6 +603,7 @@ void Engine::Halt(absl::Status cause) {
   context_.Log(LogLevel::kError, "quorum", absl::StrCat("event=halt cause=\"", context_.fault.message(), "\""));
   const absl::Status refusal = calls_.Refusal();
   calls_.FailCalls(refusal, "this node stopped itself");
+  any_member_.FailAll(refusal);
   snapshot_schedule_.FailAll(refusal);
   if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
   if (context_.checkpoints != nullptr) context_.checkpoints->CancelWrite();
@@ -633,7 +647,8 @@ void Engine::ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl
 void Engine::AdvanceShutdown() {
   if (!context_.stopping || context_.stopped) return;
   const Instant now = Now();
-  if (!resigned_ && (calls_.proposals().empty() || now >= drain_deadline_ || !context_.fault.ok())) {
+  const bool is_drained = calls_.proposals().empty() && !any_member_.has_writes();
+  if (!resigned_ && (is_drained || now >= drain_deadline_ || !context_.fault.ok())) {
     resigned_ = true;
     if (context_.fault.ok()) context_.core->Resign(now, /*shutting_down=*/true);
     PerformEffects(TakeEffects());
@@ -650,6 +665,7 @@ void Engine::FinishShutdown(const absl::Status& result) {
   context_.stopped = true;
   const absl::Status refusal = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was shut down");
   calls_.FailCalls(refusal, "this node was shut down");
+  any_member_.FailAll(refusal);
   snapshot_schedule_.FailAll(refusal);
   if (context_.snapshots != nullptr) {
     context_.snapshots->CancelWrite();

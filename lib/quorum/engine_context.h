@@ -21,9 +21,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "base/metrics.h"
+#include "base/problem_list.h"
 #include "quorate/quorum_node.h"
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
+#include "quorum/disk_room.h"
 #include "quorum/members.h"
 #include "quorum/pending.h"
 #include "quorum/recover.h"
@@ -54,6 +56,7 @@ struct CapturedState {
   std::unique_ptr<SnapshotSource> source;  // null if the sink takes no snapshots
   uint64_t session_records = 0;            // the source begins with this many client session records
   SnapshotKind kind = SnapshotKind::kWhole;
+  std::weak_ptr<OwnedFolder> folder = {};  // a checkpoint's files, which the source owns
 };
 using CaptureDone = absl::AnyInvocable<void(absl::StatusOr<CapturedState>) &&>;
 
@@ -170,10 +173,12 @@ struct EngineContext {
   std::unique_ptr<SnapshotWorker> snapshots;    // null without a snapshot store
   std::unique_ptr<SnapshotWorker> checkpoints;  // for CheckpointOffer; null without a DiskStateMachine
   StartingState starting_state;
+  DiskRoom disk_room;
   Tenancy* tenancy = nullptr;   // null unless a QuorumHost runs this node; set before the start
   bool applies_inline = false;  // see inline_executor.h; likewise
 
   QuorumMetrics metrics;
+  ProblemList problems{dependencies.clock, dependencies.log_sink};  // for any thread
   absl::Status fault;
   std::string damage;  // in the log, or whatever keeps the core from starting; it awaits repair
   std::string snapshot_damage;

@@ -9,11 +9,13 @@
 #include "absl/strings/str_cat.h"
 #include "simulator/cover.h"
 #include "simulator/disasters.h"
+#include "simulator/full_disks.h"
 #include "simulator/member_changes.h"
 #include "simulator/replay.h"
 #include "simulator/sections.h"
 #include "simulator/slow_members.h"
 #include "simulator/tally.h"
+#include "simulator/writers.h"
 
 namespace quorate::testing::simulator {
 namespace {
@@ -46,6 +48,10 @@ class Batch {
   void Work() {
     while (const std::optional<uint64_t> seed = TakeSeed()) {
       SimulationPlan plan = DrawPlan(*seed);
+      if (arguments_.full) {
+        Note(plan, RunFullDisks(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.slow) {
         Note(plan, RunSlowMembers(*seed, OptionsOf(arguments_)));
         continue;
@@ -56,6 +62,10 @@ class Batch {
       }
       if (arguments_.members) {
         Note(plan, RunMemberChanges(*seed, OptionsOf(arguments_)));
+        continue;
+      }
+      if (arguments_.writers) {
+        Note(plan, RunWriters(*seed, OptionsOf(arguments_)));
         continue;
       }
       if (arguments_.rot) DrawRot(&plan);
@@ -84,8 +94,10 @@ class Batch {
       }
       TellProgress();
     }
-    // A run of disasters, member changes or slow members has no plan to shrink. The report lists its failure.
-    if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow) return;
+    // A run of a supervised quorum has no plan to shrink. The report lists its failure.
+    if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow ||
+        arguments_.writers || arguments_.full)
+      return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));
   }
