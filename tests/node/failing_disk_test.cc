@@ -67,6 +67,7 @@ TEST_CASE("A broker that halts abruptly is removed from the ISR long before its 
   REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
   const int controller = cluster.AwaitController();
   REQUIRE(cluster.Create(controller, "orders", 1, 4).ok());
+  cluster.executor().RunFor(absl::Milliseconds(500));  // the first probes show that the peers are near
   cluster.At(4).files.SetHook([](const testing::FileCallInfo& /*call*/) {
     return MakeError(Reason::kStorage, Outcome::kUnknown, "Input/output error");
   });
