@@ -113,6 +113,21 @@ def check_configuration(folder: Path) -> None:
     image.start("var/lib/quorate", "the configured directories stay unused")
 
 
+def check_unread_configuration(folder: Path) -> None:
+    """A file at another image's path may ask for logins, so the node doesn't start without it."""
+    folders = ("opt/kafka/config", "opt/kafka/config/kraft", "etc/kafka", "bitnami/kafka/config/kraft", "etc/quorate")
+    for number, path in enumerate((*(f"{each}/server.properties" for each in folders), "etc/kafka/kafka.properties")):
+        image = Image(folder / f"unread-{number}", f"/{path}")
+        image.write(path, "sasl.enabled.mechanisms=PLAIN\n")
+        require(path in refusal("server", "--env", **image.variables), f"{path} isn't named")
+        image.write("mnt/shared/config/server.properties", "num.partitions=2\n")
+        require(path in refusal("server", "--env", **image.variables), f"another file hides {path}")
+    image = Image(folder / "samples")
+    for path in ("etc/quorate/server", "mnt/shared/config/server", "mnt/shared/config/broker", "etc/kafka/client"):
+        image.write(f"{path}.properties", f"# {path}\n")
+    image.start("var/lib/quorate", "broker.properties")
+
+
 def check_kafkas_data(folder: Path) -> None:
     image = Image(folder / "f", "/var/lib/kafka/data")
     image.write("var/lib/kafka/data/meta.properties", "version=0\nbroker.id=1\n")
@@ -160,6 +175,7 @@ def check_tls_secret(folder: Path) -> None:
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="quorate-mounts-") as directory:
         for check in (check_volumes, check_data_nearby, check_metadata_directory, check_ignored_settings,
-                      check_configuration, check_kafkas_data, check_sole_voter_on_any_address, check_tls_secret):
+                      check_configuration, check_unread_configuration, check_kafkas_data,
+                      check_sole_voter_on_any_address, check_tls_secret):
             check(Path(directory))
             print(f"{check.__name__} passed")

@@ -1,6 +1,7 @@
 #include "cli/server/container_mounts.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -27,6 +28,15 @@ constexpr KafkaVolume kKafkaVolumes[] = {{"/var/lib/kafka/data", "/var/lib/kafka
 // In the image, /opt/bitnami/kafka/config is a link to /bitnami/kafka/config.
 constexpr const char* kConfigFolders[] = {"/mnt/shared/config", "/bitnami/kafka/config"};
 constexpr char kConfigName[] = "server.properties";
+
+// Other images, or their users' start scripts, read these files. The node can't tell which of them is meant, and a
+// file's log.dirs could lead it away from the data that it has written without that file.
+constexpr const char* kForeignFolders[] = {"/opt/kafka/config", "/etc/kafka", "/etc/kafka/docker",
+                                           "/opt/bitnami/kafka/config"};
+constexpr const char* kNodeConfigNames[] = {kConfigName, "kafka.properties", "broker.properties",
+                                            "controller.properties"};
+// The package's sample is here, so only a mounted file counts.
+constexpr char kPackageFolder[] = "/etc/quorate";
 
 bool IsWithin(absl::string_view path, absl::string_view directory) {
   return absl::ConsumePrefix(&path, directory) && (path.empty() || path.front() == '/');
@@ -62,11 +72,11 @@ ContainerMounts::ContainerMounts(FileSystem* files, absl::string_view root)
 }
 
 // Whatever may be a configuration counts, because it may restrict access: the start then fails to read it.
-bool ContainerMounts::HasConfig(const std::string& folder) const {
-  const std::string path = absl::StrCat(folder, "/", kConfigName);
+bool ContainerMounts::HasConfig(const std::string& folder, const std::string& name) const {
+  const std::string path = absl::StrCat(folder, "/", name);
   const absl::StatusOr<bool> exists = files_->Exists(path);
   if (exists.ok() && !*exists) {  // a dangling link is listed
-    return std::ranges::count(files_->List(folder).value_or(std::vector<std::string>()), kConfigName) > 0;
+    return std::ranges::count(files_->List(folder).value_or(std::vector<std::string>()), name) > 0;
   }
   // A file that was once mounted into a volume leaves an empty one behind.
   const absl::StatusOr<std::string> text = ReadFile(files_, path);
@@ -76,11 +86,47 @@ bool ContainerMounts::HasConfig(const std::string& folder) const {
 absl::StatusOr<std::string> ContainerMounts::FindConfig() const {
   std::vector<std::string> found;
   for (const char* const folder : kConfigFolders) {
-    if (HasConfig(root_ + folder)) found.push_back(absl::StrCat(root_, folder, "/", kConfigName));
+    if (HasConfig(root_ + folder, kConfigName)) found.push_back(absl::StrCat(root_, folder, "/", kConfigName));
   }
   if (found.size() <= 1) return absl::StrJoin(found, "");
   return absl::InvalidArgumentError(absl::StrCat("there are two configurations, ", absl::StrJoin(found, " and "),
                                                  ": remove one, or name one as in quorate server --env FILE"));
+}
+
+std::vector<std::string> ContainerMounts::ConfigsIn(const std::string& folder) const {
+  std::vector<std::string> paths;
+  for (const std::string& place : {folder, folder + "/kraft"}) {
+    for (const char* const name : kNodeConfigNames) {
+      if (HasConfig(place, name)) paths.push_back(absl::StrCat(place, "/", name));
+    }
+  }
+  return paths;
+}
+
+absl::StatusOr<std::vector<std::string>> ContainerMounts::CheckUnreadConfigs(const std::string& config) const {
+  const absl::StatusOr<std::string> text = config.empty() ? absl::NotFoundError("") : ReadFile(files_, config);
+  if (!config.empty() && !text.ok()) return text.status();
+  std::vector<std::string> folders(std::begin(kConfigFolders), std::end(kConfigFolders));
+  folders.insert(folders.end(), std::begin(kForeignFolders), std::end(kForeignFolders));
+  if (IsMounted(absl::StrCat(root_, kPackageFolder, "/", kConfigName), root_ + kPackageFolder)) {
+    folders.emplace_back(kPackageFolder);
+  }
+  const auto is_read = [&](const std::string& path) { return text.ok() && ReadFile(files_, path) == text; };
+  std::vector<std::string> warnings;
+  for (const std::string& folder : folders) {
+    std::vector<std::string> unread = ConfigsIn(root_ + folder);
+    const bool has_config = std::erase_if(unread, is_read) > 0;
+    if (unread.empty()) continue;
+    const std::string paths = absl::StrJoin(unread, ", ");
+    if (!has_config) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "a configuration that may restrict access would stay unread: ", paths, ". Remove it, mount it as ",
+          kConfigFolders[0], "/", kConfigName, ", or name the file to read, as in quorate server --env FILE"));
+    }
+    // People mount Kafka's whole folder, with its samples.
+    warnings.push_back(absl::StrCat("the node reads ", config, ", and ignores ", paths));
+  }
+  return warnings;
 }
 
 // Kafka's data count too, so that the node refuses them instead of starting an empty cluster beside them. A directory

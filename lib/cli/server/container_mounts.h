@@ -27,13 +27,17 @@ class ContainerMounts {
 
   // Returns the path of the mounted server.properties, or an empty string. Fails if there are two.
   [[nodiscard]] absl::StatusOr<std::string> FindConfig() const;
+  // Fails if there is a configuration other than `config`, the result of FindConfig. Those in the same folder cause
+  // only the returned warnings.
+  [[nodiscard]] absl::StatusOr<std::vector<std::string>> CheckUnreadConfigs(const std::string& config) const;
 
   // Adds log.dirs to `overrides`, unless the user has chosen directories there or in `file`. Returns warnings about
   // settings and volumes that stay unused. Fails instead of choosing an empty directory beside a node's data.
   absl::StatusOr<std::vector<std::string>> ChooseDataDirectory(const Properties& file, Properties* overrides) const;
 
  private:
-  [[nodiscard]] bool HasConfig(const std::string& folder) const;
+  [[nodiscard]] bool HasConfig(const std::string& folder, const std::string& name) const;
+  [[nodiscard]] std::vector<std::string> ConfigsIn(const std::string& folder) const;
   [[nodiscard]] bool HasData(const std::string& directory, const Properties& properties) const;
   // Whether `directory` is mounted, or one of its parents up to `top`.
   [[nodiscard]] bool IsMounted(const std::string& directory, const std::string& top) const;

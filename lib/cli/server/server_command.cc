@@ -368,6 +368,11 @@ absl::StatusOr<ServerFile> FindServerFile(const ServerArgs& args, const std::opt
   const absl::StatusOr<std::string> path =
       args.config.empty() && mounts.has_value() ? mounts->FindConfig() : args.config;
   if (!path.ok()) return path.status();
+  if (args.config.empty() && mounts.has_value()) {
+    const absl::StatusOr<std::vector<std::string>> warnings = mounts->CheckUnreadConfigs(*path);
+    if (!warnings.ok()) return warnings.status();
+    for (const std::string& warning : *warnings) Warn(context, warning);
+  }
   ServerFile file{.path = *path};
   if (file.path.empty() || !args.env) return file;
   const absl::StatusOr<std::vector<ClientProperty>> properties = ReadClientProperties(context.files, file.path);
