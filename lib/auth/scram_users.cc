@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "auth/listed_users.h"
 #include "base/crc32c.h"
 #include "base/little_endian.h"
 #include "base/null_argument.h"
@@ -50,9 +51,10 @@ absl::Status RemoveUsersFile(FileSystem* files, const std::string& path) {
   return exists.ok() && *exists ? files->Remove(path) : exists.status();
 }
 
-absl::Status ReplaceUsersFile(FileSystem* files, const std::string& directory, std::string bytes) {
+absl::Status ReplaceUsersFile(FileSystem* files, const std::string& directory, std::string bytes,
+                              absl::string_view name = kScramUsersName) {
   AppendLittleEndian(Crc32c(bytes), &bytes);
-  const std::string path = storage::JoinPath(directory, kScramUsersName);
+  const std::string path = storage::JoinPath(directory, name);
   const std::string temporary = absl::StrCat(path, storage::kTemporarySuffix);
   if (absl::Status status = RemoveUsersFile(files, temporary); !status.ok()) return status;
   const absl::StatusOr<std::unique_ptr<File>> file = files->CreatePrivate(temporary);
@@ -80,11 +82,32 @@ MetadataImagePtr ParseUsersFile(absl::string_view bytes) {
   return std::move(builder).Build({end, Epoch()}).image;
 }
 
-// Returns whether `image` includes the first batch of the metadata log. That batch sets metadata.version and holds the
-// users that were passed to `storage format`.
+}  // namespace
+
 bool HasFirstBatch(const MetadataImage& image) { return image.FeatureLevel(kMetadataVersionFeature) != 0; }
 
-}  // namespace
+absl::StatusOr<MetadataImagePtr> ReadUsersFile(FileSystem* files, const std::string& directory,
+                                               absl::string_view name) {
+  const std::string path = storage::JoinPath(directory, name);
+  const absl::StatusOr<bool> exists = files->Exists(path);
+  if (!exists.ok()) return exists.status();
+  if (!*exists) return MetadataImagePtr();
+  const absl::StatusOr<std::string> bytes =
+      storage::ReadFile(files, path, uint64_t{kUserRecordBytesMax} * limits::kScramCredentialsMax);
+  if (!bytes.ok()) return bytes.status();
+  if (MetadataImagePtr users = ParseUsersFile(*bytes)) return users;
+  return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                   absl::StrCat(path,
+                                " is damaged. Copy it from another node of this cluster, or delete it: this "
+                                "node then learns the SCRAM users from the metadata log"));
+}
+
+absl::Status WriteUsersFile(FileSystem* files, const std::string& directory, absl::string_view name,
+                            const std::vector<ScramUser>& users) {
+  std::string bytes = UsersFileHeader(Offset(0));
+  for (const ScramUser& user : users) AppendUser(user, &bytes);
+  return ReplaceUsersFile(files, directory, std::move(bytes), name);
+}
 
 ScramUsers::ScramUsers(FileSystem* files, std::string directory, std::shared_ptr<LogSink> log_sink)
     : files_(files), directory_(std::move(directory)), log_sink_(std::move(log_sink)) {}
@@ -95,20 +118,10 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
   const absl::StatusOr<std::string> place = files->AbsolutePath(directory);
   if (!place.ok()) return place.status();
   auto users = std::make_shared<ScramUsers>(files, *place, std::move(log_sink));
-  const std::string path = storage::JoinPath(*place, kScramUsersName);
-  const absl::StatusOr<bool> exists = files->Exists(path);
-  if (!exists.ok()) return exists.status();
-  if (!*exists) return users;
-  const absl::StatusOr<std::string> bytes =
-      storage::ReadFile(files, path, uint64_t{kUserRecordBytesMax} * limits::kScramCredentialsMax);
-  if (!bytes.ok()) return bytes.status();
-  users->stored_ = ParseUsersFile(*bytes);
-  if (users->stored_ == nullptr) {
-    return MakeError(Reason::kCorruption, Outcome::kNotApplied,
-                     absl::StrCat(path,
-                                  " is damaged. Copy it from another node of this cluster, or delete it: this "
-                                  "node then learns the SCRAM users from the metadata log"));
-  }
+  const absl::StatusOr<MetadataImagePtr> stored = ReadUsersFile(files, *place, kScramUsersName);
+  if (!stored.ok()) return stored.status();
+  if (*stored == nullptr) return users;
+  users->stored_ = *stored;
   if (users->stored_->provenance().end != Offset(0)) return users;
   users->stored_->state().scram().table()->ForEach([&](const ScramUser& user) {
     users->formatted_.push_back(user);
@@ -131,7 +144,9 @@ const metadata::Ref<metadata::ScramTable>& ScramUsers::CurrentUsers(const Metada
 std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, ScramMechanism mechanism,
                                                 absl::string_view name) const {
   const ScramCredential* const credential = CurrentUsers(image)->Find(name, mechanism);
-  return credential == nullptr ? std::nullopt : std::optional(*credential);
+  if (credential == nullptr) return std::nullopt;
+  if (listed_ == nullptr) return *credential;
+  return listed_->InForce({std::string(name), mechanism}, *credential);
 }
 
 std::set<security::CredentialForm> ScramUsers::Forms(const MetadataImage& image, ScramMechanism mechanism) {

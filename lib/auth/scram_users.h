@@ -20,6 +20,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -34,6 +35,17 @@
 
 namespace quorate::node {
 
+class ListedUsers;
+
+// Returns whether `image` includes the first batch of the metadata log. That batch sets metadata.version and holds the
+// users that were passed to `storage format`.
+bool HasFirstBatch(const MetadataImage& image);
+
+// Both handle a file in the format of `scram-users`, and block. A missing file reads as null.
+absl::StatusOr<MetadataImagePtr> ReadUsersFile(FileSystem* files, const std::string& directory, absl::string_view name);
+absl::Status WriteUsersFile(FileSystem* files, const std::string& directory, absl::string_view name,
+                            const std::vector<ScramUser>& users);
+
 class ScramUsers final : public MetadataPublisher {
  public:
   // Reads the file `scram-users`, and blocks meanwhile. Fails with kCorruption if the file is damaged. If `directory`
@@ -41,6 +53,10 @@ class ScramUsers final : public MetadataPublisher {
   static absl::StatusOr<std::shared_ptr<ScramUsers>> Open(FileSystem* files, std::string directory,
                                                           std::shared_ptr<LogSink> log_sink);
   ScramUsers(FileSystem* files, std::string directory, std::shared_ptr<LogSink> log_sink);
+
+  [[nodiscard]] const std::string& directory() const { return directory_; }
+  // Find then respects the changes that `listed` has yet to commit. Call it before any login.
+  void set_listed(std::shared_ptr<const ListedUsers> listed) { listed_ = std::move(listed); }
 
   // `image` must be the node's newest metadata image.
   [[nodiscard]] std::optional<ScramCredential> Find(const MetadataImage& image, ScramMechanism mechanism,
@@ -66,6 +82,7 @@ class ScramUsers final : public MetadataPublisher {
   const std::shared_ptr<LogSink> log_sink_;
   MetadataImagePtr stored_;  // the users that Open read from the file; null if there was no file
   std::vector<ScramUser> formatted_;
+  std::shared_ptr<const ListedUsers> listed_;
   std::atomic<bool> caught_up_{false};
   bool is_publisher_ = false;  // used on the strand only
 

@@ -57,6 +57,10 @@ constexpr KeyRow kSaslKeys[] = {
     List("quorate.sasl.scram.excluded.users", kNone, kAnything,
          "Users whose SCRAM logins this node refuses, even if the metadata has their credentials.")
         .Note("[`--env`](#environment-variables) lists the nodes' own users here, unless they log in with SCRAM."),
+    Number(KeyType::kPassword, "quorate.sasl.scram.listed.users", kNone, kAny,
+           "Entries NAME PASSWORD, separated by commas. The cluster's SCRAM credentials follow this list's edits, "
+           "except for a name without a password.")
+        .Note("[`--env`](#environment-variables) fills it from `KAFKA_CLIENT_USERS`."),
     Idle(Number(KeyType::kPassword, "sasl.jaas.config", kNone, kAny,
                 "A SASL mechanism's accounts, and this node's own credentials."),
          "a node reads only listener.name.NAME.MECHANISM.sasl.jaas.config"),

@@ -8,6 +8,7 @@ quorate_room(node
   COLD_SOURCES broker_role.cc broker_settings.cc kafka_plane.cc first_format.cc log_dirs.cc networks.cc node.cc
           node_impl.cc node_ports.cc status_board.cc
           ../auth/access_control.cc ../auth/node_tls.cc ../auth/node_tokens.cc ../auth/scram_users.cc
+          ../auth/listed_users.cc
           ../monitor/check_health.cc ../monitor/cluster_survey.cc ../monitor/monitor.cc
           ../monitor/group_lag.cc ../monitor/in_sync.cc ../monitor/survey_target.cc
           ../reports/broker_probes.cc ../reports/broker_watch.cc ../reports/disk_report.cc ../reports/journal_logs.cc

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "auth/listed_users.h"
 #include "auth/node_tokens.h"
 #include "base/threads.h"
 #include "broker/coordinator/coordinators.h"
@@ -148,6 +149,9 @@ absl::Status NodeImpl::Start() {
 absl::Status NodeImpl::StartParts() {
   absl::StatusOr<NodePorts> ports = NodePorts::Bind(options_, dependencies_.network.get());
   if (!ports.ok()) return ports.status();
+  const auto call = [this](auto... arguments) { this->CallFor(std::move(arguments)..., std::identity()); };
+  absl::Status followed = FollowListedUsers(this, options_, dependencies_, scram_users_.get(), call);
+  if (!followed.ok()) return followed;
   accounts_ = MakeAccounts(options_, quorum_options_.cluster_id, scram_users_, [this] { return slot_.Load(); });
   // First, so that /health/live responds during a long recovery.
   const auto supports_kafka = [](const BoundListener& bound) { return bound.listener->SupportsKafka(); };

@@ -11,6 +11,7 @@
 //   accept-loss               an operator gives up damaged records         docs/internals/repair.md
 //   *.log.cut-at-<offset>     the segments as they were before damaged records were given up
 //   scram-users, tls-stores   what a start needs of the metadata, if any   auth/scram_users.h, auth/node_tls.h
+//   scram-listed              the configured users' credentials, if any    auth/listed_users.h
 //   .lock                     held while the directory is in use
 //   *.tmp                     files under construction: worthless after a crash, removed at the next start
 //   quorate-*                 not ours: records of partitions may lie in the same directory, and are in use already

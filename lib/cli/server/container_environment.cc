@@ -290,7 +290,7 @@ absl::Status TakeUsers(const std::string& names_key, const std::string& password
 }
 
 // Returns the passwords of the users that may log in with SCRAM, by name. A SCRAM credential is valid on every
-// listener, and keeps its password when the variable changes. So a node's user gets one only if it needs one.
+// listener, and a node's keeps its password when the variable changes. So a node's user gets one only if it needs one.
 std::map<std::string, std::string> ScramPasswordsOf(const ImageUsers& users, const NodeOptions& options) {
   std::map<std::string, std::string> passwords;
   for (const std::vector<SaslOptions>* kind : {&users.controller, &users.broker}) {
@@ -324,6 +324,15 @@ void ExcludeFromScram(const ImageUsers& users, NodeOptions* options) {
     }
   }
   if (!excluded.empty()) options->properties.emplace("quorate.sasl.scram.excluded.users", absl::StrJoin(excluded, ","));
+}
+
+// The nodes' own SCRAM users come first and without a password, which keeps their credentials as they are.
+void ListClientUsers(const ImageUsers& users, NodeOptions* options) {
+  std::vector<std::string> entries;
+  for (const auto& [name, password] : ScramPasswordsOf({{}, users.broker, users.controller}, *options))
+    entries.push_back(name);
+  for (const SaslOptions& user : users.clients) entries.push_back(absl::StrCat(user.username, " ", user.password));
+  options->properties.emplace("quorate.sasl.scram.listed.users", absl::StrJoin(entries, ","));
 }
 
 }  // namespace
@@ -379,6 +388,7 @@ void AddImageUsers(const ImageUsers& users, NodeOptions* options) {
     for (const SaslOptions& account : accounts) listener.sasl->plain_accounts[account.username] = account.password;
   }
   ExcludeFromScram(users, options);
+  ListClientUsers(users, options);
 }
 
 absl::StatusOr<std::vector<ScramUser>> ScramUsersOf(const ImageUsers& users, const NodeOptions& options,

@@ -1,0 +1,97 @@
+"""Tests that SCRAM credentials follow the edits of KAFKA_CLIENT_USERS.
+
+    client_users.py PROGRAM
+"""
+
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from nodes import TIMEOUT_S, Nodes, free_ports, require, wait_until
+from start import PROGRAM, READY, await_line, running
+
+SCRAM = ("SCRAM-SHA-256", "SCRAM-SHA-512")
+
+
+class Node:
+    """The controller of a new cluster, or a plain broker beside `first`."""
+
+    def __init__(self, folder: Path, first: "Node | None" = None) -> None:
+        folder.mkdir()
+        self.folder = folder
+        self.outer, self.inner, controller = (f"127.0.0.1:{port}" for port in free_ports(3))
+        listeners = f"PLAINTEXT://{self.inner},CLIENT://{self.outer}"
+        self.voters: str = first.voters if first else f"1@{controller}"
+        self.variables = {
+            "KAFKA_NODE_ID": "2" if first else "1", "KAFKA_PROCESS_ROLES": "broker" if first else "broker,controller",
+            "KAFKA_LISTENERS": listeners if first else f"{listeners},CONTROLLER://{controller}",
+            "KAFKA_CONTROLLER_QUORUM_VOTERS": self.voters, "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+            "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "CLIENT:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "KAFKA_SASL_ENABLED_MECHANISMS": ",".join(SCRAM), "KAFKA_LOG_DIRS": str(folder / "data")}
+
+    @contextmanager
+    def serving(self, users: str, passwords: str) -> Iterator[None]:
+        """Enters once the node has applied the list, which ends with replacing its notes."""
+        log, notes = self.folder / "log", self.folder / "data/scram-listed"
+        before = notes.stat().st_ino if notes.exists() else None
+        listed = {"KAFKA_CLIENT_USERS": users, "KAFKA_CLIENT_PASSWORDS": passwords} if users else {}
+        with running(log, "server", "--env", **self.variables | listed) as node:
+            await_line(node, log, READY)
+            wait_until("the node has noted its users", lambda: notes.exists() and notes.stat().st_ino != before)
+            yield
+
+    def expect(self, name: str, password: str, *, admitted: bool) -> None:
+        client = self.folder / "client.properties"
+        for mechanism in SCRAM:
+            client.write_text(f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\n"
+                              f"sasl.username={name}\nsasl.password={password}\n")
+            result = subprocess.run(
+                [PROGRAM, "topics", "--list", "--bootstrap-server", self.outer, "--command-config", client],
+                capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+            require((result.returncode == 0) == admitted, f"{name}/{password} with {mechanism}: {result}")
+
+    def configs(self, *arguments: str) -> str:
+        return Nodes.run(PROGRAM, "configs", "--bootstrap-server", self.inner, *arguments)
+
+
+def check_edits(folder: Path) -> None:
+    node = Node(folder / "edits")
+    with node.serving("kept,gone,changed,taken", "hush,b,c,d"):
+        node.expect("gone", "b", admitted=True)
+        for name in ("own", "taken"):
+            for mechanism in SCRAM:
+                node.configs("--alter", "--user", name, "--add-config", f"{mechanism}=[password=d]")
+        require("hush" not in node.configs("--describe", "--all", "--broker", "1"), "a password is shown")
+    with node.serving("kept,changed,added", "hush,new,e"):
+        for login in (("gone", "b"), ("changed", "c")):
+            node.expect(*login, admitted=False)
+        for login in (("kept", "hush"), ("changed", "new"), ("added", "e"), ("own", "d"), ("taken", "d")):
+            node.expect(*login, admitted=True)
+    with node.serving("", ""):
+        stored = node.configs("--describe", "--entity-type", "users")
+        require("own" in stored and not any(name in stored for name in ("kept", "gone", "changed", "added")), stored)
+    with node.serving("gone", "back"):
+        node.expect("gone", "back", admitted=True)
+
+
+def check_rolling_restart(folder: Path) -> None:
+    """A broker's edit holds for the cluster, and a node that restarts with the old list doesn't undo it."""
+    first = Node(folder / "first")
+    second = Node(folder / "second", first)
+    with first.serving("app,gone", "old,b"):
+        with second.serving("app,gone", "old,b"):
+            second.expect("gone", "b", admitted=True)
+        with second.serving("app", "new"):
+            first.expect("gone", "b", admitted=False)
+    with first.serving("app,gone", "old,b"):
+        first.expect("gone", "b", admitted=False)
+        first.expect("app", "new", admitted=True)
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory(prefix="quorate-users-") as directory:
+        for check in (check_edits, check_rolling_restart):
+            check(Path(directory))
+            print(f"{check.__name__} passed")
