@@ -90,8 +90,15 @@ def check_rolling_restart(folder: Path) -> None:
         first.expect("app", "new", admitted=True)
 
 
+def check_line_ends(folder: Path) -> None:
+    """A secret that was made with `echo` ends in a line end."""
+    node = Node(folder / "ends")
+    with node.serving("app\n", "hush\r\n"):
+        node.expect("app", "hush", admitted=True)
+
+
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="quorate-users-") as directory:
-        for check in (check_edits, check_rolling_restart):
+        for check in (check_edits, check_rolling_restart, check_line_ends):
             check(Path(directory))
             print(f"{check.__name__} passed")

@@ -277,7 +277,7 @@ absl::Status TakeUsers(const std::string& names_key, const std::string& password
                        std::vector<SaslOptions>* users) {
   const auto take_list = [&](const std::string& key) -> std::vector<std::string> {
     const std::string text = TakeProperty(key, properties);
-    return absl::StrSplit(text, absl::ByAnyChar(absl::EndsWith(key, "s") ? ",; " : "\n"), absl::SkipEmpty());
+    return absl::StrSplit(text, absl::ByAnyChar(absl::EndsWith(key, "s") ? ",; \r\n" : "\r\n"), absl::SkipEmpty());
   };
   const std::vector<std::string> names = take_list(names_key);
   const std::vector<std::string> passwords = take_list(passwords_key);
