@@ -9,8 +9,8 @@ RUN /src/cmake/packaging/build_packages.sh /packages
 FROM debian:12-slim
 COPY --from=build /packages/quorate_*.deb /tmp/
 COPY --from=build /src/cmake/packaging/image_layout.sh /tmp/
-# Many health checks call nc.
-RUN apt-get update && apt-get install -y --no-install-recommends /tmp/quorate_*.deb netcat-openbsd && rm -r /var/lib/apt/lists/*
+# Many health checks call nc. Public issuers of tokens are verified with ca-certificates.
+RUN apt-get update && apt-get install -y --no-install-recommends /tmp/quorate_*.deb ca-certificates netcat-openbsd && rm -r /var/lib/apt/lists/*
 RUN /tmp/image_layout.sh && rm /tmp/image_layout.sh /tmp/quorate_*.deb
 ENV QUORATE_IMAGE_ROOT=/
 USER quorate

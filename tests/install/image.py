@@ -211,8 +211,12 @@ def kafkas_volume(box: Sandbox) -> None:
     require(run("ls", "-lR", "--full-time", volume) == before, "the node has changed Kafka's volume")
 
 
+def public_authorities(box: Sandbox) -> None:
+    require((box.image / "etc/ssl/certs/ca-certificates.crt").exists(), "the image can't verify a public issuer")
+
+
 CHECKS = (cp_all_in_one, opentelemetry_demo, bitnami_cluster, testcontainers_java, aspire, kafka_go, kafka_ui_sasl,
-          any_user, mounted_configuration, existing_data_win, kafkas_volume)
+          any_user, mounted_configuration, existing_data_win, kafkas_volume, public_authorities)
 
 if __name__ == "__main__":
     with sandbox(Path(sys.argv[1])) as shared_box:
