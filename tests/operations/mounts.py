@@ -11,7 +11,7 @@ import tempfile
 from pathlib import Path
 
 from nodes import TIMEOUT_S, Nodes, free_ports, require, wait_until
-from start import await_line, refusal, running
+from start import PROGRAM, await_line, refusal, running
 
 STARTED = "Transitioning from RECOVERY to RUNNING"
 
@@ -138,6 +138,25 @@ def check_kafkas_data(folder: Path) -> None:
         require(sorted(image.root.rglob("*")) == before, "the node has written beside Kafka's data")
 
 
+def check_other_commands(folder: Path) -> None:
+    """Commands find the stopped node's volume as the server does."""
+    image = Image(folder / "commands", "/bitnami")
+    image.write("mnt/shared/config/server.properties", "node.id=7\n")
+    storage = ("env", *(f"{name}={value}" for name, value in image.variables.items()), PROGRAM, "storage")
+    Nodes.run(*storage, "format", "--env", "-t", "shop")
+    image.start("bitnami/kafka/data")
+    require("cluster.id=shop" in Nodes.run(*storage, "info", "--env"), "info finds another directory")
+    (image.root / "kafka").mkdir()
+    for command in ("import-partition", "export-partition"):
+        error = refusal("storage", command, image.root / "kafka", "--env", "--topic=absent", "--partition=0",
+                        **image.variables)
+        require("absent" in error, error)
+    error = refusal("storage", "import-log-dirs", image.root / "none", "--env", **image.variables)
+    require("quorate migrate" in error or str(image.root / "none") in error, error)
+    require("Node 7 is the only voter" in Nodes.run(*storage, "recover-quorum", "--env", "--execute"), "no recovery")
+    require("--config is required" in refusal("storage", "recover-quorum"), "a recovery needs no configuration")
+
+
 def check_sole_voter_on_any_address(folder: Path) -> None:
     image = Image(folder / "g")
     port = image.variables["KAFKA_LISTENERS"].rpartition(":")[2]
@@ -175,7 +194,7 @@ def check_tls_secret(folder: Path) -> None:
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="quorate-mounts-") as directory:
         for check in (check_volumes, check_data_nearby, check_metadata_directory, check_ignored_settings,
-                      check_configuration, check_unread_configuration, check_kafkas_data,
+                      check_configuration, check_unread_configuration, check_kafkas_data, check_other_commands,
                       check_sole_voter_on_any_address, check_tls_secret):
             check(Path(directory))
             print(f"{check.__name__} passed")

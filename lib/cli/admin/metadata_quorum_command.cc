@@ -34,6 +34,7 @@ namespace {
 struct QuorumChangeArgs {
   OutputFormat format = OutputFormat::kHuman;
   bool dry_run = false;
+  bool env = false;                      // add-controller
   bool unregister = false;               // remove-controller
   std::optional<int32_t> controller_id;  // remove-controller
   std::string directory_id;              // remove-controller
@@ -92,10 +93,11 @@ int FailVoterChange(const Context& context, const QuorumChangeArgs& args, const 
 
 // The exit code. The controller to add is the one of --command-config.
 int RunAddController(const ConnectionArgs& connection, const QuorumChangeArgs& args, const Context& context) {
-  if (connection.command_config.empty()) {
+  if (connection.command_config.empty() && !args.env) {
     return Fail(context, "say which controller to add: --command-config FILE, with its properties");
   }
-  absl::StatusOr<Voter> voter = ReadController(context, connection.command_config);
+  absl::StatusOr<Voter> voter =
+      ReadController(context, {.config = args.env ? "" : connection.command_config, .env = args.env});
   if (!voter.ok()) return Fail(context, voter.status());
   ConnectionArgs patient = connection;
   if (!patient.timeout_given) patient.timeout_ms = kAddTimeoutMs;
@@ -239,9 +241,11 @@ CLI::App* AddChange(CLI::App* command, const std::string& name, const std::strin
 
 void AddChanges(CLI::App* command, const std::shared_ptr<QuorumArgs>& connection, Context* context) {
   auto add = std::make_shared<QuorumChangeArgs>();
-  AddChange(command, "add-controller", "Make the controller of --command-config a voter, once it has caught up",
-            &RunAddController, connection, add, context)
-      ->add_flag("--dry-run", add->dry_run, "Only say whether it could be done now");
+  CLI::App* addition =
+      AddChange(command, "add-controller", "Make the controller of --command-config a voter, once it has caught up",
+                &RunAddController, connection, add, context);
+  AddEnvFlag(addition, &add->env);
+  addition->add_flag("--dry-run", add->dry_run, "Only say whether it could be done now");
 
   auto remove = std::make_shared<QuorumChangeArgs>();
   CLI::App* removal = AddChange(command, "remove-controller", "Take a controller out of the voters",

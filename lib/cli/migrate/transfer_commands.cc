@@ -12,7 +12,7 @@
 #include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/migrate/names.h"
-#include "cli/storage/storage_format.h"
+#include "cli/server/node_config.h"
 #include "quorate/partition_import.h"
 
 namespace quorate::cli {
@@ -20,9 +20,8 @@ namespace {
 
 // The arguments of import-partition and export-partition. An import copies a partition from a Kafka broker's directory
 // to this node. An export copies a partition from this node to a Kafka broker's directory.
-struct ImportArgs {
+struct ImportArgs : ConfigArgs {
   std::string directory;
-  std::string config;
   std::string topic;
   int32_t partition = 0;
   bool force = false;
@@ -53,7 +52,7 @@ PartitionImport JobOf(const ImportArgs& args, const Context& context) {
 }
 
 int RunStorageExport(const ImportArgs& args, const Context& context) {
-  const absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
+  const absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args);
   if (!options.ok()) return Fail(context, options.status());
   const absl::StatusOr<ExportedPartition> done = ExportPartition(*options, JobOf(args, context));
   if (!done.ok()) return Fail(context, done.status());
@@ -68,7 +67,7 @@ int RunStorageExport(const ImportArgs& args, const Context& context) {
 }
 
 int RunStorageImport(const ImportArgs& args, const Context& context) {
-  const absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
+  const absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args);
   if (!options.ok()) return Fail(context, options.status());
   const absl::StatusOr<ImportedPartition> done = ImportPartition(*options, JobOf(args, context));
   if (!done.ok()) return Fail(context, done.status());
@@ -85,13 +84,12 @@ int RunStorageImport(const ImportArgs& args, const Context& context) {
   return kExitOk;
 }
 
-struct LogDirsImportArgs {
+struct LogDirsImportArgs : ConfigArgs {
   std::vector<std::string> directories;
-  std::string config;
 };
 
 int RunLogDirsImport(const LogDirsImportArgs& args, const Context& context) {
-  const absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
+  const absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args);
   if (!options.ok()) return Fail(context, options.status());
   const absl::StatusOr<ImportedLogDirs> done =
       ImportLogDirs(*options, {args.directories, ProgressOn(context.err), context.files});
@@ -134,7 +132,7 @@ void AddLogDirsImport(CLI::App* storage, Context* context) {
       ->type_name("DIRECTORY")
       ->delimiter(',')
       ->required();
-  command->add_option("-c,--config", args->config, "The node's properties file")->type_name("FILE")->required();
+  AddConfigOptions(command, args.get());
   command->callback([args, context] { context->exit_code = RunLogDirsImport(*args, *context); });
 }
 
@@ -145,7 +143,7 @@ void AddImport(CLI::App* storage, Context* context) {
   command->add_option("directory", args->directory, "The partition's directory in log.dirs of the Kafka broker")
       ->type_name("DIRECTORY")
       ->required();
-  command->add_option("-c,--config", args->config, "The node's properties file")->type_name("FILE")->required();
+  AddConfigOptions(command, args.get());
   command->add_option("--topic", args->topic, "The target topic, which must exist")->type_name("NAME")->required();
   command->add_option("--partition", args->partition, "The target partition; it must never have had a record")
       ->type_name("N")
@@ -162,7 +160,7 @@ void AddExport(CLI::App* storage, Context* context) {
   command->add_option("directory", args->directory, "The directory of an empty partition in Kafka's log.dirs")
       ->type_name("DIRECTORY")
       ->required();
-  command->add_option("-c,--config", args->config, "The node's properties file")->type_name("FILE")->required();
+  AddConfigOptions(command, args.get());
   command->add_option("--topic", args->topic, "The source topic")->type_name("NAME")->required();
   command->add_option("--partition", args->partition, "The source partition")
       ->type_name("N")

@@ -21,13 +21,12 @@
 #include "cli/admin/quorum_text.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
-#include "cli/common/client_properties.h"
 #include "cli/common/connection.h"
 #include "cli/common/signals.h"
 #include "cli/server/container_environment.h"
-#include "cli/server/container_mounts.h"
 #include "cli/server/grpc_log.h"
 #include "cli/server/heap_trimmer.h"
+#include "cli/server/node_config.h"
 #include "cli/server/spdlog_sink.h"
 #include "cli/server/summarizing_log.h"
 #include "cli/server/systemd.h"
@@ -44,7 +43,6 @@ namespace quorate::cli {
 namespace {
 
 constexpr char kComponent[] = "server";
-constexpr char kImageHttpListener[] = ":9404";
 constexpr absl::Duration kReadyPoll = absl::Milliseconds(50);
 constexpr absl::Duration kFirstComplaint = absl::Seconds(5);
 constexpr absl::Duration kFirstInquiry = absl::Seconds(2);
@@ -52,16 +50,11 @@ constexpr absl::Duration kInquiryTimeout = absl::Milliseconds(500);
 constexpr absl::Duration kFlushInterval = absl::Seconds(1);
 constexpr absl::Duration kStopMargin = absl::Seconds(10);
 
-struct ServerArgs {
-  std::string config;
-  std::vector<std::string> overrides;
+struct ServerArgs : ConfigArgs {
   std::optional<LogLevel> log_level;
-  bool env = false;
   bool daemon = false;
   int64_t shutdown_timeout_ms = 30'000;
   int64_t shutdown_linger_ms = 0;
-
-  [[nodiscard]] std::string source() const { return config.empty() ? "the environment" : config; }
 };
 
 std::string Roles(const NodeOptions& options) {
@@ -92,19 +85,6 @@ std::string RemedyForStart(const absl::Status& status, const ServerArgs& args) {
     default:
       return "";
   }
-}
-
-absl::StatusOr<std::vector<std::pair<std::string, std::string>>> ParseOverrides(const std::vector<std::string>& texts) {
-  std::vector<std::pair<std::string, std::string>> overrides;
-  for (const std::string& text : texts) {
-    const size_t equals = text.find('=');
-    if (equals == std::string::npos || equals == 0) {
-      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                       absl::StrCat("--override: '", text, "' isn't KEY=VALUE, such as node.id=1"));
-    }
-    overrides.emplace_back(text.substr(0, equals), text.substr(equals + 1));
-  }
-  return overrides;
 }
 
 // The controllers that the configuration names, without this node's own.
@@ -357,68 +337,6 @@ class Server {
   bool stopping_ = false;
 };
 
-// The configuration file: the one on the command line, or else the one that is mounted into the container.
-struct ServerFile {
-  std::string path = {};                         // empty: there is none
-  std::map<std::string, std::string> keys = {};  // only with --env
-};
-
-absl::StatusOr<ServerFile> FindServerFile(const ServerArgs& args, const std::optional<ContainerMounts>& mounts,
-                                          const Context& context) {
-  const absl::StatusOr<std::string> path =
-      args.config.empty() && mounts.has_value() ? mounts->FindConfig() : args.config;
-  if (!path.ok()) return path.status();
-  if (args.config.empty() && mounts.has_value()) {
-    const absl::StatusOr<std::vector<std::string>> warnings = mounts->CheckUnreadConfigs(*path);
-    if (!warnings.ok()) return warnings.status();
-    for (const std::string& warning : *warnings) Warn(context, warning);
-  }
-  ServerFile file{.path = *path};
-  if (file.path.empty() || !args.env) return file;
-  const absl::StatusOr<std::vector<ClientProperty>> properties = ReadClientProperties(context.files, file.path);
-  if (!properties.ok()) return properties.status();
-  for (const ClientProperty& property : *properties) file.keys[property.key] = property.value;
-  return file;
-}
-
-// The order of precedence is --override, the variables, the file, the image's defaults.
-absl::StatusOr<NodeOptions> ReadServerOptions(const ServerArgs& args, const KafkaVariables& variables,
-                                              const ServerFile& file, const std::optional<ContainerMounts>& mounts,
-                                              const Context& context) {
-  const auto overrides = ParseOverrides(args.overrides);
-  if (!overrides.ok()) return overrides.status();
-  if (!args.env && !variables.names.empty()) {
-    Warn(context, absl::StrCat("without --env these variables are ignored: ", absl::StrJoin(variables.names, ", ")));
-  }
-  std::map<std::string, std::string> properties;
-  if (args.env) {
-    properties = variables.properties;
-    for (const std::string& warning : variables.warnings) Warn(context, warning);
-  }
-  for (const auto& [key, value] : *overrides) properties[key] = value;
-  if (mounts.has_value()) {
-    const absl::StatusOr<std::vector<std::string>> warnings = mounts->ChooseDataDirectory(file.keys, &properties);
-    if (!warnings.ok()) return warnings.status();
-    for (const std::string& warning : *warnings) Warn(context, warning);
-    if (!file.keys.contains("quorate.http.listener")) properties.emplace("quorate.http.listener", kImageHttpListener);
-  }
-  if (args.config.empty()) {
-    properties.insert(file.keys.begin(), file.keys.end());
-    AddImageDefaults(&properties);
-    if (variables.is_for_bitnami) AddBitnamiDefaults(context.files, &properties);
-    // The parser reads the file's keys itself, so that its messages name their lines.
-    std::erase_if(properties, [&](const auto& property) {
-      const auto in_file = file.keys.find(property.first);
-      return in_file != file.keys.end() && in_file->second == property.second;
-    });
-  }
-  if (!file.path.empty()) return ReadNodeOptions(context, file.path, {properties.begin(), properties.end()});
-  std::vector<std::string> warnings;
-  auto options = ParseServerProperties("", args.source(), {properties.begin(), properties.end()}, &warnings);
-  for (const std::string& warning : warnings) Warn(context, warning);
-  return options;
-}
-
 // Fails if one of the node's directories is Apache Kafka's. Nothing may be formatted then.
 absl::Status RefuseKafkasData(const NodeOptions& options, const Context& context) {
   for (const std::string& directory : DirectoriesOf(options)) {
@@ -495,29 +413,17 @@ int RunServer(const ServerArgs& args, const Context& context) {
   // Before anything that may start a thread: the mask is inherited.
   absl::StatusOr<std::unique_ptr<Signals>> signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());
-  Environment environment = ProcessEnvironment();
+  const Environment environment = ProcessEnvironment();
+  if (const std::vector<std::string> names = ReadKafkaVariables(environment).names; !args.env && !names.empty()) {
+    Warn(context, absl::StrCat("without --env these variables are ignored: ", absl::StrJoin(names, ", ")));
+  }
+  absl::StatusOr<NodeConfig> config = LoadNodeConfig(context, args);
+  if (!config.ok()) return Fail(context, config.status());
+  NodeOptions* const options = &config->options;
+  const KafkaVariables& variables = config->variables;
   if (args.env) {
-    if (absl::Status bad = ReadFileVariables(context.files, &environment); !bad.ok()) return Fail(context, bad);
-  }
-  std::optional<ContainerMounts> mounts;
-  if (const auto root = environment.find(kImageRootVariable); args.env && root != environment.end()) {
-    mounts.emplace(context.files, root->second);
-  }
-  const absl::StatusOr<ServerFile> file = FindServerFile(args, mounts, context);
-  if (!file.ok()) return Fail(context, file.status());
-  KafkaVariables variables = ReadKafkaVariables(environment);
-  // Bitnami's users bring a default for this key, which must not widen the file's choice.
-  if (const auto chosen = file->keys.find("sasl.enabled.mechanisms"); chosen != file->keys.end()) {
-    variables.properties.insert(*chosen);
-  }
-  const absl::StatusOr<ImageUsers> users =
-      args.env ? TranslateImageSecurity(context.files, &variables.properties) : ImageUsers();
-  if (!users.ok()) return Fail(context, users.status());
-  absl::StatusOr<NodeOptions> options = ReadServerOptions(args, variables, *file, mounts, context);
-  if (!options.ok()) return Fail(context, options.status());
-  if (args.env) {
-    AddImageUsers(*users, &*options);
-    if (absl::Status bad = PrepareFormat(variables, *users, context, &*options); !bad.ok()) return Fail(context, bad);
+    if (absl::Status bad = PrepareFormat(variables, config->users, context, options); !bad.ok())
+      return Fail(context, bad);
   }
   // Under systemd, the unit's TimeoutStartSec limits the wait for the other nodes.
   if (environment.contains("NOTIFY_SOCKET") &&
@@ -528,9 +434,9 @@ int RunServer(const ServerArgs& args, const Context& context) {
       args.log_level.value_or(args.env ? variables.log_level.value_or(LogLevel::kInfo) : LogLevel::kInfo);
   Systemd systemd(environment);
   ServerArgs found = args;
-  found.config = file->path;
+  found.config = config->path;
   return Server(found, context, signals->get(), &systemd, NewStderrLogSink(level, systemd.logs_to_journal()))
-      .Run(*std::move(options));
+      .Run(std::move(*options));
 }
 
 }  // namespace

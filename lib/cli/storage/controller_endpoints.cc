@@ -92,8 +92,9 @@ absl::StatusOr<std::vector<Endpoint>> ControllerEndpoints(const NodeOptions& opt
   return endpoints;
 }
 
-absl::StatusOr<Voter> ReadController(const Context& context, const std::string& config) {
-  absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, config, {});
+absl::StatusOr<Voter> ReadController(const Context& context, const ConfigArgs& args) {
+  const std::string config = args.source();
+  absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args);
   if (!options.ok()) return options.status();
   if (!options->is_controller) {
     return Bad(absl::StrCat(config, " describes no controller: process.roles must name controller"));

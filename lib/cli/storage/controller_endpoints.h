@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "cli/common/context.h"
+#include "cli/server/node_config.h"
 #include "quorate/node_options.h"
 #include "quorate/types.h"
 
@@ -16,9 +17,9 @@ namespace quorate::cli {
 // controller.listener.names.
 absl::StatusOr<std::vector<Endpoint>> ControllerEndpoints(const NodeOptions& options);
 
-// The controller of the properties file `config`, whose directory must be formatted: node.id, the metadata directory's
+// The controller that `args` describes, whose directory must be formatted: node.id, the metadata directory's
 // id, and its endpoints. Warnings about the file go to the error stream.
-absl::StatusOr<Voter> ReadController(const Context& context, const std::string& config);
+absl::StatusOr<Voter> ReadController(const Context& context, const ConfigArgs& args);
 
 }  // namespace quorate::cli
 

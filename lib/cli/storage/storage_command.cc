@@ -30,8 +30,7 @@ namespace quorate::cli {
 
 namespace {
 
-struct InfoArgs {
-  std::string config;
+struct InfoArgs : ConfigArgs {
   OutputFormat format = OutputFormat::kHuman;
 };
 
@@ -129,7 +128,7 @@ void PrintJson(std::ostream& out, const Findings& findings) {
 
 // Returns kExitFailure if it finds a problem.
 int RunStorageInfo(const InfoArgs& args, const Context& context) {
-  absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
+  absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args);
   if (!options.ok()) return Fail(context, options.status());
   Findings findings;
   const absl::StatusOr<std::string> found = FindMetadataDirectory(*options, context.files);
@@ -153,7 +152,7 @@ namespace {
 void AddFormat(CLI::App* storage, Context* context) {
   CLI::App* command = storage->add_subcommand("format", "Prepare a node's data directories for their first start");
   auto args = std::make_shared<FormatArgs>();
-  command->add_option("-c,--config", args->config, "The node's properties file")->type_name("FILE")->required();
+  AddConfigOptions(command, args.get());
   command->add_option("-t,--cluster-id", args->cluster_id, "The cluster's id, from quorate storage random-uuid")
       ->type_name("ID")
       ->required();
@@ -183,7 +182,7 @@ void AddFormat(CLI::App* storage, Context* context) {
 void AddInfo(CLI::App* storage, Context* context) {
   CLI::App* command = storage->add_subcommand("info", "Show what a node's data directories hold");
   auto args = std::make_shared<InfoArgs>();
-  command->add_option("-c,--config", args->config, "The node's properties file")->type_name("FILE")->required();
+  AddConfigOptions(command, args.get());
   AddOutputOption(command, &args->format);
   command->callback([args, context] { context->exit_code = RunStorageInfo(*args, *context); });
 }
@@ -210,8 +209,8 @@ void AddRecovery(CLI::App* storage, Context* context) {
       ->add_option("-c,--config", args->configs,
                    "A survivor's properties file; repeat for each survivor on this machine")
       ->type_name("FILE")
-      ->allow_extra_args(false)
-      ->required();
+      ->allow_extra_args(false);
+  AddEnvFlag(command, &args->env);
   command->add_option("--other-brokers", args->other_brokers, "Brokers on other machines that still have their disks")
       ->type_name("ID,...")
       ->delimiter(',')

@@ -137,7 +137,7 @@ absl::Status PlanVoters(const FormatArgs& args, const NodeOptions& options, Dire
         std::find_if(voters->begin(), voters->end(), [&](const Voter& v) { return v.key.id == options.id; });
     if (self == voters->end()) {
       return Bad(
-          absl::StrCat("--initial-controllers doesn't list node ", options.id.value(), ", which ", args.config,
+          absl::StrCat("--initial-controllers doesn't list node ", options.id.value(), ", which ", args.source(),
                        " describes (node.id); all controllers are formatted with the same list, and a controller "
                        "that joins later with --no-initial-controllers"));
     }
@@ -211,7 +211,7 @@ absl::Status SkipFormatted(const FormatArgs& args, const Context& context, std::
     }
     if (there.node_id != plan.identity.node_id) {
       return Bad(absl::StrCat("Log directory ", plan.path, " belongs to node ", there.node_id.value(),
-                              ", and node.id in ", args.config, " is ", plan.identity.node_id.value(),
+                              ", and node.id in ", args.source(), " is ", plan.identity.node_id.value(),
                               "; correct node.id, or use another directory"));
     }
   }
@@ -220,7 +220,7 @@ absl::Status SkipFormatted(const FormatArgs& args, const Context& context, std::
 }
 
 // Stores the users of --add-scram, unless the metadata directory is formatted: then its cluster may have deleted them.
-absl::Status AddScramUsers(const FormatArgs& args, const NodeOptions& options, const Context& context,
+absl::Status AddScramUsers(const FormatArgs& args, const NodeConfig& config, const Context& context,
                            const std::vector<DirectoryPlan>& plans) {
   std::vector<ScramUser> users;
   for (const std::string& text : args.scram_users) {
@@ -228,8 +228,11 @@ absl::Status AddScramUsers(const FormatArgs& args, const NodeOptions& options, c
     if (!user.ok()) return Bad(absl::StrCat("--add-scram number ", users.size() + 1, ": ", user.status().message()));
     users.push_back(*std::move(user));
   }
-  if (!plans.empty() && plans.front().path == options.metadata_dir()) {
-    return FormatScramUsers(context.files, options.metadata_dir(), users);
+  if (!plans.empty() && plans.front().path == config.options.metadata_dir()) {
+    const absl::StatusOr<std::vector<ScramUser>> listed = ScramUsersOf(config.users, config.options, context.random);
+    if (!listed.ok()) return listed.status();
+    users.insert(users.end(), listed->begin(), listed->end());
+    return FormatScramUsers(context.files, config.options.metadata_dir(), users);
   }
   if (!users.empty()) {
     Warn(context,
@@ -239,16 +242,6 @@ absl::Status AddScramUsers(const FormatArgs& args, const NodeOptions& options, c
 }
 
 }  // namespace
-
-absl::StatusOr<NodeOptions> ReadNodeOptions(const Context& context, const std::string& path,
-                                            const std::vector<std::pair<std::string, std::string>>& overrides) {
-  absl::StatusOr<std::string> text = ReadFile(context.files, path);
-  if (!text.ok()) return text.status();
-  std::vector<std::string> warnings;
-  absl::StatusOr<NodeOptions> options = ParseServerProperties(*text, path, overrides, &warnings);
-  for (const std::string& warning : warnings) Warn(context, warning);
-  return options;
-}
 
 std::vector<std::string> DirectoriesOf(const NodeOptions& options) {
   std::vector<std::string> paths = {options.metadata_dir()};
@@ -283,16 +276,17 @@ absl::StatusOr<std::vector<DirectoryPlan>> PlanFormat(const FormatArgs& args, co
 }
 
 int RunStorageFormat(const FormatArgs& args, const Context& context) {
-  absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
-  if (!options.ok()) return Fail(context, options.status());
-  if (absl::Status kept = KeepUsedMetadataDirectory(context.files, &*options); !kept.ok()) return Fail(context, kept);
+  absl::StatusOr<NodeConfig> config = LoadNodeConfig(context, args);
+  if (!config.ok()) return Fail(context, config.status());
+  NodeOptions* const options = &config->options;
+  if (absl::Status kept = KeepUsedMetadataDirectory(context.files, options); !kept.ok()) return Fail(context, kept);
   absl::StatusOr<std::vector<DirectoryPlan>> plans = PlanFormat(args, *options, context.random);
   if (!plans.ok()) return Fail(context, plans.status());
   DropAliases(context.files, &*plans);
   const bool dynamic = args.standalone || args.no_initial_controllers || !args.initial_controllers.empty();
   if (absl::Status bad = CheckWantedVersions(args.versions, dynamic, context); !bad.ok()) return Fail(context, bad);
   if (absl::Status skipped = SkipFormatted(args, context, &*plans); !skipped.ok()) return Fail(context, skipped);
-  if (absl::Status added = AddScramUsers(args, *options, context, *plans); !added.ok()) return Fail(context, added);
+  if (absl::Status added = AddScramUsers(args, *config, context, *plans); !added.ok()) return Fail(context, added);
   if (plans->empty()) {
     *context.out << "All of the log directories are already formatted.\n";
     return kExitOk;

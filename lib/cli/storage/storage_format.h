@@ -14,14 +14,14 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/common/context.h"
+#include "cli/server/node_config.h"
 #include "cli/storage/release_versions.h"
 #include "quorate/node_options.h"
 #include "quorate/storage_adapters.h"
 
 namespace quorate::cli {
 
-struct FormatArgs {
-  std::string config;      // -c
+struct FormatArgs : ConfigArgs {
   std::string cluster_id;  // -t
   bool ignore_formatted = false;
   bool standalone = false;
@@ -43,10 +43,6 @@ struct DirectoryPlan {
 };
 absl::StatusOr<std::vector<DirectoryPlan>> PlanFormat(const FormatArgs& args, const NodeOptions& options,
                                                       Random* random);
-
-// Reads the configuration of -c. Warnings about it go to the error stream.
-absl::StatusOr<NodeOptions> ReadNodeOptions(const Context& context, const std::string& path,
-                                            const std::vector<std::pair<std::string, std::string>>& overrides);
 
 // metadata.log.dir and log.dirs, each once, the metadata directory first.
 std::vector<std::string> DirectoriesOf(const NodeOptions& options);

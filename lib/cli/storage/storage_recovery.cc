@@ -32,8 +32,10 @@ struct Survivor {
 
 absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args, const Context& context) {
   std::vector<Survivor> survivors;
-  for (const std::string& config : args.configs) {
-    absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, config, {});
+  if (args.env && args.configs.size() > 1) return Bad("--env describes one node, so it takes at most one --config");
+  for (const std::string& file : args.configs.empty() ? std::vector<std::string>(1) : args.configs) {
+    const ConfigArgs config{.config = file, .env = args.env};
+    absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, config);
     if (!options.ok()) return options.status();
     const absl::StatusOr<std::string> path = FindMetadataDirectory(*options, context.files);
     if (!path.ok()) return path.status();
@@ -42,8 +44,8 @@ absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args,
     absl::StatusOr<StoredQuorum> stored = InspectQuorumDirectory(storage);
     if (!stored.ok()) return stored.status();
     if (stored->replica.id != options->id) {
-      return Bad(absl::StrCat(*path, " belongs to node ", stored->replica.id.value(), ", but node.id in ", config,
-                              " is ", options->id.value()));
+      return Bad(absl::StrCat(*path, " belongs to node ", stored->replica.id.value(), ", but node.id in ",
+                              config.source(), " is ", options->id.value()));
     }
     for (const Survivor& other : survivors) {
       if (other.stored.cluster_id != stored->cluster_id) {
@@ -256,8 +258,8 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
   const absl::StatusOr<Epoch> epoch = FormNewQuorum(best.storage);
   if (!epoch.ok()) return Fail(context, epoch.status());
   out << "\nNode " << best.options.id.value() << " is the only voter of a new quorum, from epoch " << epoch->value()
-      << " on. Start it first.\nOn each survivor that isn't listed above, run: quorate storage recover-quorum -c FILE "
-      << "--rejoin " << epoch->value() << "\n"
+      << " on. Start it first.\nOn each survivor that isn't listed above, run: quorate storage recover-quorum "
+      << (args.env ? "--env" : "-c FILE") << " --rejoin " << epoch->value() << "\n"
       << "Each partition waits for all its brokers, and then the best log leads. For a broker that won't return, run: "
          "quorate cluster unregister --id N\n"
       << "Retention and compaction pause until you have checked the restored settings. Then run: quorate cluster "

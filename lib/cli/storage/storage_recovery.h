@@ -16,6 +16,7 @@ namespace quorate::cli {
 struct RecoveryArgs {
   std::vector<std::string> configs = {};
   std::vector<int32_t> other_brokers = {};  // ids of the surviving brokers on other machines
+  bool env = false;
   bool execute = false;
   int32_t rejoin_epoch = 0;  // the value of --rejoin; 0 if not given
 };
