@@ -25,10 +25,12 @@ CHART = PACKAGING / "helm/quorate"
 SECURED = "tls.secret=tls,tls.caSecret=trust,sasl.secret=users,external.type=NodePort"
 VARIANTS = ("replicas=3", SECURED, "replicas=1,controllers=1,antiAffinity=preferred,storage.className=fast",
             "tls.secret=tls,tls.clientAuth=required,external.type=LoadBalancer,external.hosts={a,b,c},"
-            "image.pullSecrets={registry},nodeSelector.disk=ssd,podAnnotations.a=b,external.annotations.c=d")
+            "image.pullSecrets={registry},nodeSelector.disk=ssd,podAnnotations.a=b,external.annotations.c=d,"
+            "rackLabel=topology.kubernetes.io/zone")
 REFUSED = ("replicas=2", "replica=5", "tls.clientAuth=required", "external.type=LoadBalancer", r"config.log\.dirs=/x",
            r"tls.secret=x,config.ssl\.client\.auth=required", "external.type=NodePort,external.firstNodePort=65534",
-           "config.a b=1", "config.a=9223372036854775807")
+           "config.a b=1", "config.a=9223372036854775807", "racks={a},rackLabel=b", "hold={a}",
+           r"podLabels.app\.kubernetes\.io/name=a", "extraEnv[0].name=CLUSTER_ID")
 # Load makes the client retry at once. These are librdkafka's defaults.
 CLIENT_DEFAULTS = ("retry.backoff.ms=100", "reconnect.backoff.ms=100", "reconnect.backoff.max.ms=10000",
                    "topic.metadata.refresh.fast.interval.ms=250", "topic.metadata.refresh.interval.ms=300000")
@@ -65,8 +67,9 @@ def background(log: Path, *command: object) -> Iterator[None]:
             process.kill()
 
 
-def api_server(box: Sandbox, _args: argparse.Namespace) -> None:
-    folder = box.folder / "api"
+@contextmanager
+def control_plane(folder: Path) -> Iterator[None]:
+    """Runs an API server in the sandbox's network, and points helm and kubectl at it."""
     folder.mkdir()
     issue(folder, "ca")
     issue(folder, "api", "ca", "IP:127.0.0.1")
@@ -75,7 +78,7 @@ def api_server(box: Sandbox, _args: argparse.Namespace) -> None:
     run("kubectl", "config", "set-cluster", "own", "--server=https://127.0.0.1:6443",
         f"--certificate-authority={folder}/ca.crt")
     run("kubectl", "config", "set-credentials", "own", "--token=token")
-    run("kubectl", "config", "set-context", "own", "--cluster=own", "--user=own")
+    run("kubectl", "config", "set-context", "own", "--cluster=own", "--user=own", f"--namespace={NAMESPACE}")
     run("kubectl", "config", "use-context", "own")
     with (background(folder / "etcd.log", "etcd", "--data-dir", folder / "etcd"),
           background(folder / "api.log", "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379",
@@ -85,8 +88,14 @@ def api_server(box: Sandbox, _args: argparse.Namespace) -> None:
                      f"--service-account-key-file={folder}/ca.crt",
                      f"--service-account-signing-key-file={folder}/ca.key", "--service-cluster-ip-range=10.78.0.0/24")):
         wait_until("the API server is ready", lambda: subprocess.run(
-            ["kubectl", "get", "--raw=/readyz"], capture_output=True, check=False).returncode == 0)
+            ["kubectl", "get", "--raw=/readyz"], capture_output=True, check=False).returncode == 0, 180)
         run("kubectl", "create", "namespace", NAMESPACE)
+        yield
+
+
+def api_server(box: Sandbox, _args: argparse.Namespace) -> None:
+    folder = box.folder / "api"
+    with control_plane(folder):
         run("kubectl", "label", "namespace", NAMESPACE, "pod-security.kubernetes.io/warn=restricted")
         for number, values in enumerate(VARIANTS):
             name, rendered = f"variant-{number}".ljust(53, "x"), folder / "rendered.yaml"
@@ -95,11 +104,11 @@ def api_server(box: Sandbox, _args: argparse.Namespace) -> None:
                 "--warnings-as-errors", "--filename", rendered)
             run("helm", "install", name, CHART, "--namespace", NAMESPACE, f"--set={values}")
             run("helm", "upgrade", name, CHART, "--namespace", NAMESPACE, f"--set={values}",
-                r"--set=config.num\.partitions=6")
+                r"--set=config.num\.partitions=6,forceRestart=2")
 
 
 def tool(pod: Pod, command: str, login: str = "") -> subprocess.CompletedProcess[str]:
-    (pod.folder / "config/login").write_text(login)
+    (pod.folder / "pod-config/login").write_text(login)
     return pod.container.exec(f"quorate {command} --bootstrap-server {pod.container.spec.name}:9092 "
                               "--command-config /mnt/shared/config/login")
 

@@ -51,7 +51,8 @@ class Pod:
             f"{name}.{cluster.domain}",
             {each["name"]: each.get("value") or fields[each["valueFrom"]["fieldRef"]["fieldPath"]]
              for each in self.definition["env"]},
-            {each["mountPath"]: self.claim for each in mounts if not each.get("readOnly")},
+            {each["mountPath"]: self.claim if each["name"] == "data" else self.folder / each["name"]
+             for each in mounts if not each.get("readOnly")},
             {each["mountPath"]: self.folder / each["name"] for each in mounts if each.get("readOnly")},
             ["sh", "-c", " && exec ".join(map(shlex.join, commands))],
             f"{security['runAsUser']}:{security['runAsGroup']}",
@@ -64,6 +65,10 @@ class Pod:
     def refresh_volumes(self) -> None:
         secrets = self.cluster.secrets
         for volume in self.template["volumes"]:
+            if "emptyDir" in volume:
+                (self.folder / volume["name"]).mkdir(parents=True, exist_ok=True)
+                (self.folder / volume["name"]).chmod(0o777)
+                continue
             if "configMap" in volume:
                 files = self.cluster.objects["ConfigMap", volume["configMap"]["name"]]["data"]
             elif "secret" in volume:

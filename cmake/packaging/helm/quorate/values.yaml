@@ -13,6 +13,17 @@ replicas: 3
 controllers: 3
 clusterId: ""  # NAMESPACE-NAME by default
 clusterDomain: cluster.local
+fullnameOverride: ""  # the objects' name, which must stay too; RELEASE-quorate by default
+
+# Each pod's broker.rack: from this list by ordinal, which repeats, or from this label of the pod.
+racks: []
+rackLabel: ""
+
+# The ordinals of pods that don't start their node, for repairs. Delete a running pod to hold it.
+hold: []
+# Each lets one refused upgrade pass. The refusal names the number to set.
+forceRestart: 0
+forceChange: 0
 
 # Further keys of server.properties, such as `num.partitions: 6`. A change restarts the pods one at a time.
 # A running cluster keeps its min.insync.replicas: change that with `quorate configs`. Quote numbers beyond 2^53.
@@ -68,3 +79,9 @@ podSecurityContext:
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
+podLabels: {}
+priorityClassName: ""
+# Further entries of the pod's env, volumes and volumeMounts.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []

@@ -1,6 +1,7 @@
 {{/* A StatefulSet's name may have 52 characters, and a pod's own service adds up to 13. */}}
 {{- define "quorate.name" -}}
-{{ ternary .Release.Name (printf "%s-quorate" .Release.Name) (contains "quorate" .Release.Name) | trunc 50 | trimSuffix "-" }}
+{{- $name := ternary .Release.Name (printf "%s-quorate" .Release.Name) (contains "quorate" .Release.Name) -}}
+{{ .Values.fullnameOverride | default $name | trunc 50 | trimSuffix "-" }}
 {{- end }}
 
 {{- define "quorate.selector" -}}
@@ -23,10 +24,37 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ if .Values.sasl.secret }}SASL_{{ end }}{{ if .Values.tls.secret }}SSL{{ else }}PLAINTEXT{{ end }}
 {{- end }}
 
+{{- define "quorate.clusterId" -}}
+{{ .Values.clusterId | default (printf "%s-%s" .Release.Namespace (include "quorate.name" .)) }}
+{{- end }}
+
+{{- define "quorate.voters" -}}
+{{ range until (int .Values.controllers) }}{{ if . }},{{ end }}{{ . }}@{{ include "quorate.name" $ }}-{{ . }}.{{ include "quorate.domain" $ }}:9093{{ end }}
+{{- end }}
+
+{{/* Pods that differ in this can't form a cluster. */}}
+{{- define "quorate.identity" -}}
+{{ include "quorate.clusterId" . }} {{ include "quorate.protocol" . }} {{ include "quorate.voters" . }}
+{{- end }}
+
+{{/* What the nodes' pods share with that of the rollback's check. */}}
+{{- define "quorate.podSettings" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+nodeSelector: {{- toYaml .Values.nodeSelector | nindent 2 }}
+tolerations: {{- toYaml .Values.tolerations | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ . | quote }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "quorate.container" -}}
 image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
-resources: {{- toYaml .Values.resources | nindent 2 }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
@@ -40,6 +68,19 @@ securityContext:
 {{- end }}
 {{- if and (not .Values.tls.secret) (or .Values.tls.caSecret (ne .Values.tls.clientAuth "none")) }}
 {{- fail "tls.caSecret and tls.clientAuth need tls.secret" }}
+{{- end }}
+{{- range $label, $_ := .Values.podLabels }}
+{{- if hasKey (include "quorate.labels" $ | fromYaml) $label }}
+{{- fail (printf "the chart sets %s itself: remove it from podLabels" $label) }}
+{{- end }}
+{{- end }}
+{{- range .Values.extraEnv }}
+{{- if regexMatch "^(KAFKA_(CFG_|KRAFT_)?)?CLUSTER_ID$|^KAFKA_(CFG_)?(NODE_ID|PROCESS_ROLES|CONTROLLER_QUORUM_VOTERS|LOG_DIRS)$" .name }}
+{{- fail (printf "the chart decides %s itself: remove it from extraEnv" .name) }}
+{{- end }}
+{{- end }}
+{{- if gt (list .Values.racks .Values.rackLabel (get .Values.config "broker.rack") | compact | len) 1 }}
+{{- fail "set only one of racks, rackLabel and config's broker.rack" }}
 {{- end }}
 {{- with .Values.external }}
 {{- if and (or .hosts (eq .type "LoadBalancer")) (lt (len .hosts) (int $.Values.replicas)) }}

@@ -1,14 +1,9 @@
 {{- $name := include "quorate.name" . }}
-{{- $domain := include "quorate.domain" . }}
 {{- $protocol := include "quorate.protocol" . }}
-{{- $voters := list }}
-{{- range until (int .Values.controllers) }}
-{{- $voters = append $voters (printf "%d@%s-%d.%s:9093" . $name . $domain) }}
-{{- end }}
 
 {{- /* The chart's own keys. The empty ones differ between pods, so the start script sets them. */}}
 {{- $own := dict "node.id" "" "process.roles" "" "listeners" "" "advertised.listeners" ""
-  "controller.quorum.voters" (join "," $voters)
+  "controller.quorum.voters" (include "quorate.voters" .)
   "controller.listener.names" "CONTROLLER"
   "inter.broker.listener.name" "INTERNAL"
   "listener.security.protocol.map" (printf "CLIENT:%[1]s,EXTERNAL:%[1]s,INTERNAL:%[1]s,CONTROLLER:%[1]s" $protocol)
