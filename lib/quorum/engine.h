@@ -29,8 +29,10 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "quorate/quorum_node.h"
+#include "quorum/any_member.h"
 #include "quorum/calls.h"
 #include "quorum/commit_feed.h"
+#include "quorum/disk_watch.h"
 #include "quorum/engine_context.h"
 #include "quorum/health.h"
 #include "quorum/level_gate.h"
@@ -68,6 +70,7 @@ class Engine final {
   void RunOnStrand(Task task) { context_.strand.Run(std::move(task)); }
   void RunOnStrandAndWait(absl::AnyInvocable<void()> task) { context_.strand.RunAndWait(std::move(task)); }
   void Propose(Proposal proposal, ProposalDone done);
+  void Write(Proposal proposal, ProposalDone done);
   void ReadBarrier(absl::Duration timeout, ReadDone done);
   void ChangeVoters(VoterChange change, VoterChangeOptions options, CallDone done);
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
@@ -77,11 +80,16 @@ class Engine final {
   }
   void SuspectLeader(NodeId leader);
   void TakeSnapshot(SnapshotDone done);
+  // Makes the policy's next snapshot due. Unlike TakeSnapshot, it leaves the retained log.
+  void HastenSnapshot() {
+    context_.RunUnlessStopped([this] { snapshot_schedule_.Hasten(); });
+  }
   QuorumDescription Describe();
   void CollectMetrics(MetricsBuilder* out) { context_.metrics.Collect(Describe(), out); }
   HostVersion LowestHostVersion();
   PeerVersions& versions() { return peers_.versions(); }
   LevelGate& level_gate() { return level_gate_; }
+  AnyMember& any_member() { return any_member_; }
   // Before Start: as SnapshotSchedule::ScaleWithState.
   void ScaleSnapshotsWithState() { snapshot_schedule_.ScaleWithState(); }
 
@@ -172,8 +180,10 @@ class Engine final {
   Calls calls_{context_, peers_, health_, log_};
   CommitFeed feed_{context_, snapshot_schedule_, calls_};
   SnapshotDriver snapshot_driver_{context_, snapshot_schedule_, log_, feed_};
+  DiskWatch disk_watch_{context_, log_, snapshot_driver_};
   RepairLink link_{context_.dependencies.transport.get(), &peers_,
                    [this](Message message) { OnRepairMessage(std::move(message)); }};
+  AnyMember any_member_{context_, peers_, link_, calls_, feed_};
   LogHealer healer_{context_, link_, feed_, snapshot_driver_};
   Scrubber scrubber_{context_, healer_, snapshot_driver_};
   std::unique_ptr<StartRepair> start_repair_;  // null unless the stores needed copies to open

@@ -23,6 +23,7 @@ namespace {
 // After a follower has requested a chunk, its download counts as active for this many fetch timeouts.
 constexpr int kServingFetches = 5;
 constexpr absl::Duration kProgressInterval = absl::Seconds(10);
+constexpr absl::Duration kSparesFollowersMax = absl::Seconds(10);
 
 absl::Status NoStore() { return absl::NotFoundError("this node has no store for snapshots"); }
 
@@ -53,6 +54,10 @@ bool SnapshotDriver::IsStateOutsideLog() const {
 
 void SnapshotDriver::AdvanceSnapshots() {
   replay_end_ = std::min(replay_end_, context_.core->log_end().end);  // the recovered log may have been truncated
+  if (failed_download_end_.has_value() && feed_.applied_end() >= *failed_download_end_) {
+    failed_download_end_.reset();
+    context_.problems.Clear(kTransferFailing);
+  }
   if (damaged_end_ > Offset(0)) ReplaceDamaged();
   // Once the log begins after a snapshot, no member can miss the existing state.
   if (IsStateOutsideLog() && feed_.applied_end() > Offset(0)) Cover(Offset(0));
@@ -112,19 +117,61 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   context_.Log(LogLevel::kInfo, "snapshot",
                absl::StrCat("event=snapshot_taken end=", written->id.end.value(), " epoch=", written->id.epoch.value(),
                             " bytes=", written->bytes));
-  // Trim the log only up to the previous snapshot. If the new snapshot turns out corrupt, this node can rebuild the
-  // state from the previous snapshot and the log (F-D03).
-  const LogPosition previous = context_.core->snapshot();
-  if (offer_.Pins(previous)) {
-    context_.core->SnapshotTaken(context_.Now(), *written, context_.core->log_start());
-    context_.snapshots->RemoveOlderThan(previous);
-  } else {
-    context_.core->SnapshotTaken(context_.Now(), *written, previous);
-    if (previous.end > Offset()) log_.TrimLog(previous);
-  }
+  previous_ = context_.core->snapshot();
+  log_sizes_.Add(written->id, snapshot_schedule_.bytes_in_capture());
+  const LogPosition start = NextLogStart();
+  log_sizes_.ForgetBelow(start.end);
+  context_.core->SnapshotTaken(context_.Now(), *written, start);
+  if (start.end > Offset()) log_.TrimLog(start);
+  if (start.end < previous_.end) context_.snapshots->RemoveOlderThan(previous_);
   context_.sink->SnapshotTaken(written->id);
   snapshot_schedule_.NoteSize(written->bytes);
   snapshot_schedule_.Succeed(context_.Now(), written->id);
+}
+
+uint64_t SnapshotDriver::RetainedBytes() const {
+  if (context_.disk_room.is_short()) return 0;
+  const SnapshotPolicy& policy = context_.options.snapshots;
+  const bool is_requested = snapshot_schedule_.is_requested();
+  // A host requests snapshots to keep the log that its groups share within its bound.
+  if (context_.tenancy != nullptr) return is_requested ? 0 : policy.retained_log_bytes.value_or(0);
+  return policy.retained_log_bytes.value_or(context_.checkpoints == nullptr || is_requested ? 0 : policy.log_bytes);
+}
+
+// The log is trimmed at most to the previous snapshot. If the new snapshot turns out corrupt, this node can rebuild the
+// state from the previous snapshot and the log (F-D03).
+LogPosition SnapshotDriver::NextLogStart() const {
+  const uint64_t retained = RetainedBytes();
+  const LogPosition present = context_.core->log_start();
+  LogPosition start = previous_;
+  if (snapshot_schedule_.bytes_in_capture() < retained) {
+    const LogPosition kept = log_sizes_.StartOfLast(retained);
+    if (kept.end < start.end) start = kept.end > present.end ? kept : present;
+  }
+  return offer_.Pins(start) ? present : start;
+}
+
+void SnapshotDriver::MakeRoom() {
+  const DiskRoom& room = context_.disk_room;
+  const raft::Core& core = *context_.core;
+  if (room.is_full()) offer_.GiveWay();
+  // A follower that loses its place in the log needs a checkpoint, which this node may have to refuse.
+  const bool follower_lags = std::ranges::any_of(core.Progress(), [&](const raft::ReplicaProgress& replica) {
+    return replica.durable_end >= core.log_start().end && replica.durable_end < core.snapshot().end &&
+           replica.last_fetch > context_.Now() + -context_.options.timeouts.fetch;
+  });
+  spares_followers_until_ = follower_lags && room.is_short()
+                                ? std::min(spares_followers_until_, context_.Now() + kSparesFollowersMax)
+                                : Instant::Infinite();
+  if (!room.is_short() || !MayTakeSnapshot() || (follower_lags && context_.Now() < spares_followers_until_)) return;
+  if (core.snapshot().end > core.log_start().end) {
+    if (!offer_.Pins(core.snapshot())) Cover(core.log_start().end);
+    return;
+  }
+  // A database's snapshot is small, also if the last one was a checkpoint.
+  const bool fits = context_.checkpoints != nullptr || snapshot_schedule_.last_size() < room.free() / 2;
+  const bool pays = snapshot_schedule_.bytes_since_last() > (room.is_full() ? 0 : room.reserve() / 4);
+  if (fits && pays && !snapshot_schedule_.running()) snapshot_schedule_.Hasten();
 }
 
 // ---- Serving and receiving snapshots -----------------------------------------------------------------
@@ -162,9 +209,11 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   if (effects.abandon_snapshot) context_.snapshots->Abandon();
   if (effects.write_snapshot.has_value()) {
     const uint64_t id = effects.write_snapshot->id;
+    const LogPosition file = effects.write_snapshot->info.id;
     LogProgress(effects.write_snapshot->info, effects.write_snapshot->position);
-    context_.snapshots->WriteChunk(*std::move(effects.write_snapshot), [this, id](absl::Status written) {
-      context_.RunUnlessStopped([this, id, written = std::move(written)] {
+    context_.snapshots->WriteChunk(*std::move(effects.write_snapshot), [this, id, file](absl::Status written) {
+      context_.RunUnlessStopped([this, id, file, written = std::move(written)] {
+        if (!written.ok()) ReportFailedDownload(file, written.message());
         context_.core->SnapshotChunkWritten(context_.Now(), id, written);
       });
     });
@@ -209,6 +258,12 @@ void SnapshotDriver::CheckServed(LogPosition id) {
   context_.checkpoints == nullptr ? CheckSnapshot(id) : offer_.Check(id);
 }
 
+void SnapshotDriver::ReportFailedDownload(LogPosition id, absl::string_view cause) {
+  if (feed_.applied_end() >= id.end) return;
+  failed_download_end_ = feed_.applied_end() + 1;
+  context_.problems.Raise(TransferProblem(cause));
+}
+
 void SnapshotDriver::LogProgress(const SnapshotInfo& info, uint64_t bytes) {
   if (bytes > 0 && context_.Now() < progress_logged_at_ + kProgressInterval) return;
   progress_logged_at_ = context_.Now();
@@ -218,6 +273,7 @@ void SnapshotDriver::LogProgress(const SnapshotInfo& info, uint64_t bytes) {
 }
 
 void SnapshotDriver::LogRefusedSnapshot(const SnapshotInfo& info, const absl::Status& why) {
+  ReportFailedDownload(info.id, why.message());
   refused_snapshots_.Holds(context_.Now(), [&](absl::string_view lasts) {
     context_.Log(LogLevel::kWarning, "snapshot",
                  absl::StrCat("event=snapshot_refused leader=", context_.core->leader().id.value(),
@@ -229,6 +285,7 @@ void SnapshotDriver::LogRefusedSnapshot(const SnapshotInfo& info, const absl::St
 void SnapshotDriver::LogOvertaken(const raft::OvertakenDownload& download) {
   const bool ours = download.follower == context_.options.self.id;
   if (!ours) snapshot_schedule_.Overtaken();
+  if (ours) ReportFailedDownload(download.snapshot, "the leader doesn't have that copy any more");
   overtaken_downloads_.Holds(context_.Now(), [&](absl::string_view lasts) {
     context_.Log(LogLevel::kWarning, "snapshot",
                  absl::StrCat("event=snapshot_overtaken follower=", download.follower.value(),
