@@ -109,7 +109,10 @@ absl::Status StoreRecovery::FindSnapshot() {
 absl::Status StoreRecovery::AddSnapshot(LogPosition id) {
   std::erase_if(bad_, [id](const BadSnapshot& each) { return each.id == id; });
   contents_.snapshots.push_back(id);
-  return FindSnapshot();
+  const bool lacked_prefix = lacks_prefix();
+  absl::Status found = FindSnapshot();
+  if (found.ok() && lacked_prefix && !lacks_prefix()) NoteRepair(Offset(0), "a snapshot");
+  return found;
 }
 
 // M-90. A founder with existing state trims its log at once, but its first segment keeps the batches. They look like a
