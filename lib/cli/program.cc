@@ -133,6 +133,8 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
   AddConfigsCommand(&app, context);
   AddAclsCommand(&app, context);
   AddMetadataQuorumCommand(&app, context);
+  AddBackupCommand(&app, context);
+  AddMemberCommand(&app, context);
   AddBrokersCommand(&app, context);
   AddBrokerApiVersionsCommand(&app, context);
   AddClusterCommand(&app, context);

@@ -25,6 +25,7 @@
 #include "quorate/quorum_node.h"
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
+#include "quorum/database_note.h"
 #include "quorum/disk_room.h"
 #include "quorum/members.h"
 #include "quorum/pending.h"
@@ -70,8 +71,9 @@ struct SnapshotToLoad {
 
 // What a sink has before it gets a snapshot or a batch.
 struct StartingState {
-  LogPosition position = {};  // a database reflects the log up to here
+  LogPosition position = {};  // a database reflects the log up to here; at offset 0, the epoch is an earlier quorum's
   bool precedes_log = false;  // the state has data that no record contains
+  uint64_t backup = 0;        // BackupInfo::digest, if the state is from a backup and no snapshot has it yet
 };
 
 // Receives the engine's commits. Called on the strand; must not block.
@@ -82,6 +84,8 @@ class CommitSink {
   // stores, and returns StoreRecovery::Parts::database_end.
   virtual absl::StatusOr<std::optional<Offset>> OpenState() { return std::nullopt; }
   virtual absl::StatusOr<StartingState> Resume(const RecoveredStores& /*stores*/) { return StartingState(); }
+  // Likewise, between those two: syncs the database, and returns its note. The note is empty without a usable database.
+  virtual absl::StatusOr<DatabaseNote> SyncedNote() { return DatabaseNote(); }
   // Applies the chunk, now or later. The sink must call Engine::Applied(chunk.end()) for each chunk, in order. The
   // engine lets only a few chunks be outstanding at a time.
   virtual void Commit(CommittedChunk chunk) = 0;

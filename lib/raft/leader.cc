@@ -68,7 +68,9 @@ void Leading::AppendLeaderChange(Leader& role, const std::vector<ReplicaKey>& gr
     // The first leader writes the configured voters down; from here on the log says who votes (KIP-853).
     records.push_back(EncodeControlRecord(KRaftVersion{kKRaftVersion}));
     const QuorumNotes notes{.history = state_.is_bound() ? state_.history() : state_.stored.founding,
-                            .level = state_.founding_level};
+                            .level = state_.founding_level,
+                            .state_precedes_log = state_.config.state_precedes_log,
+                            .awaits_majority = state_.config.backup != 0 && !state_.HasListedMajority()};
     records.push_back(EncodeVoters(VoterSet(state_.FoundingVoters(), {}, notes)));
   }
   const std::vector<absl::string_view> views(records.begin(), records.end());
@@ -221,6 +223,10 @@ std::optional<FetchResponse> Leading::CheckPosition(const Message& message, cons
     return response;
   }
   if (snapshots_.NeedsSnapshot(request)) {
+    // M-93: the replica first gives up the records that this log never had, or halts if they are committed.
+    response.diverging =
+        state_.log.lineage().FindDivergence({request.last_fetched_epoch, request.fetch_offset}, theirs);
+    if (response.diverging.has_value()) return response;
     response.snapshot = snapshots_.ForFollower();
     return response;
   }

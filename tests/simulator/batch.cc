@@ -12,6 +12,7 @@
 #include "simulator/full_disks.h"
 #include "simulator/member_changes.h"
 #include "simulator/replay.h"
+#include "simulator/restores.h"
 #include "simulator/sections.h"
 #include "simulator/slow_members.h"
 #include "simulator/tally.h"
@@ -56,6 +57,10 @@ class Batch {
         Note(plan, RunSlowMembers(*seed, OptionsOf(arguments_)));
         continue;
       }
+      if (arguments_.restores) {
+        Note(plan, RunRestores(*seed, OptionsOf(arguments_)));
+        continue;
+      }
       if (arguments_.disasters) {
         Note(plan, RunDisasters(*seed, OptionsOf(arguments_)));
         continue;
@@ -96,7 +101,7 @@ class Batch {
     }
     // A run of a supervised quorum has no plan to shrink. The report lists its failure.
     if (!result.violation.has_value() || arguments_.disasters || arguments_.members || arguments_.slow ||
-        arguments_.writers || arguments_.full)
+        arguments_.writers || arguments_.restores || arguments_.full)
       return;
     const std::lock_guard<std::mutex> lock(print_mutex_);
     PrintFailure(plan, result, arguments_, ReplayCommand(arguments_, plan.seed));

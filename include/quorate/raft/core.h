@@ -78,6 +78,13 @@ struct CoreConfig {
   bool links_are_monitored = false;
   // How much of the driver's time so far doesn't count towards the core's timeouts. It never shrinks. Null: none.
   std::function<absl::Duration()> time_lost = {};
+  // The state machine has applied records of some log. Even with an empty log, this replica then lets nobody found.
+  bool has_surviving_state = false;
+  // With state_precedes_log: the last epoch of the quorum that the state comes from. A founding begins far above it.
+  Epoch state_epoch = {};
+  // With state_precedes_log and keeps_history: a checksum of the backup that the state comes from, or 0. Once all
+  // others answer that they are empty, this replica founds the quorum alone, and they join it.
+  uint64_t backup = 0;
 };
 
 // The state that Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.
@@ -394,6 +401,8 @@ class Core {
   // An event: a replica whose disk is full has priority 0. As a follower, it lets its leader send at most
   // `credit_bytes` ahead, and so no records at all with 0.
   virtual void SetDiskRoom(Instant /*now*/, bool /*is_full*/, uint32_t /*credit_bytes*/) {}
+  // Adds what a snapshot up to `end` should remember of the log's epochs to that snapshot's voter set.
+  virtual RecoveredState::VotersAt WithLineage(RecoveredState::VotersAt voters, Offset /*end*/) const { return voters; }
 };
 
 }  // namespace quorate::raft
