@@ -32,6 +32,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "quorate/backup.h"
 #include "quorate/client_session.h"
 #include "quorate/disk_state_machine.h"
 #include "quorate/environment.h"
@@ -279,6 +280,11 @@ class QuorumNode {
                                absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&> done);
   // Whether the calling thread is inside a callback or the state machine of this node, where it must not wait for it.
   [[nodiscard]] virtual bool IsInCallback() const { return false; }
+
+  // Writes a backup into `directory`, which must be missing or empty (quorate/backup.h). It has everything that was
+  // committed before the call, and is durable and verified when `done` runs. Any node, one backup at a time.
+  virtual void Backup(const std::string& directory, absl::Duration timeout,
+                      absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done);
 };
 
 }  // namespace quorate

@@ -9,5 +9,5 @@ quorate_room(quorum
           any_member.cc comparisons.cc leader_calls.cc replica_comparison.cc side_link.cc voter_clocks.cc
           wanted_voters.cc writes.cc
           checkpoint_offer.cc checkpoint_stream.cc database.cc database_note.cc inline_executor.cc
-  COLD_SOURCES quorum_recovery.cc new_quorum.cc
+  COLD_SOURCES quorum_recovery.cc new_quorum.cc backup_files.cc backup_taker.cc prepared_restore.cc covered_damage.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

@@ -83,6 +83,7 @@ absl::Status Applier::AddChunk(const CommittedChunk& chunk) {
     absl::Status added = is_resuming() ? Pass(batch) : Add(batch, waiters.first(own));
     if (added.ok() && !marks_.empty()) added = FlushAtMarks();
     if (!added.ok()) return added;
+    if (parts_.database != nullptr) parts_.database->NoteVotersIn(batch);
     waiters.remove_prefix(own);
   }
   return absl::OkStatus();
@@ -140,7 +141,11 @@ absl::Status Applier::AddSessionBatch(const Batch& batch, WaitingBatch* waiting)
   if (waiting != nullptr) waiting->results.resize(batch.record_count());
   for (const LoggedProposal& proposal : *proposals) {
     if (proposal.records.empty()) {
-      sessions_.Open({batch.epoch(), proposal.offset}, proposal.sessions_max);
+      absl::StatusOr<Proposed> opened = Proposed{proposal.session_number, batch.epoch(), {std::string()}};
+      if (!sessions_.Open({batch.epoch(), proposal.session_number}, proposal.offset, proposal.sessions_max)) {
+        opened = MakeError(Reason::kOverloaded, Outcome::kNotApplied, "another session has the number that was drawn");
+      }
+      if (waiting != nullptr) skipped_.emplace(proposal.offset, Skipped{ProposalId(), std::move(opened)});
       continue;
     }
     if (proposal.id.has_value()) {
@@ -290,6 +295,11 @@ absl::StatusOr<CapturedState> Applier::Capture() {
 }
 
 void Applier::CaptureForPeer(CaptureDone done) {
+  if (parts_.database == nullptr) return std::move(done)(CaptureWhole());
+  if (parts_.database->makes_checkpoint()) {
+    return parts_.database->AfterCheckpoint(
+        [this, done = std::move(done)]() mutable { CaptureForPeer(std::move(done)); });
+  }
   absl::StatusOr<CapturedState> whole = CaptureWhole();
   if (!whole.ok() || whole->source != nullptr) return std::move(done)(std::move(whole));
   if (absl::Status status = parts_.database->Commit(applied_, append_time_ms_, /*has_records=*/false, sessions_);
@@ -340,13 +350,14 @@ absl::Status Applier::LoadDatabase(const SnapshotToLoad& snapshot) {
   absl::Status status = database.CheckFits(head.position.end, head.position, snapshot.append_time_ms);
   if (!status.ok()) return status;
   database.SetSnapshotEnd(head.position.end);
+  database.NoteVoters(head.voters.voters);
   // A node starts only from a small snapshot that its database has reached (StoreRecovery).
   if (head.kind == SnapshotKind::kSmall) return absl::OkStatus();
   if (database.stored().end >= head.position.end) {
     // The checkpoint's file is about to shrink, and the database may have come this far without a sync.
     return head.kind == SnapshotKind::kCheckpoint ? database.Sync() : absl::OkStatus();
   }
-  if (status = database.CheckReplaceable(head); !status.ok()) return status;
+  if (status = database.PrepareReplacement(head); !status.ok()) return status;
   if (head.kind == SnapshotKind::kCheckpoint) {
     return database.Install(*snapshot.records, head.position, [this] { parts_.owner->Progressed(); });
   }

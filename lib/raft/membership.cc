@@ -173,12 +173,16 @@ void Membership::UpdateNotes(Leader& role) {
   const bool lacks_id = state_.config.keeps_history && voters.notes().history.is_zero();
   const int32_t host_version = role.host_version.value_or(voters.notes().host_version);
   const bool closes = role.closes_membership && !voters.notes().is_closed;
-  if (!lacks_id && !closes && host_version == voters.notes().host_version && role.level <= voters.notes().level) return;
+  const bool ends_restore = voters.notes().awaits_majority && state_.HasListedMajority();  // M-94
+  if (!ends_restore && !lacks_id && !closes && host_version == voters.notes().host_version &&
+      role.level <= voters.notes().level)
+    return;
   if (state_.high_watermark <= role.epoch_start || state_.committed_voters() != nullptr || transfers_.transferring())
     return;
   QuorumNotes notes = voters.notes();
   notes.host_version = host_version;
   notes.is_closed |= closes;
+  if (ends_restore) notes.awaits_majority = false;
   notes.level = std::max(notes.level, role.level);
   if (lacks_id)
     notes.history = state_.is_bound() ? state_.history() : DrawHistoryId(HistoryOrigin::kAdopted, state_.random);

@@ -25,7 +25,7 @@ add_test(NAME operations_file_systems COMMAND ${python} -B ${CMAKE_CURRENT_SOURC
 list(APPEND tests operations_file_systems)
 add_test(NAME operations_migrate COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/migrate.py $<TARGET_FILE:quorate>)
 list(APPEND tests operations_migrate)
-foreach(script audit directory_moves link_outages live_settings mounts probes reporting swapped_addresses tokens)
+foreach(script audit client_users directory_moves link_outages live_settings mounts probes reporting swapped_addresses tokens)
   add_test(NAME operations_${script} COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py $<TARGET_FILE:quorate>)
   list(APPEND tests operations_${script})
 endforeach()
@@ -61,6 +61,15 @@ add_test(NAME operations_any_member
   COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/any_member.py $<TARGET_FILE:counter_member>)
 set_tests_properties(operations_any_member PROPERTIES LABELS cluster)
 quorate_timeout(operations_any_member 600)
+
+add_executable(restore_member restore_member.cc)
+target_include_directories(restore_member PRIVATE ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(restore_member PRIVATE quorate::service quorate::testing quorate_build_flags)
+quorate_optimize_lightly(restore_member)
+add_test(NAME operations_rounds_restore
+  COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/restore_rounds.py $<TARGET_FILE:quorate> $<TARGET_FILE:restore_member>)
+set_tests_properties(operations_rounds_restore PROPERTIES LABELS cluster)
+quorate_timeout(operations_rounds_restore 600)
 
 find_package(SQLite3)
 if(QUORATE_BUILD_EXAMPLES AND SQLite3_FOUND)

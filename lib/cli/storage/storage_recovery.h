@@ -16,11 +16,16 @@ namespace quorate::cli {
 struct RecoveryArgs {
   std::vector<std::string> configs = {};
   std::vector<int32_t> other_brokers = {};  // ids of the surviving brokers on other machines
+  bool env = false;
   bool execute = false;
   int32_t rejoin_epoch = 0;  // the value of --rejoin; 0 if not given
 };
 
 int RunStorageRecovery(const RecoveryArgs& args, const Context& context);
+
+// The same for the directories of an embedded quorum, which have no properties files.
+int RunMemberRecovery(const std::vector<std::string>& paths, const RecoveryArgs& args, const Context& context);
+int RunMemberInspection(const std::vector<std::string>& paths, const Context& context);
 
 }  // namespace quorate::cli
 
