@@ -80,6 +80,8 @@ class Engine final {
     context_.strand.Run([this] { survey_.Enable(); });
   }
   void SuspectLeader(NodeId leader);
+  // Call it before posting work that keeps the strand for many milliseconds (M-62).
+  void AnnounceLongWork();
   void TakeSnapshot(SnapshotDone done);
   // Makes the policy's next snapshot due. Unlike TakeSnapshot, it leaves the retained log.
   void HastenSnapshot() {

@@ -11,7 +11,7 @@ import tempfile
 from pathlib import Path
 
 from nodes import TIMEOUT_S, Nodes, free_ports, require, wait_until
-from start import await_line, refusal, running
+from start import PROGRAM, await_line, refusal, running
 
 STARTED = "Transitioning from RECOVERY to RUNNING"
 
@@ -113,6 +113,21 @@ def check_configuration(folder: Path) -> None:
     image.start("var/lib/quorate", "the configured directories stay unused")
 
 
+def check_unread_configuration(folder: Path) -> None:
+    """A file at another image's path may ask for logins, so the node doesn't start without it."""
+    folders = ("opt/kafka/config", "opt/kafka/config/kraft", "etc/kafka", "bitnami/kafka/config/kraft", "etc/quorate")
+    for number, path in enumerate((*(f"{each}/server.properties" for each in folders), "etc/kafka/kafka.properties")):
+        image = Image(folder / f"unread-{number}", f"/{path}")
+        image.write(path, "sasl.enabled.mechanisms=PLAIN\n")
+        require(path in refusal("server", "--env", **image.variables), f"{path} isn't named")
+        image.write("mnt/shared/config/server.properties", "num.partitions=2\n")
+        require(path in refusal("server", "--env", **image.variables), f"another file hides {path}")
+    image = Image(folder / "samples")
+    for path in ("etc/quorate/server", "mnt/shared/config/server", "mnt/shared/config/broker", "etc/kafka/client"):
+        image.write(f"{path}.properties", f"# {path}\n")
+    image.start("var/lib/quorate", "broker.properties")
+
+
 def check_kafkas_data(folder: Path) -> None:
     image = Image(folder / "f", "/var/lib/kafka/data")
     image.write("var/lib/kafka/data/meta.properties", "version=0\nbroker.id=1\n")
@@ -121,6 +136,25 @@ def check_kafkas_data(folder: Path) -> None:
     for more in ({}, {"KAFKA_LOG_DIRS": f"{image.root}/new,{image.root}/var/lib/kafka/data"}):
         require("quorate migrate" in refusal("server", "--env", **image.variables | more), "Kafka's data aren't named")
         require(sorted(image.root.rglob("*")) == before, "the node has written beside Kafka's data")
+
+
+def check_other_commands(folder: Path) -> None:
+    """Commands find the stopped node's volume as the server does."""
+    image = Image(folder / "commands", "/bitnami")
+    image.write("mnt/shared/config/server.properties", "node.id=7\n")
+    storage = ("env", *(f"{name}={value}" for name, value in image.variables.items()), PROGRAM, "storage")
+    Nodes.run(*storage, "format", "--env", "-t", "shop")
+    image.start("bitnami/kafka/data")
+    require("cluster.id=shop" in Nodes.run(*storage, "info", "--env"), "info finds another directory")
+    (image.root / "kafka").mkdir()
+    for command in ("import-partition", "export-partition"):
+        error = refusal("storage", command, image.root / "kafka", "--env", "--topic=absent", "--partition=0",
+                        **image.variables)
+        require("absent" in error, error)
+    error = refusal("storage", "import-log-dirs", image.root / "none", "--env", **image.variables)
+    require("quorate migrate" in error or str(image.root / "none") in error, error)
+    require("Node 7 is the only voter" in Nodes.run(*storage, "recover-quorum", "--env", "--execute"), "no recovery")
+    require("--config is required" in refusal("storage", "recover-quorum"), "a recovery needs no configuration")
 
 
 def check_sole_voter_on_any_address(folder: Path) -> None:
@@ -160,6 +194,7 @@ def check_tls_secret(folder: Path) -> None:
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="quorate-mounts-") as directory:
         for check in (check_volumes, check_data_nearby, check_metadata_directory, check_ignored_settings,
-                      check_configuration, check_kafkas_data, check_sole_voter_on_any_address, check_tls_secret):
+                      check_configuration, check_unread_configuration, check_kafkas_data, check_other_commands,
+                      check_sole_voter_on_any_address, check_tls_secret):
             check(Path(directory))
             print(f"{check.__name__} passed")
