@@ -10,14 +10,13 @@
 //   options.state_machine = &counter;
 //   auto member = quorate::QuorumMember::Open(std::move(options));   // also starts the member
 //   (*member)->WaitUntilReady(absl::Seconds(30));
-//   quorate::ProposeAndWait(*(*member)->node(), {.records = {"+1"}});   // on the leader; quorate/blocking.h
-//   (*member)->Shutdown(absl::Seconds(5));
+//   (*member)->Write("+1");                                          // on any member
+//   (*member)->RunUntilSignalled();
 //
 // Pass the same options at every start. The member finds out whether it founds the quorum, restarts, or replaces a lost
 // disk.
 //
-// An application that needs a different storage or transport must build the QuorumNode itself
-// (docs/manual/embedding-a-quorum.md).
+// Further options add remote clients, probes and security (quorate/member_service.h).
 //
 // Link against the CMake target quorate::service. If you call only OpenTcp, the target quorate::member is enough.
 // QuorumMember is thread-safe.
@@ -29,13 +28,17 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "quorate/backup.h"
 #include "quorate/log_sink.h"
+#include "quorate/member_service.h"
 #include "quorate/quorum_node.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/tls.h"
@@ -91,12 +94,44 @@ struct QuorumMemberOptions {
   // Makes the threads of the node, and of `storage` and `listener` unless they name a factory. Null: one thread per
   // executor. It must outlive the member. See GrpcListenerOptions::executors for the tasks that block.
   ExecutorFactory* executors = nullptr;
+
+  // If set, these two replace the fields of the same name in `quorum`.
+  std::function<absl::Status(absl::string_view record)> validate = {};
+  std::function<absl::StatusOr<std::string>()> digest = {};
+
+  // Decides on peers, remote clients and admin commands. It needs `tls` with client_auth. Null: whoever `tls` admits
+  // may do everything.
+  MemberAuthorizer authorize = {};
+  std::optional<RemoteClients> clients = {};  // serves ProposalClient and proposals.proto on the port; not with OpenTcp
+  MemberService::Factory admin = {};          // AdminCommands(); not with OpenTcp
+  MemberService::Factory http = {};           // StatusServer(":8080")
+
+  // The application's own log store, for the safe start. `storage.path` keeps the identity, the votes and the
+  // snapshots. If `is_new`, create an empty store for `owner` unless one exists. Otherwise never create one, because a
+  // lost log must not look like an empty one. The store must report its owner().
+  std::function<absl::StatusOr<std::unique_ptr<LogStore>>(const StoreOwner& owner, bool is_new)> make_log_store = {};
+  // The application's own transport between the members. The port then opens only for `clients`, `admin` or `attach`.
+  std::function<absl::StatusOr<std::unique_ptr<Transport>>(const MemberTransportOptions&)> make_transport = {};
 };
 
 // Parses a list such as "1@host-1:9093, 2@[fd00::2]:9093", whose entries are separated by commas or white space.
 // Returns the voters in the order of their ids, each with one endpoint and without a directory id. Fails with
 // kInvalidArgument if the list is empty or malformed, or repeats an id or an address.
 absl::StatusOr<std::vector<Voter>> ParseMembers(absl::string_view text);
+
+namespace internal {
+template <typename T>
+struct WithStatus {
+  using Type =
+      std::conditional_t<std::is_void_v<T> || std::is_same_v<T, absl::Status>, absl::Status, absl::StatusOr<T>>;
+};
+template <typename T>
+struct WithStatus<absl::StatusOr<T>> : WithStatus<T> {};
+}  // namespace internal
+
+// The result of QuorumMember::Read: StatusOr<T> if the function returns T or StatusOr<T>, and otherwise a Status.
+template <typename F>
+using ReadResult = typename internal::WithStatus<std::remove_cvref_t<std::invoke_result_t<F&>>>::Type;
 
 class QuorumMember {
  public:
@@ -108,13 +143,65 @@ class QuorumMember {
   virtual ~QuorumMember() = default;  // calls Shutdown with a deadline of zero
 
   [[nodiscard]] virtual QuorumNode* node() = 0;
-  [[nodiscard]] virtual uint16_t port() const = 0;  // the bound port
+  [[nodiscard]] virtual uint16_t port() const = 0;  // the bound port; 0 without one
   // Blocks until QuorumDescription::not_ready is empty, and the state machine has applied everything that was committed
   // before the call. Wait for this before you restart or replace the next member. Fails with kDeadlineExceeded and what
   // the member still waits for, or earlier if the node halts or shuts down. Don't call it from a callback of the node.
   absl::Status WaitUntilReady(absl::Duration timeout);
-  // Calls QuorumNode::Shutdown, then closes the port. The destructor releases the directory.
+  // Calls QuorumNode::Backup, and blocks for its result. Don't call it from a callback of the node.
+  absl::StatusOr<BackupInfo> Backup(const std::string& directory, absl::Duration timeout = absl::Hours(1));
+  // Calls QuorumNode::Shutdown, then stops the services and closes the port. The destructor releases the directory.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
+  // Blocks until the process gets SIGTERM or SIGINT, or the node halts or is shut down, and then calls Shutdown.
+  // Returns the cause of a halt, so that the process can exit and be restarted. It replaces the handlers of the two
+  // signals only while it waits. Don't call it from a callback of the node.
+  absl::Status RunUntilSignalled(absl::Duration shutdown_deadline = absl::Seconds(5));
+
+  // ---- On any member, through elections (docs/manual/writing-and-reading.md). The forms without `done` block, and
+  // fail with kRefused inside a callback of the node or its state machine.
+
+  // Replicates the record exactly once, and returns what Apply left as its result, once it is applied here. After an
+  // error, OutcomeOf says whether the record may still take effect. QuorumNode::Write takes several records.
+  absl::StatusOr<std::string> Write(std::string record, absl::Duration timeout = absl::Seconds(5));
+  void Write(std::string record, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done,
+             absl::Duration timeout = absl::Seconds(5));
+
+  // Runs `read` on the apply thread, once the state has every write that had completed anywhere before this call. An
+  // exception of `read` becomes the call's error.
+  template <typename F>
+  ReadResult<F> Read(F read, absl::Duration timeout = absl::Seconds(5)) {
+    ReadResult<F> result;
+    const absl::Status ran = RunReadAndWait([&] { result = ResultOf(read); }, timeout);
+    if (!ran.ok()) result = ran;
+    return result;
+  }
+  template <typename F>
+  void Read(F read, absl::AnyInvocable<void(ReadResult<F>) &&> done, absl::Duration timeout = absl::Seconds(5)) {
+    const auto result = std::make_shared<ReadResult<F>>();
+    RunRead([result, read = std::move(read)]() mutable { *result = ResultOf(read); }, timeout,
+            [result, done = std::move(done)](const absl::Status& ran) mutable {
+              if (!ran.ok()) *result = ran;
+              if (done) std::move(done)(std::move(*result));
+            });
+  }
+
+  // QuorumNode::SetVoters, for a list as ParseMembers reads it. Start the new members first, with that list.
+  absl::Status SetMembers(absl::string_view members, VoterChangeOptions options = {});
+  // See QuorumNode::CompareReplicas.
+  absl::StatusOr<ReplicaComparison> CompareReplicas(absl::Duration timeout = absl::Seconds(30));
+
+ private:
+  template <typename F>
+  static ReadResult<F> ResultOf(F& read) {
+    if constexpr (std::is_void_v<std::invoke_result_t<F&>>) {
+      read();
+      return absl::OkStatus();
+    } else {
+      return read();
+    }
+  }
+  void RunRead(absl::AnyInvocable<void()> read, absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
+  absl::Status RunReadAndWait(absl::AnyInvocable<void()> read, absl::Duration timeout);
 };
 
 }  // namespace quorate

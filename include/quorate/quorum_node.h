@@ -17,12 +17,13 @@
 // code; they may call any method here. Two can't do there what they do elsewhere: Shutdown refuses (kRefused), and a
 // node that is destroyed by its own callback ends behind its back (docs/manual/application-process.md). A callback that
 // is null means that you don't care. Should your code keep the apply thread for longer than timeouts.apply_stall while
-// committed records wait, a call whose deadline has passed ends on another thread, with an error. Nothing else ever
-// runs beside Apply.
+// committed records wait, a call whose deadline has passed ends on another thread, with an error. Nothing else but
+// QuorumOptions::validate ever runs beside Apply.
 #ifndef QUORATE_QUORUM_NODE_H_
 #define QUORATE_QUORUM_NODE_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,16 +32,19 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "quorate/backup.h"
 #include "quorate/client_session.h"
 #include "quorate/disk_state_machine.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
+#include "quorate/health.h"
 #include "quorate/host_version.h"
 #include "quorate/log_sink.h"
 #include "quorate/member_event.h"
 #include "quorate/metrics.h"
 #include "quorate/quorum_level.h"
 #include "quorate/quorum_types.h"
+#include "quorate/replica_comparison.h"
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
 #include "quorate/transport.h"
@@ -87,6 +91,17 @@ struct QuorumOptions {
   bool existing_state = false;
   // This node raises the quorum's level no higher (quorate/quorum_level.h). It doesn't lower a level that has risen.
   int level_max = kQuorumLevelMax;
+  // The leader shows it each record before it appends it. An error or an exception refuses the whole proposal with
+  // kInvalidArgument. It runs on any thread, also beside Apply, and holds up the node: let it be a quick function of
+  // the record alone.
+  std::function<absl::Status(absl::string_view record)> validate = {};
+  // Returns a checksum of the whole state, for CompareReplicas: at most 1,024 bytes, and equal for equal states. It
+  // runs on the apply thread, between two calls of Apply. An error or an exception costs only that comparison.
+  std::function<absl::StatusOr<std::string>()> digest = {};
+  // Proposals fail with kDiskFull while the log's disk has less free (docs/manual/state-on-disk.md). Unset: 64 MiB, and
+  // less on a disk below 1,280 MiB. 0: no reserve. It needs QuorumDependencies::files and ::snapshots, which a
+  // QuorumMember sets. A QuorumHost's groups have none.
+  std::optional<uint64_t> disk_reserve_bytes = {};
 };
 
 // What the node runs on. Pointers outlive the node; unique_ptrs are the node's.
@@ -107,9 +122,11 @@ struct QuorumDependencies {
   // Instead of `state_machine`. It needs `snapshots` and `checkpoint_directory`.
   DiskStateMachine* disk_state_machine = nullptr;
   // Holds checkpoints on their way to or from the database, best on its file system. The node owns the folders "made",
-  // "sending" and "received" in it, and empties them at each start.
+  // "sending" and "received" in it, and empties them at each start. A download lies in "incoming".
   std::string checkpoint_directory = {};
-  FileSystem* files = nullptr;  // for `checkpoint_directory`; null: PosixFileSystem()
+  // For `checkpoint_directory` and the disk's reserve. Null: PosixFileSystem() with a DiskStateMachine, else no
+  // reserve.
+  FileSystem* files = nullptr;
 };
 
 struct Proposal {
@@ -121,6 +138,8 @@ struct Proposal {
   int32_t host_version = 0;
   // If set: the records apply once, however often a proposal with this id is made (quorate/client_session.h).
   std::optional<ProposalId> id = {};
+  // The records make the state smaller, so they may use QuorumOptions::disk_reserve_bytes.
+  bool frees_space = false;
 };
 struct Proposed {
   Offset base_offset = {};  // of the first record
@@ -167,13 +186,15 @@ struct QuorumDescription {
   HistoryId history = {};   // the one that this node is bound to; zero: none yet
   // Names the peers that belong to another history, and the way out. Empty if there are none.
   std::string history_conflict = {};
-  // Empty once this node knows a leader, has caught up after an empty start, and votes if it is meant to. Otherwise the
-  // reason. Replace the next disk only when it is empty.
+  // The causes of those `problems` that block readiness. Empty once this node knows a leader, votes if it is meant to,
+  // and has applied what was committed when it last started or installed a snapshot. Replace the next disk only then.
   std::string not_ready = {};
   uint8_t priority = kPriorityDefault;  // from the options or SetPriority
   bool asleep = false;                  // an idle group of a QuorumHost, which sends nothing
   // The level that this node knows to be committed (quorate/quorum_level.h); 0 from a Node or an AdminClient.
   int16_t level = 0;
+  // All that is wrong with this member, worst first (docs/manual/running-a-service.md). Empty from an AdminClient.
+  std::vector<HealthProblem> problems = {};
 };
 
 class QuorumNode {
@@ -208,7 +229,8 @@ class QuorumNode {
   // with one terminal status and may be repeated: what is so already is OK. The refusals are in docs/manual/errors.md.
   // Adds a voter once its endpoint answers as that replica and it has caught up as an observer.
   virtual void AddVoter(Voter voter, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
-  // Removes a voter, the leader itself included, unless the rest could not go on without it.
+  // Removes a voter, the leader itself included, unless the rest could not go on without it. A key without a
+  // directory, such as {NodeId(3)}, means the voter with that id.
   virtual void RemoveVoter(ReplicaKey key, VoterChangeOptions options,
                            absl::AnyInvocable<void(absl::Status) &&> done) = 0;
   // Hands leadership to `to`, or to the best voter: takes no proposals, waits until it has everything, and lets it
@@ -233,8 +255,12 @@ class QuorumNode {
   virtual void Unwatch(uint64_t id) = 0;
 
   [[nodiscard]] virtual QuorumDescription Describe() const = 0;
-  // The metrics quorate_quorum_* (docs/manual/monitoring.md).
+  // The metrics quorate_quorum_*, quorate_node_ready and quorate_health_problems (docs/manual/monitoring.md).
   [[nodiscard]] virtual Metrics CollectMetrics() const { return {}; }
+  // Adds a problem of the application's to QuorumDescription::problems, or replaces the one of its kind, until it is
+  // cleared. Use a few fixed kinds, because each becomes a metric's label.
+  virtual void RaiseHealthProblem(const HealthProblem& /*problem*/) {}
+  virtual void ClearHealthProblem(absl::string_view /*kind*/) {}
   // The least that the program of any voter, or of this node, can read. Any node; also from Apply and CaptureSnapshot.
   [[nodiscard]] virtual HostVersion LowestHostVersion() const { return {}; }
 
@@ -246,6 +272,26 @@ class QuorumNode {
   // The same without waiting, for hosts that have no thread to spare: `done` runs once, on a thread of the node, when
   // it takes part no more. The node is then to be destroyed, but not by `done`.
   virtual void ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
+
+  // ---- On any member (docs/manual/writing-and-reading.md). Each call follows the leader through elections until its
+  // timeout, and fails with kUnsupportedVersion if it needs a member that runs an older release.
+  // Like Propose, and applies the records once however often they have to be sent. OK: they are applied here. Writes
+  // that overlap may be applied in any order. Leave `id` and `expected_epoch` unset.
+  virtual void Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done);
+  // Adds and removes one voter at a time until the voters are these. Their keys need no directory. Start the new ones
+  // first. From then on no other node joins by itself. After an error the change may be half done: repeat the call.
+  virtual void SetVoters(std::vector<Voter> voters, VoterChangeOptions options,
+                         absl::AnyInvocable<void(absl::Status) &&> done);
+  // Collects QuorumOptions::digest from all voters and this member, at one offset.
+  virtual void CompareReplicas(absl::Duration timeout,
+                               absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&> done);
+  // Whether the calling thread is inside a callback or the state machine of this node, where it must not wait for it.
+  [[nodiscard]] virtual bool IsInCallback() const { return false; }
+
+  // Writes a backup into `directory`, which must be missing or empty (quorate/backup.h). It has everything that was
+  // committed before the call, and is durable and verified when `done` runs. Any node, one backup at a time.
+  virtual void Backup(const std::string& directory, absl::Duration timeout,
+                      absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done);
 };
 
 }  // namespace quorate

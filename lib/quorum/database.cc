@@ -5,7 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "quorate/status.h"
+#include "quorum/backup_files.h"
 #include "quorum/checkpoint_stream.h"
+#include "raft/control_records.h"
 #include "raft/voter_set.h"
 #include "storage/file_snapshot_store.h"
 #include "storage/layout.h"
@@ -49,18 +51,28 @@ class Database::Gate {
   void Close() {
     const MutexLock lock(mutex_);
     apply_ = nullptr;
+    changed_.NotifyAll();
+  }
+  // Returns the result of the latest checkpoint.
+  absl::Status AwaitEnding() {
+    const MutexLock lock(mutex_);
+    while (!result_.has_value() && apply_ != nullptr) changed_.Wait(mutex_);
+    return result_.value_or(absl::CancelledError("this node stops"));
   }
 
   // Reports a checkpoint's end once, also if the application throws, or drops its callback.
   class Ending {
    public:
-    Ending(std::shared_ptr<Gate> gate, DiskStateMachine::Done done) : gate_(std::move(gate)), done_(std::move(done)) {}
+    Ending(std::shared_ptr<Gate> gate, DiskStateMachine::Done done) : gate_(std::move(gate)), done_(std::move(done)) {
+      gate_->SetResult(std::nullopt);
+    }
     ~Ending() { End(absl::CancelledError("Checkpoint has dropped its callback")); }
     Ending(const Ending&) = delete;
     Ending& operator=(const Ending&) = delete;
 
     void End(absl::Status status) {
       if (ended_.exchange(true)) return;
+      gate_->SetResult(status);
       gate_->Post([done = std::move(done_), status = std::move(status)]() mutable { std::move(done)(status); });
     }
 
@@ -71,7 +83,15 @@ class Database::Gate {
   };
 
  private:
+  void SetResult(std::optional<absl::Status> result) {
+    const MutexLock lock(mutex_);
+    result_ = std::move(result);
+    changed_.NotifyAll();
+  }
+
   Mutex mutex_;
+  CondVar changed_;
+  std::optional<absl::Status> result_ QUORATE_GUARDED_BY(mutex_) = absl::OkStatus();  // nullopt while one is made
   Executor* apply_ QUORATE_GUARDED_BY(mutex_);
 };
 
@@ -142,10 +162,7 @@ absl::StatusOr<StartingState> Database::Resume(const RecoveredStores& stores) {
   const raft::RecoveredState& state = stores.state;
   absl::Status status;
   if (existing_state_ && state.log.end.end == Offset(0)) {
-    results_.clear();
-    const DatabaseNote note{.cluster = cluster_, .has_records = true, .precedes_log = true};
-    status = Store(note, NoteEncoder(note).Finish());
-    if (status.ok()) status = Sync();
+    status = PrecedeLog(note_.position.epoch, note_.position.end == Offset(0) ? note_.history : HistoryId());
   } else if (!has_foreign_data_ || !state.snapshot.has_value() || stores.snapshot_kind != SnapshotKind::kWhole) {
     status = CheckOwn();
   }
@@ -154,14 +171,59 @@ absl::StatusOr<StartingState> Database::Resume(const RecoveredStores& stores) {
   return StartingState{stored(), note_.precedes_log};
 }
 
+absl::StatusOr<DatabaseNote> Database::SyncedNote() {
+  if (!CheckOwn().ok() || !note_.has_records) return DatabaseNote();
+  if (absl::Status synced = Sync(); !synced.ok()) return synced;
+  return note_;
+}
+
+absl::Status Database::PrecedeLog(Epoch old_epoch, HistoryId backup) {
+  const DatabaseNote note{cluster_, backup, {old_epoch, Offset(0)}, /*has_records=*/true, /*precedes_log=*/true};
+  const absl::Status stored = Store(note, NoteEncoder(note).Finish());
+  return stored.ok() ? Sync() : stored;
+}
+
+absl::StatusOr<StartingState> Database::ResumeFromBackup(const BackupInfo& backup, SnapshotFileReader& records,
+                                                         const RecoveredStores& stores) {
+  const HistoryId mark = raft::MarkOfBackup(backup.digest);
+  const bool is_empty = !has_foreign_data_ && !note_.has_records;
+  // A crash may have come between Install and PrecedeLog.
+  const bool is_backup =
+      note_.cluster == cluster_ && note_.position == backup.position && !AreDifferent(note_.history, backup.history);
+  absl::Status status;
+  if (is_empty && backup.is_database) {
+    status = Install(records, backup.position, [] {});
+  } else if (is_empty) {
+    status = Call("LoadSnapshot", [&] { return machine_->LoadSnapshot(records, {}); });
+    status.Update(records.status());
+  }
+  if (!status.ok()) return status;
+  if (is_empty || is_backup || note_.history == mark) {
+    status = PrecedeLog(backup.position.epoch, mark);
+  } else if (stores.state.log.end.end == Offset(0)) {
+    status = MakeError(Reason::kRefused, Outcome::kNotApplied,
+                       "this node is prepared from a backup, but its database has other data, which may be newer: move "
+                       "the database away, or give up the restore by emptying the quorum directory");
+  }
+  if (!status.ok()) return status;
+  absl::StatusOr<StartingState> state = Resume(stores);
+  if (state.ok()) state->backup = backup.digest;
+  return state;
+}
+
 // ---- The database and the log ----
 
 // A recovered history continues its ancestors, and doesn't know them all. There, only CheckFits can tell.
 absl::Status Database::SetHistory(HistoryId history) {
   history_ = history;
-  const bool may_continue = !note_.has_records || raft::OriginOf(history) == raft::HistoryOrigin::kRecovered;
-  return may_continue || !AreDifferent(note_.history, history) ? absl::OkStatus()
-                                                               : OtherHistory(note_.history, history);
+  const bool may_continue = raft::OriginOf(history) == raft::HistoryOrigin::kRecovered;
+  return may_continue || !AreDifferent(stored_history(), history) ? absl::OkStatus()
+                                                                  : OtherHistory(note_.history, history);
+}
+
+void Database::NoteVotersIn(const Batch& batch) {
+  const auto sets = raft::VoterSetsIn(batch);
+  if (sets.ok() && !sets->empty()) NoteVoters(sets->back().second.voters());
 }
 
 // Epochs never fall along a log.
@@ -180,10 +242,39 @@ absl::Status Database::Misfit(absl::string_view evidence) const {
                         ", so the database has records that the quorum lacks");
 }
 
-absl::Status Database::CheckReplaceable(const SnapshotHead& head) const {
+absl::Status Database::PrepareReplacement(const SnapshotHead& head) {
   const HistoryId history = raft::VoterSet(head.voters).notes().history;
-  if (!note_.has_records || !AreDifferent(note_.history, history)) return absl::OkStatus();
-  return OtherHistory(note_.history, history);
+  if (!AreDifferent(stored_history(), history)) return absl::OkStatus();
+  if (raft::OriginOf(history) != raft::HistoryOrigin::kRecovered) return OtherHistory(note_.history, history);
+  const absl::Status kept = SetAside();
+  return kept.ok() ? kept
+                   : RefuseDatabase(Reason::kStorage,
+                                    "the database from before the recovery can't be set aside: ", kept.message());
+}
+
+absl::Status Database::SetAside() {
+  const std::string name = absl::StrCat("before-recovery-", note_.history.ToString(), "-", stored().end.value());
+  const std::string backup = storage::JoinPath(directory_, name);
+  const std::string made = storage::JoinPath(storage::JoinPath(directory_, kMadeFolder), name);
+  gate_->AwaitEnding().IgnoreError();  // of another checkpoint
+  if (VerifyBackup(backup, files_).ok()) return files_->SyncDirectory(backup);
+  absl::Status status = RemoveTree(files_, backup);
+  if (status.ok()) status = MakeEmpty(made);
+  const auto call = [&] {
+    const auto ending = std::make_shared<Gate::Ending>(gate_, [](const absl::Status&) {});
+    machine_->Checkpoint(made, [ending](absl::Status ended) { ending->End(std::move(ended)); });
+    return absl::OkStatus();
+  };
+  if (status.ok()) status = Call("Checkpoint", call);
+  if (status.ok()) status = gate_->AwaitEnding();
+  if (!status.ok()) return status;
+  BackupWriter writer(files_, backup, {cluster_, note_.history, stored(), clock_->WallNow(), /*is_database=*/true},
+                      ReadCheckpoint(files_, made));
+  absl::StatusOr<bool> complete = false;
+  while (complete.ok() && !*complete) complete = writer.Step();
+  if (complete.ok())
+    log_sink_->Write(LogLevel::kWarning, "snapshot", absl::StrCat("event=database_set_aside backup=", backup));
+  return complete.status();
 }
 
 std::vector<std::string> Database::TakeResults(Offset offset) {
@@ -203,8 +294,8 @@ absl::Status Database::Store(const DatabaseNote& note, std::string bytes) {
 
 absl::Status Database::Commit(LogPosition position, int64_t append_time_ms, bool has_records,
                               const SessionTable& sessions) {
-  const DatabaseNote note{cluster_,           history_,      position, has_records || note_.has_records,
-                          note_.precedes_log, append_time_ms};
+  const DatabaseNote note{cluster_,           history_,       position,       has_records || note_.has_records,
+                          note_.precedes_log, append_time_ms, has_sole_voter_};
   if (note == note_ && !has_records) return absl::OkStatus();
   NoteEncoder encoder(note);
   sessions.ForEachResult(snapshot_end_,
@@ -219,16 +310,22 @@ absl::Status Database::Sync() {
 // ---- Checkpoints ----
 
 void Database::Checkpoint(CheckpointDone done) {
+  makes_checkpoint_ = true;
+  done = [this, first = std::move(done)](auto files) mutable {
+    makes_checkpoint_ = false;
+    std::move(first)(std::move(files));
+    for (Task& task : std::exchange(after_checkpoint_, {})) std::move(task)();
+  };
   const std::string made = storage::JoinPath(directory_, kMadeFolder);
   // The name is new each time, because the application may still fill the directory of an earlier node in this process.
-  const std::string directory = storage::JoinPath(made, absl::StrCat(absl::ToUnixNanos(clock_->WallNow())));
+  const std::string directory =
+      storage::JoinPath(made, absl::StrCat(absl::ToUnixNanos(clock_->WallNow()), "-", ++checkpoints_));
   const auto ending = std::make_shared<Gate::Ending>(
       gate_, [files = files_, directory, done = std::move(done)](absl::Status status) mutable {
-        std::unique_ptr<SnapshotSource> source = ReadCheckpoint(files, directory);
+        std::unique_ptr<CheckpointSource> source = ReadCheckpoint(files, directory);
         status.ok() ? std::move(done)(std::move(source)) : std::move(done)(std::move(status));
       });
-  absl::Status status = MakeEmpty(made);
-  if (status.ok()) status = files_->CreateDirectories(directory);
+  absl::Status status = files_->CreateDirectories(directory);
   // Somebody may have cleaned up since the start.
   if (status.ok()) status = files_->CreateDirectories(storage::JoinPath(directory_, kSendingFolder));
   const auto call = [&] {
@@ -239,14 +336,19 @@ void Database::Checkpoint(CheckpointDone done) {
   if (!status.ok()) ending->End(std::move(status));
 }
 
-absl::Status Database::Install(SnapshotRecords& records, LogPosition position, absl::FunctionRef<void()> progressed) {
-  const std::string received = storage::JoinPath(directory_, kReceivedFolder);
-  absl::Status status = MakeEmpty(received);
-  if (status.ok()) status = WriteCheckpoint(files_, received, records, progressed);
-  if (status.ok()) status = files_->SyncDirectory(directory_);
+absl::Status Database::Install(SnapshotFileReader& records, LogPosition position,
+                               absl::FunctionRef<void()> progressed) {
+  std::string received = records.files_in_place();
+  absl::Status status;
+  std::optional<OwnedFolder> unpacked;
+  if (received.empty()) {
+    received = unpacked.emplace(files_, storage::JoinPath(directory_, kReceivedFolder)).path();
+    status = MakeEmpty(received);
+    if (status.ok()) status = WriteCheckpoint(files_, received, records, progressed);
+    if (status.ok()) status = files_->SyncDirectory(directory_);
+  }
   if (status.ok()) status = Call("Install", [&] { return machine_->Install(received); });
   if (status.ok()) status = ReadNote();
-  RemoveTree(files_, received).IgnoreError();  // the next start tries again
   if (!status.ok()) return status;
   if (note_.cluster != cluster_ || note_.position != position) {
     return MakeError(Reason::kHalted, Outcome::kUnknown,

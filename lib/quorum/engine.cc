@@ -12,8 +12,11 @@
 #include "base/threads.h"
 #include "quorate/raft/observer.h"
 #include "quorum/commit_feed.h"
+#include "quorum/covered_damage.h"
 #include "quorum/engine_context.h"
 #include "quorum/guarded.h"
+#include "quorum/new_quorum.h"
+#include "quorum/observed_problems.h"
 #include "quorum/recover.h"
 #include "raft/voter_set.h"
 
@@ -138,6 +141,9 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.founding = context_.options.founding;
   config.offers_on_demand = context_.checkpoints != nullptr;
   config.state_precedes_log = context_.starting_state.precedes_log;
+  config.state_epoch = context_.starting_state.position.epoch;
+  config.backup = context_.starting_state.backup;
+  config.has_surviving_state = context_.starting_state.position.end > Offset(0);
   config.links_are_monitored = context_.tenancy != nullptr;
   if (config.links_are_monitored) config.time_lost = [tenancy = context_.tenancy] { return tenancy->time_lost(); };
   return config;
@@ -154,8 +160,12 @@ absl::Status Engine::Start() {
   SnapshotStore* store = context_.snapshots == nullptr ? nullptr : context_.snapshots->store();
   StoreRecovery stores({context_.options.cluster_id, context_.dependencies.log.get(),
                         context_.dependencies.election_state.get(), store, context_.dependencies.log_sink.get(),
-                        &ending_, context_.options.initial_voters, &context_.metrics.repairs, *database_end});
+                        &ending_, context_.options.initial_voters, &context_.metrics.repairs, *database_end,
+                        /*state_may_precede_log=*/context_.dependencies.state_machine != nullptr});
   if (std::optional<absl::StatusOr<RecoveredStores>> opened = stores.Open()) return Join(*std::move(opened));
+  const absl::StatusOr<bool> covered = CoverDamageByDatabase(context_, stores);
+  if (!covered.ok()) return covered.status();
+  if (auto opened = *covered ? stores.Open() : std::nullopt) return Join(*std::move(opened));
   if (!StartRepair::IsPossible(context_, stores)) return Join(stores.OpenWithoutCopies());
   context_.strand.RunAndWait([&] { refusal = BeginRepair(std::move(stores)); });
   return refusal;
@@ -204,8 +214,11 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
     std::optional<SnapshotInfo> verified;
     if (state.snapshot.has_value()) verified = state.snapshot->info;
     context_.snapshots->Adopt(recovered->snapshots, verified);
+    context_.strand.RunAndWait([&] { snapshot_driver_.AdoptLog(std::move(recovered->log_sizes)); });
   }
-  if (!recovered->reset_log_to.has_value()) {
+  const std::optional<Batch> owed =
+      recovered->reset_log_to.has_value() ? std::nullopt : EndLostSessions(context_.options, &state);
+  if (!recovered->reset_log_to.has_value() && !owed.has_value()) {
     absl::Status started;
     context_.strand.RunAndWait([&] { started = StartCore(std::move(state)); });
     return started;
@@ -214,14 +227,19 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
   // would rest on the snapshot alone. Not waited for here: under virtual time the log's thread is this one.
   // Start has returned by then, so calls must hear that they may be repeated.
   context_.strand.RunAndWait([this] { context_.damage = "the log is being reset to its snapshot"; });
-  context_.dependencies.log->ResetTo(
-      *recovered->reset_log_to, [this, state = std::move(state)](absl::Status reset) mutable {
-        context_.strand.Run([this, reset = std::move(reset), state = std::move(state)]() mutable {
-          if (context_.stopped) return;
-          absl::Status started = reset.ok() ? StartCore(std::move(state)) : reset;
-          if (!started.ok()) Halt(std::move(started));
-        });
-      });
+  auto start = [this, state = std::move(state)](absl::Status reset) mutable {
+    context_.strand.Run([this, reset = std::move(reset), state = std::move(state)]() mutable {
+      if (context_.stopped) return;
+      absl::Status started = reset.ok() ? StartCore(std::move(state)) : reset;
+      if (!started.ok()) Halt(std::move(started));
+    });
+  };
+  if (owed.has_value()) {
+    context_.dependencies.log->Append(
+        {*owed}, [start = std::move(start)](const absl::StatusOr<Offset>& end) mutable { start(end.status()); });
+  } else {
+    context_.dependencies.log->ResetTo(*recovered->reset_log_to, std::move(start));
+  }
   return absl::OkStatus();
 }
 
@@ -242,9 +260,21 @@ absl::Status Engine::Resume(const RecoveredStores& stores) {
     return alone;
   absl::StatusOr<StartingState> state = context_.sink->Resume(stores);
   if (!state.ok()) return state.status();
-  state->precedes_log = state->precedes_log || has_existing_state;
+  // A database says itself whether it has the state, because the option may outlast it.
+  if (context_.dependencies.disk_state_machine == nullptr) state->precedes_log |= has_existing_state;
+  if (raft::VoterSet(SurvivorOf({}, stores.state).voters).notes().state_precedes_log) {
+    // M-90
+    if (!state->precedes_log && !stores.state.snapshot.has_value()) {
+      return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                       "this quorum began with existing data, which its log lacks, and this node has them no more. Put "
+                       "its database back, or load a plain StateMachine and set existing_state. If another member has "
+                       "the data, replace this node's disk");
+    }
+    state->precedes_log = true;
+  }
   context_.strand.RunAndWait([&] { context_.starting_state = *state; });
-  return state->precedes_log && state->position.end == Offset(0) ? CheckFoundsAlone(stores.state) : absl::OkStatus();
+  const bool must_be_alone = state->precedes_log && state->position.end == Offset(0) && state->backup == 0;
+  return must_be_alone ? CheckFoundsAlone(stores.state) : absl::OkStatus();
 }
 
 absl::Status Engine::BeginStart() {
@@ -266,6 +296,10 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   if (!config.keeps_history) {
     constexpr absl::string_view kCause =
         "the election state store or the transport lacks the standing (quorate/history.h)";
+    if (config.backup != 0) {
+      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                       absl::StrCat("no restore is safe, because ", kCause));
+    }
     if (config.founding == Founding::kAll) {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("founding is kAll, but ", kCause));
     }
@@ -296,6 +330,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   absl::Status started = link_.Start(identity);
   context_.damage.clear();
   scrubber_.Schedule();
+  disk_watch_.Start();
   if (started.ok()) context_.core->Start(Now());
   return started;
 }
@@ -305,6 +340,12 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
 void Engine::Propose(Proposal proposal, ProposalDone done) {
   context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
     calls_.Propose(std::move(proposal), std::move(done), IsActiveLeader());
+  });
+}
+
+void Engine::Write(Proposal proposal, ProposalDone done) {
+  context_.strand.Enter([this, proposal = std::move(proposal), done = std::move(done)]() mutable {
+    any_member_.Write(std::move(proposal), std::move(done));
   });
 }
 
@@ -372,6 +413,14 @@ void Engine::SuspectLeader(NodeId leader) {
   context_.RunUnlessStopped([this, leader] { context_.core->SuspectLeader(Now(), leader); });
 }
 
+void Engine::AnnounceLongWork() {
+  context_.strand.Run([this] {
+    if (!context_.runs()) return;
+    context_.core->AnnounceLongWork(Now());
+    PerformEffects(TakeEffects());  // the work may come before this round's flush
+  });
+}
+
 void Engine::TakeSnapshot(SnapshotDone done) {
   context_.strand.Run([this, done = std::move(done)]() mutable {
     if (!context_.fault.ok() || context_.stopping || context_.stopped || context_.core == nullptr)
@@ -395,10 +444,10 @@ QuorumDescription Engine::Describe() {
     out = DescribeQuorum(context_, feed_);
     out.priority = priority_;
     out.level = level_gate_.level();
-    if (out.leader == kNoNode)
-      out.not_ready = out.fault.ok() ? health_.NoLeaderText() : std::string(out.fault.message());
-    if (out.not_ready.empty() && snapshot_driver_.IsStateOutsideLog())
-      out.not_ready = "no snapshot has the existing state yet";
+    const bool is_state_outside_log = out.leader != kNoNode && snapshot_driver_.IsStateOutsideLog();
+    out.problems =
+        context_.problems.List(ObserveProblems({context_, out, peers_, health_, catch_up_, is_state_outside_log}));
+    out.not_ready = WhatBlocks(out.problems, Blocks::kReadiness);
   });
   return out;
 }
@@ -433,10 +482,13 @@ void Engine::Flush() {
     context_.core->NoteApplied(feed_.reached());
     calls_.overload().NoteApplied(feed_.reached());
     UpdateLeadership();
+    catch_up_.AfterEvents();
     health_.AfterEvents();
     survey_.AfterEvents();
     calls_.EndCalls(feed_.applied_end());
+    any_member_.AfterEvents();
     snapshot_driver_.AdvanceSnapshots();
+    disk_watch_.AfterEvents();
     AdvanceShutdown();
     // A sink that applies on the strand may have proposed something just now.
   } while (calls_.IsBatchDue() && !context_.stopped);
@@ -500,6 +552,7 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   snapshot_driver_.PerformSnapshotEffects(effects);
   if (effects.refused_life.has_value()) health_.LogRefusedLife(*effects.refused_life);
   if (effects.slow_leader.has_value()) health_.LogSlowLeader(*effects.slow_leader);
+  if (effects.forget_applied || effects.install_snapshot.has_value()) catch_up_.BeginAgain();
   if (effects.forget_applied) feed_.Rewind();
   if (effects.forget_applied && context_.starting_state.precedes_log) {
     Halt(MakeError(Reason::kWrongCluster, Outcome::kNotApplied,
@@ -509,6 +562,7 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   if (effects.history_changed && context_.fault.ok()) {
     const raft::HistoryStatus history = context_.core->history();
     health_.LogHistory(history);
+    any_member_.SetHistory(history.id);
     context_.sink->HistoryChanged(history);
   }
   if (effects.halt.has_value()) Halt(*std::move(effects.halt));
@@ -552,7 +606,7 @@ void Engine::ArmTimer() {
   Instant next = context_.core->NextDeadline();
   if (context_.tenancy != nullptr && next < timer_armed_for_) next = context_.tenancy->Stretch(Now(), next);
   next = std::min({next, calls_.NextDeadline(), snapshot_schedule_.NextDeadline(snapshot_driver_.MayCapture()),
-                   feed_.ApplyStallDeadline()});
+                   feed_.ApplyStallDeadline(), any_member_.NextDeadline()});
   if (context_.stopping && !context_.stopped) next = std::min(next, resigned_ ? shutdown_deadline_ : drain_deadline_);
   // An armed timer that is early enough stays: it costs one needless look, re-arming costs a lock each event.
   if (next.is_infinite() || timer_armed_for_ <= next) return;
@@ -570,6 +624,7 @@ void Engine::OnTimer() {
   feed_.WatchApply();
   peers_.AgreeOnHostVersion();
   calls_.OnTime(now);
+  any_member_.OnTime(now);
   snapshot_schedule_.Expire(now);
 }
 
@@ -582,6 +637,7 @@ void Engine::Halt(absl::Status cause) {
   context_.Log(LogLevel::kError, "quorum", absl::StrCat("event=halt cause=\"", context_.fault.message(), "\""));
   const absl::Status refusal = calls_.Refusal();
   calls_.FailCalls(refusal, "this node stopped itself");
+  any_member_.FailAll(refusal);
   snapshot_schedule_.FailAll(refusal);
   if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
   if (context_.checkpoints != nullptr) context_.checkpoints->CancelWrite();
@@ -625,7 +681,8 @@ void Engine::ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl
 void Engine::AdvanceShutdown() {
   if (!context_.stopping || context_.stopped) return;
   const Instant now = Now();
-  if (!resigned_ && (calls_.proposals().empty() || now >= drain_deadline_ || !context_.fault.ok())) {
+  const bool is_drained = calls_.proposals().empty() && !any_member_.has_writes();
+  if (!resigned_ && (is_drained || now >= drain_deadline_ || !context_.fault.ok())) {
     resigned_ = true;
     if (context_.fault.ok()) context_.core->Resign(now, /*shutting_down=*/true);
     PerformEffects(TakeEffects());
@@ -642,6 +699,7 @@ void Engine::FinishShutdown(const absl::Status& result) {
   context_.stopped = true;
   const absl::Status refusal = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node was shut down");
   calls_.FailCalls(refusal, "this node was shut down");
+  any_member_.FailAll(refusal);
   snapshot_schedule_.FailAll(refusal);
   if (context_.snapshots != nullptr) {
     context_.snapshots->CancelWrite();

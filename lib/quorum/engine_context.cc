@@ -57,6 +57,12 @@ EngineContext::EngineContext(QuorumOptions quorum_options, QuorumDependencies ad
   if (dependencies.disk_state_machine != nullptr) {
     checkpoints = std::make_unique<SnapshotWorker>(options.cluster_id, MakeCheckpointStore(dependencies),
                                                    dependencies.executors, dependencies.clock, dependencies.log_sink);
+    const CheckpointStore::Options place{options.cluster_id, dependencies.files, dependencies.checkpoint_directory,
+                                         options.disk_reserve_bytes};
+    checkpoints->KeepCheckpointsInPlace(place);
+    // An interrupted Install can use up the only copy of the files, and only a repair fetches them again.
+    if (dependencies.transport->carries_repairs() && dependencies.log->repair() != nullptr)
+      snapshots->KeepCheckpointsInPlace(place);
   }
 }
 
@@ -87,6 +93,7 @@ absl::StatusOr<SnapshotHead> EngineContext::HeadOf(const CapturedState& captured
   SnapshotHead head{position, captured.append_time_ms, {}, captured.session_records, captured.kind};
   // M-40: store the voters as of the snapshot's end offset. The voters may have changed since that offset.
   head.voters = core->VotersAsOf(position.end);
+  head.voters = core->WithLineage(std::move(head.voters), position.end);
   return head;
 }
 

@@ -21,9 +21,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "base/metrics.h"
+#include "base/problem_list.h"
 #include "quorate/quorum_node.h"
 #include "quorate/raft/core.h"
 #include "quorate/status.h"
+#include "quorum/database_note.h"
+#include "quorum/disk_room.h"
 #include "quorum/members.h"
 #include "quorum/pending.h"
 #include "quorum/recover.h"
@@ -54,6 +57,7 @@ struct CapturedState {
   std::unique_ptr<SnapshotSource> source;  // null if the sink takes no snapshots
   uint64_t session_records = 0;            // the source begins with this many client session records
   SnapshotKind kind = SnapshotKind::kWhole;
+  std::weak_ptr<OwnedFolder> folder = {};  // a checkpoint's files, which the source owns
 };
 using CaptureDone = absl::AnyInvocable<void(absl::StatusOr<CapturedState>) &&>;
 
@@ -67,8 +71,9 @@ struct SnapshotToLoad {
 
 // What a sink has before it gets a snapshot or a batch.
 struct StartingState {
-  LogPosition position = {};  // a database reflects the log up to here
+  LogPosition position = {};  // a database reflects the log up to here; at offset 0, the epoch is an earlier quorum's
   bool precedes_log = false;  // the state has data that no record contains
+  uint64_t backup = 0;        // BackupInfo::digest, if the state is from a backup and no snapshot has it yet
 };
 
 // Receives the engine's commits. Called on the strand; must not block.
@@ -79,6 +84,8 @@ class CommitSink {
   // stores, and returns StoreRecovery::Parts::database_end.
   virtual absl::StatusOr<std::optional<Offset>> OpenState() { return std::nullopt; }
   virtual absl::StatusOr<StartingState> Resume(const RecoveredStores& /*stores*/) { return StartingState(); }
+  // Likewise, between those two: syncs the database, and returns its note. The note is empty without a usable database.
+  virtual absl::StatusOr<DatabaseNote> SyncedNote() { return DatabaseNote(); }
   // Applies the chunk, now or later. The sink must call Engine::Applied(chunk.end()) for each chunk, in order. The
   // engine lets only a few chunks be outstanding at a time.
   virtual void Commit(CommittedChunk chunk) = 0;
@@ -170,10 +177,12 @@ struct EngineContext {
   std::unique_ptr<SnapshotWorker> snapshots;    // null without a snapshot store
   std::unique_ptr<SnapshotWorker> checkpoints;  // for CheckpointOffer; null without a DiskStateMachine
   StartingState starting_state;
+  DiskRoom disk_room;
   Tenancy* tenancy = nullptr;   // null unless a QuorumHost runs this node; set before the start
   bool applies_inline = false;  // see inline_executor.h; likewise
 
   QuorumMetrics metrics;
+  ProblemList problems{dependencies.clock, dependencies.log_sink};  // for any thread
   absl::Status fault;
   std::string damage;  // in the log, or whatever keeps the core from starting; it awaits repair
   std::string snapshot_damage;

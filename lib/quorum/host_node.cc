@@ -1,5 +1,6 @@
 #include "quorum/host_node.h"
 
+#include <algorithm>
 #include <condition_variable>
 #include <mutex>
 #include <system_error>
@@ -17,6 +18,9 @@ namespace {
 
 // How long Shutdown waits silently, beyond its deadline, for a call of the host's code to return.
 constexpr absl::Duration kSilentWait = absl::Milliseconds(100);
+constexpr size_t kDigestBytesMax = 1024;
+// A backup's timeout is sized for its copy, and is far too long to wait for a leader.
+constexpr absl::Duration kBackupBarrierMax = absl::Seconds(30);
 
 absl::Status StatusOf(const absl::Status& result) { return result; }
 template <typename T>
@@ -41,12 +45,16 @@ std::unique_ptr<Executor> MakeApplyThread(const QuorumDependencies& dependencies
 
 HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenancy* tenancy)
     : state_machine_(dependencies.state_machine),
+      digest_(options.digest),
       log_sink_(dependencies.log_sink),
       clock_(dependencies.clock),
       apply_thread_(MakeApplyThread(dependencies)),
       inline_(dynamic_cast<InlineExecutor*>(apply_thread_.get())),
       apply_(apply_thread_.get()),
       completions_(apply_, dependencies.executors, clock_),
+      backups_(options.cluster_id, dependencies),
+      restore_(options.cluster_id, tenancy == nullptr ? dependencies.snapshots.get() : nullptr,
+               dependencies.disk_state_machine != nullptr),
       database_(dependencies.disk_state_machine == nullptr
                     ? nullptr
                     : std::make_unique<Database>(options, dependencies, &host_, &abandoned_, apply_)),
@@ -60,8 +68,19 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       });
     };
   }
+  if (options.validate) {
+    options.validate = [this, validate = std::move(options.validate)](absl::string_view record) {
+      const absl::Status valid = host_.Run([] { return std::string("the record's validation"); },
+                                           [&] { return abandoned_ ? absl::CancelledError() : validate(record); });
+      if (valid.ok()) return valid;
+      // The application's message may quote a record of any size.
+      return MakeError(abandoned_ ? Reason::kShuttingDown : Reason::kInvalidArgument, Outcome::kNotApplied,
+                       valid.message().substr(0, limits::kPeerTextBytesMax));
+    };
+  }
   engine_ = std::make_unique<Engine>(std::move(options), std::move(dependencies), static_cast<CommitSink*>(this));
   engine_->level_gate().Enable();
+  engine_->any_member().Enable();
   if (scales) engine_->ScaleSnapshotsWithState();
   if (inline_ != nullptr) engine_->ApplyInline();
   if (tenancy != nullptr) engine_->MoveInto(tenancy);
@@ -70,6 +89,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
 HostNode::~HostNode() {
   StopApplyingAt(clock_->Now());
   if (!host_.AwaitOthers(kSilentWait)) SayWhatIsAwaited();
+  backups_.Stop();
   engine_->Close();
   completions_.Stop();
   if (database_ != nullptr) database_->Close();
@@ -79,6 +99,7 @@ HostNode::~HostNode() {
 absl::Status HostNode::Start() { return engine_->Start(); }
 
 absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
+  if (absl::Status usable = restore_.Find(); !usable.ok()) return usable;
   if (database_ == nullptr) return std::nullopt;
   absl::StatusOr<std::optional<Offset>> end = database_->Open();
   // Stale reads see the database already, and a repair may delay Resume for long.
@@ -87,10 +108,26 @@ absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
 }
 
 absl::StatusOr<StartingState> HostNode::Resume(const RecoveredStores& stores) {
+  if (restore_.backup() != nullptr && !stores.state.snapshot.has_value())
+    return ResumeFromBackup(*restore_.backup(), stores);
   if (database_ == nullptr) return StartingState();
   absl::StatusOr<StartingState> state = database_->Resume(stores);
   ShowDatabase();
   return state;
+}
+
+absl::StatusOr<StartingState> HostNode::ResumeFromBackup(const BackupInfo& backup, const RecoveredStores& stores) {
+  absl::StatusOr<std::unique_ptr<SnapshotFileReader>> records = restore_.Open();
+  if (!records.ok()) return records.status();
+  if (database_ != nullptr) {
+    absl::StatusOr<StartingState> state = database_->ResumeFromBackup(backup, **records, stores);
+    ShowDatabase();
+    return state;
+  }
+  PostInOrder([this, snapshot = SnapshotToLoad{{}, 0, *std::move(records)}] {
+    if (const absl::Status loaded = applier_.Load(snapshot); !loaded.ok()) Fail(loaded);
+  });
+  return StartingState{{backup.position.epoch, Offset(0)}, /*precedes_log=*/true, backup.digest};
 }
 
 void HostNode::ShowDatabase() {
@@ -122,6 +159,27 @@ void HostNode::Propose(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr
                    Completing("a proposal's completion", timeout, Outcome::kUnknown, std::move(done)));
 }
 
+void HostNode::Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) {
+  const absl::Duration timeout = proposal.timeout;
+  engine_->Write(std::move(proposal), Completing("a write's completion", timeout, Outcome::kUnknown, std::move(done)));
+}
+
+void HostNode::SetVoters(std::vector<Voter> voters, VoterChangeOptions options,
+                         absl::AnyInvocable<void(absl::Status) &&> done) {
+  CallDone end = Completing("a voter change's completion", options.timeout, Outcome::kUnknown, std::move(done));
+  engine_->RunOnStrand([engine = engine_.get(), voters = std::move(voters), options, end = std::move(end)]() mutable {
+    engine->any_member().SetVoters(std::move(voters), options, std::move(end));
+  });
+}
+
+void HostNode::CompareReplicas(absl::Duration timeout,
+                               absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&> done) {
+  ComparisonDone end = Completing("a comparison's completion", timeout, Outcome::kNotApplied, std::move(done));
+  engine_->RunOnStrand([engine = engine_.get(), timeout, end = std::move(end)]() mutable {
+    engine->any_member().CompareReplicas(timeout, std::move(end));
+  });
+}
+
 void HostNode::ReadBarrier(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&> done) {
   engine_->ReadBarrier(timeout, Completing("a read's completion", timeout, Outcome::kNotApplied, std::move(done)));
 }
@@ -145,8 +203,10 @@ void HostNode::AddVoter(Voter voter, VoterChangeOptions options, absl::AnyInvoca
 }
 
 void HostNode::RemoveVoter(ReplicaKey key, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) {
-  engine_->ChangeVoters({VoterChange::Kind::kRemove, {key, {}}}, options,
-                        Completing("a voter change's completion", options.timeout, Outcome::kUnknown, std::move(done)));
+  CallDone end = Completing("a voter change's completion", options.timeout, Outcome::kUnknown, std::move(done));
+  engine_->RunOnStrand([engine = engine_.get(), key, options, end = std::move(end)]() mutable {
+    engine->any_member().RemoveVoter(key, options, std::move(end));
+  });
 }
 
 void HostNode::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
@@ -158,6 +218,20 @@ void HostNode::TransferLeadership(std::optional<NodeId> to, absl::Duration timeo
 void HostNode::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&> done) {
   engine_->TakeSnapshot(
       Completing("a snapshot's completion", SnapshotSchedule::kRequestTimeout, Outcome::kUnknown, std::move(done)));
+}
+
+void HostNode::Backup(const std::string& directory, absl::Duration timeout,
+                      absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) {
+  const std::optional<uint64_t> begun = backups_.Begin(
+      directory, timeout, Completing("a backup's completion", timeout, Outcome::kUnknown, std::move(done)));
+  if (!begun.has_value()) return;
+  engine_->ReadBarrier(std::min(timeout, kBackupBarrierMax),
+                       [this, number = *begun](const absl::StatusOr<Offset>& barrier) {
+                         if (!barrier.ok()) return backups_.Write(number, {}, barrier.status());
+                         CaptureForPeer([this, number, history = history_](absl::StatusOr<CapturedState> captured) {
+                           backups_.Write(number, history, std::move(captured));
+                         });
+                       });
 }
 
 template <typename Value>
@@ -232,6 +306,7 @@ absl::Status HostNode::Shutdown(absl::Duration deadline) {
   Drain(std::max(until - clock_->Now(), absl::ZeroDuration()));
   // What is left is the source of a snapshot.
   if (!host_.AwaitOthers(std::max(until - clock_->Now(), absl::ZeroDuration()) + kSilentWait)) SayWhatIsAwaited();
+  backups_.Stop();
   engine_->Close();
   Drain(absl::ZeroDuration());
   return *waiting->result;
@@ -297,10 +372,12 @@ void HostNode::CaptureForPeer(CaptureDone done) {
 }
 
 void HostNode::SnapshotTaken(LogPosition position) {
+  if (restore_.backup() != nullptr) PostInOrder([this] { restore_.Discard(); });
   if (database_ != nullptr) apply_->Post([this, position] { database_->SetSnapshotEnd(position.end); });
 }
 
 void HostNode::HistoryChanged(const raft::HistoryStatus& status) {
+  history_ = status.id;
   if (database_ == nullptr) return;
   PostInOrder([this, history = status.id] {
     if (const absl::Status fits = database_->SetHistory(history); !fits.ok()) Fail(fits);
@@ -366,7 +443,22 @@ void HostNode::ReportApplied(const ChunkGroup& group) {
 void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
   if (!WhyNotApplied().ok()) return;
   if (const absl::Status loaded = applier_.Load(snapshot); !loaded.ok()) return Fail(loaded);
+  restore_.Discard();
   engine_->RunOnStrand([this, position = snapshot.position] { engine_->Loaded(position); });
+}
+
+void HostNode::ReachedMark(uint64_t token, Offset end) {
+  DigestOrders& orders = engine_->any_member().digest_orders();
+  if (!orders.IsOpen(token)) return;
+  absl::StatusOr<std::string> digest = absl::UnimplementedError("this member lacks that option");
+  const auto take = [&] {
+    if (digest_ && !abandoned_) digest = digest_();
+    if (!digest.ok() || digest->size() <= kDigestBytesMax) return digest.status();
+    return absl::OutOfRangeError(absl::StrCat("it has ", digest->size(), " bytes, the limit is ", kDigestBytesMax));
+  };
+  const absl::Status taken = host_.Run([] { return std::string("digest"); }, take, Reason::kRefused);
+  if (!taken.ok()) digest = taken;
+  orders.Fill(token, {end, std::move(digest)});
 }
 
 void HostNode::Progressed() {
@@ -379,9 +471,7 @@ void HostNode::BetweenCalls(Offset end, bool is_inside_batch) {
   is_inside_batch ? completions_.RunLate() : completions_.RunPosted();
 }
 
-void HostNode::WantSnapshot() {
-  engine_->TakeSnapshot([](const absl::StatusOr<LogPosition>&) {});
-}
+void HostNode::WantSnapshot() { engine_->HastenSnapshot(); }
 
 void HostNode::Fail(const absl::Status& cause) { StopApplyingAndHalt(&halted_, engine_.get(), cause); }
 

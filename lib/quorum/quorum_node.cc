@@ -210,6 +210,18 @@ class Handle final : public QuorumNode {
   void ReadBarrier(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&> done) override {
     node_->ReadBarrier(timeout, std::move(done));
   }
+  void Write(Proposal proposal, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) override {
+    node_->Write(std::move(proposal), std::move(done));
+  }
+  void SetVoters(std::vector<Voter> voters, VoterChangeOptions options,
+                 absl::AnyInvocable<void(absl::Status) &&> done) override {
+    node_->SetVoters(std::move(voters), options, std::move(done));
+  }
+  void CompareReplicas(absl::Duration timeout,
+                       absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&> done) override {
+    node_->CompareReplicas(timeout, std::move(done));
+  }
+  [[nodiscard]] bool IsInCallback() const override { return node_->IsCalling(); }
   void ReadStale(absl::AnyInvocable<void(LogPosition) &&> read) override { node_->ReadStale(std::move(read)); }
   void AddVoter(Voter voter, VoterChangeOptions options, absl::AnyInvocable<void(absl::Status) &&> done) override {
     node_->AddVoter(std::move(voter), options, std::move(done));
@@ -227,6 +239,10 @@ class Handle final : public QuorumNode {
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>) &&> done) override {
     node_->TakeSnapshot(std::move(done));
   }
+  void Backup(const std::string& directory, absl::Duration timeout,
+              absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) override {
+    node_->Backup(directory, timeout, std::move(done));
+  }
   uint64_t WatchLeadership(absl::AnyInvocable<void(const Leadership&)> watcher) override {
     return node_->WatchLeadership(std::move(watcher));
   }
@@ -236,6 +252,8 @@ class Handle final : public QuorumNode {
   void Unwatch(uint64_t id) override { node_->Unwatch(id); }
   [[nodiscard]] QuorumDescription Describe() const override { return node_->Describe(); }
   [[nodiscard]] Metrics CollectMetrics() const override { return node_->CollectMetrics(); }
+  void RaiseHealthProblem(const HealthProblem& problem) override { node_->RaiseHealthProblem(problem); }
+  void ClearHealthProblem(absl::string_view kind) override { node_->ClearHealthProblem(kind); }
   [[nodiscard]] HostVersion LowestHostVersion() const override { return node_->LowestHostVersion(); }
   absl::Status Shutdown(absl::Duration deadline) override { return node_->Shutdown(deadline); }
   void ShutdownAsync(absl::Duration deadline, absl::AnyInvocable<void(absl::Status) &&> done) override {
@@ -292,6 +310,7 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> quorum::CreateNode(QuorumOptions opt
   }
   if (absl::Status foreign = quorum::CheckOwners(options, dependencies); !foreign.ok()) return foreign;
   quorum::FillDefaults(&dependencies);
+  if (tenancy != nullptr) options.disk_reserve_bytes = 0;  // the groups share one log, which their host bounds
   try {
     auto node = std::make_unique<quorum::HostNode>(std::move(options), std::move(dependencies), tenancy);
     return std::make_unique<quorum::Handle>(std::move(node));
@@ -309,8 +328,32 @@ void QuorumNode::OpenSession(absl::Duration timeout, absl::AnyInvocable<void(abs
           });
 }
 
+void QuorumNode::Write(Proposal /*proposal*/, absl::AnyInvocable<void(absl::StatusOr<Proposed>) &&> done) {
+  if (done)
+    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode lacks Write"));
+}
+
+void QuorumNode::SetVoters(std::vector<Voter> /*voters*/, VoterChangeOptions /*options*/,
+                           absl::AnyInvocable<void(absl::Status) &&> done) {
+  if (done)
+    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode lacks SetVoters"));
+}
+
+void QuorumNode::CompareReplicas(absl::Duration /*timeout*/,
+                                 absl::AnyInvocable<void(absl::StatusOr<ReplicaComparison>) &&> done) {
+  if (done)
+    std::move(done)(
+        MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode lacks CompareReplicas"));
+}
+
 absl::Status QuorumNode::SetPriority(int /*priority*/) {
   return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode can't change its priority");
+}
+
+void QuorumNode::Backup(const std::string& /*directory*/, absl::Duration /*timeout*/,
+                        absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&> done) {
+  if (done)
+    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "this QuorumNode takes no backups"));
 }
 
 absl::string_view ToString(ReplicaRole role) {

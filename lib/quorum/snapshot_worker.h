@@ -32,8 +32,9 @@
 #include "quorate/raft/core.h"
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
-#include "quorum/snapshot_copy.h"
+#include "quorum/checkpoint_store.h"
 #include "quorum/snapshot_file.h"
+#include "quorum/snapshot_receiver.h"
 
 namespace quorate::quorum {
 
@@ -47,6 +48,8 @@ class SnapshotWorker {
                  std::shared_ptr<LogSink> log_sink);
   ~SnapshotWorker() { Stop(); }
 
+  // First of all, for a DiskStateMachine.
+  void KeepCheckpointsInPlace(CheckpointStore::Options options);
   // Before anything else: what is there, and the one that was verified.
   [[nodiscard]] SnapshotStore* store() { return store_.get(); }
   void Adopt(const std::vector<LogPosition>& files, const std::optional<SnapshotInfo>& verified);
@@ -54,8 +57,10 @@ class SnapshotWorker {
   // Runs `task` on the snapshot thread: for a sink that loads a snapshot and has no thread of its own.
   void Post(Task task) { executor_->Post(std::move(task)); }
 
-  // Writes one, finishes it, reads it back. One at a time.
-  void Write(SnapshotHead head, std::unique_ptr<SnapshotSource> source, Done<absl::StatusOr<SnapshotInfo>> done);
+  // Writes one, finishes it, reads it back. One at a time. If `source` reads the checkpoint in `folder`, the files stay
+  // there, and nothing is written.
+  void Write(SnapshotHead head, std::unique_ptr<SnapshotSource> source, Done<absl::StatusOr<SnapshotInfo>> done,
+             std::weak_ptr<OwnedFolder> folder = {});
   // The one being written is of no use any more: it ends soon, with an error.
   void CancelWrite() { ++wanted_write_; }
   // Destroys a source that won't be written. That happens on the worker's thread, or at once after Stop.
@@ -69,8 +74,9 @@ class SnapshotWorker {
   void Check(LogPosition id, Done<absl::Status> done, absl::Duration pause = absl::ZeroDuration());
   void RemoveDamaged();
 
-  // A piece of a peer's snapshot, for a repair. True: the file is complete and verified.
-  void WriteCopy(uint64_t position, raft::SnapshotChunk chunk, Done<absl::StatusOr<bool>> done);
+  // A piece of a peer's snapshot, for a repair. The result is the number of bytes that are here. If that is all, the
+  // file is verified too.
+  void WriteCopy(uint64_t position, raft::SnapshotChunk chunk, Done<absl::StatusOr<uint64_t>> done);
   void DiscardCopy();
 
   // A piece from the leader, and what follows from it.
@@ -109,10 +115,6 @@ class SnapshotWorker {
     std::unique_ptr<SnapshotFileReader> file;
     Done<absl::StatusOr<SnapshotInfo>> done;
   };
-  struct Receiving {
-    SnapshotInfo info;
-    std::unique_ptr<SnapshotWriter> writer;
-  };
   struct ReceivedJob {
     SnapshotInfo info;
     Done<absl::StatusOr<VotersAt>> done;
@@ -133,9 +135,8 @@ class SnapshotWorker {
   absl::StatusOr<std::unique_ptr<SnapshotFileReader>> OpenFile(LogPosition id);
   absl::StatusOr<raft::SnapshotChunk> ReadChunkNow(LogPosition id, uint64_t position, uint32_t bytes_max);
   absl::StatusOr<CachedReader*> ReaderOf(LogPosition id);
-  absl::Status WriteChunkNow(const raft::WriteSnapshotChunk& chunk);
   absl::StatusOr<VotersAt> VotersIn(LogPosition id);
-  absl::Status OpenReceived(const SnapshotInfo& info);
+  absl::Status OpenReceived(const SnapshotInfo& info, uint64_t bytes);
   void CheckSlice(std::unique_ptr<ReceivedJob> job);
   void FinishReceived(std::unique_ptr<ReceivedJob> job);
   void VerifyReceived(std::unique_ptr<ReceivedJob> job);
@@ -146,7 +147,11 @@ class SnapshotWorker {
     return files_[id] = ++publications_;
   }
   bool IsStill(LogPosition id, uint64_t publication) const;
+  [[nodiscard]] bool IsInPlace(LogPosition id) const {
+    return in_place_ != nullptr && !in_place_->DirectoryOf(id).empty();
+  }
   absl::Status ShrinkNow(LogPosition id);
+  void AbandonNow();
   void RemoveNow(LogPosition id);
   void CloseIdleReaders();
 
@@ -156,15 +161,18 @@ class SnapshotWorker {
   const std::shared_ptr<std::atomic<bool>> stopping_ = std::make_shared<std::atomic<bool>>(false);
   std::atomic<uint64_t> wanted_write_{0};  // a write of another generation gives up
   std::unique_ptr<SnapshotStore> store_;
+  CheckpointStore* in_place_ = nullptr;  // the same, or null
 
   // The snapshot thread's.
   std::map<LogPosition, uint64_t> files_;  // finished ones, and the numbers of their publications
   uint64_t publications_ = 0;
   std::map<LogPosition, SnapshotInfo> verified_;  // those that may be handed out
   std::set<LogPosition> damaged_;
-  SnapshotCopyWriter copy_;
-  std::optional<Receiving> receiving_;
-  uint64_t abandoned_ = 0;  // how often
+  std::optional<LogPosition> installing_;  // the application may move this checkpoint's files
+  SnapshotReceiver receiver_;
+  bool receives_copy_ = false;
+  Instant downloads_until_;  // the store has one partial snapshot, and the leader's goes first
+  uint64_t abandoned_ = 0;   // how often
   std::map<LogPosition, CachedReader> readers_;
   bool sweep_armed_ = false;
 

@@ -68,7 +68,9 @@ void Leading::AppendLeaderChange(Leader& role, const std::vector<ReplicaKey>& gr
     // The first leader writes the configured voters down; from here on the log says who votes (KIP-853).
     records.push_back(EncodeControlRecord(KRaftVersion{kKRaftVersion}));
     const QuorumNotes notes{.history = state_.is_bound() ? state_.history() : state_.stored.founding,
-                            .level = state_.founding_level};
+                            .level = state_.founding_level,
+                            .state_precedes_log = state_.config.state_precedes_log,
+                            .awaits_majority = state_.config.backup != 0 && !state_.HasListedMajority()};
     records.push_back(EncodeVoters(VoterSet(state_.FoundingVoters(), {}, notes)));
   }
   const std::vector<absl::string_view> views(records.begin(), records.end());
@@ -97,13 +99,22 @@ void Leading::SendBeginEpoch(Leader& role) {
   }
 }
 
+void Leading::AnnounceLongWork(Leader& role) {
+  if (state_.now < role.announce_at) return;
+  role.announce_at = state_.now + state_.timing.Fetch();
+  for (const ReplicaKey& voter : state_.OtherVoters()) {
+    state_.outbox.Answer({voter, state_.config.incarnation, kLongWorkNoticeId},
+                         BeginEpochRequest{.epoch = state_.epoch, .leader_endpoints = state_.leader.endpoints()});
+  }
+}
+
 void Leading::On(const Message& message, const BeginEpochResponse& response) {
   if (state_.As<Leader>() == nullptr || !roles_.AcceptAnswer(message, response.epoch, response.leader)) return;
   Leader* const role = state_.As<Leader>();
   const Voter* voter = state_.voters_in_force().Find(message.from);
   if (role == nullptr || voter == nullptr || response.error != PeerError::kNone) return;
   Progress& replica = role->replicas.ForVoter(voter->key);
-  if (message.request_id != replica.begin_id) return;
+  if (message.request_id == kLongWorkNoticeId || message.request_id != replica.begin_id) return;
   replica.begin_acknowledged = true;
   // M-09: the answer came on the leader's connection, and fetches come on the voter's, which a firewall may refuse. A
   // voter that only answers acknowledges nothing, so it counts for a limited time after its last fetch.
@@ -221,6 +232,10 @@ std::optional<FetchResponse> Leading::CheckPosition(const Message& message, cons
     return response;
   }
   if (snapshots_.NeedsSnapshot(request)) {
+    // M-93: the replica first gives up the records that this log never had, or halts if they are committed.
+    response.diverging =
+        state_.log.lineage().FindDivergence({request.last_fetched_epoch, request.fetch_offset}, theirs);
+    if (response.diverging.has_value()) return response;
     response.snapshot = snapshots_.ForFollower();
     return response;
   }
@@ -298,7 +313,7 @@ void Leading::OfferSnapshot(Leader& role) {
     if (!replica.open() || replica.send_position() >= state_.log.start().end) continue;
     // The batches that it would be sent next are gone, and so are those that are being read for it.
     FetchResponse response = PushMessage(role, replica);
-    response.snapshot = snapshots_.ForFollower();
+    response.snapshot = snapshots_.Available();
     SendPush(key, replica, std::move(response));
     replica.pending_read = 0;
     replica.Close();

@@ -12,10 +12,12 @@
 #define QUORATE_RAFT_QUORUM_NOTES_H_
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "quorate/environment.h"
 #include "quorate/history.h"
+#include "quorate/raft/core.h"
 #include "quorate/types.h"
 
 namespace quorate::raft {
@@ -31,6 +33,11 @@ enum class HistoryOrigin : uint8_t {
 HistoryId DrawHistoryId(HistoryOrigin origin, Random* random);
 HistoryOrigin OriginOf(const HistoryId& id);
 
+// A replica that is prepared from a backup sends this as Standing::founding. It is no history's id.
+inline HistoryId MarkOfBackup(uint64_t backup) { return HistoryId(Uuid(backup, 0)); }
+// The id of a history that begins with a backup shares its first 32 bits with the backup's checksum.
+HistoryId RestoredFrom(uint64_t backup, const HistoryId& drawn);
+
 struct QuorumNotes {
   HistoryId history = {};
   HistoryId parent = {};
@@ -38,6 +45,10 @@ struct QuorumNotes {
   // A leader of release 0.4 drops the following notes when it removes a voter or changes a note.
   int16_t level = 0;                      // quorate/quorum_level.h; 0: it has never risen
   std::vector<ReplicaKey> replaced = {};  // the removed replicas that gave way to another disk of their node
+  bool is_closed = false;                 // SetVoters has chosen the members, so no other node joins by itself (M-113)
+  bool state_precedes_log = false;        // M-90: the quorum began with data that no record contains
+  bool awaits_majority = false;           // M-94: too few of the listed members have the restored state
+  Epoch sessions_end = {};                // M-95: the epoch that begins by ending all client sessions; 0: none
   friend bool operator==(const QuorumNotes&, const QuorumNotes&) = default;
 };
 
@@ -45,6 +56,11 @@ QuorumNotes NotesIn(const std::vector<ReplicaKey>& removed);
 std::vector<ReplicaKey> WithoutNotes(std::vector<ReplicaKey> removed);
 // Replaces the notes in `removed`, and drops the oldest replicas that exceed limits::kRemovedVotersMax.
 std::vector<ReplicaKey> WithNotes(std::vector<ReplicaKey> removed, const QuorumNotes& notes);
+
+// An entry of a snapshot's lineage (lineage.h). It has room for half of the fingerprint.
+inline constexpr uint32_t kNotedFingerprintMask = 0xFFFF;
+ReplicaKey EpochNote(const RecoveredState::EpochStart& epoch);
+std::optional<RecoveredState::EpochStart> EpochNotedIn(const ReplicaKey& key);
 
 // An entry for a LeaderChange record's granting voters, which no release reads. It makes the record unique.
 ReplicaKey ProcessNote(const IncarnationId& process);

@@ -142,6 +142,7 @@ struct Leader {
   Instant since;
   Instant quorum_deadline;  // when to look whether a majority still fetches
   Instant tick_at;          // when to remind voters that don't
+  Instant announce_at;      // the earliest time for the next notice of long work
   // When a leader that only leads because nobody better could looks for a successor (again).
   Instant relief_at = Instant::Infinite();
 
@@ -163,6 +164,7 @@ struct Leader {
   std::optional<RunningChange> change;
   std::optional<int32_t> host_version;  // that the log is to note as agreed
   int16_t level = 0;                    // likewise, unless the log has a higher one
+  bool closes_membership = false;       // likewise
   bool holds_control_records = false;   // the driver has promised the next offsets
 
   SnapshotReads snapshot_reads;

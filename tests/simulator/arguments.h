@@ -29,14 +29,17 @@ struct Arguments {
   bool shrink = true;
   bool hashes = false;
   bool slow = false;
+  bool full = false;
   bool rot = false;
   bool canary = false;
   bool lasting = false;
   bool sessions = false;
   bool database = false;
+  bool restores = false;
   bool members = false;
   bool far_links = false;
   bool static_voters = false;
+  bool writers = false;
   bool disasters = false;
   uint64_t failures_max = 5;
 };

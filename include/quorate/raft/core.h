@@ -78,6 +78,13 @@ struct CoreConfig {
   bool links_are_monitored = false;
   // How much of the driver's time so far doesn't count towards the core's timeouts. It never shrinks. Null: none.
   std::function<absl::Duration()> time_lost = {};
+  // The state machine has applied records of some log. Even with an empty log, this replica then lets nobody found.
+  bool has_surviving_state = false;
+  // With state_precedes_log: the last epoch of the quorum that the state comes from. A founding begins far above it.
+  Epoch state_epoch = {};
+  // With state_precedes_log and keeps_history: a checksum of the backup that the state comes from, or 0. Once all
+  // others answer that they are empty, this replica founds the quorum alone, and they join it.
+  uint64_t backup = 0;
 };
 
 // The state that Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.
@@ -249,6 +256,12 @@ struct NotedLevel {
   int16_t committed = 0;
 };
 
+// What a follower last heard from a leader about its own backlog.
+struct Backlog {
+  Offset committed = {};        // that leader's high watermark; 0: not heard yet
+  bool needs_snapshot = false;  // that leader's log no longer has what this replica lacks
+};
+
 // The leader's view of another replica; for Describe.
 struct ReplicaProgress {
   ReplicaKey key;
@@ -258,6 +271,12 @@ struct ReplicaProgress {
   bool busy = false;  // see FetchRequest
   uint8_t priority = kPriorityDefault;
   bool asleep = false;  // it is caught up and reachable now, however old the two times are
+};
+
+// When a piece of a snapshot may be sent, and how large it may be.
+struct SnapshotTurn {
+  Instant at;
+  uint32_t bytes_max = 0;
 };
 
 class Core {
@@ -379,6 +398,20 @@ class Core {
   virtual void HoldControlRecords(bool /*hold*/) {}
   // An event: `bytes` more of a response have arrived, and its rest is on its way (PeerHandler::OnPeerMessagePart).
   virtual void ReceiveResponsePart(Instant /*now*/, NodeId /*from*/, IncarnationId /*process*/, size_t /*bytes*/) {}
+  virtual Backlog backlog() const { return {}; }
+  // An event: the driver is about to do work that delays the next events. A leader asks its followers for patience.
+  virtual void AnnounceLongWork(Instant /*now*/) {}
+  // Leader: a follower waits for the next commit, so the high watermark shouldn't wait for a batch to carry it.
+  virtual void AnnounceCommitsAtOnce() {}
+  // Leader, from level 3 on: notes in the log that a replica joins by itself only to replace a voter's lost disk.
+  virtual void CloseMembership() {}
+  // Charges CoreConfig::snapshot_bytes_per_second for a piece of up to `bytes_max` that the driver sends by itself.
+  virtual SnapshotTurn BookSnapshotPiece(Instant now, uint32_t bytes_max) { return {now, bytes_max}; }
+  // An event: a replica whose disk is full has priority 0. As a follower, it lets its leader send at most
+  // `credit_bytes` ahead, and so no records at all with 0.
+  virtual void SetDiskRoom(Instant /*now*/, bool /*is_full*/, uint32_t /*credit_bytes*/) {}
+  // Adds what a snapshot up to `end` should remember of the log's epochs to that snapshot's voter set.
+  virtual RecoveredState::VotersAt WithLineage(RecoveredState::VotersAt voters, Offset /*end*/) const { return voters; }
 };
 
 }  // namespace quorate::raft

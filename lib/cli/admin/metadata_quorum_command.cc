@@ -19,6 +19,7 @@
 #include "cli/common/json_output.h"
 #include "cli/common/output.h"
 #include "cli/storage/controller_endpoints.h"
+#include "quorate/member_checks.h"
 #include "quorate/metadata.h"
 #include "quorate/status.h"
 
@@ -34,6 +35,7 @@ namespace {
 struct QuorumChangeArgs {
   OutputFormat format = OutputFormat::kHuman;
   bool dry_run = false;
+  bool env = false;                      // add-controller
   bool unregister = false;               // remove-controller
   std::optional<int32_t> controller_id;  // remove-controller
   std::string directory_id;              // remove-controller
@@ -92,10 +94,11 @@ int FailVoterChange(const Context& context, const QuorumChangeArgs& args, const 
 
 // The exit code. The controller to add is the one of --command-config.
 int RunAddController(const ConnectionArgs& connection, const QuorumChangeArgs& args, const Context& context) {
-  if (connection.command_config.empty()) {
+  if (connection.command_config.empty() && !args.env) {
     return Fail(context, "say which controller to add: --command-config FILE, with its properties");
   }
-  absl::StatusOr<Voter> voter = ReadController(context, connection.command_config);
+  absl::StatusOr<Voter> voter =
+      ReadController(context, {.config = args.env ? "" : connection.command_config, .env = args.env});
   if (!voter.ok()) return Fail(context, voter.status());
   ConnectionArgs patient = connection;
   if (!patient.timeout_given) patient.timeout_ms = kAddTimeoutMs;
@@ -239,9 +242,11 @@ CLI::App* AddChange(CLI::App* command, const std::string& name, const std::strin
 
 void AddChanges(CLI::App* command, const std::shared_ptr<QuorumArgs>& connection, Context* context) {
   auto add = std::make_shared<QuorumChangeArgs>();
-  AddChange(command, "add-controller", "Make the controller of --command-config a voter, once it has caught up",
-            &RunAddController, connection, add, context)
-      ->add_flag("--dry-run", add->dry_run, "Only say whether it could be done now");
+  CLI::App* addition =
+      AddChange(command, "add-controller", "Make the controller of --command-config a voter, once it has caught up",
+                &RunAddController, connection, add, context);
+  AddEnvFlag(addition, &add->env);
+  addition->add_flag("--dry-run", add->dry_run, "Only say whether it could be done now");
 
   auto remove = std::make_shared<QuorumChangeArgs>();
   CLI::App* removal = AddChange(command, "remove-controller", "Take a controller out of the voters",
@@ -265,6 +270,16 @@ void AddChanges(CLI::App* command, const std::shared_ptr<QuorumArgs>& connection
       ->transform(WholeNumber(0, INT32_MAX));
 }
 
+int RunCompareMembers(const ConnectionArgs& connection, const Context& context) {
+  const absl::StatusOr<AdminClientOptions> client = ResolveConnection(context, connection);
+  if (!client.ok()) return Fail(context, client.status());
+  const absl::StatusOr<ComparisonReport> report =
+      CompareMembers(client->servers, client->timeout, client->security.tls);
+  if (!report.ok()) return Fail(context, report.status());
+  *context.out << report->text << (report->text.ends_with('\n') ? "" : "\n");
+  return report->all_agree ? kExitOk : kExitFailure;
+}
+
 }  // namespace
 
 void AddMetadataQuorumCommand(CLI::App* app, Context* context) {
@@ -282,6 +297,9 @@ void AddMetadataQuorumCommand(CLI::App* app, Context* context) {
   describe->add_flag("--human-readable", args->human_readable, "With --replication: ages instead of timestamps");
   describe->callback([args, context] { context->exit_code = RunDescribe(*args, *context); });
   AddChanges(command, args, context);
+  command->add_subcommand("compare", "Compare the states of an embedded quorum's members")
+      ->fallthrough()
+      ->callback([args, context] { context->exit_code = RunCompareMembers(args->connection, *context); });
 }
 
 }  // namespace quorate::cli
