@@ -16,7 +16,7 @@
 namespace quorate::bench {
 namespace {
 
-// A fault without a duration ends after so long. That exceeds the request timeout of Kafka's client.
+// A fault without a duration ends after so long.
 constexpr absl::Duration kTrialLimit = absl::Seconds(45);
 
 // What was said since a fault began.

@@ -34,7 +34,7 @@ source "$here/../../cmake/setup.sh"
 # The program refuses a flag that is given twice, so each default applies only without the caller's flag.
 faults=(--kill --hang)
 trials=(--trials 10)
-[[ $words != *" --peers "* ]] || trials=(--trials 3) # a frozen Kafka takes up to 45 s for each
+[[ $words != *" --peers "* ]] || trials=(--trials 3) # each of a peer's trials takes many seconds
 settle=(--settle 500)
 default_out=$SETUP_ROOT/build/election-results
 out=(--out "$default_out")

@@ -10,7 +10,7 @@
 
 namespace quorate::bench {
 
-// Kafka starts slowly, and its client waits 30 s for an answer.
+// Kafka starts slowly on a busy machine.
 WatchedCluster::WatchedCluster(const ClusterOptions& options, std::function<void(const Line&)> on_line)
     : options_(options),
       on_line_(std::move(on_line)),
