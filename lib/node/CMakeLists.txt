@@ -3,11 +3,12 @@
 # The library also holds the six modules around node, because applications get all of them from quorate::node. As
 # libraries of their own, they would form a cycle with it, and each would instantiate the same templates again.
 quorate_room(node
-  SOURCES metadata_applier.cc publisher_hub.cc record_access.cc remote_requests.cc
+  SOURCES metadata_applier.cc publisher_hub.cc record_access.cc
           ../shards/hosted_shard.cc ../shards/lease_renewer.cc ../shards/messenger.cc
   COLD_SOURCES broker_role.cc broker_settings.cc kafka_plane.cc first_format.cc log_dirs.cc networks.cc node.cc
           node_impl.cc node_ports.cc status_board.cc
           ../auth/access_control.cc ../auth/node_tls.cc ../auth/node_tokens.cc ../auth/scram_users.cc
+          ../auth/listed_users.cc
           ../monitor/check_health.cc ../monitor/cluster_survey.cc ../monitor/monitor.cc
           ../monitor/group_lag.cc ../monitor/in_sync.cc ../monitor/survey_target.cc
           ../reports/broker_probes.cc ../reports/broker_watch.cc ../reports/disk_report.cc ../reports/journal_logs.cc

@@ -1,5 +1,5 @@
 quorate_room(quorum
-  SOURCES calls.cc commit_feed.cc engine.cc engine_context.cc health.cc host_node.cc
+  SOURCES calls.cc catch_up.cc observed_problems.cc commit_feed.cc engine.cc engine_context.cc health.cc host_node.cc
           host_version.cc level_gate.cc log_driver.cc member_survey.cc peer_links.cc pending.cc pending_reads.cc
           quorum_node.cc recover.cc snapshot_driver.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc
           session_table.cc watchers.cc
@@ -9,5 +9,5 @@ quorate_room(quorum
           any_member.cc comparisons.cc leader_calls.cc replica_comparison.cc side_link.cc voter_clocks.cc
           wanted_voters.cc writes.cc
           checkpoint_offer.cc checkpoint_stream.cc database.cc database_note.cc inline_executor.cc
-  COLD_SOURCES quorum_recovery.cc new_quorum.cc
+  COLD_SOURCES quorum_recovery.cc new_quorum.cc backup_files.cc backup_taker.cc prepared_restore.cc covered_damage.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

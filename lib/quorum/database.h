@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
@@ -35,6 +36,11 @@ class Database {
   // See CommitSink::OpenState and CommitSink::Resume.
   absl::StatusOr<std::optional<Offset>> Open();
   absl::StatusOr<StartingState> Resume(const RecoveredStores& stores);
+  // See CommitSink::SyncedNote.
+  absl::StatusOr<DatabaseNote> SyncedNote();
+  // Installs the backup first, unless an earlier start has. Refuses a database that has other data.
+  absl::StatusOr<StartingState> ResumeFromBackup(const BackupInfo& backup, SnapshotFileReader& records,
+                                                 const RecoveredStores& stores);
   // A checkpoint that ends later finds nobody to tell.
   void Close();
 
@@ -48,6 +54,9 @@ class Database {
   std::vector<std::string> TakeResults(Offset offset);
 
   absl::Status SetHistory(HistoryId history);
+  // The voters as of the next commit.
+  void NoteVoters(const std::vector<Voter>& voters) { has_sole_voter_ = voters.size() == 1; }
+  void NoteVotersIn(const Batch& batch);
   // The sessions' results below `end` are in a durable snapshot, so notes can omit them.
   void SetSnapshotEnd(Offset end) { snapshot_end_ = std::max(snapshot_end_, end); }
   // Whether the note lacks a new history, although no record may have been applied since.
@@ -57,10 +66,14 @@ class Database {
   // Does nothing if the note would stay the same. `has_records`: the state machine got records since the last commit.
   absl::Status Commit(LogPosition position, int64_t append_time_ms, bool has_records, const SessionTable& sessions);
   absl::Status Sync();
+  // The application makes one checkpoint at a time, so another one has to wait.
+  [[nodiscard]] bool makes_checkpoint() const { return makes_checkpoint_; }
+  void AfterCheckpoint(Task task) { after_checkpoint_.push_back(std::move(task)); }
   // `done` runs later, on the apply thread.
   void Checkpoint(CheckpointDone done);
-  // Fails if the database may have records that this snapshot lacks.
-  [[nodiscard]] absl::Status CheckReplaceable(const SnapshotHead& head) const;
+  // The database may have records that a snapshot of another history lacks. After a recovery, this keeps a backup of
+  // it. Otherwise it fails (M-96).
+  absl::Status PrepareReplacement(const SnapshotHead& head);
   absl::Status Install(SnapshotFileReader& records, LogPosition position, absl::FunctionRef<void()> progressed);
 
  private:
@@ -69,6 +82,11 @@ class Database {
   absl::Status Call(absl::string_view method, absl::FunctionRef<absl::Status()> call, Reason reason = Reason::kHalted);
   absl::Status ReadNote();
   absl::Status Store(const DatabaseNote& note, std::string bytes);
+  // Declares the data to be those with which a new log begins.
+  absl::Status PrecedeLog(Epoch old_epoch, HistoryId backup);
+  // Zero before the log's first record.
+  [[nodiscard]] HistoryId stored_history() const { return stored().end > Offset(0) ? note_.history : HistoryId(); }
+  absl::Status SetAside();
   absl::Status MakeEmpty(const std::string& folder) const;
   [[nodiscard]] absl::Status CheckOwn() const;
 
@@ -89,7 +107,10 @@ class Database {
   bool has_foreign_data_ = false;  // data without a note
   SessionResults results_;
   HistoryId history_;
+  bool has_sole_voter_ = false;
   Offset snapshot_end_;
+  bool makes_checkpoint_ = false;
+  std::vector<Task> after_checkpoint_;
 };
 
 // Holds the whole snapshot that this node sends while its quorum is being converted.

@@ -12,8 +12,11 @@
 #include "base/threads.h"
 #include "quorate/raft/observer.h"
 #include "quorum/commit_feed.h"
+#include "quorum/covered_damage.h"
 #include "quorum/engine_context.h"
 #include "quorum/guarded.h"
+#include "quorum/new_quorum.h"
+#include "quorum/observed_problems.h"
 #include "quorum/recover.h"
 #include "raft/voter_set.h"
 
@@ -138,6 +141,9 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.founding = context_.options.founding;
   config.offers_on_demand = context_.checkpoints != nullptr;
   config.state_precedes_log = context_.starting_state.precedes_log;
+  config.state_epoch = context_.starting_state.position.epoch;
+  config.backup = context_.starting_state.backup;
+  config.has_surviving_state = context_.starting_state.position.end > Offset(0);
   config.links_are_monitored = context_.tenancy != nullptr;
   if (config.links_are_monitored) config.time_lost = [tenancy = context_.tenancy] { return tenancy->time_lost(); };
   return config;
@@ -154,8 +160,12 @@ absl::Status Engine::Start() {
   SnapshotStore* store = context_.snapshots == nullptr ? nullptr : context_.snapshots->store();
   StoreRecovery stores({context_.options.cluster_id, context_.dependencies.log.get(),
                         context_.dependencies.election_state.get(), store, context_.dependencies.log_sink.get(),
-                        &ending_, context_.options.initial_voters, &context_.metrics.repairs, *database_end});
+                        &ending_, context_.options.initial_voters, &context_.metrics.repairs, *database_end,
+                        /*state_may_precede_log=*/context_.dependencies.state_machine != nullptr});
   if (std::optional<absl::StatusOr<RecoveredStores>> opened = stores.Open()) return Join(*std::move(opened));
+  const absl::StatusOr<bool> covered = CoverDamageByDatabase(context_, stores);
+  if (!covered.ok()) return covered.status();
+  if (auto opened = *covered ? stores.Open() : std::nullopt) return Join(*std::move(opened));
   if (!StartRepair::IsPossible(context_, stores)) return Join(stores.OpenWithoutCopies());
   context_.strand.RunAndWait([&] { refusal = BeginRepair(std::move(stores)); });
   return refusal;
@@ -206,7 +216,9 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
     context_.snapshots->Adopt(recovered->snapshots, verified);
     context_.strand.RunAndWait([&] { snapshot_driver_.AdoptLog(std::move(recovered->log_sizes)); });
   }
-  if (!recovered->reset_log_to.has_value()) {
+  const std::optional<Batch> owed =
+      recovered->reset_log_to.has_value() ? std::nullopt : EndLostSessions(context_.options, &state);
+  if (!recovered->reset_log_to.has_value() && !owed.has_value()) {
     absl::Status started;
     context_.strand.RunAndWait([&] { started = StartCore(std::move(state)); });
     return started;
@@ -215,14 +227,19 @@ absl::Status Engine::Join(absl::StatusOr<RecoveredStores> recovered) {
   // would rest on the snapshot alone. Not waited for here: under virtual time the log's thread is this one.
   // Start has returned by then, so calls must hear that they may be repeated.
   context_.strand.RunAndWait([this] { context_.damage = "the log is being reset to its snapshot"; });
-  context_.dependencies.log->ResetTo(
-      *recovered->reset_log_to, [this, state = std::move(state)](absl::Status reset) mutable {
-        context_.strand.Run([this, reset = std::move(reset), state = std::move(state)]() mutable {
-          if (context_.stopped) return;
-          absl::Status started = reset.ok() ? StartCore(std::move(state)) : reset;
-          if (!started.ok()) Halt(std::move(started));
-        });
-      });
+  auto start = [this, state = std::move(state)](absl::Status reset) mutable {
+    context_.strand.Run([this, reset = std::move(reset), state = std::move(state)]() mutable {
+      if (context_.stopped) return;
+      absl::Status started = reset.ok() ? StartCore(std::move(state)) : reset;
+      if (!started.ok()) Halt(std::move(started));
+    });
+  };
+  if (owed.has_value()) {
+    context_.dependencies.log->Append(
+        {*owed}, [start = std::move(start)](const absl::StatusOr<Offset>& end) mutable { start(end.status()); });
+  } else {
+    context_.dependencies.log->ResetTo(*recovered->reset_log_to, std::move(start));
+  }
   return absl::OkStatus();
 }
 
@@ -243,9 +260,21 @@ absl::Status Engine::Resume(const RecoveredStores& stores) {
     return alone;
   absl::StatusOr<StartingState> state = context_.sink->Resume(stores);
   if (!state.ok()) return state.status();
-  state->precedes_log = state->precedes_log || has_existing_state;
+  // A database says itself whether it has the state, because the option may outlast it.
+  if (context_.dependencies.disk_state_machine == nullptr) state->precedes_log |= has_existing_state;
+  if (raft::VoterSet(SurvivorOf({}, stores.state).voters).notes().state_precedes_log) {
+    // M-90
+    if (!state->precedes_log && !stores.state.snapshot.has_value()) {
+      return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                       "this quorum began with existing data, which its log lacks, and this node has them no more. Put "
+                       "its database back, or load a plain StateMachine and set existing_state. If another member has "
+                       "the data, replace this node's disk");
+    }
+    state->precedes_log = true;
+  }
   context_.strand.RunAndWait([&] { context_.starting_state = *state; });
-  return state->precedes_log && state->position.end == Offset(0) ? CheckFoundsAlone(stores.state) : absl::OkStatus();
+  const bool must_be_alone = state->precedes_log && state->position.end == Offset(0) && state->backup == 0;
+  return must_be_alone ? CheckFoundsAlone(stores.state) : absl::OkStatus();
 }
 
 absl::Status Engine::BeginStart() {
@@ -267,6 +296,10 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   if (!config.keeps_history) {
     constexpr absl::string_view kCause =
         "the election state store or the transport lacks the standing (quorate/history.h)";
+    if (config.backup != 0) {
+      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                       absl::StrCat("no restore is safe, because ", kCause));
+    }
     if (config.founding == Founding::kAll) {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("founding is kAll, but ", kCause));
     }
@@ -380,6 +413,14 @@ void Engine::SuspectLeader(NodeId leader) {
   context_.RunUnlessStopped([this, leader] { context_.core->SuspectLeader(Now(), leader); });
 }
 
+void Engine::AnnounceLongWork() {
+  context_.strand.Run([this] {
+    if (!context_.runs()) return;
+    context_.core->AnnounceLongWork(Now());
+    PerformEffects(TakeEffects());  // the work may come before this round's flush
+  });
+}
+
 void Engine::TakeSnapshot(SnapshotDone done) {
   context_.strand.Run([this, done = std::move(done)]() mutable {
     if (!context_.fault.ok() || context_.stopping || context_.stopped || context_.core == nullptr)
@@ -403,11 +444,10 @@ QuorumDescription Engine::Describe() {
     out = DescribeQuorum(context_, feed_);
     out.priority = priority_;
     out.level = level_gate_.level();
-    if (out.leader == kNoNode)
-      out.not_ready = out.fault.ok() ? health_.NoLeaderText() : std::string(out.fault.message());
-    if (out.not_ready.empty() && snapshot_driver_.IsStateOutsideLog())
-      out.not_ready = "no snapshot has the existing state yet";
-    if (out.not_ready.empty()) out.not_ready = WhatBlocks(context_.problems.List(), Blocks::kReadiness);
+    const bool is_state_outside_log = out.leader != kNoNode && snapshot_driver_.IsStateOutsideLog();
+    out.problems =
+        context_.problems.List(ObserveProblems({context_, out, peers_, health_, catch_up_, is_state_outside_log}));
+    out.not_ready = WhatBlocks(out.problems, Blocks::kReadiness);
   });
   return out;
 }
@@ -442,6 +482,7 @@ void Engine::Flush() {
     context_.core->NoteApplied(feed_.reached());
     calls_.overload().NoteApplied(feed_.reached());
     UpdateLeadership();
+    catch_up_.AfterEvents();
     health_.AfterEvents();
     survey_.AfterEvents();
     calls_.EndCalls(feed_.applied_end());
@@ -511,6 +552,7 @@ void Engine::PerformEffects(raft::Effects&& effects) {
   snapshot_driver_.PerformSnapshotEffects(effects);
   if (effects.refused_life.has_value()) health_.LogRefusedLife(*effects.refused_life);
   if (effects.slow_leader.has_value()) health_.LogSlowLeader(*effects.slow_leader);
+  if (effects.forget_applied || effects.install_snapshot.has_value()) catch_up_.BeginAgain();
   if (effects.forget_applied) feed_.Rewind();
   if (effects.forget_applied && context_.starting_state.precedes_log) {
     Halt(MakeError(Reason::kWrongCluster, Outcome::kNotApplied,

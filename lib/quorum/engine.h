@@ -31,6 +31,7 @@
 #include "quorate/quorum_node.h"
 #include "quorum/any_member.h"
 #include "quorum/calls.h"
+#include "quorum/catch_up.h"
 #include "quorum/commit_feed.h"
 #include "quorum/disk_watch.h"
 #include "quorum/engine_context.h"
@@ -79,6 +80,8 @@ class Engine final {
     context_.strand.Run([this] { survey_.Enable(); });
   }
   void SuspectLeader(NodeId leader);
+  // Call it before posting work that keeps the strand for many milliseconds (M-62).
+  void AnnounceLongWork();
   void TakeSnapshot(SnapshotDone done);
   // Makes the policy's next snapshot due. Unlike TakeSnapshot, it leaves the retained log.
   void HastenSnapshot() {
@@ -86,6 +89,7 @@ class Engine final {
   }
   QuorumDescription Describe();
   void CollectMetrics(MetricsBuilder* out) { context_.metrics.Collect(Describe(), out); }
+  ProblemList& problems() { return context_.problems; }
   HostVersion LowestHostVersion();
   PeerVersions& versions() { return peers_.versions(); }
   LevelGate& level_gate() { return level_gate_; }
@@ -179,6 +183,7 @@ class Engine final {
   LogDriver log_{context_};
   Calls calls_{context_, peers_, health_, log_};
   CommitFeed feed_{context_, snapshot_schedule_, calls_};
+  CatchUp catch_up_{context_, feed_};
   SnapshotDriver snapshot_driver_{context_, snapshot_schedule_, log_, feed_};
   DiskWatch disk_watch_{context_, log_, snapshot_driver_};
   RepairLink link_{context_.dependencies.transport.get(), &peers_,

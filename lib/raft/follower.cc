@@ -36,6 +36,7 @@ void Following::On(const Message& message, const BeginEpochRequest& request) {
   roles_.BecomeFollower(request.epoch, LeaderInfo{message.from.id, request.leader_endpoints});
   Follower* const role = state_.As<Follower>();
   if (role == nullptr) return;  // halted
+  if (message.request_id == kLongWorkNoticeId) state_.leader.ExpectLongWork(state_.now);
   link_.HeardLeader(*role);
   if (!message.to.Matches(state_.config.self))
     return reply(PeerError::kWrongVoter);  // F-N10; after the transition (KIP-853)
@@ -111,6 +112,7 @@ void Following::On(const Message& message, const FetchResponse& response) {
         if (bytes > 0 && state_.log.end().epoch == state_.epoch)
           state_.log.LearnFingerprint(state_.epoch, message.standing->fingerprint);
       }
+      if (response.high_watermark > Offset(0)) backlog_ = {response.high_watermark, response.snapshot.has_value()};
       return OnSessionPush(*role, response);
     case PeerError::kFencedReplica:
       return roles_.HaltWith(
