@@ -67,7 +67,7 @@ void LevelGate::Raise(Epoch epoch) {
     if (voter.key.id != context_.options.self.id && !peers_.IsConnected(voter.key.id)) least = {voter.key.id, 0};
   }
   if (const int16_t next = std::min(least.version, Ceiling()); next > level_) return context_.core->AgreeOnLevel(next);
-  if (least.version > level_) return;
+  if (least.version > level_ || level_ >= Ceiling()) return;
   const std::string wait =
       absl::StrCat("event=quorum_level_waits level=", level_, " cause=\"node ", least.node.value(),
                    least.version == 0 ? " isn't connected, or announces no level" : " runs an older release", "\"");
