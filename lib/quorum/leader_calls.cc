@@ -111,7 +111,10 @@ void LeaderDesk::SendResults(OwnResult own) {
                          "the write was applied, but its results are too large to be sent to this member");
     }
     std::string& bytes = answers.try_emplace(to.process, to, "").first->second.second;
-    if (bytes.size() > kCallBytesOnWireMax / 2) link_.Answer(to, SideTopic::kCalls, std::exchange(bytes, ""));
+    if (bytes.size() > kCallBytesOnWireMax / 2) {
+      link_.Answer(to, SideTopic::kCalls, bytes);
+      bytes.clear();
+    }
     PutAttempt(attempt, &bytes);
     AppendLittleEndian(attempt.joined, &bytes);
     PutSideResult(result, &bytes);
