@@ -34,6 +34,27 @@ absl::Status RunSql(sqlite3* db, const std::string& text) {
   return sqlite3_exec(db, text.c_str(), nullptr, nullptr, nullptr) == SQLITE_OK ? absl::OkStatus() : SqliteError(db);
 }
 
+// The schema runs only at the first start. What it left in the connection would make a member differ after a restart.
+absl::Status RunSchema(sqlite3* db, const std::string& schema) {
+  const auto only_stored = [](void*, int action, const char* name, const char* value, const char* file, const char*) {
+    const auto is = [](const char* text, const char* word) { return sqlite3_stricmp(text, word) == 0; };
+    // The file stores the first two, and ALTER TABLE runs the third.
+    const bool is_setting = action == SQLITE_PRAGMA && value != nullptr && !is(name, "user_version") &&
+                            !is(name, "application_id") && !is(name, "quick_check");
+    const bool is_temporary = action == SQLITE_INSERT && is(file, "temp");
+    return is_setting || is_temporary || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
+  };
+  sqlite3_set_authorizer(db, only_stored, nullptr);
+  absl::Status status = RunSql(db, "BEGIN;" + schema + "\n;COMMIT");
+  if (sqlite3_errcode(db) == SQLITE_AUTH) {
+    status = absl::InvalidArgumentError(
+        "SQLite: the schema runs only once, so a restart would lose its PRAGMA, TEMP or ATTACH. To set a pragma, "
+        "override Open, and execute it after SqliteStateMachine::Open");
+  }
+  sqlite3_set_authorizer(db, nullptr, nullptr);
+  return status;
+}
+
 // Opens the database in `directory`, and runs `setup`.
 absl::StatusOr<SqliteConnection> OpenSqlite(const std::string& directory, const char* setup) {
   sqlite3* opened = nullptr;
@@ -86,6 +107,7 @@ absl::StatusOr<SqliteStateMachine::Rows> SqliteStateMachine::Execute(const std::
       return SqliteError(db());
     }
   }
+  const bool was_outside = sqlite3_get_autocommit(db()) != 0;
   Rows rows;
   int code = sqlite3_step(running);
   for (; code == SQLITE_ROW; code = sqlite3_step(running)) {
@@ -96,6 +118,11 @@ absl::StatusOr<SqliteStateMachine::Rows> SqliteStateMachine::Execute(const std::
     }
   }
   if (code != SQLITE_DONE) return SqliteError(db());
+  if (was_outside && sqlite3_get_autocommit(db()) == 0) {
+    // The next record would commit what a read has written in this transaction, on this member alone.
+    if (absl::Status ended = RollBack(); !ended.ok()) return ended;
+    return absl::InvalidArgumentError("SQLite: Execute must not begin a transaction; a read sees one state without it");
+  }
   return rows;
 }
 
@@ -110,7 +137,7 @@ absl::Status SqliteStateMachine::Connect() {
   db_ = *std::move(opened);
   const absl::StatusOr<Rows> used =
       Execute("SELECT 1 FROM sqlite_schema WHERE name != 'quorate_note' UNION SELECT 1 FROM quorate_note");
-  absl::Status status = used.ok() && used->empty() ? RunSql(db(), "BEGIN;" + schema_ + "\n;COMMIT") : used.status();
+  absl::Status status = used.ok() && used->empty() ? RunSchema(db(), schema_) : used.status();
   // A change that is stored without the note would be applied twice, or on this member alone.
   const auto refuse = [](void* may_commit) { return *static_cast<bool*>(may_commit) ? 0 : 1; };
   sqlite3_commit_hook(db(), refuse, &may_commit_);

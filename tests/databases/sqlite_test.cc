@@ -11,8 +11,8 @@ namespace {
 
 // A record with a space is a careless statement, and any other is a new row.
 struct SqliteWords final : SqliteStateMachine {
-  explicit SqliteWords(const std::string& directory)
-      : SqliteStateMachine(directory, "CREATE TABLE words (word NOT NULL)") {}
+  explicit SqliteWords(const std::string& directory, const std::string& more_schema = "")
+      : SqliteStateMachine(directory, more_schema + "CREATE TABLE words (word NOT NULL)") {}
   absl::Status ApplyRecord(const CommittedRecord& record) override {
     if (record.data.find(' ') == absl::string_view::npos)
       return Execute("INSERT INTO words VALUES (?)", {record.data}).status();
@@ -36,6 +36,10 @@ TEST_CASE("SQLite stores nothing without the note") {
   CHECK_FALSE(words.Execute("SELECT 1").ok());
   REQUIRE(words.Open().ok());
   CHECK_THAT(words.Execute("INSERT INTO words VALUES (1)").status().ToString(), matchers::Contains("only ApplyRecord"));
+  for (const char* beginning : {"BEGIN", "SAVEPOINT mine"}) {
+    CHECK_FALSE(words.Execute(beginning).ok());
+    CHECK_FALSE(words.Execute("INSERT INTO words VALUES (1)").ok());
+  }
   for (const char* ending : {"COMMIT TRANSACTION", "INSERT OR ROLLBACK INTO words VALUES (NULL)"}) {
     CHECK_THAT(words.Apply({RecordOf("a"), RecordOf(ending)}).ToString(),
                matchers::Contains("offset 7 has rolled back"));
@@ -52,6 +56,16 @@ TEST_CASE("SQLite keeps any bytes, and tells a violated constraint from a failur
   CHECK(absl::IsFailedPrecondition(words.ignored));
   CHECK(words.Dump() == binary + ";;");
   CHECK(absl::IsInvalidArgument(words.Execute("SELECT 1; SELECT 2").status()));
+}
+
+TEST_CASE("SQLite refuses a schema that a restart would partly lose") {
+  const testing::TempDir root;
+  for (const char* lost : {"PRAGMA foreign_keys = ON;", "CREATE TEMP TABLE t (a);", "ATTACH ':memory:' AS other;"}) {
+    CHECK_THAT(SqliteWords(root.path(), lost).Open().status().ToString(), matchers::Contains("runs only once"));
+  }
+  CHECK(SqliteWords(root.path(), "PRAGMA user_version = 3; CREATE TABLE t (a); ALTER TABLE t ADD b CHECK (b);")
+            .Open()
+            .ok());
 }
 
 TEST_CASE("SQLite's rows count as data, but its schema doesn't") {
