@@ -66,8 +66,14 @@ PeersVerdict JudgeAsPeers(const TlsOptions& options, bool dials, const std::stri
   };
   const OwnKeys own = ChooseKeys(*std::move(keys), *trusted);
   absl::Status status = check(*own.server.front(), X509_PURPOSE_SSL_SERVER);
-  if (dials && options.client_auth != TlsClientAuth::kNone) status.Update(check(*own.client, X509_PURPOSE_SSL_CLIENT));
-  return {status, VerifyOwn(store.get(), *own.server.front(), X509_PURPOSE_SSL_SERVER) == X509_V_OK};
+  std::string principal;
+  if (dials && options.client_auth != TlsClientAuth::kNone) {
+    status.Update(check(*own.client, X509_PURPOSE_SSL_CLIENT));
+    if (const auto mapper = PrincipalMapper::Parse(options.principal_mapping_rules); mapper.ok()) {
+      if (const auto name = (*mapper)->Map(SubjectOf(own.client->certificate()))) principal = "User:" + *name;
+    }
+  }
+  return {status, VerifyOwn(store.get(), *own.server.front(), X509_PURPOSE_SSL_SERVER) == X509_V_OK, principal};
 }
 
 }  // namespace quorate::net

@@ -21,6 +21,7 @@ absl::Status CheckMemberCertificate(const TlsOptions& options, bool dials);
 struct PeersVerdict {
   absl::Status accepted = {};  // as from CheckMemberCertificate
   bool is_trusted = true;      // by this node's own trust store
+  std::string principal = {};  // with which it dials; empty if it shows no certificate, or no rule maps its subject
 };
 // Also requires that the certificate names `host`, unless that is empty or the options verify no names.
 PeersVerdict JudgeAsPeers(const TlsOptions& options, bool dials, const std::string& host);

@@ -24,6 +24,7 @@ class CertificateWatch final : public MemberService {
       : node_(*parts.node),
         tls_(net::TlsContext::Of(parts.tls)),
         options_(quorum),
+        authorize_(parts.authorize),
         thread_(parts.executors->MakeSerial("quorate-certs")) {
     Check(thread_.get());
   }
@@ -62,7 +63,12 @@ class CertificateWatch final : public MemberService {
     // has started with a bad one isn't ready.
     HealthProblem problem{kCertificateRefused, std::string(verdict.accepted.message()), kCertificateRemedy,
                           HealthSeverity::kError, was_accepted_ ? Blocks::kNextStop : Blocks::kReadiness};
-    if (verdict.accepted.ok()) {
+    if (verdict.accepted.ok() && authorize_ != nullptr &&
+        !authorize_({MemberAccess::Operation::kJoin, verdict.principal})) {
+      problem.message = absl::StrCat("this member's certificate gives it the principal '", verdict.principal,
+                                     "', which peers with the same authorize don't let join");
+      problem.remedy = "Replace the certificate, or allow kJoin to that principal on every member";
+    } else if (verdict.accepted.ok()) {
       if (verdict.is_trusted) return node_.ClearHealthProblem(kCertificateRefused);
       problem.message =
           "this member's trust store lacks the authority of its own certificate, so peers with the same "
@@ -88,6 +94,7 @@ class CertificateWatch final : public MemberService {
   QuorumNode& node_;
   const std::shared_ptr<net::TlsContext> tls_;
   const QuorumOptions options_;
+  const MemberAuthorizer authorize_;
   bool was_accepted_ = false;
   const std::unique_ptr<Executor> thread_;  // last, so that a running check ends before the other fields do
 };

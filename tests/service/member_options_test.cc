@@ -175,6 +175,7 @@ TEST_CASE("A certificate that peers would refuse is a problem from the start") {
   const auto blocked_by = [&](const TlsOptions& tls) {
     QuorumMemberOptions options = site.Options(1, 3);
     options.tls = tls;
+    options.authorize = [](const MemberAccess& access) { return access.principal == "User:CN=member"; };
     const QuorumDescription member = QuorumMember::OpenTcp(std::move(options)).value()->node()->Describe();
     for (const HealthProblem& problem : member.problems) {
       if (problem.kind == "certificate_refused") return problem.blocks;
@@ -183,6 +184,7 @@ TEST_CASE("A certificate that peers would refuse is a problem from the start") {
   };
   CHECK(blocked_by(site.Tls({"member", {"127.0.0.1"}})) == Blocks::kNothing);
   CHECK(blocked_by(site.Tls({"member", {"127.0.0.1"}, -absl::Hours(1)})) == Blocks::kReadiness);
+  CHECK(blocked_by(site.Tls({"renamed", {"127.0.0.1"}})) == Blocks::kNextStop);
   TlsOptions tls = site.Tls({"member", {"elsewhere"}});
   CHECK(blocked_by(tls) == Blocks::kReadiness);
   tls.verify_host_name = false;
