@@ -83,9 +83,14 @@ void Comparisons::Finish() {
     }
   }
   const std::vector<NodeId> differing = comparison.Differing();
+  // A lone digest agrees with nobody, so it must not clear an earlier verdict.
+  const bool has_verdict = comparison.AllAgree() || std::ranges::count_if(comparison.digests, [](const auto& entry) {
+                                                      return entry.second.ok();
+                                                    }) > 1;
   for (const auto& [node, digest] : comparison.digests) {
+    if (!has_verdict || !digest.ok()) continue;
     const Question verdict = std::ranges::count(differing, node) > 0 ? Question::kYouDiffer : Question::kYouAgree;
-    if (digest.ok()) node == context_.options.self.id ? NoteVerdict(verdict) : Ask(node, verdict, round_->token);
+    node == context_.options.self.id ? NoteVerdict(verdict) : Ask(node, verdict, round_->token);
   }
   std::move(std::exchange(round_, std::nullopt)->done)(std::move(comparison));
 }

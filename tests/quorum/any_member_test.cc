@@ -1,5 +1,6 @@
 // Tests the calls that work on any member. `quorate-sim --writers` and tests/operations/any_member.py add random
 // faults.
+#include <algorithm>
 #include <coroutine>
 #include <exception>
 #include <memory>
@@ -273,6 +274,8 @@ TEST_CASE("A comparison names the member that differs, and those that it lacks",
   cluster.At(3).machine->sum = -1;
   CHECK_THAT(cluster.Compare(2).value().ToString(),
              Contains("node 1: not compared") && Contains("threw it is negative") && Contains("not all"));
+  const std::vector<HealthProblem> problems = cluster.At(2).node->Describe().problems;
+  CHECK(std::ranges::count(problems, std::string("replica_differs"), &HealthProblem::kind) == 1);
   CHECK(cluster.Write(3, "1").ok());
 }
 
