@@ -121,7 +121,7 @@ absl::StatusOr<std::vector<Voter>> WantedVoters::FindNewcomers(const std::vector
     if (known == nullptr) {
       if (!fetching.has_value()) {
         return RefuseMove(Reason::kNotCaughtUp, "node ", voter.key.id.value(),
-                          " doesn't fetch from the leader: start it first, with the new list");
+                          " doesn't fetch from the leader: start it first, with a list that includes a present member");
       }
       newcomers.emplace_back(voter).key = *fetching;
     } else if (!known->key.Matches(voter.key)) {
