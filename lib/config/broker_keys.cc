@@ -93,7 +93,7 @@ constexpr KeyRow kQuorumKeys[] = {
         .Note("Kafka: 1000."),
     Int("controller.quorum.request.timeout.ms", kField<&QuorumTimeouts::request>, Bounds{1, kHour},
         "How long a quorum request waits for its response.")
-        .Note("Only the check of a voter's new address uses it, and waits twice as long (Kafka: 2000)."),
+        .Note("The check of a voter's new address waits twice as long, or 3 s with default timeouts (Kafka: 2000)."),
     Int("controller.quorum.retry.backoff.ms", kField<&QuorumTimeouts::retry_backoff>, Bounds{1, kHour},
         "The backoff before a quorum request is retried.")
         .Note("It applies to fetches and leader searches."),

@@ -109,7 +109,11 @@ class Timing {
   }
   // Changes of the voter set. How long an endpoint is asked who it is; how short the last round of catching up must be
   // (thesis section 4.2.1); without a fetch for how long a newcomer isn't there; what is advised to who was refused.
-  [[nodiscard]] absl::Duration Probe() const { return 2 * t_.request; }
+  [[nodiscard]] absl::Duration Probe() const {
+    // M-61: nobody has measured the way to a new endpoint. With TLS and a login, its answer takes eight round trips.
+    const bool may_grow = t_.grow_with_round_trip && t_.request == QuorumTimeouts().request;
+    return (may_grow ? 5 : 2) * t_.request;
+  }
   [[nodiscard]] absl::Duration CatchUpRound() const { return t_.election; }
   [[nodiscard]] absl::Duration NewcomerSilence() const { return 5 * t_.fetch; }
   [[nodiscard]] absl::Duration RetryChange() const { return t_.fetch; }

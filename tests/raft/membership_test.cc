@@ -93,6 +93,16 @@ TEST_CASE("M-34: a newcomer far behind catches up before it votes, and its progr
   NoViolations(c);
 }
 
+TEST_CASE("M-61: the probe of a new voter outlasts the opening of a connection between continents", "[unmonitored]") {
+  Grown c(Options(3, 1));
+  c.Pause(4);
+  const uint64_t id = c.Change(c.Leader(), c.AddOf(4));
+  c.RunFor(8 * Milliseconds(300));
+  c.Resume(4);
+  CHECK(Await(c, id).ok());
+  NoViolations(c);
+}
+
 TEST_CASE("F-N15: an address at which nobody, or somebody else answers is never committed") {
   Grown c(Options(3, 2));
   VoterChange nowhere = c.AddOf(4);
