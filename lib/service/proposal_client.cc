@@ -169,6 +169,7 @@ class ProposalClientImpl final : public ProposalClient {
   void Expire(const CallPtr& call);
   void Sweep();
   bool IsStalled(Instant now);  // with mutex_ held
+  [[nodiscard]] absl::Status PolledHint() const;
   void WatchElection();
   void Review(const TargetPtr& target, Departures* out);  // with mutex_ held
   [[nodiscard]] bool LeavesEarly(const Call& call, bool missed_election) const;
@@ -579,7 +580,7 @@ void ProposalClientImpl::Sweep() {
     if (sweeping_) executor_->PostAt(now + kSweepInterval, [this] { Sweep(); });
   }
   // Whoever let a deadline pass may hang; the others know where the leader is.
-  if (stalled || silent) Redirect(target, absl::OkStatus());
+  if (stalled || silent) Redirect(target, silent ? absl::OkStatus() : PolledHint());
   // The callbacks run after the redirect, so that a caller's next call goes to the new target.
   for (const CallPtr& call : late) Expire(call);
 }
@@ -594,6 +595,22 @@ bool ProposalClientImpl::IsStalled(Instant now) {
   if (now - stall_since_ < kStall) return false;
   stall_since_ = now;
   return true;
+}
+
+// Names the leader that the servers have lately reported, as a follower's refusal would. A stream also stalls on a long
+// or narrow link, and a search would then send the next call to each follower in full.
+absl::Status ProposalClientImpl::PolledHint() const {
+  const Instant since = options_.clock->Now() + -kStall;
+  StatusDetail detail;
+  detail.reason = Reason::kNotLeader;
+  for (const Endpoint& server : options_.servers) {
+    const std::optional<service::LeaderPoll::Report> report = poll_.ReportOf(server, since);
+    if (!report.has_value() || report->leader.id == kNoNode) continue;
+    if (detail.leader.has_value() && report->leader.epoch <= detail.leader->epoch) continue;
+    detail.leader = report->leader;
+    if (!IsDialable(report->leader.endpoint)) detail.leader->endpoint = server;  // a leader omits its own address
+  }
+  return MakeError(detail, "the stream has stalled");
 }
 
 // ---- Elections -------------------------------------------------------------------------------------

@@ -201,6 +201,16 @@ TEST_CASE("M-80: calls stay with a slow leader, and with a former one that lives
   }
 }
 
+TEST_CASE("A client whose stream stalls stays with the leader that the members name") {
+  Trio trio(Asked::kResponds);
+  trio.Connect({});
+  trio.ProposeIntoSilence({});
+  const auto has_left = [&] { return trio.clients.front()->counters().redirects > 0; };
+  CHECK_FALSE(testing::WaitUntil(has_left, absl::Milliseconds(1500) / testing::kSlowdown));
+  trio.first.Release();
+  trio.CheckCommittedIn(1);
+}
+
 TEST_CASE("M-80: only a caller that may propose or read learns who leads") {
   using Operation = ProposalAccess::Operation;
   const Operation allowed = GENERATE(Operation::kPropose, Operation::kRead, Operation::kForward);
