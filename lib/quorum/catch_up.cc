@@ -23,6 +23,13 @@ bool CatchUp::HasReachedGoal() {
   return applied >= std::max(*goal_, core.log_start().end) && core.EpochAt(applied - 1) == core.epoch();
 }
 
+void CatchUp::MeasureLag() {
+  const Offset applied = feed_.reached();
+  if (applied < round_end_) return;
+  round_end_ = context_.core->high_watermark();
+  backlog_.Note(applied < round_end_ ? context_.Now() : Instant(), applied, round_end_, round_end_);
+}
+
 std::string CatchUp::Describe() const {
   if (is_done_ && !NeedsSnapshot()) return "";
   const std::string node = absl::StrCat("node ", context_.options.self.id.value(), " is catching up: ");

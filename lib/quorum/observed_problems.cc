@@ -10,8 +10,10 @@
 namespace quorate::quorum {
 namespace {
 
-// A voter may trail the leader for this long, or for a few fetch timeouts if those are longer.
-constexpr absl::Duration kOrdinaryVoterLag = absl::Seconds(5);
+// For this long, a voter may trail the leader, and a state machine its log.
+absl::Duration OrdinaryLagMax(const EngineContext& context) {
+  return std::max(absl::Seconds(5), 4 * context.options.timeouts.fetch);
+}
 
 // Returns the first of the steps toward readiness that the member hasn't completed.
 std::optional<HealthProblem> FindMissingStep(const ObservedMember& member) {
@@ -40,6 +42,10 @@ void ObserveOwnParts(const ObservedMember& member, std::vector<HealthProblem>* p
     problems->push_back({"apply_stalled", "the state machine has been in one call for " + text(quorum.apply_age),
                          "Find what the call waits for, or restart this member", HealthSeverity::kError,
                          Blocks::kReadiness});
+  } else if (const absl::Duration lag = member.catch_up.Lag(); lag > OrdinaryLagMax(member.context)) {
+    problems->push_back({"apply_behind", "committed records wait " + text(lag) + " for the state machine",
+                         "Read and write at other members, and speed this one up or lower the load",
+                         HealthSeverity::kWarning, Blocks::kNextStop});
   }
   const absl::Duration disk_stall = member.context.options.timeouts.disk_stall;
   if (disk_stall > absl::ZeroDuration() && quorum.disk_age >= disk_stall) {
@@ -60,7 +66,7 @@ void ObserveOwnParts(const ObservedMember& member, std::vector<HealthProblem>* p
 // Every voter is connected to all others, but only the leader knows their progress.
 void ObserveOtherVoters(const ObservedMember& member, std::vector<HealthProblem>* problems) {
   const EngineContext& context = member.context;
-  const absl::Duration lag_max = std::max(kOrdinaryVoterLag, 4 * context.options.timeouts.fetch);
+  const absl::Duration lag_max = OrdinaryLagMax(context);
   for (const ReplicaStatus& voter : member.quorum.voters) {
     if (voter.key.id == context.options.self.id) continue;
     if (!member.peers.IsConnected(voter.key.id)) {

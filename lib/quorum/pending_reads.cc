@@ -93,12 +93,15 @@ void PendingReads::Expire(Instant now, size_t most) {
   const absl::Status late = MakeError(
       detail, last_refusal_.ok() ? "the read's deadline passed before a majority of the voters confirmed it"
                                  : absl::StrCat("the read's deadline passed; last error: ", last_refusal_.message()));
+  const absl::Status unapplied =
+      MakeError(detail, "the read's deadline passed before the state machine of this node had caught up");
   for (; most > 0 && !by_deadline_.empty() && by_deadline_.begin()->first <= now; --most) {
     const auto read = reads_.find(by_deadline_.begin()->second);
     by_deadline_.erase(by_deadline_.begin());
     ReadDone done = std::move(read->second.done);
+    const bool is_confirmed = !confirmed_.empty() && read->first <= confirmed_.back().up_to;
     reads_.erase(read);
-    std::move(done)(late);
+    std::move(done)(is_confirmed ? unapplied : late);
   }
 }
 

@@ -120,6 +120,17 @@ TEST_CASE("a read waits for its offset to be applied", "[quorum][pending]") {
   CHECK(reads.table.NextDeadline().is_infinite());
 }
 
+TEST_CASE("a late read says whether it waited for the voters or for the state machine", "[quorum][pending]") {
+  Reads reads;
+  reads.Add(100);
+  reads.table.Confirmed(reads.table.BeginProbe(At(0)), Offset(60), At(0));
+  reads.Add(100);
+  reads.table.Expire(At(100), 2);
+  REQUIRE(reads.ended() == 2);
+  CHECK_THAT(reads.ends[0].value().status().ToString(), matchers::Contains("state machine"));
+  CHECK_THAT(reads.ends[1].value().status().ToString(), matchers::Contains("majority"));
+}
+
 TEST_CASE("a probe stands for the reads that came before it, and for no others (M-28)", "[quorum][pending]") {
   Reads reads;
   reads.Add(100);

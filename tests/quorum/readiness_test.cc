@@ -82,6 +82,17 @@ TEST_CASE("Lag doesn't end readiness, but a stuck state machine does", "[quorum]
   CHECK(cluster.Kinds(id) == "apply_stalled;");
 }
 
+TEST_CASE("A member reports that its state machine is far behind, until it has caught up", "[quorum]") {
+  ProbedCluster cluster;
+  const int id = cluster.follower;
+  cluster.At(id).threads.Keep("quorate-apply");
+  REQUIRE(cluster.Propose(cluster.leader, {"1"}).ok());
+  CHECK_FALSE(cluster.Await([&] { return !cluster.Kinds(id).empty(); }, absl::Seconds(4)));
+  CHECK(cluster.Await([&] { return cluster.Kinds(id) == "apply_behind;"; }));
+  cluster.At(id).threads.LetGo();
+  CHECK(cluster.Await([&] { return cluster.Kinds(id).empty(); }));
+}
+
 TEST_CASE("A halted voter isn't live, and the others stay ready but hold up the next stop", "[quorum]") {
   ProbedCluster cluster;
   cluster.At(cluster.follower).machine->fails_at = "1";
