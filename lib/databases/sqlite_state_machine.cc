@@ -2,6 +2,7 @@
 
 #include <sqlite3.h>
 
+#include <cstdint>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -85,6 +86,24 @@ absl::Status CopySqlite(sqlite3* from, sqlite3* to) {
   sqlite3_backup_finish(backup);
   return code == SQLITE_DONE ? absl::OkStatus() : absl::InternalError(absl::StrCat("SQLite: ", sqlite3_errstr(code)));
 }
+
+// The page size can't change in WAL mode, so the copy goes through a rollback journal. No other connection may be open.
+absl::Status CopySqliteWithPageSize(sqlite3* from, sqlite3* to) {
+  absl::Status status = RunSql(to, "PRAGMA synchronous = FULL; PRAGMA journal_mode = DELETE");
+  if (status.ok()) status = CopySqlite(from, to);
+  // The read creates the write-ahead log, which Sync expects.
+  status.Update(RunSql(to, "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; SELECT id FROM quorate_note"));
+  return status;
+}
+
+// Returns 0 after an error, which the copy that follows meets too.
+uint64_t SqliteNumber(sqlite3* db, const char* query) {
+  const absl::StatusOr<SqliteStatement> prepared = PrepareSql(db, query);
+  if (!prepared.ok() || sqlite3_step(prepared->get()) != SQLITE_ROW) return 0;
+  return static_cast<uint64_t>(sqlite3_column_int64(prepared->get(), 0));
+}
+
+uint64_t SqlitePageBytes(sqlite3* db) { return SqliteNumber(db, "PRAGMA page_size"); }
 
 }  // namespace
 
@@ -226,7 +245,12 @@ void SqliteStateMachine::Checkpoint(const std::string& directory, Done done) {
 absl::Status SqliteStateMachine::Install(const std::string& directory) {
   if (absl::Status ended = RollBack(); !ended.ok()) return ended;
   const absl::StatusOr<SqliteConnection> received = OpenSqlite(directory, "SELECT id FROM quorate_note");
-  const absl::Status copied = received.ok() ? CopySqlite(received->get(), db()) : received.status();
+  if (!received.ok()) return received.status();
+  sqlite3* const from = received->get();
+  may_commit_ = true;
+  const absl::Status copied =
+      SqlitePageBytes(from) == SqlitePageBytes(db()) ? CopySqlite(from, db()) : CopySqliteWithPageSize(from, db());
+  may_commit_ = false;
   return copied.ok() ? Sync() : copied;
 }
 

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "quorate/blocking.h"
 #include "quorate/testing/disk_state_machine_conformance.h"
 #include "support/catch.h"
 #include "support/temp_dir.h"
@@ -12,6 +13,10 @@
 namespace quorate::databases_test {
 
 inline CommittedRecord RecordOf(absl::string_view data) { return {Offset(7), Epoch(1), data}; }
+
+inline absl::Status AwaitCheckpoint(DiskStateMachine& machine, const std::string& directory) {
+  return Await<absl::Status>([&](auto done) { machine.Checkpoint(directory, done); });
+}
 
 template <typename Machine>
 void CheckConformance() {

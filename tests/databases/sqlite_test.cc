@@ -78,5 +78,27 @@ TEST_CASE("SQLite's rows count as data, but its schema doesn't") {
   CHECK(SqliteWords(root.path()).Open().value().has_data);
 }
 
+void MakeSqliteWithLargePages(const testing::TempDir& root) {
+  sqlite3* outside = nullptr;
+  sqlite3_open((root / "database.sqlite").c_str(), &outside);
+  CHECK(sqlite3_exec(outside, "PRAGMA page_size = 8192; CREATE TABLE words (word); INSERT INTO words VALUES ('old')",
+                     nullptr, nullptr, nullptr) == SQLITE_OK);
+  sqlite3_close(outside);
+}
+
+TEST_CASE("SQLite installs an imported database that has another page size") {
+  const testing::TempDir root, copy;
+  MakeSqliteWithLargePages(root);
+  SqliteWords founder(root.path()), joiner(root / "joiner");
+  REQUIRE(founder.Open().ok());
+  REQUIRE(joiner.Open().ok());
+  REQUIRE(AwaitCheckpoint(founder, copy.path()).ok());
+  REQUIRE(joiner.Install(copy.path()) == absl::OkStatus());
+  REQUIRE(joiner.Apply({RecordOf("new")}).ok());
+  REQUIRE(joiner.Commit("note").ok());
+  CHECK(joiner.Sync().ok());
+  CHECK(joiner.Dump() == "old;new;");
+}
+
 }  // namespace
 }  // namespace quorate::databases_test
