@@ -105,6 +105,16 @@ uint64_t SqliteNumber(sqlite3* db, const char* query) {
 
 uint64_t SqlitePageBytes(sqlite3* db) { return SqliteNumber(db, "PRAGMA page_size"); }
 
+// A copy takes damaged pages along. Other errors don't count, because this connection lacks the application's
+// collations and functions.
+absl::Status CheckSqlitePages(sqlite3* db) {
+  const absl::StatusOr<SqliteStatement> check =
+      PrepareSql(db, "SELECT 1 FROM pragma_quick_check WHERE quick_check LIKE '*** in database%'");
+  const int code = check.ok() ? sqlite3_step(check->get()) : sqlite3_errcode(db);
+  if (code != SQLITE_ROW && code != SQLITE_CORRUPT) return absl::OkStatus();
+  return absl::DataLossError("SQLite: this member's database is damaged, as PRAGMA quick_check shows");
+}
+
 }  // namespace
 
 SqliteStateMachine::SqliteStateMachine(const std::string& directory, std::string schema)
@@ -235,7 +245,8 @@ void SqliteStateMachine::Checkpoint(const std::string& directory, Done done) {
   if (!from.ok() || !to.ok()) return std::move(done)(from.ok() ? to.status() : from.status());
   if (copier_ == nullptr) copier_ = ThreadExecutorFactory()->MakeSerial("quorate-sqlite");
   copier_->Post([from = *std::move(from), to = *std::move(to), done = std::move(done)]() mutable {
-    const absl::Status copied = CopySqlite(from.get(), to.get());
+    absl::Status copied = CheckSqlitePages(from.get());
+    if (copied.ok()) copied = CopySqlite(from.get(), to.get());
     from.reset();
     to.reset();
     std::move(done)(copied);

@@ -1,6 +1,7 @@
 // Tests SqliteStateMachine.
 #include <sqlite3.h>
 
+#include <fstream>
 #include <string>
 
 #include "databases/conformance.h"
@@ -98,6 +99,15 @@ TEST_CASE("SQLite installs an imported database that has another page size") {
   REQUIRE(joiner.Commit("note").ok());
   CHECK(joiner.Sync().ok());
   CHECK(joiner.Dump() == "old;new;");
+}
+
+TEST_CASE("SQLite makes no checkpoint of a damaged database") {
+  const testing::TempDir root, copy;
+  MakeSqliteWithLargePages(root);
+  SqliteWords words(root.path());
+  REQUIRE(words.Open().ok());
+  std::fstream(root / "database.sqlite").seekp(8192) << "damage";
+  CHECK_THAT(AwaitCheckpoint(words, copy.path()).ToString(), matchers::Contains("is damaged"));
 }
 
 }  // namespace
