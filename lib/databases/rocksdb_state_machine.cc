@@ -1,5 +1,6 @@
 #include "quorate/rocksdb_state_machine.h"
 
+#include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/utilities/checkpoint.h>
 #include <rocksdb/utilities/write_batch_with_index.h>
@@ -8,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "quorate/system.h"
@@ -65,6 +67,21 @@ absl::Status FinishRocksInstall(const std::string& directory) {
   return status.ok() ? files->Rename(directory + kRocksInstalled, directory + kRocksLive) : status;
 }
 
+// A link takes a damaged table along.
+absl::Status CheckRocksTables(const rocksdb::Options& options, const std::string& directory) {
+  const absl::StatusOr<std::vector<std::string>> names = PosixFileSystem()->List(directory);
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    if (!absl::EndsWith(name, ".sst")) continue;
+    const std::string path = absl::StrCat(directory, "/", name);
+    const rocksdb::Status read = rocksdb::VerifySstFileChecksum(options, rocksdb::EnvOptions(), path);
+    if (!read.IsCorruption()) continue;
+    // The note's tables have the default format, whatever the application has chosen.
+    if (!rocksdb::VerifySstFileChecksum(rocksdb::Options(), rocksdb::EnvOptions(), path).ok()) return FromRocks(read);
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 struct RocksDbStateMachine::State {
@@ -87,6 +104,7 @@ struct RocksDbStateMachine::State {
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // the data, and the note
   rocksdb::WriteBatchWithIndex batch;
+  std::unique_ptr<Executor> checker;  // null until the first checkpoint
 };
 
 RocksDbStateMachine::RocksDbStateMachine(const std::string& directory)
@@ -201,7 +219,11 @@ void RocksDbStateMachine::Checkpoint(const std::string& directory, Done done) {
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
   if (status.ok()) status = db()->GetEnv()->DeleteDir(directory);  // RocksDB insists on creating it
   if (status.ok()) status = checkpoint->CreateCheckpoint(directory);
-  std::move(done)(FromRocks(status));
+  if (!status.ok()) return std::move(done)(FromRocks(status));
+  if (state_->checker == nullptr) state_->checker = ThreadExecutorFactory()->MakeSerial("quorate-rocksdb");
+  state_->checker->Post([options = &state_->options, directory, done = std::move(done)]() mutable {
+    std::move(done)(CheckRocksTables(*options, directory));
+  });
 }
 
 // The rename is the atomic step, and Open does the rest.

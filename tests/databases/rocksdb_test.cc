@@ -1,5 +1,6 @@
 // Tests RocksDbStateMachine.
 #include <filesystem>
+#include <fstream>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -40,7 +41,7 @@ TEST_CASE("RocksDB's reads see uncommitted records, and an interrupted install i
   CHECK(marks.Dump("b") == "c|||");
   REQUIRE(marks.Commit("second").ok());
   std::filesystem::create_directory(root / "copy");
-  marks.Checkpoint(root / "copy", [](const absl::Status& made) { CHECK(made.ok()); });
+  REQUIRE(AwaitCheckpoint(marks, root / "copy").ok());
   {
     RocksMarks other(root / "two");
     REQUIRE(other.Open().ok());
@@ -51,6 +52,19 @@ TEST_CASE("RocksDB's reads see uncommitted records, and an interrupted install i
   RocksMarks other(root / "two");
   CHECK(other.Open().value().note == "second");
   CHECK(other.Dump() == "a|c|||");
+}
+
+TEST_CASE("RocksDB makes no checkpoint of a damaged table") {
+  const testing::TempDir root, first, second;
+  RocksMarks marks(root.path());
+  REQUIRE(marks.Open().ok());
+  REQUIRE(marks.Apply({RecordOf("a")}).ok());
+  REQUIRE(marks.Commit("note").ok());
+  REQUIRE(AwaitCheckpoint(marks, first.path()).ok());
+  for (const auto& file : std::filesystem::directory_iterator(root / "db")) {
+    if (file.path().extension() == ".sst") std::fstream(file.path()) << "damage";
+  }
+  CHECK_THAT(AwaitCheckpoint(marks, second.path()).ToString(), matchers::Contains("Corruption"));
 }
 
 }  // namespace
