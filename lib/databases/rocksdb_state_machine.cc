@@ -87,6 +87,8 @@ absl::Status CheckRocksTables(const rocksdb::Options& options, const std::string
 struct RocksDbStateMachine::State {
   explicit State(const rocksdb::Options& given) : options(given), batch(given.comparator, 0, /*overwrite_key=*/true) {
     options.create_if_missing = options.create_missing_column_families = true;
+    // Each write-ahead log would take 70 MiB at once, which is more than the disk's reserve.
+    options.allow_fallocate = false;
     // The note's family never fills a memtable, so only this limit lets old logs go.
     if (options.max_total_wal_size == 0) options.max_total_wal_size = 4 * options.write_buffer_size;
   }

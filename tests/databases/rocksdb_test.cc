@@ -1,4 +1,6 @@
 // Tests RocksDbStateMachine.
+#include <sys/stat.h>
+
 #include <filesystem>
 #include <fstream>
 #include <string>
@@ -65,6 +67,18 @@ TEST_CASE("RocksDB makes no checkpoint of a damaged table") {
     if (file.path().extension() == ".sst") std::fstream(file.path()) << "damage";
   }
   CHECK_THAT(AwaitCheckpoint(marks, second.path()).ToString(), matchers::Contains("Corruption"));
+}
+
+TEST_CASE("RocksDB takes no space ahead of its data") {
+  const testing::TempDir root;
+  RocksMarks marks(root.path());
+  REQUIRE(marks.Open().ok());
+  REQUIRE(marks.Commit("note").ok());
+  for (const auto& file : std::filesystem::directory_iterator(root / "db")) {
+    struct stat info = {};
+    REQUIRE(stat(file.path().c_str(), &info) == 0);
+    CHECK(info.st_blocks * 512 < (8 << 20));
+  }
 }
 
 }  // namespace
