@@ -231,5 +231,25 @@ TEST_CASE("Members with full disks refuse writes, serve reads, and resume (M-101
   ProposeOnes(cluster, cluster.AwaitLeader(), 1);
 }
 
+TEST_CASE("A follower that lacks records and has no room for them isn't ready", "[quorum][large_state]") {
+  LargeState cluster;
+  cluster.adjust = [](QuorumOptions& options) { options.disk_reserve_bytes = 64u << 20; };
+  REQUIRE(cluster.Start(cluster.away).ok());
+  REQUIRE(cluster.CatchesUp());
+  const auto later_complaint = [&] {
+    cluster.executor().RunFor(absl::Seconds(3));
+    return cluster.At(cluster.away).node->Describe().not_ready;
+  };
+  cluster.LeaveFree(cluster.away, 16u << 20);
+  CHECK(later_complaint().empty());
+  for (int i = 0; i < 5; ++i) {
+    REQUIRE(cluster.Propose(cluster.leader, {std::string(100'000, '0')}).ok());
+    cluster.executor().RunFor(absl::Milliseconds(100));
+  }
+  CHECK_THAT(later_complaint(), matchers::Contains("takes no more records"));
+  cluster.At(cluster.away).files.SetQuotaBytes(UINT64_MAX);
+  CHECK(later_complaint().empty());
+}
+
 }  // namespace
 }  // namespace quorate::quorum
