@@ -25,6 +25,7 @@ class BackupWriter {
   // Writes or verifies about a megabyte. Returns true once the backup is complete. No call follows that, or an error.
   absl::StatusOr<bool> Step();
   [[nodiscard]] const BackupInfo& info() const { return info_; }
+  [[nodiscard]] const std::string& directory() const { return directory_; }
 
  private:
   absl::Status Begin();

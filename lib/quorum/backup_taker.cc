@@ -6,11 +6,14 @@
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
 #include "quorate/system.h"
+#include "quorum/disk_room.h"
 
 namespace quorate::quorum {
 
-BackupTaker::BackupTaker(ClusterId cluster, const QuorumDependencies& dependencies)
-    : cluster_(cluster),
+BackupTaker::BackupTaker(const QuorumOptions& options, const QuorumDependencies& dependencies)
+    : cluster_(options.cluster_id),
+      reserve_bytes_(options.disk_reserve_bytes),
+      log_place_(dependencies.log->place()),
       files_(dependencies.files == nullptr ? PosixFileSystem() : dependencies.files),
       clock_(dependencies.clock),
       executors_(dependencies.executors),
@@ -70,12 +73,27 @@ void BackupTaker::Write(uint64_t number, HistoryId history, absl::StatusOr<Captu
   Continue(number, std::make_unique<BackupWriter>(files_, directory, info, std::move(captured->source)));
 }
 
+// On the log's disk, a backup gives way when a checkpoint does, and so before proposals do (M-101).
+absl::Status BackupTaker::CheckRoomIn(const std::string& directory) const {
+  const absl::StatusOr<PathInfo> target = files_->Describe(directory), log = files_->Describe(log_place_);
+  if (!target.ok() || !log.ok() || target->device != log->device) return absl::OkStatus();
+  DiskRoom room;
+  room.Measured(files_->FreeBytes(directory).value_or(UINT64_MAX), ReserveOn(files_, directory, reserve_bytes_), 0);
+  if (!room.refuses_checkpoints()) return absl::OkStatus();
+  return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
+                   absl::StrCat("the backup has no room: ", room.Text(), ". Write it to another disk"));
+}
+
 void BackupTaker::Continue(uint64_t number, std::unique_ptr<BackupWriter> writer) {
   const MutexLock lock(mutex_);
   if (is_stopped_ || number != number_ || !done_) return;
   thread_->Post([this, number, writer = std::move(writer)]() mutable {
-    const absl::StatusOr<bool> complete = writer->Step();
-    if (complete.ok() && !*complete) return Continue(number, std::move(writer));
+    absl::StatusOr<bool> complete = writer->Step();
+    if (complete.ok() && !*complete) {
+      const absl::Status fits = CheckRoomIn(writer->directory());
+      if (fits.ok()) return Continue(number, std::move(writer));
+      complete = fits;
+    }
     const BackupInfo info = writer->info();
     writer.reset();  // cleans up before the caller tries again
     complete.ok() ? End(number, info) : End(number, complete.status());

@@ -22,7 +22,7 @@ class BackupTaker {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<BackupInfo>) &&>;
 
-  BackupTaker(ClusterId cluster, const QuorumDependencies& dependencies);
+  BackupTaker(const QuorumOptions& options, const QuorumDependencies& dependencies);
 
   // Returns the backup's number for Write, or nullopt after `done` got a refusal.
   std::optional<uint64_t> Begin(const std::string& directory, absl::Duration timeout, Done done);
@@ -32,10 +32,13 @@ class BackupTaker {
 
  private:
   absl::Status Admit(const std::string& directory, absl::Duration timeout) QUORATE_REQUIRES(mutex_);
+  absl::Status CheckRoomIn(const std::string& directory) const;
   void Continue(uint64_t number, std::unique_ptr<BackupWriter> writer);
   void End(uint64_t number, absl::StatusOr<BackupInfo> result);
 
   const ClusterId cluster_;
+  const std::optional<uint64_t> reserve_bytes_;
+  const std::string log_place_;
   FileSystem* const files_;
   Clock* const clock_;
   ExecutorFactory* const executors_;

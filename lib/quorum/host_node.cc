@@ -52,7 +52,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       inline_(dynamic_cast<InlineExecutor*>(apply_thread_.get())),
       apply_(apply_thread_.get()),
       completions_(apply_, dependencies.executors, clock_),
-      backups_(options.cluster_id, dependencies),
+      backups_(options, dependencies),
       restore_(options.cluster_id, tenancy == nullptr ? dependencies.snapshots.get() : nullptr,
                dependencies.disk_state_machine != nullptr),
       database_(dependencies.disk_state_machine == nullptr

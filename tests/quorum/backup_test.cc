@@ -146,6 +146,15 @@ TEST_CASE("A truncated, damaged or foreign backup is refused, and changes nothin
   CHECK_FALSE(files.Exists("/new").value());
 }
 
+TEST_CASE("A backup leaves the log's reserve alone (M-101)", "[quorum][backup]") {
+  BackupCluster cluster(1, /*with_database=*/false);
+  testing::SimFileSystem& files = cluster.At(1).files;
+  files.SetQuotaBytes(files.TotalBytes() + (1u << 20));
+  CHECK(ReasonOf(cluster.BackUp(1).status()) == Reason::kDiskFull);
+  files.SetQuotaBytes(UINT64_MAX);
+  CHECK(cluster.BackUp(1).ok());
+}
+
 TEST_CASE("Whatever has survived refuses a restore", "[quorum][backup]") {
   BackupCluster cluster(3, /*with_database=*/true);
   REQUIRE(cluster.BackUp(1).ok());
