@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "quorate/system.h"
+#include "quorum/disk_room.h"
 #include "storage/directory_hold.h"
 
 namespace quorate {
@@ -104,6 +105,16 @@ uint64_t SqliteNumber(sqlite3* db, const char* query) {
 }
 
 uint64_t SqlitePageBytes(sqlite3* db) { return SqliteNumber(db, "PRAGMA page_size"); }
+
+// A copy that fills the disk fails the member's own writes too.
+absl::Status CheckRoomForSqlite(sqlite3* db, const std::string& directory) {
+  const uint64_t bytes = SqliteNumber(db, "PRAGMA page_count") * SqlitePageBytes(db);
+  const uint64_t reserve = quorum::ReserveOn(PosixFileSystem(), directory, std::nullopt);
+  const uint64_t free = PosixFileSystem()->FreeBytes(directory).value_or(UINT64_MAX);
+  if (free >= bytes + reserve) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat("SQLite: the copy needs ", bytes, " bytes beside a reserve of ",
+                                                   reserve, ", and ", directory, " has ", free, " free"));
+}
 
 // A copy takes damaged pages along. Other errors don't count, because this connection lacks the application's
 // collations and functions.
@@ -243,6 +254,7 @@ void SqliteStateMachine::Checkpoint(const std::string& directory, Done done) {
   absl::StatusOr<SqliteConnection> from = OpenSqlite(directory_, "BEGIN; SELECT id FROM quorate_note");
   absl::StatusOr<SqliteConnection> to = OpenSqlite(directory, "PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF");
   if (!from.ok() || !to.ok()) return std::move(done)(from.ok() ? to.status() : from.status());
+  if (absl::Status fits = CheckRoomForSqlite(from->get(), directory); !fits.ok()) return std::move(done)(fits);
   if (copier_ == nullptr) copier_ = ThreadExecutorFactory()->MakeSerial("quorate-sqlite");
   copier_->Post([from = *std::move(from), to = *std::move(to), done = std::move(done)]() mutable {
     absl::Status copied = CheckSqlitePages(from.get());
