@@ -185,7 +185,8 @@ class QuorumMember {
             });
   }
 
-  // QuorumNode::SetVoters, for a list as ParseMembers reads it. Start the new members first, with that list.
+  // QuorumNode::SetVoters, for a list as ParseMembers reads it. Start the new members first, with a list that also has
+  // a present member: empty members that know only each other found a second quorum.
   absl::Status SetMembers(absl::string_view members, VoterChangeOptions options = {});
   // See QuorumNode::CompareReplicas.
   absl::StatusOr<ReplicaComparison> CompareReplicas(absl::Duration timeout = absl::Seconds(30));
