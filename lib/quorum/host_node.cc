@@ -12,6 +12,7 @@
 #include "quorum/guarded.h"
 #include "quorum/session_table.h"
 #include "quorum/snapshot_schedule.h"
+#include "raft/voter_set.h"
 
 namespace quorate::quorum {
 namespace {
@@ -117,6 +118,12 @@ absl::StatusOr<StartingState> HostNode::Resume(const RecoveredStores& stores) {
 }
 
 absl::StatusOr<StartingState> HostNode::ResumeFromBackup(const BackupInfo& backup, const RecoveredStores& stores) {
+  // Release 0.4 ignores the backup, and begins a log that doesn't continue it.
+  if (!stores.state.voters.empty() && !raft::VoterSet(stores.state.voters.front()).notes().state_precedes_log) {
+    return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                     "this node is prepared from a backup, but an earlier release has begun a log without it: repeat "
+                     "the restore, or move the folder pending-restore out of the quorum directory to keep that log");
+  }
   absl::StatusOr<std::unique_ptr<SnapshotFileReader>> records = restore_.Open();
   if (!records.ok()) return records.status();
   if (database_ != nullptr) {

@@ -155,6 +155,13 @@ TEST_CASE("A backup leaves the log's reserve alone (M-101)", "[quorum][backup]")
   CHECK(cluster.BackUp(1).ok());
 }
 
+TEST_CASE("A backup isn't loaded under a log that began without it", "[quorum][backup]") {
+  BackupCluster cluster(1, GENERATE(false, true));
+  REQUIRE(cluster.BackUp(1, "/data/pending-restore").ok());
+  cluster.Crash(1);
+  CHECK_THAT(cluster.Start(1).ToString(), matchers::Contains("has begun a log without it"));
+}
+
 TEST_CASE("Whatever has survived refuses a restore", "[quorum][backup]") {
   BackupCluster cluster(3, /*with_database=*/true);
   REQUIRE(cluster.BackUp(1).ok());
