@@ -119,8 +119,10 @@ absl::StatusOr<std::unique_ptr<SnapshotFileReader>> PreparedRestore::Open() cons
   return OpenBackup(files_, storage::JoinPath(directory_, kRestoreFolder), backup_);
 }
 
+// The removal is synced, because a folder that returned after a power loss would pass for a new restore.
 void PreparedRestore::Discard() {
-  if (exists_) exists_ = !RemoveTree(files_, storage::JoinPath(directory_, kRestoreFolder)).ok();
+  if (!exists_ || !RemoveTree(files_, storage::JoinPath(directory_, kRestoreFolder)).ok()) return;
+  exists_ = !files_->SyncDirectory(directory_).ok();
 }
 
 }  // namespace quorum
