@@ -111,9 +111,12 @@ absl::StatusOr<std::unique_ptr<File>> LockDirectory(FileSystem* files, const std
                          ? absl::StrCat(". If this is a hard-linked copy of that process's directory, remove ", path)
                          : ""));
   }
-  const std::string holder =
-      absl::StrCat("pid ", ::getpid(), ", since ",
-                   absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", clock->WallNow(), absl::UTCTimeZone()), "\n");
+  std::string holder = absl::StrCat("pid ", ::getpid(), ", since ",
+                                    absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", clock->WallNow(), absl::UTCTimeZone()));
+  // A simulated crash tears the line at a random length, so the pid's digits must not change its size.
+  constexpr size_t kHolderWidth = 42;
+  holder.resize(kHolderWidth, ' ');
+  holder += '\n';
   if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
   if (absl::Status status = (*file)->WriteAt(0, {holder}); !status.ok()) return status;
   return file;
