@@ -35,7 +35,7 @@ simulator_test(simulator_database TIMEOUT 900 ARGUMENTS --seeds 80..95 --databas
 simulator_test(simulator_disasters TIMEOUT 900 ARGUMENTS --seeds 1..40 --disasters)
 simulator_test(simulator_disasters_long TIMEOUT 900 ARGUMENTS --seeds 1..${QUORATE_SIMULATOR_SEEDS} --disasters)
 simulator_test(simulator_slow TIMEOUT 900 ARGUMENTS --seeds 1..12 --slow)
-simulator_test(simulator_full TIMEOUT 900 ARGUMENTS --seeds 1..9 --full)
+simulator_test(simulator_full TIMEOUT 900 ARGUMENTS --seeds 1..30 --full)
 simulator_test(simulator_rot TIMEOUT 900 ARGUMENTS --seeds 1..20 --rot)
 quorate_label(TESTS simulator_long simulator_disasters_long LABELS long)
 if(stored)
