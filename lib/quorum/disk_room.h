@@ -38,6 +38,8 @@ class DiskRoom {
   [[nodiscard]] absl::Status Admit(uint64_t logged, bool frees_space) const;
   // The count at which the measurement is outdated.
   [[nodiscard]] uint64_t outdated_at() const;
+  // The count at which a follower must wait for the next measurement.
+  [[nodiscard]] uint64_t outrun_at() const { return reserve_ == 0 ? UINT64_MAX : logged_ + 1 + free_ / 4; }
 
   [[nodiscard]] uint64_t free() const { return free_; }
   [[nodiscard]] uint64_t reserve() const { return reserve_; }

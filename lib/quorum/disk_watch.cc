@@ -1,5 +1,6 @@
 #include "quorum/disk_watch.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -21,13 +22,22 @@ void DiskWatch::Tick() {
 void DiskWatch::Measure() {
   measure_at_ = UINT64_MAX;
   if (std::exchange(measuring_, true)) return;
-  context_.snapshots->Post([this, logged = log_.logged_bytes()] {
+  context_.snapshots->Post([this, logged = log_.logged_bytes(), unwritten = log_.bytes_in_flight()] {
     FileSystem* const files = context_.dependencies.files;
     const absl::StatusOr<uint64_t> measured = files->FreeBytes(place_);
     // A disk that can't be measured limits nothing.
     const uint64_t reserve = measured.ok() ? ReserveOn(files, place_, context_.options.disk_reserve_bytes) : 0;
-    context_.RunUnlessStopped(
-        [this, free = measured.value_or(0), reserve, logged] { OnMeasured(free, reserve, logged); });
+    // Appends that still wait for the disk will take their space too.
+    const uint64_t free = std::max(measured.value_or(0), unwritten) - unwritten;
+    context_.RunUnlessStopped([this, free, reserve, logged] { OnMeasured(free, reserve, logged); });
+  });
+}
+
+// A measurement can wait behind a snapshot for long enough that the fetched records fill the disk.
+void DiskWatch::Pause() {
+  is_paused_ = true;
+  context_.RunLater(absl::ZeroDuration(), [this] {
+    if (is_paused_ && context_.fault.ok()) context_.core->SetDiskRoom(context_.Now(), context_.disk_room.is_full(), 0);
   });
 }
 
@@ -38,7 +48,7 @@ void DiskWatch::OnMeasured(uint64_t free, uint64_t reserve, uint64_t logged) {
   const bool was_short = room.is_short();
   room.Measured(free, reserve, logged);
   measure_at_ = room.outdated_at();
-  if (!was_short && !room.is_short()) return;
+  if (!std::exchange(is_paused_, false) && !was_short && !room.is_short()) return;
   context_.core->SetDiskRoom(context_.Now(), room.is_full(), room.FetchCredit());
   snapshots_.MakeRoom();
   Report();

@@ -23,11 +23,13 @@ class DiskWatch {
   void Start();
   void AfterEvents() {
     if (log_.logged_bytes() >= measure_at_) Measure();
+    if (measuring_ && !is_paused_ && log_.logged_bytes() >= context_.disk_room.outrun_at()) Pause();
   }
 
  private:
   void Tick();
   void Measure();
+  void Pause();
   void OnMeasured(uint64_t free, uint64_t reserve, uint64_t logged);
   void Report();
 
@@ -38,6 +40,7 @@ class DiskWatch {
   std::string place_;
   uint64_t measure_at_ = UINT64_MAX;
   bool measuring_ = false;
+  bool is_paused_ = false;
 };
 
 }  // namespace quorate::quorum

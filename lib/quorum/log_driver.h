@@ -28,6 +28,7 @@ class LogDriver {
     return appends_in_flight_ < kAppendsInFlightMax && bytes_in_flight_ < context_.options.pending_bytes_max;
   }
   [[nodiscard]] uint64_t logged_bytes() const { return logged_bytes_; }
+  [[nodiscard]] uint64_t bytes_in_flight() const { return bytes_in_flight_; }
 
  private:
   static constexpr int kAppendsInFlightMax = 4096;
