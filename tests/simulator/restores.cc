@@ -222,8 +222,9 @@ class Restores {
   }
   void StopAll() {
     for (const int i : all_) Stop(i);
-    // A message that is still on its way would show a living quorum, and so refuse a restore.
-    RunFor(absl::Seconds(5));
+    // A message that is still on its way would show a living quorum, and so refuse a restore. The network repeats
+    // messages up to two minutes late.
+    RunFor(absl::Seconds(125));
   }
   void Start(int index) {
     quorum_.At(index).stays_down = false;
