@@ -125,23 +125,23 @@ TEST_CASE("Service options that can't work are refused") {
   QuorumMemberOptions options = site.Options();
   options.clients.emplace();
   SECTION("without gRPC") {
-    CHECK_THAT(QuorumMember::OpenTcp(std::move(options)).status().ToString(), Contains("serves gRPC"));
+    CHECK_THAT(QuorumMember::OpenTcp(std::exchange(options, {})).status().ToString(), Contains("serves gRPC"));
   }
   SECTION("without principals") {
     options.authorize = [](const MemberAccess&) { return true; };
-    CHECK_THAT(OutcomeOfOpen(std::move(options)), Contains("client_auth"));
+    CHECK_THAT(OutcomeOfOpen(std::exchange(options, {})), Contains("client_auth"));
   }
   SECTION("closed only to peers") {
     options.authorize_peer = [](const PeerIntroduction&) { return absl::OkStatus(); };
-    CHECK_THAT(OutcomeOfOpen(std::move(options)), Contains("open to all"));
+    CHECK_THAT(OutcomeOfOpen(std::exchange(options, {})), Contains("open to all"));
   }
   SECTION("a status server without a port") {
     options.http = StatusServer("localhost");
-    CHECK_THAT(OutcomeOfOpen(std::move(options)), Contains("StatusServer"));
+    CHECK_THAT(OutcomeOfOpen(std::exchange(options, {})), Contains("StatusServer"));
   }
   SECTION("a status server on the member's port") {
     options.http = StatusServer(absl::StrCat("127.0.0.1:", site.ports[1]));
-    CHECK(ReasonOf(QuorumMember::Open(std::move(options)).status()) == Reason::kInUse);
+    CHECK(ReasonOf(QuorumMember::Open(std::exchange(options, {})).status()) == Reason::kInUse);
   }
 }
 
