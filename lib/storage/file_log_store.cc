@@ -267,6 +267,9 @@ absl::Status FileLogStore::Roll() {
   std::unique_ptr<File> prepared = preparer_.Take();
   const uint64_t capacity =
       prepared != nullptr ? place_.segment_bytes : std::min(place_.segment_bytes, kQuickCapacityBytes);
+  // Trimmed segments hold their space until the background thread gets to them.
+  if (prepared == nullptr && place_.files->FreeBytes(place_.directory).value_or(UINT64_MAX) < 2 * capacity)
+    remover_.Finish();
   const SegmentHeader header{place_.cluster_id, place_.directory_id, log_->end};
   absl::StatusOr<std::unique_ptr<File>> file =
       MakeSegmentFile(place_.files, place_.directory, header, "", capacity, std::move(prepared));

@@ -75,6 +75,8 @@ class FullDisks {
 
   void LeaveFree(int index, uint64_t bytes) {
     SimFileSystem& files = quorum_.At(index).files;
+    // A file system reuses a removed file's blocks only once no crash can bring that file back.
+    files.SyncDirectory("/data").IgnoreError();
     files.SetQuotaBytes(files.TotalBytes() + bytes);
   }
 
