@@ -57,7 +57,7 @@ class RocksDbStateMachine : public DiskStateMachine {
  protected:
   // As StateMachine::Apply, for one record.
   virtual absl::Status ApplyRecord(const CommittedRecord& record) = 0;
-  // Only for ApplyRecord and LoadSnapshot.
+  // Only for ApplyRecord and LoadSnapshot. In a read, a query or a digest, they fail.
   absl::Status Put(absl::string_view key, absl::string_view value);
   absl::Status Delete(absl::string_view key);
 

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "quorate/system.h"
+#include "quorum/local_call.h"
 #include "storage/directory_hold.h"
 
 namespace quorate {
@@ -27,6 +28,8 @@ constexpr char kRocksInstalled[] = "/db.installed";
 absl::Status FromRocks(const rocksdb::Status& status) {
   return status.ok() ? absl::OkStatus() : absl::InternalError("RocksDB: " + status.ToString());
 }
+
+absl::Status RefuseLocalWrite() { return absl::InternalError("RocksDB: only ApplyRecord and LoadSnapshot may write"); }
 
 rocksdb::Slice SliceOf(absl::string_view bytes) { return {bytes.empty() ? "" : bytes.data(), bytes.size()}; }
 absl::string_view ViewOfSlice(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
@@ -142,10 +145,12 @@ absl::Status RocksDbStateMachine::Scan(absl::string_view first,
 }
 
 absl::Status RocksDbStateMachine::Put(absl::string_view key, absl::string_view value) {
+  if (quorum::LocalCall::RunsFor(this)) return RefuseLocalWrite();
   return FromRocks(state_->batch.Put(SliceOf(key), SliceOf(value)));
 }
 
 absl::Status RocksDbStateMachine::Delete(absl::string_view key) {
+  if (quorum::LocalCall::RunsFor(this)) return RefuseLocalWrite();
   return FromRocks(state_->batch.Delete(SliceOf(key)));
 }
 

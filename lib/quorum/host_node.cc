@@ -10,6 +10,7 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/guarded.h"
+#include "quorum/local_call.h"
 #include "quorum/session_table.h"
 #include "quorum/snapshot_schedule.h"
 #include "raft/voter_set.h"
@@ -459,6 +460,7 @@ void HostNode::ReachedMark(uint64_t token, Offset end) {
   if (!orders.IsOpen(token)) return;
   absl::StatusOr<std::string> digest = absl::UnimplementedError("this member lacks that option");
   const auto take = [&] {
+    const LocalCall local(state_machine_);
     if (digest_ && !abandoned_) digest = digest_();
     if (!digest.ok() || digest->size() <= kDigestBytesMax) return digest.status();
     return absl::OutOfRangeError(absl::StrCat("it has ", digest->size(), " bytes, the limit is ", kDigestBytesMax));
@@ -501,6 +503,7 @@ void HostNode::CallWatchers() {
 }
 
 void HostNode::CallHost(absl::string_view what, absl::FunctionRef<void()> call) {
+  const LocalCall local(state_machine_);
   const absl::Status called = host_.Run([&] { return std::string(what); },
                                         [&] {
                                           call();

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "databases/conformance.h"
+#include "databases/sole_member.h"
 #include "quorate/rocksdb_state_machine.h"
 
 namespace quorate::databases_test {
@@ -15,6 +16,8 @@ namespace {
 
 // The record "KEY" adds a mark to that key, and "-KEY" deletes it.
 struct RocksMarks final : RocksDbStateMachine {
+  using RocksDbStateMachine::Delete;
+  using RocksDbStateMachine::Put;
   using RocksDbStateMachine::RocksDbStateMachine;
   absl::Status ApplyRecord(const CommittedRecord& record) override {
     absl::string_view key = record.data;
@@ -79,6 +82,17 @@ TEST_CASE("RocksDB takes no space ahead of its data") {
     REQUIRE(stat(file.path().c_str(), &info) == 0);
     CHECK(info.st_blocks * 512 < (8 << 20));
   }
+}
+
+TEST_CASE("RocksDB refuses a write from a read") {
+  const testing::TempDir root;
+  RocksMarks marks(root / "state");
+  const auto member = OpenSoleMember(&marks, root / "quorum");
+  REQUIRE(member->Write("a").ok());
+  CHECK_THAT(member->Read([&] { return marks.Put("b", "|"); }).ToString(), matchers::Contains("only ApplyRecord"));
+  CHECK_FALSE(member->Read([&] { return marks.Delete("a"); }).ok());
+  REQUIRE(member->Write("c").ok());
+  CHECK(member->Read([&] { return marks.Dump(); }).value() == "a|c|");
 }
 
 }  // namespace
