@@ -8,8 +8,8 @@
 //
 //   options.disk_state_machine = &database;   // QuorumMemberOptions or QuorumDependencies, instead of state_machine
 //
-// Calls come from one thread at a time, and may block. An error or an exception halts the node, except in Checkpoint.
-// quorate/testing/disk_state_machine_conformance.h tests an implementation.
+// Calls come from one thread at a time, and may block. An error or an exception halts the node, except in Checkpoint
+// and ProbeDatabaseFiles. quorate/testing/disk_state_machine_conformance.h tests an implementation.
 #ifndef QUORATE_DISK_STATE_MACHINE_H_
 #define QUORATE_DISK_STATE_MACHINE_H_
 
@@ -56,6 +56,10 @@ class DiskStateMachine : public StateMachine {
   // and synced, and may be moved away. After a crash, the call is repeated unless Open shows that it took effect. If
   // files are missing by then, they are fetched again, so prefer hard links.
   virtual absl::Status Install(const std::string& directory) = 0;
+
+  // Fails if the database's files are gone, or known to be damaged. The member then reports `database_unsound`, and
+  // isn't ready. It is called each second, or each minute in a host's group, so it must be quick.
+  virtual absl::Status ProbeDatabaseFiles() { return absl::OkStatus(); }
 
   [[nodiscard]] bool keeps_state_on_disk() const final { return true; }
 

@@ -53,6 +53,7 @@ class RocksDbStateMachine : public DiskStateMachine {
   absl::Status Sync() override;
   void Checkpoint(const std::string& directory, Done done) override;
   absl::Status Install(const std::string& directory) override;
+  absl::Status ProbeDatabaseFiles() override;
 
  protected:
   // As StateMachine::Apply, for one record.

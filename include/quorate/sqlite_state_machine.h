@@ -13,6 +13,7 @@
 #ifndef QUORATE_SQLITE_STATE_MACHINE_H_
 #define QUORATE_SQLITE_STATE_MACHINE_H_
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <vector>
@@ -49,6 +50,7 @@ class SqliteStateMachine : public DiskStateMachine {
   absl::Status Sync() override;
   void Checkpoint(const std::string& directory, Done done) override;
   absl::Status Install(const std::string& directory) override;
+  absl::Status ProbeDatabaseFiles() override;
 
  protected:
   // As StateMachine::Apply, for one record. It runs in a transaction that it shares with other records, and must not
@@ -65,6 +67,7 @@ class SqliteStateMachine : public DiskStateMachine {
   const std::string directory_;
   const std::string schema_;
   bool may_commit_ = false;
+  std::atomic<bool> is_damaged_{false};
   std::unique_ptr<sqlite3, int (*)(sqlite3*)> db_;
   std::unique_ptr<Executor> copier_;  // null until the first checkpoint
 };

@@ -6,6 +6,7 @@
 #include <rocksdb/utilities/write_batch_with_index.h>
 #include <rocksdb/version.h>
 
+#include <atomic>
 #include <utility>
 #include <vector>
 
@@ -26,7 +27,9 @@ constexpr char kRocksPartial[] = "/db.partial";
 constexpr char kRocksInstalled[] = "/db.installed";
 
 absl::Status FromRocks(const rocksdb::Status& status) {
-  return status.ok() ? absl::OkStatus() : absl::InternalError("RocksDB: " + status.ToString());
+  if (status.ok()) return absl::OkStatus();
+  return {status.IsCorruption() ? absl::StatusCode::kDataLoss : absl::StatusCode::kInternal,
+          "RocksDB: " + status.ToString()};
 }
 
 absl::Status RefuseLocalWrite() { return absl::InternalError("RocksDB: only ApplyRecord and LoadSnapshot may write"); }
@@ -70,6 +73,12 @@ absl::Status FinishRocksInstall(const std::string& directory) {
   return status.ok() ? files->Rename(directory + kRocksInstalled, directory + kRocksLive) : status;
 }
 
+// RocksDB keeps writing to its open files after they were removed.
+absl::Status CheckRocksExists(const std::string& directory) {
+  if (PosixFileSystem()->Exists(directory + kRocksLive + "/CURRENT").value_or(true)) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat("RocksDB: the database in ", directory, " was removed"));
+}
+
 // A link takes a damaged table along.
 absl::Status CheckRocksTables(const rocksdb::Options& options, const std::string& directory) {
   const absl::StatusOr<std::vector<std::string>> names = PosixFileSystem()->List(directory);
@@ -102,6 +111,12 @@ struct RocksDbStateMachine::State {
     for (rocksdb::ColumnFamilyHandle* family : families) db->DestroyColumnFamilyHandle(family);
     families = std::move(handles);
     db = std::move(opened);
+    is_damaged = false;
+  }
+
+  absl::Status NoteDamage(absl::Status status) {
+    if (absl::IsDataLoss(status)) is_damaged = true;
+    return status;
   }
 
   rocksdb::Options options;
@@ -109,6 +124,7 @@ struct RocksDbStateMachine::State {
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // the data, and the note
   rocksdb::WriteBatchWithIndex batch;
+  std::atomic<bool> is_damaged{false};
   std::unique_ptr<Executor> checker;  // null until the first checkpoint
 };
 
@@ -128,7 +144,7 @@ absl::StatusOr<std::optional<std::string>> RocksDbStateMachine::Get(absl::string
   std::string value;
   const rocksdb::Status read = state_->batch.GetFromBatchAndDB(db(), rocksdb::ReadOptions(), SliceOf(key), &value);
   if (read.IsNotFound()) return std::optional<std::string>();
-  if (!read.ok()) return FromRocks(read);
+  if (!read.ok()) return state_->NoteDamage(FromRocks(read));
   return std::make_optional(std::move(value));
 }
 
@@ -141,7 +157,7 @@ absl::Status RocksDbStateMachine::Scan(absl::string_view first,
       state_->batch.NewIteratorWithBase(state_->families[0], db()->NewIterator(in_order)));
   first.empty() ? at->SeekToFirst() : at->Seek(SliceOf(first));
   while (at->Valid() && visit(ViewOfSlice(at->key()), ViewOfSlice(at->value()))) at->Next();
-  return FromRocks(at->status());
+  return state_->NoteDamage(FromRocks(at->status()));
 }
 
 absl::Status RocksDbStateMachine::Put(absl::string_view key, absl::string_view value) {
@@ -218,7 +234,15 @@ absl::Status RocksDbStateMachine::Commit(absl::string_view note) {
   return FromRocks(status);
 }
 
-absl::Status RocksDbStateMachine::Sync() { return FromRocks(db()->FlushWAL(/*sync=*/true)); }
+absl::Status RocksDbStateMachine::Sync() {
+  const absl::Status synced = FromRocks(db()->FlushWAL(/*sync=*/true));
+  return synced.ok() ? CheckRocksExists(directory_) : synced;
+}
+
+absl::Status RocksDbStateMachine::ProbeDatabaseFiles() {
+  if (!state_->is_damaged) return CheckRocksExists(directory_);
+  return absl::DataLossError(absl::StrCat("RocksDB: the database in ", directory_, " is damaged"));
+}
 
 void RocksDbStateMachine::Checkpoint(const std::string& directory, Done done) {
   rocksdb::Checkpoint* made = nullptr;
@@ -228,8 +252,8 @@ void RocksDbStateMachine::Checkpoint(const std::string& directory, Done done) {
   if (status.ok()) status = checkpoint->CreateCheckpoint(directory);
   if (!status.ok()) return std::move(done)(FromRocks(status));
   if (state_->checker == nullptr) state_->checker = ThreadExecutorFactory()->MakeSerial("quorate-rocksdb");
-  state_->checker->Post([options = &state_->options, directory, done = std::move(done)]() mutable {
-    std::move(done)(CheckRocksTables(*options, directory));
+  state_->checker->Post([state = state_.get(), directory, done = std::move(done)]() mutable {
+    std::move(done)(state->NoteDamage(CheckRocksTables(state->options, directory)));
   });
 }
 

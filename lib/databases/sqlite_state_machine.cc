@@ -126,6 +126,15 @@ absl::Status CheckSqlitePages(sqlite3* db) {
   return absl::DataLossError("SQLite: this member's database is damaged, as PRAGMA quick_check shows");
 }
 
+// SQLite keeps writing to its open files after they were removed.
+absl::Status CheckSqliteExists(sqlite3* db, const std::string& directory) {
+  int has_moved = 0;
+  if (db != nullptr) sqlite3_file_control(db, "main", SQLITE_FCNTL_HAS_MOVED, &has_moved);
+  if (has_moved == 0 && PosixFileSystem()->Exists(directory + kSqliteFile + "-wal").value_or(true))
+    return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat("SQLite: the database in ", directory, " was removed or replaced"));
+}
+
 }  // namespace
 
 SqliteStateMachine::SqliteStateMachine(const std::string& directory, std::string schema)
@@ -157,6 +166,7 @@ absl::StatusOr<SqliteStateMachine::Rows> SqliteStateMachine::Execute(const std::
       row.emplace_back(bytes == nullptr ? "" : bytes, static_cast<size_t>(sqlite3_column_bytes(running, column)));
     }
   }
+  if (code == SQLITE_CORRUPT || code == SQLITE_NOTADB) is_damaged_ = true;
   if (code != SQLITE_DONE) return SqliteError(db());
   if (was_outside && sqlite3_get_autocommit(db()) == 0) {
     // The next record would commit what a read has written in this transaction, on this member alone.
@@ -242,7 +252,13 @@ absl::Status SqliteStateMachine::Commit(absl::string_view note) {
   return committed;
 }
 
+absl::Status SqliteStateMachine::ProbeDatabaseFiles() {
+  if (!is_damaged_) return CheckSqliteExists(db(), directory_);
+  return absl::DataLossError(absl::StrCat("SQLite: the database in ", directory_, " is damaged"));
+}
+
 absl::Status SqliteStateMachine::Sync() {
+  if (absl::Status exists = CheckSqliteExists(db(), directory_); !exists.ok()) return exists;
   // The commits that aren't durable yet are all in SQLite's write-ahead log.
   const auto log = PosixFileSystem()->Open(directory_ + kSqliteFile + "-wal", OpenMode::kReadWrite);
   const absl::Status synced = log.ok() ? (*log)->Sync() : log.status();
@@ -256,8 +272,9 @@ void SqliteStateMachine::Checkpoint(const std::string& directory, Done done) {
   if (!from.ok() || !to.ok()) return std::move(done)(from.ok() ? to.status() : from.status());
   if (absl::Status fits = CheckRoomForSqlite(from->get(), directory); !fits.ok()) return std::move(done)(fits);
   if (copier_ == nullptr) copier_ = ThreadExecutorFactory()->MakeSerial("quorate-sqlite");
-  copier_->Post([from = *std::move(from), to = *std::move(to), done = std::move(done)]() mutable {
+  copier_->Post([this, from = *std::move(from), to = *std::move(to), done = std::move(done)]() mutable {
     absl::Status copied = CheckSqlitePages(from.get());
+    if (!copied.ok()) is_damaged_ = true;
     if (copied.ok()) copied = CopySqlite(from.get(), to.get());
     from.reset();
     to.reset();
@@ -274,6 +291,7 @@ absl::Status SqliteStateMachine::Install(const std::string& directory) {
   const absl::Status copied =
       SqlitePageBytes(from) == SqlitePageBytes(db()) ? CopySqlite(from, db()) : CopySqliteWithPageSize(from, db());
   may_commit_ = false;
+  if (copied.ok()) is_damaged_ = false;
   return copied.ok() ? Sync() : copied;
 }
 

@@ -307,6 +307,18 @@ absl::Status Database::Sync() {
   return Call("Sync", [&] { return machine_->Sync(); });
 }
 
+void Database::Probe(ProblemList& problems) {
+  constexpr char kKind[] = "database_unsound";
+  const absl::Status sound = Call("ProbeDatabaseFiles", [&] { return machine_->ProbeDatabaseFiles(); });
+  if (sound.ok()) return problems.Clear(kKind);
+  problems.Raise({.kind = kKind,
+                  .message = std::string(sound.message()),
+                  .remedy = "Stop this member, move its database away, and start it. It gets a new one from its log "
+                            "or a peer. Without peers, restore a backup.",
+                  .severity = HealthSeverity::kError,
+                  .blocks = Blocks::kReadiness});
+}
+
 // ---- Checkpoints ----
 
 void Database::Checkpoint(CheckpointDone done) {

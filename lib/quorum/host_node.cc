@@ -57,6 +57,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       backups_(options, dependencies),
       restore_(options.cluster_id, tenancy == nullptr ? dependencies.snapshots.get() : nullptr,
                dependencies.disk_state_machine != nullptr),
+      probe_period_(tenancy == nullptr ? absl::Seconds(1) : absl::Minutes(1)),
       database_(dependencies.disk_state_machine == nullptr
                     ? nullptr
                     : std::make_unique<Database>(options, dependencies, &host_, &abandoned_, apply_)),
@@ -115,6 +116,7 @@ absl::StatusOr<StartingState> HostNode::Resume(const RecoveredStores& stores) {
   if (database_ == nullptr) return StartingState();
   absl::StatusOr<StartingState> state = database_->Resume(stores);
   ShowDatabase();
+  if (state.ok()) ProbeDatabaseLater();
   return state;
 }
 
@@ -130,6 +132,7 @@ absl::StatusOr<StartingState> HostNode::ResumeFromBackup(const BackupInfo& backu
   if (database_ != nullptr) {
     absl::StatusOr<StartingState> state = database_->ResumeFromBackup(backup, **records, stores);
     ShowDatabase();
+    if (state.ok()) ProbeDatabaseLater();
     return state;
   }
   PostInOrder([this, snapshot = SnapshotToLoad{{}, 0, *std::move(records)}] {
@@ -140,6 +143,16 @@ absl::StatusOr<StartingState> HostNode::ResumeFromBackup(const BackupInfo& backu
 
 void HostNode::ShowDatabase() {
   apply_->Post([this, stored = database_->stored()] { applier_.ResumeAt(stored); });
+}
+
+void HostNode::ProbeDatabaseLater() {
+  engine_->ScheduleOnStrand(clock_->Now() + probe_period_, [this] {
+    PostInOrder([this] {
+      if (!WhyNotApplied().ok()) return;
+      database_->Probe(engine_->problems());
+      ProbeDatabaseLater();
+    });
+  });
 }
 
 template <typename Result>

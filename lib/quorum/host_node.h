@@ -175,6 +175,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   absl::StatusOr<StartingState> ResumeFromBackup(const BackupInfo& backup, const RecoveredStores& stores);
   // Tells the applier where the database stands.
   void ShowDatabase();
+  void ProbeDatabaseLater();
   // Later chunks are applied after `task`, which may block.
   void PostInOrder(Task task);
 
@@ -228,7 +229,8 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   Completions completions_;
   BackupTaker backups_;
   PreparedRestore restore_;
-  HistoryId history_;                         // on the strand
+  HistoryId history_;  // on the strand
+  const absl::Duration probe_period_;
   const std::unique_ptr<Database> database_;  // null for a plain StateMachine
   Applier applier_;
   std::mutex group_mutex_;           // guards the next two

@@ -70,6 +70,7 @@ TEST_CASE("RocksDB makes no checkpoint of a damaged table") {
     if (file.path().extension() == ".sst") std::fstream(file.path()) << "damage";
   }
   CHECK_THAT(AwaitCheckpoint(marks, second.path()).ToString(), matchers::Contains("Corruption"));
+  CHECK_THAT(marks.ProbeDatabaseFiles().ToString(), matchers::Contains("is damaged"));
 }
 
 TEST_CASE("RocksDB takes no space ahead of its data") {
@@ -94,6 +95,8 @@ TEST_CASE("RocksDB refuses a write from a read") {
   REQUIRE(member->Write("c").ok());
   CHECK(member->Read([&] { return marks.Dump(); }).value() == "a|c|");
 }
+
+TEST_CASE("A member reports that its RocksDB was removed") { CheckRemovalIsReported<RocksMarks>("db"); }
 
 }  // namespace
 }  // namespace quorate::databases_test

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "databases/conformance.h"
+#include "databases/sole_member.h"
 #include "quorate/sqlite_state_machine.h"
 
 namespace quorate::databases_test {
@@ -108,6 +109,23 @@ TEST_CASE("SQLite makes no checkpoint of a damaged database") {
   REQUIRE(words.Open().ok());
   std::fstream(root / "database.sqlite").seekp(8192) << "damage";
   CHECK_THAT(AwaitCheckpoint(words, copy.path()).ToString(), matchers::Contains("is damaged"));
+  CHECK_THAT(words.ProbeDatabaseFiles().ToString(), matchers::Contains("is damaged"));
+}
+
+TEST_CASE("SQLite remembers the damage that a read has met") {
+  const testing::TempDir root;
+  MakeSqliteWithLargePages(root);
+  SqliteWords words(root.path());
+  REQUIRE(words.Open().ok());
+  CHECK(words.ProbeDatabaseFiles().ok());
+  std::fstream(root / "database.sqlite").seekp(8192) << "damage";
+  sqlite3_db_release_memory(words.db());
+  CHECK_FALSE(words.Execute("SELECT word FROM words").ok());
+  CHECK_THAT(words.ProbeDatabaseFiles().ToString(), matchers::Contains("is damaged"));
+}
+
+TEST_CASE("A member reports that one of its SQLite files was removed") {
+  for (const char* name : {"database.sqlite", "database.sqlite-wal"}) CheckRemovalIsReported<SqliteWords>(name);
 }
 
 }  // namespace
