@@ -21,6 +21,11 @@ std::optional<HealthProblem> FindMissingStep(const ObservedMember& member) {
                           HealthSeverity severity = HealthSeverity::kWarning) {
     return HealthProblem{kind, std::move(cause), remedy, severity, Blocks::kReadiness};
   };
+  // A member looks for the leader only after the repair of its start.
+  if (member.context.core == nullptr && !member.context.damage.empty()) {
+    return missing("no_leader", member.health.NoLeaderText(),
+                   "Wait while this member copies what it lacks, and keep the others running", HealthSeverity::kError);
+  }
   if (member.quorum.leader == kNoNode) {
     return missing("no_leader", member.health.NoLeaderText(),
                    "Start the missing members, and check that they reach each other", HealthSeverity::kError);

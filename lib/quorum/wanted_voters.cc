@@ -114,6 +114,8 @@ absl::StatusOr<std::vector<Voter>> WantedVoters::FindNewcomers(const std::vector
   const raft::VoterSet voters = LatestVoterSet(*context_.core);
   std::vector<Voter> newcomers;
   size_t running = 0;
+  const bool keeps_member =
+      std::ranges::any_of(wanted, [&](const Voter& voter) { return voters.FindById(voter.key.id) != nullptr; });
   for (const Voter& voter : wanted) {
     const Voter* const known = voters.FindById(voter.key.id);
     const std::optional<ReplicaKey> fetching = FindFetching(known == nullptr ? voter.key : known->key);
@@ -121,7 +123,10 @@ absl::StatusOr<std::vector<Voter>> WantedVoters::FindNewcomers(const std::vector
     if (known == nullptr) {
       if (!fetching.has_value()) {
         return RefuseMove(Reason::kNotCaughtUp, "node ", voter.key.id.value(),
-                          " doesn't fetch from the leader: start it first, with a list that includes a present member");
+                          " doesn't fetch from the leader: start it first, with a list that includes a present member",
+                          keeps_member ? ""
+                                       : ". Nodes that were started with the new list alone have founded a second "
+                                         "quorum: keep clients away from them, stop them, and move their data away");
       }
       newcomers.emplace_back(voter).key = *fetching;
     } else if (!known->key.Matches(voter.key)) {
