@@ -19,6 +19,8 @@ namespace quorate::config {
 
 // A restart may copy a segment of the metadata log, and a deletion writes the catalog.
 inline constexpr uint64_t kReserveBytesMin = 32u << 20;
+// The metadata log's reserve. A journal on the same disk leaves at least this much free, so records never use it up.
+inline constexpr uint64_t kMetadataReserveBytes = kReserveBytesMin / 4;
 
 struct OptionProblem {
   std::string key;      // Kafka's name

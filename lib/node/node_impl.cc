@@ -18,6 +18,7 @@
 #include "broker/coordinator/coordinators.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
+#include "config/options_check.h"
 #include "kafka/handlers/backend.h"
 #include "monitor/monitor.h"
 #include "node/broker_settings.h"
@@ -206,7 +207,9 @@ absl::Status NodeImpl::StartParts() {
 void NodeImpl::MakeEngine(NodeNetwork* network) {
   QuorumOptions options = quorum_options_;
   if (options_.is_controller) options.advertised_endpoints = ports_.ControllerEndpoints(options_);
+  options.disk_reserve_bytes = config::kMetadataReserveBytes;
   QuorumDependencies quorum;
+  quorum.files = dependencies_.files;
   quorum.log = dependencies_.directory->MakeLogStore();
   quorum.election_state = dependencies_.directory->MakeElectionStateStore();
   quorum.snapshots = dependencies_.directory->MakeSnapshotStore();

@@ -207,7 +207,7 @@ void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
   if (refusal.ok()) {
     // A client may need a new session before it can free space.
     const bool frees_space = proposal.frees_space || (proposal.id.has_value() && proposal.id->opens_session());
-    refusal = context_.disk_room.Admit(log_.logged_bytes() + proposals_.queued_bytes() + waiter->bytes, frees_space);
+    refusal = CheckRoom(waiter->bytes, frees_space);
   }
   if (refusal.ok() && proposal.host_version > 0) {
     refusal = peers_.CheckReaders(proposal.host_version);
@@ -244,6 +244,10 @@ absl::StatusOr<Offset> Calls::ProposeOnStrand(std::vector<std::string> records, 
     return full;
   GuardPromises();
   return base_offset;
+}
+
+absl::Status Calls::CheckRoom(uint64_t bytes, bool frees_space) const {
+  return context_.disk_room.Admit(log_.logged_bytes() + proposals_.queued_bytes() + bytes, frees_space);
 }
 
 void Calls::GuardPromises() {

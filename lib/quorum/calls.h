@@ -85,6 +85,7 @@ class Calls {
   // Like Propose, but returns the base offset that the records will have. If the current epoch ends before the records
   // are committed, `done` gets an error. If this method itself returns an error, `done` never runs.
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);
+  [[nodiscard]] absl::Status CheckRoom(uint64_t bytes, bool frees_space) const;
   // The offset that the first record of the next ProposeOnStrand gets.
   [[nodiscard]] Offset NextOffset() const;
   // Keeps the core's own records off the promised offsets, and lets them go once those are in the log.

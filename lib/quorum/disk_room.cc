@@ -20,7 +20,7 @@ void DiskRoom::Measured(uint64_t free, uint64_t reserve, uint64_t logged) {
   logged_ = logged;
   // The margin keeps the leadership from moving with each file that comes and goes.
   is_full_ = free < reserve || (is_full_ && free - reserve < reserve / 8);
-  if (free >= reserve / 2) {
+  if (free >= reserve / 2 || keeps_taking_records_) {
     exhausted_at_.reset();
   } else if (!exhausted_at_.has_value()) {
     exhausted_at_ = logged;

@@ -29,6 +29,10 @@ class DiskRoom {
   // `logged` counts all bytes that this process has handed to its log. Here it is the count before the measurement.
   void Measured(uint64_t free, uint64_t reserve, uint64_t logged);
 
+  // Omits the last step. A broker with frozen metadata would keep partitions that it can't serve, while a halt frees
+  // them.
+  void KeepTakingRecords() { keeps_taking_records_ = true; }
+
   [[nodiscard]] bool is_short() const { return free_ / 2 < reserve_; }
   [[nodiscard]] bool refuses_checkpoints() const { return free_ / 3 < reserve_ / 2; }
   [[nodiscard]] bool is_full() const { return is_full_; }
@@ -52,6 +56,7 @@ class DiskRoom {
   uint64_t reserve_ = 0;  // 0: nothing is limited
   uint64_t logged_ = 0;
   bool is_full_ = false;
+  bool keeps_taking_records_ = false;
   std::optional<uint64_t> exhausted_at_;  // the count when less than half the reserve was left
 };
 

@@ -9,6 +9,7 @@ namespace quorate::quorum {
 
 void DiskWatch::Start() {
   if (context_.dependencies.files == nullptr || context_.snapshots == nullptr) return;
+  if (context_.dependencies.state_machine == nullptr) context_.disk_room.KeepTakingRecords();  // a metadata log
   place_ = context_.dependencies.log->place();
   if (!place_.empty() && context_.options.disk_reserve_bytes != uint64_t{0}) Tick();
 }

@@ -129,6 +129,8 @@ class Engine final {
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done) {
     return calls_.ProposeOnStrand(std::move(records), timeout, std::move(done));
   }
+  // ProposeOnStrand may use the disk's reserve. Its caller asks here first for records that shouldn't.
+  [[nodiscard]] absl::Status CheckRoomOutsideReserve() const { return calls_.CheckRoom(0, /*frees_space=*/false); }
   void Applied(Offset end) { feed_.Applied(end); }
   void Progressed() { feed_.Progressed(); }
   void Reached(Offset end) { feed_.Reached(end); }

@@ -54,7 +54,7 @@ std::vector<http::DiskFacts> DiskReport::DescribeDisks() const {
     }
   }
   if (std::none_of(disks.begin(), disks.end(), [&](const http::DiskFacts& disk) { return disk.path == metadata; })) {
-    disks.push_back(DescribeDisk(metadata));
+    disks.emplace_back(DescribeDisk(metadata)).reserve_bytes = config::kMetadataReserveBytes;
   }
   return disks;
 }

@@ -26,6 +26,13 @@ constexpr absl::Duration kVersionInterval = absl::Seconds(1);
 constexpr int64_t kAheadMax = 20'000;
 constexpr size_t kContactsMax = 10'000;  // between two turns; any id may be named
 
+// Fencing, elections, deletions, settings and access rules keep a cluster safe or free space, so they can't wait.
+bool CanWaitForDiskRoom(const metadata::Record& record) {
+  return std::holds_alternative<metadata::TopicRecord>(record) ||
+         std::holds_alternative<metadata::PartitionRecord>(record) ||
+         std::holds_alternative<metadata::NoOpRecord>(record);
+}
+
 }  // namespace
 
 ActiveController::ActiveController(NodeId self, controller::ControllerConfig config, absl::Duration idle_interval,
@@ -187,6 +194,9 @@ void ActiveController::Carry(std::vector<metadata::Record> records, uint64_t num
 
 // Hands records to the log and replays them. An error: the log didn't take them, nothing happened.
 absl::Status ActiveController::Propose(absl::Span<const metadata::Record> records, uint64_t number, Completion done) {
+  if (std::ranges::any_of(records, CanWaitForDiskRoom)) {
+    if (absl::Status room = engine_->CheckRoomOutsideReserve(); !room.ok()) return room;
+  }
   if (records.size() >= kLongWorkRecords) engine_->AnnounceLongWork();  // its commit and further slices follow
   std::vector<std::string> encoded;
   encoded.reserve(records.size());

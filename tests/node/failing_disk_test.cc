@@ -61,6 +61,31 @@ TEST_CASE("F-D08: a broker that can't store records hands over its leaderships, 
   CHECK(cluster.Await([&] { return cluster.Partition(controller, "orders", 0)->isr.size() == 4; }));
 }
 
+TEST_CASE("M-101: controllers with full disks refuse new topics, but fence a broker and delete a topic") {
+  NodeCluster cluster(3, 1);
+  cluster.StartAll();
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+  const int first = cluster.AwaitController();
+  REQUIRE(cluster.Create(first, "orders", 1, 4).ok());
+  const auto fill = [&](int id) { cluster.At(id).files.SetQuotaBytes(cluster.At(id).files.TotalBytes() + (3u << 20)); };
+  fill(first);
+  CHECK(cluster.Await([&] { return cluster.Controller() != first && cluster.Controller() != 0; }));
+
+  for (const int id : {1, 2, 3}) fill(id);
+  cluster.executor().RunFor(absl::Seconds(5));
+  const int controller = cluster.AwaitController();
+  CHECK(ReasonOf(cluster.Create(controller, "more", 1, 1).status()) == Reason::kDiskFull);
+  cluster.Crash(4);
+  CHECK(cluster.Await([&] { return cluster.Image(controller)->FindBroker(NodeId(4))->fenced; }));
+  CHECK(cluster.Delete(controller, "orders").ok());
+  CHECK(cluster.Await([&] { return !cluster.Partition(controller, "orders", 0).has_value(); }));
+
+  for (const int id : {1, 2, 3}) cluster.At(id).files.SetQuotaBytes(UINT64_MAX);
+  cluster.executor().RunFor(absl::Seconds(2));
+  CHECK(cluster.Create(controller, "more", 1, 1).ok());
+  for (const int id : {1, 2, 3}) CHECK(cluster.At(id).fault.ok());
+}
+
 TEST_CASE("A broker that halts abruptly is removed from the ISR long before its session expires") {
   NodeCluster cluster(3, 1);
   cluster.StartAll();
