@@ -45,6 +45,8 @@ install(FILES ${PROJECT_BINARY_DIR}/quorateConfig.cmake ${PROJECT_BINARY_DIR}/qu
 install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md ${PROJECT_SOURCE_DIR}/LICENSE
   DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT documentation)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT documentation)
+# cmake/reference/run.sh generates it, so that a build needs no Doxygen.
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/build/reference DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT documentation OPTIONAL)
 # For clients in other languages.
 install(FILES ${PROJECT_SOURCE_DIR}/proto/quorate/v1/proposals.proto
   DESTINATION ${CMAKE_INSTALL_DATADIR}/quorate/proto/quorate/v1 COMPONENT development)
