@@ -68,7 +68,7 @@ constexpr KeyRow kSaslKeys[] = {
 
 constexpr KeyRow kStoreTypeKeys[] = {
     Text("ssl.keystore.type", "JKS", kAnything, "JKS, PKCS12 or PEM. The key store's content decides its format.")
-        .Note("[Security](security.md#tls) lists the other TLS keys."),
+        .Note("[Security](security.md#tls) shows a whole setup."),
     Text("ssl.truststore.type", "JKS", kAnything, "JKS, PKCS12 or PEM. The trust store's content decides its format."),
 };
 
@@ -93,7 +93,8 @@ constexpr KeyRow kQuorumKeys[] = {
         .Note("Kafka: 1000."),
     Int("controller.quorum.request.timeout.ms", kField<&QuorumTimeouts::request>, Bounds{1, kHour},
         "How long a quorum request waits for its response.")
-        .Note("The check of a voter's new address waits twice as long, or 3 s with default timeouts (Kafka: 2000)."),
+        .Note("It also paces the retries of repairs and snapshot transfers. The check of a voter's new address waits "
+              "twice as long, or 3 s with default timeouts (Kafka: 2000)."),
     Int("controller.quorum.retry.backoff.ms", kField<&QuorumTimeouts::retry_backoff>, Bounds{1, kHour},
         "The backoff before a quorum request is retried.")
         .Note("It applies to fetches and leader searches."),
