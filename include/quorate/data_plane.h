@@ -14,9 +14,11 @@
 // * `replicated`: each replica keeps a log, and you move its bytes. quorate runs the ISR, the high watermark and the
 //   elections, so that only a replica with all committed records leads.
 //
-// A node calls its DataPlane, and all completions of its shards, on one thread ("quorate-plane") with no lock held. A
-// call that takes longer than NodeOptions::data_plane_stall gets the node fenced until it returns. An exception halts
-// the node. In both cases, other nodes take its partitions over.
+// The calls about one partition, and the completions of its shards, come one at a time, in order, with no lock held.
+// * A ClusterMember makes calls about different partitions on several threads. A call that throws or hangs fails only
+//   its shard, as Shard::Fail does.
+// * A Node makes all calls on one thread ("quorate-plane"). A call that hangs gets the node fenced until it returns,
+//   and an exception halts the node. The data_plane_ fields of NodeOptions change that.
 #ifndef QUORATE_DATA_PLANE_H_
 #define QUORATE_DATA_PLANE_H_
 
@@ -34,6 +36,7 @@
 #include "absl/time/time.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
+#include "quorate/record.h"
 #include "quorate/types.h"
 
 namespace quorate {
@@ -74,7 +77,8 @@ class Shard {
 
   [[nodiscard]] virtual const PartitionId& id() const = 0;
   [[nodiscard]] virtual const std::string& topic() const = 0;
-  // The fencing token, which is the leader epoch. Within id().topic, each later owner has a higher one.
+  // The fencing token, which is the leader epoch. Each later owner of a key has a higher one, also after
+  // the topic has grown or was created anew.
   [[nodiscard]] virtual int32_t token() const = 0;
   [[nodiscard]] virtual NodeId leader() const = 0;
   [[nodiscard]] virtual bool leads() const = 0;
@@ -123,6 +127,19 @@ class Shard {
   // The log has lost records that were durable. A follower resigns. A leader's shard and lease end at once, even if no
   // other node can take over yet. From now on, describe and acknowledge only the intact beginning of the log.
   virtual absl::Status ReportLostRecords() { return Resign(); }
+
+  // ---- For any shard ----
+
+  // This node can't serve the partition. The shard and its lease end at once, and OnLost follows. The partition is
+  // tried again with backoff, on another node if there is one. `why` is logged, and listed among the node's problems.
+  // The successor starts once OnLost has returned, and the times that HoldsLease has promised are over.
+  virtual absl::Status Fail(const absl::Status& /*why*/) { return Resign(); }
+  // How many partitions the topic has for this shard. A growth ends all its shards, and they keep the old number.
+  [[nodiscard]] virtual int32_t partition_count() const { return id().partition + 1; }
+  // Whether the key belongs to this shard, and so is covered by its lease and its token.
+  [[nodiscard]] bool Owns(absl::string_view key) const {
+    return PartitionOfKey(key, partition_count()) == id().partition;
+  }
 };
 
 using ShardPtr = std::shared_ptr<Shard>;
@@ -132,10 +149,11 @@ class DataPlane {
  public:
   virtual ~DataPlane() = default;
 
-  // This node owns, or leads, the partition. No earlier owner holds a lease any more.
+  // This node owns, or leads, the partition. No earlier owner of its keys holds a lease any more.
   virtual void OnAcquired(const ShardPtr& shard) = 0;
   // The partition moves, and the lease still holds. Finish the work that relies on it, then call `release`, on any
   // thread. That ends the lease, and the successor starts at once. Otherwise it starts when the lease has run out.
+  // The node goes on renewing the lease for NodeOptions::data_plane_drain.
   virtual void OnHandOver(const ShardPtr& shard, Task release) = 0;
   // The shard is over, and another node may own the partition already. From the return on, change nothing on its
   // behalf.

@@ -48,6 +48,8 @@ class OwnerClient {
  public:
   // Blocks for the first Refresh.
   static absl::StatusOr<std::unique_ptr<OwnerClient>> Create(OwnerClientOptions options);
+  // The same for programs that link only quorate::cluster: without OAUTHBEARER, and without the fallback to gRPC.
+  static absl::StatusOr<std::unique_ptr<OwnerClient>> CreateTcp(OwnerClientOptions options);
   virtual ~OwnerClient() = default;
 
   // The owner of the key's partition (PartitionOfKey), as of the last Refresh. Doesn't block.
@@ -58,7 +60,8 @@ class OwnerClient {
   // Asks the cluster. A lagging server never brings an earlier owner back.
   virtual absl::Status Refresh() = 0;
   // Refreshes until the partition of `known` has another owner, token or endpoint. DeadlineExceeded if it has none
-  // within `timeout`; a request that has begun may take its own timeout.
+  // within `timeout`; a request that has begun may take its own timeout. Then call Find again, because a
+  // growth may have moved the key to another partition.
   virtual absl::StatusOr<Owner> AwaitChange(const Owner& known, absl::Duration timeout) = 0;
 };
 

@@ -1,5 +1,6 @@
 #include "controller/new_partitions.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,7 +13,9 @@
 #include "controller/configs.h"
 #include "controller/election.h"
 #include "controller/errors.h"
+#include "controller/owners.h"
 #include "controller/placement.h"
+#include "controller/terms.h"
 #include "metadata/hosting.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -25,7 +28,7 @@ absl::Status BadAssignment(int32_t partition, absl::string_view what) {
 }
 
 absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size_t replication_factor,
-                             const MetadataImage& image, TopicKind kind) {
+                             const MetadataImage& image, TopicKind kind, absl::string_view topic) {
   if (brokers.empty()) return BadAssignment(partition, "has no replica");
   if (brokers.size() > limits::kReplicasMax) {
     return BadAssignment(
@@ -44,6 +47,8 @@ absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size
     if (!metadata::CanHost(*broker, kind))
       return BadAssignment(partition,
                            absl::StrCat("names broker ", id.value(), ", which ", metadata::WhyNotHosted(kind)));
+    if (!metadata::TakesTopic(broker->features, topic))
+      return BadAssignment(partition, absl::StrCat("names broker ", id.value(), ", which doesn't declare the topic"));
     if (!seen.insert(id).second) return BadAssignment(partition, absl::StrCat("names broker ", id.value(), " twice"));
     any_active = any_active || broker->active();
   }
@@ -118,12 +123,13 @@ absl::Status AddPartitions(const RequestedGrowth& requested, Random& random, Dra
   if (requested.assignments.has_value()) {
     placed = *requested.assignments;
     for (size_t i = 0; i < placed.size(); ++i) {
-      const absl::Status bad = CheckAssignment(present + static_cast<int32_t>(i), placed[i], factor, image, kind);
+      const absl::Status bad =
+          CheckAssignment(present + static_cast<int32_t>(i), placed[i], factor, image, kind, requested.name);
       if (!bad.ok()) return bad;
     }
   } else {
     absl::StatusOr<std::vector<ReplicaList>> found =
-        PlaceTopic(image, kind, *more, static_cast<int32_t>(factor), random);
+        PlaceTopic(draft, kind, requested.name, *more, static_cast<int32_t>(factor), random);
     if (!found.ok()) return found.status();
     placed = *std::move(found);
   }
@@ -133,14 +139,18 @@ absl::Status AddPartitions(const RequestedGrowth& requested, Random& random, Dra
     if (!partition.ok()) return partition.status();
     partitions.push_back(*std::move(partition));
   }
+  const absl::StatusOr<int32_t> first_epoch = kind == TopicKind::kRecords ? 0 : EndTermsForGrowth(*topic, *more, draft);
+  if (!first_epoch.ok()) return first_epoch.status();
   int32_t index = present;
   const int32_t recovery_epoch = metadata::LastRecovery(image).leader_epoch;
   for (PartitionInfo& partition : partitions) {
     // The history that a quorum recovery lost may have had this partition, and brokers may still hold its log.
     if (recovery_epoch > 0)
       partition.leader_epoch = partition.lossy_leader_epoch = partition.partition_epoch = recovery_epoch + 1;
+    partition.leader_epoch = std::max(partition.leader_epoch, *first_epoch);
     draft.Add(metadata::PartitionRecord{{topic->id, index++}, std::move(partition)});
   }
+  if (requested.assignments.has_value()) PinAssignments({topic->id, present}, kind, placed, draft);
   return absl::OkStatus();
 }
 

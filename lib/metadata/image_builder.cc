@@ -17,6 +17,10 @@ absl::Status ImageBuilder::Replay(const Record& record) {
     const std::optional<Slot> topic = state_.topics().FindTopicSlot(removed->id);
     if (topic) work_ += static_cast<size_t>(state_.topics().topics[*topic].partition_count) / kRemovalsPerRecord;
   }
+  if (const auto* grown = std::get_if<NewTermsRecord>(&record)) {
+    const std::optional<Slot> topic = state_.topics().FindTopicSlot(grown->topic);
+    if (topic) work_ += static_cast<size_t>(state_.topics().topics[*topic].partition_count);
+  }
   return std::visit([this](const auto& r) { return Apply(r); }, record);
 }
 

@@ -14,9 +14,12 @@
 #include "metadata/cluster_sections.h"
 #include "metadata/configs_section.h"
 #include "metadata/digest.h"
+#include "metadata/placement_section.h"
 #include "metadata/section.h"
 #include "metadata/security_sections.h"
+#include "metadata/terms_section.h"
 #include "metadata/topics_section.h"
+#include "metadata/worker_ids_section.h"
 #include "quorate/metadata.h"
 
 namespace quorate::metadata {
@@ -34,8 +37,10 @@ struct SectionList {
 };
 
 // In the order in which snapshots have them: a reader must know the features first, and a topic before its configs.
-using ImageSections = SectionList<FeaturesSection, RecoverySection, BrokersSection, TopicsSection, ConfigsSection,
-                                  ProducerIdsSection, AclsSection, QuotasSection, ScramSection>;
+// Sections apply a record in this order too, and the terms need a partition as it was before.
+using ImageSections =
+    SectionList<FeaturesSection, RecoverySection, BrokersSection, TermsSection, TopicsSection, ConfigsSection,
+                ProducerIdsSection, AclsSection, QuotasSection, ScramSection, WorkerIdsSection, PlacementSection>;
 
 template <typename Variant>
 inline constexpr bool kEachRecordHasASection = false;
@@ -50,9 +55,11 @@ struct ImageState {
   [[nodiscard]] const FeaturesSection& features() const { return std::get<FeaturesSection>(sections); }
   [[nodiscard]] const RecoverySection& recovery() const { return std::get<RecoverySection>(sections); }
   [[nodiscard]] const BrokersSection& brokers() const { return std::get<BrokersSection>(sections); }
+  [[nodiscard]] const TermsSection& terms() const { return std::get<TermsSection>(sections); }
   [[nodiscard]] const TopicsSection& topics() const { return std::get<TopicsSection>(sections); }
   [[nodiscard]] const ConfigsSection& configs() const { return std::get<ConfigsSection>(sections); }
   [[nodiscard]] const ProducerIdsSection& producer_ids() const { return std::get<ProducerIdsSection>(sections); }
+  [[nodiscard]] const WorkerIdsSection& worker_ids() const { return std::get<WorkerIdsSection>(sections); }
   [[nodiscard]] const AclsSection& acls() const { return std::get<AclsSection>(sections); }
   [[nodiscard]] const QuotasSection& quotas() const { return std::get<QuotasSection>(sections); }
   [[nodiscard]] const ScramSection& scram() const { return std::get<ScramSection>(sections); }

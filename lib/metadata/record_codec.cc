@@ -299,6 +299,13 @@ absl::StatusOr<Record> FromProto(const v1::ProducerIdsRecord& from) {
   return ProducerIdsRecord{NodeId(from.broker_id()), BrokerEpoch(from.broker_epoch()), from.next_producer_id()};
 }
 
+void ToProto(const WorkerIdsRecord& record, v1::Record* out) { out->mutable_worker_ids()->set_used(record.used); }
+
+absl::StatusOr<Record> FromProto(const v1::WorkerIdsRecord& from) {
+  if (from.used() <= 0) return Malformed(absl::StrCat(from.used(), " used worker ids"));
+  return WorkerIdsRecord{from.used()};
+}
+
 void ToProto(const AclRecord& record, v1::Record* out) {
   v1::AclRecord* to = out->mutable_acl();
   to->set_resource_type(static_cast<int32_t>(record.binding.resource_type));
@@ -407,6 +414,115 @@ absl::StatusOr<Record> FromProto(const v1::RecoveryRecord& from) {
   return RecoveryRecord{from.leader_epoch(), from.broker_epoch_base(), from.next_producer_id()};
 }
 
+void ToProto(const TermRecord& record, v1::Record* out) {
+  v1::TermRecord* to = out->mutable_term();
+  Put(record.id.partition.topic.value(), to->mutable_topic_id());
+  to->set_partition(record.id.partition.partition);
+  to->set_leader_epoch(record.id.epoch);
+  to->set_holder(record.holder.value());
+  to->set_holder_epoch(record.holder_epoch.value());
+  to->set_lease_ms(record.lease_ms);
+  to->set_renewals(record.renewals);
+  to->set_covered_name(record.covered_name);
+  to->set_inherited(record.inherited);
+  to->set_removed(record.removed);
+}
+
+absl::StatusOr<Record> FromProto(const v1::TermRecord& from) {
+  if (from.partition() < -1 || from.leader_epoch() < 0 || from.holder() < -1 || from.lease_ms() < 0 ||
+      from.renewals() < 0 || from.covered_name().size() > limits::kTopicNameBytesMax) {
+    return Malformed("a term with a negative number or an overlong name");
+  }
+  return TermRecord{.id = {{TopicId(Take(from.topic_id())), from.partition()}, from.leader_epoch()},
+                    .holder = NodeId(from.holder()),
+                    .holder_epoch = BrokerEpoch(from.holder_epoch()),
+                    .lease_ms = from.lease_ms(),
+                    .renewals = from.renewals(),
+                    .covered_name = from.covered_name(),
+                    .inherited = from.inherited(),
+                    .removed = from.removed()};
+}
+
+void ToProto(const NewTermsRecord& record, v1::Record* out) {
+  Put(record.topic.value(), out->mutable_new_terms()->mutable_topic_id());
+  out->mutable_new_terms()->set_leader_epoch(record.leader_epoch);
+}
+
+absl::StatusOr<Record> FromProto(const v1::NewTermsRecord& from) {
+  if (from.leader_epoch() <= 0) return Malformed(absl::StrCat("new terms in leader epoch ", from.leader_epoch()));
+  return NewTermsRecord{TopicId(Take(from.topic_id())), from.leader_epoch()};
+}
+
+void ToProto(const TokenFloorRecord& record, v1::Record* out) {
+  out->mutable_token_floor()->set_leader_epoch(record.leader_epoch);
+}
+
+absl::StatusOr<Record> FromProto(const v1::TokenFloorRecord& from) {
+  if (from.leader_epoch() <= 0) return Malformed(absl::StrCat("a token floor of ", from.leader_epoch()));
+  return TokenFloorRecord{from.leader_epoch()};
+}
+
+void ToProto(const PinRecord& record, v1::Record* out) {
+  v1::PinRecord* to = out->mutable_pin();
+  Put(record.id.topic.value(), to->mutable_topic_id());
+  to->set_partition(record.id.partition);
+  PutReplicas(record.nodes, to->mutable_nodes());
+  to->set_origin(record.origin.value());
+}
+
+absl::StatusOr<Record> FromProto(const v1::PinRecord& from) {
+  PinRecord record{{TopicId(Take(from.topic_id())), from.partition()}};
+  if (absl::Status s = TakeReplicas(from.nodes(), &record.nodes); !s.ok()) return s;
+  if (absl::Status s = TakeLeader(from.origin(), &record.origin); !s.ok()) return s;
+  return record;
+}
+
+void ToProto(const RefusalsRecord& record, v1::Record* out) {
+  v1::RefusalsRecord* to = out->mutable_refusals();
+  Put(record.id.topic.value(), to->mutable_topic_id());
+  to->set_partition(record.id.partition);
+  for (const Refuser& refuser : record.nodes) {
+    to->add_nodes(refuser.node.value());
+    to->add_broker_epochs(refuser.epoch.value());
+  }
+  to->set_count(record.count);
+  to->set_leader_epoch(record.leader_epoch);
+  to->set_is_recent(record.is_recent);
+}
+
+absl::StatusOr<Record> FromProto(const v1::RefusalsRecord& from) {
+  if (from.count() < 0 || from.nodes_size() != from.broker_epochs_size()) return Malformed("impossible refusals");
+  RefusalsRecord record{
+      {TopicId(Take(from.topic_id())), from.partition()}, {}, from.count(), from.leader_epoch(), from.is_recent()};
+  ReplicaList nodes;
+  if (absl::Status s = TakeReplicas(from.nodes(), &nodes); !s.ok()) return s;
+  for (const int64_t epoch : from.broker_epochs())
+    record.nodes.push_back({nodes[record.nodes.size()], BrokerEpoch(epoch)});
+  return record;
+}
+
+void ToProto(const NodeHistoryRecord& record, v1::Record* out) {
+  v1::NodeHistoryRecord* to = out->mutable_node_history();
+  to->set_node(record.node.value());
+  to->set_state(static_cast<int32_t>(record.state));
+  to->set_service(record.service);
+  to->set_crashes(record.crashes);
+  to->set_allowance(record.allowance);
+  to->set_update_began(record.update_began.value());
+}
+
+absl::StatusOr<Record> FromProto(const v1::NodeHistoryRecord& from) {
+  using State = NodeHistoryRecord::State;
+  NodeHistoryRecord record{.service = from.service(),
+                           .crashes = from.crashes(),
+                           .allowance = from.allowance(),
+                           .update_began = BrokerEpoch(from.update_began())};
+  if (absl::Status s = TakeNode(from.node(), &record.node); !s.ok()) return s;
+  if (!TakeEnum(from.state(), State::kNone, State::kRecovered, &record.state) || record.crashes < 0)
+    return Malformed("an impossible history of a node");
+  return record;
+}
+
 void ToProto(const NoOpRecord&, v1::Record* out) { out->mutable_no_op(); }
 
 absl::StatusOr<Record> FromProto(const v1::Record& from) {
@@ -441,6 +557,20 @@ absl::StatusOr<Record> FromProto(const v1::Record& from) {
       return FromProto(from.scram_credential());
     case v1::Record::kRecovery:
       return FromProto(from.recovery());
+    case v1::Record::kWorkerIds:
+      return FromProto(from.worker_ids());
+    case v1::Record::kTerm:
+      return FromProto(from.term());
+    case v1::Record::kNewTerms:
+      return FromProto(from.new_terms());
+    case v1::Record::kTokenFloor:
+      return FromProto(from.token_floor());
+    case v1::Record::kPin:
+      return FromProto(from.pin());
+    case v1::Record::kRefusals:
+      return FromProto(from.refusals());
+    case v1::Record::kNodeHistory:
+      return FromProto(from.node_history());
     case v1::Record::VALUE_NOT_SET:
       break;
   }
@@ -450,12 +580,28 @@ absl::StatusOr<Record> FromProto(const v1::Record& from) {
 }  // namespace
 
 absl::string_view RecordName(const Record& record) {
-  static constexpr absl::string_view kNames[] = {
-      "RegisterBrokerRecord",  "UnregisterBrokerRecord", "BrokerRegistrationChangeRecord",
-      "TopicRecord",           "RemoveTopicRecord",      "PartitionRecord",
-      "PartitionChangeRecord", "FeatureLevelRecord",     "NoOpRecord",
-      "ConfigRecord",          "ProducerIdsRecord",      "AclRecord",
-      "ClientQuotaRecord",     "ScramCredentialRecord",  "RecoveryRecord"};
+  static constexpr absl::string_view kNames[] = {"RegisterBrokerRecord",
+                                                 "UnregisterBrokerRecord",
+                                                 "BrokerRegistrationChangeRecord",
+                                                 "TopicRecord",
+                                                 "RemoveTopicRecord",
+                                                 "PartitionRecord",
+                                                 "PartitionChangeRecord",
+                                                 "FeatureLevelRecord",
+                                                 "NoOpRecord",
+                                                 "ConfigRecord",
+                                                 "ProducerIdsRecord",
+                                                 "AclRecord",
+                                                 "ClientQuotaRecord",
+                                                 "ScramCredentialRecord",
+                                                 "RecoveryRecord",
+                                                 "WorkerIdsRecord",
+                                                 "TermRecord",
+                                                 "NewTermsRecord",
+                                                 "TokenFloorRecord",
+                                                 "PinRecord",
+                                                 "RefusalsRecord",
+                                                 "NodeHistoryRecord"};
   static_assert(std::size(kNames) == std::variant_size_v<Record>);
   return kNames[record.index()];
 }

@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "absl/strings/string_view.h"
 #include "quorate/metadata.h"
@@ -163,15 +164,110 @@ struct RecoveryRecord {
 // Returns the image's newest RecoveryRecord. All its numbers are 0 if there was no recovery.
 const RecoveryRecord& LastRecovery(const MetadataImage& image);
 
+// The controller has assigned or skipped this many ids for workers (controller/workers.h).
+struct WorkerIdsRecord {
+  int32_t used = 0;
+  friend bool operator==(const WorkerIdsRecord&, const WorkerIdsRecord&) = default;
+};
+
+// One leader epoch of an application's partition. The partition -1 stands for unknown terms of the whole topic.
+struct TermId {
+  PartitionId partition = {};
+  int32_t epoch = 0;
+  friend auto operator<=>(const TermId&, const TermId&) = default;
+};
+
+// A term that is over, but whose lease may still hold (terms_section.h).
+struct TermRecord {
+  TermId id = {};
+  NodeId holder = kNoNode;  // may renew and release the term; with kNoNode, it can only expire
+  BrokerEpoch holder_epoch = kNoBrokerEpoch;
+  int32_t lease_ms = 0;
+  int64_t renewals = 0;
+  // Set after a growth or a deletion: the term's keys may now be in any partition of the topic with this name.
+  std::string covered_name = {};
+  // Stands for all terms up to this one, which ended before terms were listed. `holder` leads the next epoch.
+  bool inherited = false;
+  bool removed = false;
+  friend bool operator==(const TermRecord&, const TermRecord&) = default;
+};
+
+// Gives every partition of an application's topic this leader epoch, which is above all of theirs. The leaders stay.
+struct NewTermsRecord {
+  TopicId topic = {};
+  int32_t leader_epoch = 0;
+  friend bool operator==(const NewTermsRecord&, const NewTermsRecord&) = default;
+};
+
+// Only in snapshots: a leader epoch above all those of an application's deleted topics.
+struct TokenFloorRecord {
+  int32_t leader_epoch = 0;
+  friend bool operator==(const TokenFloorRecord&, const TokenFloorRecord&) = default;
+};
+
+// The next three are the placer's memory (placement_section.h). Each replaces the one with the same first field.
+
+// An operator has assigned an ownership partition to these nodes.
+struct PinRecord {
+  PartitionId id;
+  ReplicaList nodes = {};
+  NodeId origin = kNoNode;  // its owner until then
+
+  [[nodiscard]] bool removes() const { return nodes.empty(); }
+  friend bool operator==(const PinRecord&, const PinRecord&) = default;
+};
+
+struct Refuser {
+  NodeId node = kNoNode;
+  BrokerEpoch epoch = kNoBrokerEpoch;  // a restart ends the refusal
+  friend bool operator==(const Refuser&, const Refuser&) = default;
+};
+
+// The leaders that have given up an application's partition.
+struct RefusalsRecord {
+  PartitionId id;
+  std::vector<Refuser> nodes = {};  // the latest last
+  int32_t count = 0;                // sets the pause before the next move
+  int32_t leader_epoch = 0;         // of the latest
+  bool is_recent = false;
+
+  [[nodiscard]] bool removes() const { return nodes.empty(); }
+  friend bool operator==(const RefusalsRecord&, const RefusalsRecord&) = default;
+};
+
+// How a node of an application has lately come or gone. The node needn't be registered any more.
+struct NodeHistoryRecord {
+  // The log carries the numbers.
+  enum class State : uint8_t {
+    kNone,
+    kLeft,         // it has shut down in order
+    kSucceeding,   // it is new, and came soon after another had left
+    kCrashed,      // it was fenced without having asked to shut down
+    kOnProbation,  // it runs after a crash, its own or its predecessor's
+    kRecovered,
+  };
+
+  NodeId node = kNoNode;
+  State state = State::kNone;
+  uint64_t service = 0;  // controller::ServiceOf
+  int32_t crashes = 0;
+  int32_t allowance = 0;                      // on probation: the balance gives it no more partitions than these
+  BrokerEpoch update_began = BrokerEpoch(0);  // a rolling update has yet to replace the nodes with lower epochs
+
+  [[nodiscard]] bool removes() const { return state == State::kNone; }
+  friend bool operator==(const NodeHistoryRecord&, const NodeHistoryRecord&) = default;
+};
+
 // Moves the log without changing anything (KIP-835).
 struct NoOpRecord {
   friend bool operator==(const NoOpRecord&, const NoOpRecord&) = default;
 };
 
-using Record =
-    std::variant<RegisterBrokerRecord, UnregisterBrokerRecord, BrokerRegistrationChangeRecord, TopicRecord,
-                 RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, FeatureLevelRecord, NoOpRecord,
-                 ConfigRecord, ProducerIdsRecord, AclRecord, ClientQuotaRecord, ScramCredentialRecord, RecoveryRecord>;
+using Record = std::variant<RegisterBrokerRecord, UnregisterBrokerRecord, BrokerRegistrationChangeRecord, TopicRecord,
+                            RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, FeatureLevelRecord, NoOpRecord,
+                            ConfigRecord, ProducerIdsRecord, AclRecord, ClientQuotaRecord, ScramCredentialRecord,
+                            RecoveryRecord, WorkerIdsRecord, TermRecord, NewTermsRecord, TokenFloorRecord, PinRecord,
+                            RefusalsRecord, NodeHistoryRecord>;
 
 // "PartitionChangeRecord", for messages.
 absl::string_view RecordName(const Record& record);

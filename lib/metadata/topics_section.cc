@@ -128,6 +128,22 @@ absl::Status TopicsSection::Apply(const RecoveryRecord& record, const ImageState
   return absl::OkStatus();
 }
 
+absl::Status TopicsSection::Apply(const NewTermsRecord& record, const ImageState&, Changes* changes) {
+  const std::optional<Slot> topic = SlotOf(record.topic);
+  if (!topic || record.leader_epoch <= HighestLeaderEpoch(*this, record.topic)) {
+    return Contradiction(absl::StrCat("topic ", record.topic.ToString(), " doesn't exist, or has had the leader epoch ",
+                                      record.leader_epoch));
+  }
+  for (PartitionId id{record.topic, 0}; id.partition < topics[*topic].partition_count; ++id.partition) {
+    PartitionInfo info = partitions[topics[*topic].SlotOf(id.partition)].Unpack();
+    const int64_t elections = record.leader_epoch - std::exchange(info.leader_epoch, record.leader_epoch);
+    info.partition_epoch = static_cast<int32_t>(info.partition_epoch + elections);
+    if (absl::Status status = ChangePartition(id, info); !status.ok()) return status;
+    if (changes != nullptr) changes->partitions.push_back(id);
+  }
+  return absl::OkStatus();
+}
+
 std::optional<Slot> TopicsSection::SlotOf(const TopicId& id) {
   if (id == last_topic_ && !id.is_zero()) return last_slot_;
   const std::optional<Slot> slot = FindTopicSlot(id);

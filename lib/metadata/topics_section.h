@@ -24,7 +24,8 @@ void SortUnique(std::vector<PartitionId>& partitions);
 
 class TopicsSection final : public TopicsState {
  public:
-  using Applied = RecordTypes<TopicRecord, RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, RecoveryRecord>;
+  using Applied = RecordTypes<TopicRecord, RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, RecoveryRecord,
+                              NewTermsRecord>;
   using Written = RecordTypes<TopicRecord, PartitionRecord>;
 
   struct Changes {
@@ -54,6 +55,7 @@ class TopicsSection final : public TopicsState {
   absl::Status Apply(const PartitionRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const PartitionChangeRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const RecoveryRecord& record, const ImageState& image, Changes* changes);
+  absl::Status Apply(const NewTermsRecord& record, const ImageState& image, Changes* changes);
 
   [[nodiscard]] const MetadataDigest& digest() const { return digest_sum; }
 

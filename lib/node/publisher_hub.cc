@@ -10,12 +10,15 @@
 namespace quorate::node {
 
 void PublisherHub::CallHost(absl::string_view what, absl::FunctionRef<void()> call) {
-  const absl::Status called = host_.Run([&] { return std::string(what); },
-                                        [&] {
-                                          call();
-                                          return absl::OkStatus();
-                                        });
-  if (!called.ok()) on_exception_(called);
+  if (const absl::Status called = TryHost(what, call); !called.ok()) on_exception_(called);
+}
+
+absl::Status PublisherHub::TryHost(absl::string_view what, absl::FunctionRef<void()> call) {
+  return host_.Run([&] { return std::string(what); },
+                   [&] {
+                     call();
+                     return absl::OkStatus();
+                   });
 }
 
 uint64_t PublisherHub::Add(std::shared_ptr<MetadataPublisher> publisher) {

@@ -61,6 +61,8 @@ class PublisherHub {
 
   // Runs any other code of the host, here. `what` it is, if it throws: "a call's completion".
   void CallHost(absl::string_view what, absl::FunctionRef<void()> call);
+  // The same, but an exception is returned as an error, and halts nothing.
+  absl::Status TryHost(absl::string_view what, absl::FunctionRef<void()> call);
   // Whether the calling thread is inside of the host's code.
   [[nodiscard]] bool IsCalling() const { return host_.RunsHere(); }
 

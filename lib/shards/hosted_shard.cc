@@ -199,10 +199,10 @@ void HostedShard::Complete(const std::vector<partition::Finished>& finished) {
                                       replica_->high_watermark().value(), " of ", one.offset.value(), ", with ",
                                       info_.isr.size(), " replica(s) in sync and min.insync.replicas=", min_isr_));
     }
-    context_->CallApplication("a commit's completion",
-                              [done = std::move(completions_.extract(one.token).mapped()), result]() mutable {
-                                if (done) std::move(done)(result);
-                              });
+    context_->CallForShard(shared_from_this(), "a commit's completion",
+                           [done = std::move(completions_.extract(one.token).mapped()), result]() mutable {
+                             if (done) std::move(done)(result);
+                           });
   }
 }
 
@@ -231,6 +231,7 @@ void HostedShard::Update(const ShardTopic& topic, PartitionInfo info, std::vecto
     mutex_.AssertHeld();
     if (leads()) lease_nanos_ = absl::ToInt64Nanoseconds(topic.lease);
     min_isr_ = topic.min_isr;
+    partition_count_ = topic.partition_count;
     info_ = std::move(info);
     if (replica_ == nullptr) return absl::OkStatus();
     // Nothing may commit under one of the two changes without the other. The ELR relies on the minimum.
@@ -273,18 +274,42 @@ void HostedShard::Supersede() {
 
 // ---- The lease ----
 
-bool HostedShard::HoldsLease(absl::Duration at_least) const {
+bool HostedShard::LeaseLasts(absl::Duration at_least) const {
   const absl::Duration lease = absl::Nanoseconds(lease_nanos_.load());
   if (lease == absl::ZeroDuration()) return false;
   // The table supersedes a shard before it confirms a later barrier, so the two loads need this order.
   const Moment confirmed = context_->confirmed.Load();
-  return Moment::Earlier(confirmed, last_confirmed_.Load())
-      .IsWithin(lease - std::max(at_least, absl::ZeroDuration()), *context_->clock);
+  return Moment::Earlier(confirmed, last_confirmed_.Load()).IsWithin(lease - at_least, *context_->clock) ||
+         renewed_.Load().IsWithin(lease - at_least, *context_->clock);
+}
+
+bool HostedShard::HoldsLease(absl::Duration at_least) const {
+  if (at_least <= absl::ZeroDuration()) return LeaseLasts(absl::ZeroDuration());
+  if (!LeaseLasts(at_least)) return false;
+  const int64_t until = (context_->clock->Now() + WaitForPredecessor(at_least)).nanos();
+  int64_t known = promised_until_;
+  while (known < until && !promised_until_.compare_exchange_weak(known, until)) {
+  }
+  // The table ends the lease before it reads the promise, so one of the two sees the other.
+  return lease_nanos_ != 0;
+}
+
+Instant HostedShard::promised_until() const { return is_released_ ? Instant() : Instant::FromNanos(promised_until_); }
+
+void HostedShard::Release() {
+  is_released_ = true;
+  EndLease();
+}
+
+// An application that has seen the lease end may have dropped its work, and would never release it.
+void HostedShard::ExtendLease(Moment sent) {
+  if (LeaseLasts(absl::ZeroDuration())) renewed_.Store(sent);
 }
 
 Instant HostedShard::lease_end() const {
   const Moment confirmed = Moment::Earlier(context_->confirmed.Load(), last_confirmed_.Load());
-  return Instant::FromNanos(confirmed.monotonic) + absl::Nanoseconds(lease_nanos_.load());
+  return Instant::FromNanos(std::max(confirmed.monotonic, renewed_.Load().monotonic)) +
+         absl::Nanoseconds(lease_nanos_.load());
 }
 
 // ---- Calls of the application ----
@@ -310,8 +335,24 @@ absl::Status HostedShard::Resign() {
 }
 
 absl::Status HostedShard::ReportLostRecords() {
-  const absl::Status replicated = CheckReplicated(leads());
-  return replicated.ok() ? Withdraw("the application has reported lost records") : replicated;
+  constexpr absl::string_view kCause = "the application has reported lost records";
+  if (absl::Status replicated = CheckReplicated(leads()); !replicated.ok()) return replicated;
+  // An application may report this in each term, and each report can cause a lossy election. So it needs the backoff.
+  if (leads() && is_current_) context_->on_failure(*this, std::string(kCause));
+  return Withdraw(kCause);
+}
+
+// A shard that drains has nothing left to give up but its lease.
+absl::Status HostedShard::Fail(const absl::Status& why) {
+  const bool was_current = is_current_;
+  if (was_current) {
+    context_->on_failure(*this, std::string(why.message()));
+    if (is_replicated()) memory_->Resign("its shard has failed");
+  }
+  Supersede();
+  EndLease();
+  context_->touch(id_);
+  return was_current ? absl::OkStatus() : Superseded(Outcome::kNotApplied);
 }
 
 absl::Status HostedShard::Withdraw(absl::string_view cause) {

@@ -34,6 +34,7 @@ struct ShardTopic {
   TopicKind kind = TopicKind::kOwnership;
   absl::Duration lease;
   int32_t min_isr = 1;
+  int32_t partition_count = 1;
   friend bool operator==(const ShardTopic&, const ShardTopic&) = default;
 };
 
@@ -53,16 +54,22 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   // A replicated leader begins with this log, which has passed CheckEpochEnds.
   void Open(const EpochEnds& log);
   void OnNotice(absl::string_view bytes);
-  // Fails all that waits. The lease is renewed no more, but runs on.
+  // Fails all that waits. Barriers renew the lease no more, but it runs on.
   void Supersede();
   void EndLease() { lease_nanos_ = 0; }
+  // Like EndLease, and the application relies on no promise any more.
+  void Release();
+  // A renewal of the ending term, which was sent at `sent`, has been committed.
+  void ExtendLease(Moment sent);
+  // Until when the application may rely on an answer of HoldsLease. Final once the lease has ended.
+  [[nodiscard]] Instant promised_until() const;
   [[nodiscard]] Instant lease_end() const;
   // When the application last acknowledged, or else when the shard began.
   [[nodiscard]] Instant silent_since() const { return Instant::FromNanos(silent_since_); }
   [[nodiscard]] BrokerEpoch broker_epoch() const { return broker_epoch_; }
   [[nodiscard]] bool is_replicated() const { return topic_->kind == TopicKind::kReplicated; }
 
-  // ---- For the plane's thread ----
+  // ---- For the partition's calls ----
   // Whether the application has got this shard, and has not been told of its end.
   bool is_shown = false;
 
@@ -84,6 +91,8 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   [[nodiscard]] absl::StatusOr<std::string> Acknowledge(LogPosition end) const override;
   absl::Status Send(NodeId to, std::string message, absl::Duration timeout, Reply done) override;
   absl::Status ReportLostRecords() override;
+  absl::Status Fail(const absl::Status& why) override;
+  [[nodiscard]] int32_t partition_count() const override { return partition_count_; }
 
   // ---- broker::IsrSource ----
   void Poll(Polled done) override;
@@ -101,6 +110,7 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   absl::Status Handle(Event event);
   // Like Handle, for a call that only a replicated leader may make.
   absl::Status HandleAsLeader(Event event);
+  [[nodiscard]] bool LeaseLasts(absl::Duration at_least) const;
   [[nodiscard]] absl::Status CheckReplicated(bool as_leader) const;
   absl::Status ExtendLog(Instant now, Offset end, partition::Effects* out) QUORATE_REQUIRES(mutex_);
   [[nodiscard]] bool CanJudge(Epoch last_epoch, Offset committed) const QUORATE_REQUIRES(mutex_);
@@ -125,6 +135,11 @@ class HostedShard final : public Shard, public broker::IsrSource, public std::en
   std::atomic<int64_t> lease_nanos_{0};
   mutable std::atomic<int64_t> silent_since_{context_->clock->Now().nanos()};
   SharedMoment last_confirmed_{Moment::Always()};  // a later barrier says nothing about this shard
+  SharedMoment renewed_{Moment::Never()};          // see ExtendLease
+  mutable std::atomic<int64_t> promised_until_{0};
+  std::atomic<bool> is_released_{false};
+  // Changes only under a controller of release 0.4, which adds partitions without ending the terms.
+  std::atomic<int32_t> partition_count_{topic_->partition_count};
 
   mutable Mutex mutex_;
   PartitionInfo info_ QUORATE_GUARDED_BY(mutex_);

@@ -1,8 +1,8 @@
 // File: shards/lease.h
 //
 // The arithmetic of leases. A lease lasts from the *sending* of a read barrier whose metadata still name this owner.
-// The next owner's election commits after that barrier was sent, and the next owner waits a whole lease after it has
-// seen its election. So leases don't overlap, unless one clock runs more than a tenth faster than another.
+// The end of its term commits after that barrier was sent, and the term expires only once a node has seen its end for
+// a whole lease. So leases don't overlap, unless one clock runs more than a tenth faster than another.
 #ifndef QUORATE_SHARDS_LEASE_H_
 #define QUORATE_SHARDS_LEASE_H_
 
@@ -14,6 +14,8 @@
 #include "quorate/environment.h"
 
 namespace quorate::shards {
+
+inline constexpr int kRenewalsPerLease = 5;
 
 inline absl::Duration WaitForPredecessor(absl::Duration lease) { return lease + lease / 10; }
 

@@ -3,7 +3,6 @@
 namespace quorate::shards {
 namespace {
 
-constexpr int kRenewalsPerLease = 5;
 constexpr int kRetriesPerLease = 20;
 
 }  // namespace

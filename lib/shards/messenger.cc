@@ -91,12 +91,12 @@ void Messenger::Complete(int64_t call, absl::StatusOr<std::string> result) {
   PendingCall& pending = found.mapped();
   deadlines_.erase({pending.deadline, call});
   peers_[pending.to].call_bytes -= pending.bytes;
-  context_->CallApplication("a message's completion", [shard = std::move(pending.shard), done = std::move(pending.done),
-                                                       result = std::move(result)]() mutable {
-    // A former leader's reply must not change the log any more.
-    if (!shard->is_current()) result = Superseded(Outcome::kUnknown);
-    if (done) std::move(done)(std::move(result));
-  });
+  context_->CallForShard(pending.shard, "a message's completion",
+                         [shard = pending.shard, done = std::move(pending.done), result = std::move(result)]() mutable {
+                           // A former leader's reply must not change the log any more.
+                           if (!shard->is_current()) result = Superseded(Outcome::kUnknown);
+                           if (done) std::move(done)(std::move(result));
+                         });
 }
 
 void Messenger::ArmTimer() {

@@ -2,8 +2,8 @@
 //
 // What the parts of `shards` share (docs/internals/shards.md). A Shard keeps it alive, also beyond the node.
 //
-// There are two threads. The *table's* never runs the application's code, so leases and failures are handled while a
-// callback hangs. The *plane's* runs nothing else.
+// The *table's* thread never runs the application's code, so leases and failures are handled while a callback hangs.
+// The *plane's* threads run nothing else.
 #ifndef QUORATE_SHARDS_SHARD_CONTEXT_H_
 #define QUORATE_SHARDS_SHARD_CONTEXT_H_
 
@@ -11,49 +11,49 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
-#include "broker/broker_context.h"
 #include "broker/lent_executor.h"
 #include "broker/replication/isr_proposals.h"
+#include "broker/replication/replication_context.h"
 #include "quorate/data_plane.h"
 #include "quorate/environment.h"
 #include "shards/lease.h"
+#include "shards/plane_threads.h"
 
 namespace quorate::shards {
 
 class Messenger;
 
-// The broker's context supplies the settings of the ISR rules. Its executor is the table's, and it has no journal.
-struct ShardContext : broker::BrokerContext {
-  // Runs the application's code, and halts the node if that throws.
-  using Guard = std::function<void(absl::string_view what, absl::FunctionRef<void()> call)>;
+// The executor of the ISR rules is the table's.
+struct ShardContext : broker::ReplicationContext {
+  // Runs the application's code, and returns its exception as an error.
+  using Guard = std::function<absl::Status(absl::string_view what, absl::FunctionRef<void()> call)>;
+  using Returned = absl::AnyInvocable<void(const absl::Status& thrown) &&>;
 
-  explicit ShardContext(ExecutorFactory* executors)
-      : table_thread(executors->MakeSerial("quorate-shards")), plane_thread(executors->MakeSerial("quorate-plane")) {}
+  ShardContext(ExecutorFactory* executors, Clock* plane_clock, int threads_max)
+      : table_thread(executors->MakeSerial("quorate-shards")),
+        plane_threads(executors, plane_clock, &table_thread, threads_max) {}
 
-  // Posts a task of the application's. `what` is a literal.
-  void CallApplication(absl::string_view what, Task task) {
-    plane_thread.Post([this, what, task = std::move(task)]() mutable {
-      call_began = clock->Now().nanos();
-      // The task is destroyed inside the guard, because it may hold the last reference to the node.
-      guard(what, [&] { std::exchange(task, nullptr)(); });
-      call_began = INT64_MAX;
-    });
-  }
+  // Posts a task of the application's. `returned` follows on the same thread, unless an exception halts the node.
+  void CallApplication(const PlaneCall& call, Task task, Returned returned = nullptr);
+  // The same, for a task whose exception fails `shard`. `what` is a literal.
+  void CallForShard(const ShardPtr& shard, absl::string_view what, Task task);
 
   broker::LentExecutor table_thread;
-  broker::LentExecutor plane_thread;
+  PlaneThreads plane_threads;
+  bool fails_shards = false;  // NodeOptions::data_plane_fails_shards
   Guard guard;
   std::weak_ptr<broker::IsrProposals> proposals;
   std::weak_ptr<Messenger> messenger;
-  std::function<void(const PartitionId&)> touch;  // has the table look at the partition again
+  std::function<void(const PartitionId&)> touch;                    // has the table look at the partition again
+  std::function<void(const Shard&, std::string cause)> on_failure;  // tells the table, before the shard ends
   // When the newest read barrier was sent whose metadata the table has acted on. All leases count from then.
   SharedMoment confirmed{Moment::Never()};
   std::atomic<int64_t> renewals{0};
-  std::atomic<int64_t> call_began{INT64_MAX};  // of the application's running call
 };
 
 // The errors of the public calls.

@@ -4,14 +4,16 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "config/topic_settings.h"
 #include "controller/configs.h"
+#include "metadata/image_state.h"
 #include "quorate/status.h"
 
 namespace quorate::shards {
 namespace {
 
 constexpr int kTouchedPerSlice = 500;
+constexpr size_t kListedProblemsMax = 10;
+constexpr char kPlaneStuck[] = "data_plane_stuck";
 constexpr absl::Duration kHandOverPoll = absl::Milliseconds(2);
 // The manual asks a follower for an acknowledgement about every second.
 constexpr absl::Duration kFollowerSilenceMin = absl::Seconds(2);
@@ -21,13 +23,14 @@ constexpr absl::Duration kFollowerSilenceMin = absl::Seconds(2);
 ShardTable::ShardTable(Parts parts)
     : parts_(std::move(parts)),
       context_([this] {
-        auto context = std::make_shared<ShardContext>(parts_.executors);
+        auto context = std::make_shared<ShardContext>(parts_.executors, parts_.clock, parts_.threads_max);
         context->options = parts_.options;
         context->clock = parts_.clock;
         context->executor = &context->table_thread;
         context->log_sink = parts_.log_sink;
         context->on_broken = parts_.halt;
         context->guard = parts_.guard;
+        context->fails_shards = parts_.fails_shards;
         return context;
       }()),
       proposals_(broker::IsrProposals::Make(context_, parts_.controller)),
@@ -46,6 +49,14 @@ std::shared_ptr<ShardTable> ShardTable::Make(Parts parts) {
   table->context_->touch = [weak = table->weak_from_this()](const PartitionId& id) {
     if (const auto own = weak.lock()) own->Post([id](ShardTable& self) { self.Touch(id); });
   };
+  table->context_->on_failure = [weak = table->weak_from_this()](const Shard& shard, std::string cause) {
+    const std::shared_ptr<ShardTable> own = weak.lock();
+    if (own == nullptr) return;
+    own->Post([id = shard.id(), topic = shard.topic(), term = shard.leads() ? shard.token() : ShardFailures::kNoTerm,
+               cause = std::move(cause)](ShardTable& self) { self.failures_.OnFailed(id, topic, term, cause); });
+  };
+  table->keeper_ = std::make_shared<TermKeeper>(table->context_, table->parts_.requests,
+                                                std::bind_front(&ShardTable::FindUse, table.get()));
   return table;
 }
 
@@ -67,12 +78,14 @@ void ShardTable::SetBrokerEpoch(BrokerEpoch registered, BrokerEpoch leading) {
   Post([registered](ShardTable& self) {
     self.wanted_epoch_ = registered;
     self.CheckRegistration();
+    self.CheckTerms();
   });
 }
 
 void ShardTable::OnImage(MetadataImagePtr image, const MetadataDelta& delta) {
   image_ = std::move(image);
   CheckRegistration();
+  CheckTerms();
   if (epoch_ == kNoBrokerEpoch) return;
   // The cluster's min.insync.replicas, and the end of an unconfirmed recovery, concern all topics.
   if (delta.everything || delta.features_changed || std::ranges::count(delta.broker_configs, kNoNode) > 0) {
@@ -83,7 +96,10 @@ void ShardTable::OnImage(MetadataImagePtr image, const MetadataDelta& delta) {
   for (const TopicId& topic : delta.topic_configs) ReadTopic(topic);
   if (!delta.topics_deleted.empty() || !delta.topic_configs.empty()) NoteShortestLease();
   for (const PartitionId& id : delta.partitions) {
-    if (topics_.contains(id.topic)) Touch(id);
+    const auto topic = topics_.find(id.topic);
+    if (topic == topics_.end()) continue;
+    if (id.partition >= topic->second.settings->partition_count) ReadTopic(id.topic);
+    Touch(id);
   }
   if (!delta.brokers.empty()) {
     for (const auto& [id, entry] : entries_) {
@@ -108,6 +124,14 @@ void ShardTable::CheckRegistration() {
   TouchAll();
 }
 
+void ShardTable::CheckTerms() {
+  const TermKeeper::Freed freed = keeper_->OnImage(image_, epoch_);
+  for (const PartitionId& id : freed.partitions) {
+    if (entries_.contains(id)) Touch(id);
+  }
+  for (const TopicId& topic : freed.topics) TouchTopic(topic);
+}
+
 void ShardTable::ReadTopic(const TopicId& id) {
   const TopicKind kind = image_->KindOf(id);
   if (kind == TopicKind::kRecords) {
@@ -115,8 +139,8 @@ void ShardTable::ReadTopic(const TopicId& id) {
     return;
   }
   ShardTopic now{std::string(image_->FindTopic(id)->name), kind,
-                 absl::Milliseconds(config::Resolve({.topic = &image_->TopicConfigs(id)}).lease_ms),
-                 static_cast<int32_t>(controller::MinIsrOf(*image_, id))};
+                 absl::Milliseconds(metadata::LeaseMsIn(image_->TopicConfigs(id))),
+                 static_cast<int32_t>(controller::MinIsrOf(*image_, id)), image_->FindTopic(id)->partition_count};
   std::shared_ptr<const ShardTopic>& known = topics_[id].settings;
   if (known != nullptr && *known == now) return;
   known = std::make_shared<const ShardTopic>(std::move(now));
@@ -133,14 +157,14 @@ void ShardTable::ReadAllTopics() {
 }
 
 void ShardTable::FindStrays() {
-  context_->CallApplication("the data plane's ListLogs", [self = shared_from_this(), epoch = epoch_] {
+  context_->CallApplication({.what = "the data plane's ListLogs"}, [self = shared_from_this(), epoch = epoch_] {
     if (self->is_abandoned_ || self->is_stopped_) return;
     self->Post([stored = self->parts_.plane->ListLogs(), epoch](ShardTable& table) {
       for (const PartitionId& id : stored) {
         if (table.epoch_ != epoch || table.entries_.contains(id)) continue;
         const std::optional<PartitionInfo> info = table.image_->FindPartition(id.topic, id.partition);
         if (info.has_value() && info->HasReplica(table.parts_.options.self)) continue;
-        table.context_->CallApplication("the data plane's OnStray", [own = table.shared_from_this(), id] {
+        table.context_->CallApplication({id, "the data plane's OnStray"}, [own = table.shared_from_this(), id] {
           if (!own->is_abandoned_) own->parts_.plane->OnStray(id);
         });
       }
@@ -272,13 +296,31 @@ void ShardTable::Read(const PartitionId& id, const PartitionInfo& /*partition*/,
 // ---- The node ----
 
 bool ShardTable::IsStuck() {
-  const int64_t began = context_->call_began;
-  const bool is_stuck = began != INT64_MAX && parts_.clock->Now() - Instant::FromNanos(began) > parts_.stall_max;
+  const PlaneThreads::Overdue overdue = context_->plane_threads.FindOverdue(parts_.stall_max);
+  const bool is_stuck = parts_.fails_shards ? overdue.take_all_threads : !overdue.calls.empty();
+  for (const PlaneCall& call : overdue.calls) {
+    const std::string cause =
+        absl::StrCat(call.what, " hasn't returned within ", absl::FormatDuration(parts_.stall_max + call.extra_time));
+    if (is_stuck) {
+      problems_.Raise({.kind = kPlaneStuck,
+                       .message = absl::StrCat("node ", parts_.options.self.value(), " is fenced because ", cause),
+                       .remedy = "Restart the application, or raise data_plane_stall"});
+    } else {
+      Post([id = call.id, cause](ShardTable& self) { self.FailPartition(id, absl::DeadlineExceededError(cause)); });
+    }
+  }
   if (is_stuck_.exchange(is_stuck) == is_stuck) return is_stuck;
+  if (!is_stuck) problems_.Clear(kPlaneStuck);
   parts_.log_sink->Write(is_stuck ? LogLevel::kError : LogLevel::kInfo, "shards",
                          is_stuck ? "event=data_plane_stuck effect=\"this broker is fenced until the call returns\""
                                   : "event=data_plane_returned");
   return is_stuck;
+}
+
+std::vector<HealthProblem> ShardTable::Problems() const {
+  std::vector<HealthProblem> problems = problems_.List();
+  problems.resize(std::min(problems.size(), kListedProblemsMax));
+  return problems;
 }
 
 void ShardTable::CollectMetrics(MetricsBuilder* out) const {
@@ -301,6 +343,7 @@ void ShardTable::AwaitHandOvers(Instant deadline, absl::AnyInvocable<void(absl::
 
 void ShardTable::CheckShutdownWaits() {
   const bool is_over = touched_.empty() && !messenger_->has_releases() && led_ == 0 &&
+                       !image_->state().terms().AwaitsReleaseBy(parts_.options.self, epoch_) &&
                        std::ranges::none_of(entries_, [](const auto& one) { return one.second.claim.has_value(); });
   const Instant now = parts_.clock->Now();
   for (ShutdownWait& wait : std::exchange(shutdown_waits_, {})) {
@@ -326,6 +369,7 @@ void ShardTable::Stop() {
 }
 
 void ShardTable::Close() {
+  keeper_->OnImage(image_, kNoBrokerEpoch);
   renewer_->SetShortestLease(absl::InfiniteDuration());
   for (auto& [id, entry] : entries_) {
     if (entry.shard == nullptr) continue;
@@ -335,7 +379,7 @@ void ShardTable::Close() {
   messenger_->Stop();
   for (auto& [id, entry] : std::exchange(entries_, {})) {
     if (entry.shard == nullptr) continue;
-    context_->CallApplication("the data plane's OnLost",
+    context_->CallApplication({id, "the data plane's OnLost"},
                               [self = shared_from_this(), shard = entry.shard] { self->SayLost(shard); });
   }
   claimed_ = led_ = followed_ = 0;
@@ -354,6 +398,7 @@ void ShardTable::Reconcile(const PartitionId& id) {
   const PartitionInfo* const info = known.has_value() && known->HasReplica(self) ? &*known : nullptr;
   const bool is_replicated = info != nullptr && topic->second.settings->kind == TopicKind::kReplicated;
   const bool is_needed = is_replicated || (info != nullptr && info->leader == self);
+  failures_.Update(id, is_needed ? info : nullptr, is_replicated);
   const auto found = is_needed ? entries_.try_emplace(id).first : entries_.find(id);
   if (found == entries_.end()) return;
   Entry& entry = found->second;
@@ -372,7 +417,7 @@ void ShardTable::Reconcile(const PartitionId& id) {
   if (!entry.is_calling) TakeStep(id, entry, info);
   SendReleases(id, entry);
   const bool is_empty = entry.shard == nullptr && !entry.is_calling && !entry.has_log && entry.former_claims.empty();
-  if (!is_needed && is_empty) entries_.erase(found);
+  if (!is_needed && is_empty && entry.promised_until <= parts_.clock->Now()) entries_.erase(found);
 }
 
 // Here `info` is also given if this node is no replica, because it names the successor.
@@ -386,14 +431,40 @@ void ShardTable::UpdateClaim(const PartitionId& id, Entry& entry, const Partitio
     entry.early.clear();
     // An epoch that this node has missed may have had an owner, for whom it can't speak.
     if (info != nullptr && info->leader_epoch == ended.epoch + 1) ended.successor = info->leader;
-    if (ended.successor != kNoNode && lease > absl::ZeroDuration()) entry.former_claims.push_back(ended);
+    const metadata::TermsSection& terms = image_->state().terms();
+    const metadata::TermRecord* const term = terms.ending().Find(metadata::TermId{id, ended.epoch});
+    const bool tells_successor = !terms.is_in_use() || (term != nullptr && term->inherited);
+    if (tells_successor && ended.successor != kNoNode && lease > absl::ZeroDuration())
+      entry.former_claims.push_back(ended);
   }
   if (!leads || entry.claim.has_value()) return;
   const bool has_predecessor = info->leader_epoch > 0 && lease > absl::ZeroDuration();
   const Instant free_at = has_predecessor ? parts_.clock->Now() + WaitForPredecessor(lease) : Instant();
   entry.claim = Claim{info->leader_epoch, free_at};
   ++claimed_;
-  if (has_predecessor) TouchAt(free_at, id);
+  if (has_predecessor && !image_->state().terms().is_in_use()) TouchAt(free_at, id);
+}
+
+// Whether the entry has a claim, and no earlier owner of its keys can hold a lease.
+bool ShardTable::IsFree(const PartitionId& id, const Entry& entry) const {
+  if (!entry.claim.has_value()) return false;
+  const metadata::TermsSection& terms = image_->state().terms();
+  return terms.is_in_use() ? !terms.Blocks(entry.topic->name, id) : entry.claim->free_at <= parts_.clock->Now();
+}
+
+// The partition may still be in the queue. But image_ lists the term as ending, so no shard of it begins any more.
+TermKeeper::Use ShardTable::FindUse(const metadata::TermRecord& term) const {
+  const auto found = entries_.find(term.id.partition);
+  if (found == entries_.end()) return {term.inherited ? Instant::Infinite() : Instant()};
+  const Entry& entry = found->second;
+  if (term.inherited) {
+    if (entry.claim.has_value() && entry.claim->epoch - 1 == term.id.epoch) return {entry.claim->free_at};
+    return {};
+  }
+  if (entry.shard == nullptr || entry.shard->token() != term.id.epoch) return {entry.promised_until};
+  const bool drains =
+      entry.hands_over && parts_.clock->Now() < entry.drain_end && entry.shard->HoldsLease(absl::ZeroDuration());
+  return {.draining = drains ? entry.shard : nullptr};
 }
 
 void ShardTable::UpdateShard(Entry& entry, const PartitionInfo* info) {
@@ -453,26 +524,50 @@ void ShardTable::TakeStep(const PartitionId& id, Entry& entry, const PartitionIn
     // After a recovery, the restored metadata may lack what was assigned later.
     if (!entry.has_log || image_->has_unconfirmed_recovery()) return;
     entry.has_log = false;
-    return CallPlane(id, entry, "the data plane's OnRemoved", [this, id] { parts_.plane->OnRemoved(id); });
+    return CallPlane({id, "the data plane's OnRemoved"}, entry, [this, id] { parts_.plane->OnRemoved(id); });
   }
   if (!entry.reads.empty()) return ReadLog(id, entry, *info);
   // A follower would begin a new log, which a restart couldn't tell from the one that has earned the place.
-  if (entry.resigns) return;
-  const bool acquires = entry.claim.has_value() && entry.claim->free_at <= parts_.clock->Now() && HasLease(id.topic);
+  if (entry.resigns || !failures_.MayBegin(id)) return;
+  const bool acquires = IsFree(id, entry) && HasLease(id.topic);
   const bool follows =
       entry.topic->kind == TopicKind::kReplicated && info->leader != kNoNode && info->leader != parts_.options.self;
   if (acquires || follows) BeginShard(id, entry, *info);
 }
 
-void ShardTable::CallPlane(const PartitionId& id, Entry& entry, absl::string_view what, Task call) {
+void ShardTable::CallPlane(const PlaneCall& call, Entry& entry, Task task, AfterCall then) {
   entry.is_calling = true;
-  context_->CallApplication(what, [self = shared_from_this(), id, call = std::move(call)]() mutable {
-    if (!self->is_abandoned_) std::move(call)();
-    self->Post([id](ShardTable& table) {
-      table.entries_.at(id).is_calling = false;
+  Task guarded = [self = shared_from_this(), task = std::move(task)]() mutable {
+    if (!self->is_abandoned_) std::move(task)();
+  };
+  auto returned = [self = shared_from_this(), id = call.id, shard = entry.shard,
+                   then = std::move(then)](const absl::Status& thrown) mutable {
+    // The shard fails here, before the next of its messages is delivered.
+    if (!thrown.ok() && shard != nullptr) shard->Fail(thrown).IgnoreError();
+    self->Post([id, thrown, then = std::move(then)](ShardTable& table) mutable {
+      Entry& called = table.entries_.at(id);
+      called.is_calling = false;
+      if (!thrown.ok() && called.shard == nullptr) table.FailPartition(id, thrown);
+      if (then) std::move(then)(called, !thrown.ok());
       table.Reconcile(id);
     });
-  });
+  };
+  context_->CallApplication(call, std::move(guarded), std::move(returned));
+}
+
+// A call about the partition hangs, or has failed. Its shard may be over, and the node may have been elected again.
+void ShardTable::FailPartition(const PartitionId& id, const absl::Status& why) {
+  const auto found = entries_.find(id);
+  if (found == entries_.end()) return;
+  Entry& entry = found->second;
+  if (entry.shard != nullptr) entry.shard->Fail(why).IgnoreError();
+  if (entry.claim.has_value() && entry.memory != nullptr) entry.memory->Resign("its shard can't begin");
+  failures_.OnFailed(id, entry.topic->name, entry.claim.has_value() ? entry.claim->epoch : ShardFailures::kNoTerm,
+                     why.message());
+  // The reports of other partitions travel in the same request.
+  for (Done& read : std::exchange(entry.reads, {})) std::move(read)(std::nullopt);
+  for (Done& read : std::exchange(entry.begun_reads, {})) std::move(read)(std::nullopt);
+  Touch(id);
 }
 
 // ---- Beginning ----
@@ -482,9 +577,10 @@ std::optional<std::optional<EpochEnds>> ShardTable::DescribeLog(const PartitionI
   std::optional<EpochEnds> log = parts_.plane->DescribeLog(id);
   const absl::Status valid = log.has_value() ? CheckEpochEnds(*log, epoch_end) : absl::OkStatus();
   if (valid.ok()) return std::make_optional(std::move(log));
-  parts_.halt(
+  const absl::Status why =
       MakeError(Reason::kCorruption, Outcome::kNotApplied,
-                absl::StrCat("the data plane's log of ", topic, "-", id.partition, " is invalid: ", valid.message())));
+                absl::StrCat("the data plane's log of ", topic, "-", id.partition, " is invalid: ", valid.message()));
+  parts_.fails_shards ? Post([id, why](ShardTable& self) { self.FailPartition(id, why); }) : parts_.halt(why);
   return std::nullopt;
 }
 
@@ -515,31 +611,37 @@ void ShardTable::BeginShard(const PartitionId& id, Entry& entry, const Partition
   ++(shard->leads() ? led_ : followed_);
   if (entry.claim.has_value()) entry.claim->may_release = false;
   UpdateShard(entry, &info);
-  CallPlane(id, entry, shard->leads() ? "the data plane's OnAcquired" : "the data plane's OnFollow",
-            [this, shard, memory = entry.memory, was_silent = std::exchange(entry.was_silent, false)] {
-              if (!shard->is_current() || (memory != nullptr && !OpenLog(shard, *memory, was_silent))) return;
-              shard->is_shown = true;
-              shard->leads() ? parts_.plane->OnAcquired(shard) : parts_.plane->OnFollow(shard);
+  Task begin = [this, shard, memory = entry.memory, was_silent = std::exchange(entry.was_silent, false)] {
+    if (!shard->is_current() || (memory != nullptr && !OpenLog(shard, *memory, was_silent))) return;
+    shard->is_shown = true;
+    shard->leads() ? parts_.plane->OnAcquired(shard) : parts_.plane->OnFollow(shard);
+  };
+  CallPlane({id, shard->leads() ? "the data plane's OnAcquired" : "the data plane's OnFollow"}, entry, std::move(begin),
+            [this](Entry& begun, bool /*has_thrown*/) {
+              if (begun.shard->is_current()) failures_.OnBegun(*begun.shard);
             });
   for (Delivery& delivery : std::exchange(entry.early, {})) Deliver(shard, std::move(delivery));
 }
 
 void ShardTable::Deliver(const std::shared_ptr<HostedShard>& shard, Delivery delivery) {
-  context_->CallApplication(
-      "the data plane's OnMessage", [self = shared_from_this(), shard, delivery = std::move(delivery)]() mutable {
-        if (self->is_abandoned_ || !shard->is_shown || !shard->is_current()) return;
-        self->parts_.plane->OnMessage(shard, delivery.from, delivery.message, std::move(delivery.reply));
-      });
+  context_->CallForShard(shard, "the data plane's OnMessage",
+                         [self = shared_from_this(), shard, delivery = std::move(delivery)]() mutable {
+                           if (self->is_abandoned_ || !shard->is_shown || !shard->is_current()) return;
+                           self->parts_.plane->OnMessage(shard, delivery.from, delivery.message,
+                                                         std::move(delivery.reply));
+                         });
 }
 
 void ShardTable::ReadLog(const PartitionId& id, Entry& entry, const PartitionInfo& info) {
-  CallPlane(id, entry, "the data plane's DescribeLog",
-            [this, id, topic = entry.topic, epoch = info.leader_epoch, memory = entry.memory,
-             reads = std::exchange(entry.reads, {})]() mutable {
-              const auto described = DescribeLog(id, topic->name, int64_t{epoch} + 1);
-              if (!described.has_value()) return;
-              const std::optional<Reading> reading = memory->Report(epoch, *described);
-              for (Done& read : reads) std::move(read)(reading);
+  entry.begun_reads = std::exchange(entry.reads, {});
+  const auto reading = std::make_shared<std::optional<Reading>>();
+  Task describe = [this, id, topic = entry.topic, epoch = info.leader_epoch, memory = entry.memory, reading] {
+    const auto described = DescribeLog(id, topic->name, int64_t{epoch} + 1);
+    if (described.has_value()) *reading = memory->Report(epoch, *described);
+  };
+  CallPlane({id, "the data plane's DescribeLog"}, entry, std::move(describe),
+            [reading](Entry& own, bool /*has_thrown*/) {
+              for (Done& read : std::exchange(own.begun_reads, {})) std::move(read)(*reading);
             });
 }
 
@@ -549,41 +651,49 @@ void ShardTable::SayLost(const std::shared_ptr<HostedShard>& shard) {
   if (std::exchange(shard->is_shown, false) && !is_abandoned_) parts_.plane->OnLost(shard);
 }
 
-void ShardTable::EndShard(const PartitionId& id, Entry& entry) {
+void ShardTable::HandOver(const PartitionId& id, Entry& entry) {
   const std::shared_ptr<HostedShard> shard = entry.shard;
-  if (shard->HoldsLease(absl::ZeroDuration())) {
-    if (std::exchange(entry.hands_over, true)) return;
-    TouchAt(shard->lease_end(), id);
-    Task release = [weak = weak_from_this(), shard] {
-      shard->EndLease();
-      const std::shared_ptr<ShardTable> self = weak.lock();
-      if (self == nullptr) return;
-      self->Post([shard](ShardTable& table) {
-        const auto found = table.entries_.find(shard->id());
-        if (found == table.entries_.end()) return;
-        for (Claim& claim : found->second.former_claims) claim.may_release |= claim.epoch == shard->token();
-        table.Reconcile(shard->id());
-      });
-    };
-    return CallPlane(id, entry, "the data plane's OnHandOver", [this, shard, release = std::move(release)]() mutable {
-      if (!shard->is_shown) return std::move(release)();
-      // The lease may have run out while this call waited behind a slow one.
-      if (shard->HoldsLease(absl::ZeroDuration())) parts_.plane->OnHandOver(shard, std::move(release));
-    });
-  }
-  shard->EndLease();
-  // The entry keeps the shard until the application has been told, so that no release precedes OnLost.
-  entry.is_calling = true;
-  context_->CallApplication("the data plane's OnLost", [self = shared_from_this(), shard] {
-    self->SayLost(shard);
+  if (const Instant end = shard->lease_end(); std::exchange(entry.lease_timer, end) != end) TouchAt(end, id);
+  if (std::exchange(entry.hands_over, true)) return;
+  entry.drain_end = parts_.clock->Now() + parts_.drain_max;
+  keeper_->Wake();
+  Task release = [weak = weak_from_this(), shard] {
+    shard->Release();
+    const std::shared_ptr<ShardTable> self = weak.lock();
+    if (self == nullptr) return;
     self->Post([shard](ShardTable& table) {
-      Entry& ended = table.entries_.at(shard->id());
-      ended.is_calling = false;
-      ended.shard.reset();
-      --(shard->leads() ? table.led_ : table.followed_);
+      const auto found = table.entries_.find(shard->id());
+      if (found == table.entries_.end()) return;
+      for (Claim& claim : found->second.former_claims) claim.may_release |= claim.epoch == shard->token();
       table.Reconcile(shard->id());
     });
-  });
+  };
+  CallPlane({id, "the data plane's OnHandOver", parts_.drain_max}, entry,
+            [this, shard, release = std::move(release)]() mutable {
+              if (!shard->is_shown) return std::move(release)();
+              // The lease may have run out while this call waited behind a slow one.
+              shard->HoldsLease(absl::ZeroDuration()) ? parts_.plane->OnHandOver(shard, std::move(release))
+                                                      : shard->EndLease();
+            });
+}
+
+void ShardTable::EndShard(const PartitionId& id, Entry& entry) {
+  const std::shared_ptr<HostedShard> shard = entry.shard;
+  if (shard->HoldsLease(absl::ZeroDuration())) return HandOver(id, entry);
+  shard->EndLease();
+  // The entry keeps the shard until the application has been told, so that no release precedes OnLost.
+  AfterCall forget = [this, shard](Entry& ended, bool has_thrown) {
+    ended.shard.reset();
+    --(shard->leads() ? led_ : followed_);
+    // After an exception, the application may not have stopped its work.
+    const Instant now = parts_.clock->Now();
+    const Instant until = has_thrown ? now + WaitForPredecessor(ended.topic->lease) : shard->promised_until();
+    ended.promised_until = std::max(ended.promised_until, until);
+    if (until > now) TouchAt(until, shard->id());
+    keeper_->Wake();
+  };
+  CallPlane(
+      {id, "the data plane's OnLost"}, entry, [this, shard] { SayLost(shard); }, std::move(forget));
 }
 
 void ShardTable::SendReleases(const PartitionId& id, Entry& entry) {
@@ -614,6 +724,7 @@ void ShardTable::OnReleased(const PartitionId& id, int32_t epoch) {
   };
   if (std::optional<Claim>& claim = found->second.claim; claim.has_value()) free(*claim);
   std::ranges::for_each(found->second.former_claims, free);
+  keeper_->Wake();
   Touch(id);
 }
 

@@ -7,7 +7,8 @@
 // stuck application makes no queue grow.
 //
 // A *claim* is one leader epoch in which the metadata name this node. It is *free* once no earlier owner can hold a
-// lease: after a wait, or when the owner of the epoch before has released its own claim.
+// lease, which the metadata's ending terms say (term_keeper.h). Below kQuorateVersionClusterMembers it is free after a
+// wait, or when the owner of the epoch before has sent the release of its own claim.
 //
 // Thread-safe. All state lives on the table's thread.
 #ifndef QUORATE_SHARDS_SHARD_TABLE_H_
@@ -31,6 +32,8 @@
 #include "shards/hosted_shard.h"
 #include "shards/lease_renewer.h"
 #include "shards/messenger.h"
+#include "shards/shard_failures.h"
+#include "shards/term_keeper.h"
 
 namespace quorate::shards {
 
@@ -39,7 +42,11 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   // `plane` must stay valid until EndPlane has returned, and the other pointers until EndTable has.
   struct Parts {
     broker::ReplicasOptions options;
-    absl::Duration stall_max;  // NodeOptions::data_plane_stall
+    absl::Duration stall_max;   // NodeOptions::data_plane_stall
+    absl::Duration drain_max;   // NodeOptions::data_plane_drain
+    int threads_max = 1;        // NodeOptions::data_plane_threads
+    bool fails_shards = false;  // NodeOptions::data_plane_fails_shards
+    requests::Requests* requests = nullptr;
     DataPlane* plane = nullptr;
     Clock* clock = nullptr;
     Random* random = nullptr;
@@ -64,8 +71,11 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   void OnControllerChanged() { proposals_->OnControllerChanged(); }
   void Receive(wire::ShardMessagesRequest request, Verdicts respond);
 
-  // Whether a call of the application has taken too long.
+  // Whether calls that have taken too long keep the whole data plane from serving. Otherwise their shards fail. Call it
+  // regularly.
   bool IsStuck();
+  // The first few of the data plane's present problems.
+  [[nodiscard]] std::vector<HealthProblem> Problems() const;
   void CollectMetrics(MetricsBuilder* out) const;
   // Runs `done` once, when the application has released all that the controller has moved away.
   void AwaitHandOvers(Instant deadline, absl::AnyInvocable<void(absl::Status) &&> done);
@@ -75,7 +85,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   // Ends all shards, without blocking. The other two follow in this order, and each waits for its thread.
   void Stop();
   void EndTable() { context_->table_thread.End(); }
-  void EndPlane() { context_->plane_thread.End(); }
+  void EndPlane() { context_->plane_threads.End(); }
 
   // ---- LogSource ----
   [[nodiscard]] TopicKind kind() const override { return TopicKind::kReplicated; }
@@ -85,7 +95,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
  private:
   struct Claim {
     int32_t epoch = 0;
-    Instant free_at;
+    Instant free_at;  // this and the rest matter only for terms that the metadata don't list
     // The application doesn't rely on the claim's lease: it has never had a shard of it, or has released that.
     bool may_release = true;
     NodeId successor = kNoNode;  // the leader of the next epoch, once this one is over
@@ -107,9 +117,14 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
     bool resigns = false;               // as the reporter knows it
     bool was_silent = false;            // the next shard begins with a check of the log
     Instant silence_timer;              // when the last one that was set fires
+    Instant drain_end;                  // until then, the lease of a shard that hands over is renewed
+    Instant lease_timer;                // like silence_timer, for the end of that lease
+    Instant promised_until;             // the application may rely on the lease of a shard that has ended
     std::vector<Done> reads;            // wait until the log has no shard
+    std::vector<Done> begun_reads;      // wait for the running DescribeLog
     std::vector<Delivery> early;        // messages that wait for the shard of `claim`
   };
+  using AfterCall = absl::AnyInvocable<void(Entry&, bool has_thrown) &&>;
   struct Topic {
     std::shared_ptr<const ShardTopic> settings;
     bool has_lease = false;  // when it was last checked
@@ -126,6 +141,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   // ---- Finding work ----
   void OnImage(MetadataImagePtr image, const MetadataDelta& delta);
   void CheckRegistration();
+  void CheckTerms();
   void ReadTopic(const TopicId& id);
   void ReadAllTopics();
   void NoteShortestLease();
@@ -148,15 +164,19 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   void UpdateResignation(const PartitionId& id, Entry& entry, const PartitionInfo* info);
   void TakeStep(const PartitionId& id, Entry& entry, const PartitionInfo* info);
   void EndShard(const PartitionId& id, Entry& entry);
+  void HandOver(const PartitionId& id, Entry& entry);
+  [[nodiscard]] bool IsFree(const PartitionId& id, const Entry& entry) const;
+  [[nodiscard]] TermKeeper::Use FindUse(const metadata::TermRecord& term) const;
+  void FailPartition(const PartitionId& id, const absl::Status& why);
   void BeginShard(const PartitionId& id, Entry& entry, const PartitionInfo& info);
   void ReadLog(const PartitionId& id, Entry& entry, const PartitionInfo& info);
   void SendReleases(const PartitionId& id, Entry& entry);
   void OnReleased(const PartitionId& id, int32_t epoch);
   void Deliver(const std::shared_ptr<HostedShard>& shard, Delivery delivery);
-  // Touches the partition once `call` has returned.
-  void CallPlane(const PartitionId& id, Entry& entry, absl::string_view what, Task call);
+  // Once `task` has returned or thrown, the table's thread runs `then`, and looks at the partition again.
+  void CallPlane(const PlaneCall& call, Entry& entry, Task task, AfterCall then = nullptr);
   bool HasLease(const TopicId& topic);
-  // On the plane's thread. The outer nullopt means that the description is invalid, and the node halts.
+  // On the plane's thread. The outer nullopt means that the description is invalid, which counts as an exception.
   std::optional<std::optional<EpochEnds>> DescribeLog(const PartitionId& id, const std::string& topic,
                                                       int64_t epoch_end);
   // On the plane's thread. Returns false if the application must not get the shard.
@@ -168,6 +188,9 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   const std::shared_ptr<broker::IsrProposals> proposals_;
   const std::shared_ptr<Messenger> messenger_;
   std::shared_ptr<LeaseRenewer> renewer_;
+  std::shared_ptr<TermKeeper> keeper_;
+  ProblemList problems_{parts_.clock, parts_.log_sink};
+  ShardFailures failures_{context_, &problems_};
   std::weak_ptr<node::LogReporter> reporter_;
   std::atomic<bool> is_stopped_{false};
   std::atomic<bool> is_abandoned_{false};

@@ -15,21 +15,9 @@
 namespace quorate::shards_test {
 namespace {
 
-constexpr char kShortLease[] = "600";
-constexpr char kEndlessLease[] = "600000";
-
-NewTopic Jobs(int32_t partitions, const char* lease, int16_t replicas = 1) {
-  return {"jobs", partitions, replicas, {}, {{"quorate.data.plane", "ownership"}, {"quorate.lease.ms", lease}}};
-}
-
 absl::Status Configure(AdminClient& admin, const std::string& topic, const std::string& key, const std::string& value) {
   const auto results = admin.AlterConfigs(
       {{{ConfigResource::Type::kTopic, topic}, {{key, ConfigChange::Operation::kSet, value}}}}, false);
-  return results.ok() ? results->front().status : results.status();
-}
-
-absl::Status Move(AdminClient& admin, int32_t partition, int to) {
-  const auto results = admin.AlterReassignments({{{"jobs", partition}, std::vector{NodeId(to)}}}, true);
   return results.ok() ? results->front().status : results.status();
 }
 

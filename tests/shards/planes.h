@@ -28,9 +28,22 @@ inline void RequireOk(const absl::Status& status) {
   REQUIRE(status.ok());
 }
 
+inline constexpr char kShortLease[] = "600";
+inline constexpr char kEndlessLease[] = "600000";
+
+inline NewTopic Jobs(int32_t partitions, const char* lease, int16_t replicas = 1) {
+  return {"jobs", partitions, replicas, {}, {{"quorate.data.plane", "ownership"}, {"quorate.lease.ms", lease}}};
+}
+
+inline absl::Status Move(AdminClient& admin, int32_t partition, int to) {
+  const auto results = admin.AlterReassignments({{{"jobs", partition}, std::vector{NodeId(to)}}}, true);
+  return results.ok() ? results->front().status : results.status();
+}
+
 // The callbacks may be changed only through Planes::Change. They run without its lock.
 struct Behavior {
   std::function<void(int node)> on_acquired = [](int) {};
+  std::function<void(const ShardPtr&)> on_shard = [](const ShardPtr&) {};  // in OnAcquired, before ShardOf has it
   std::function<void(Task)> on_hand_over = [](Task release) { std::move(release)(); };
   std::function<void(const std::string&, Shard::Reply)> on_message = [](const std::string&, Shard::Reply) {};
   std::map<int, std::optional<EpochEnds>> logs;  // by node, for all its partitions
@@ -94,14 +107,13 @@ class Planes {
 
     void OnAcquired(const ShardPtr& shard) override {
       const Behavior before = behavior();  // a test may change it as soon as it sees the shard
+      CountOverlaps(*shard);
+      before.on_shard(shard);
       OnFollow(shard);
       before.on_acquired(id_);
     }
     void OnFollow(const ShardPtr& shard) override {
       const std::lock_guard lock(all_->mutex_);
-      for (const auto& [place, other] : all_->shards_) {
-        if (shard->leads() && other->id() == shard->id() && other->HoldsLease()) ++all_->overlaps_;
-      }
       all_->shards_[{id_, shard->id().partition}] = shard;
     }
     void OnHandOver(const ShardPtr& /*shard*/, Task release) override { behavior().on_hand_over(std::move(release)); }
@@ -120,6 +132,12 @@ class Planes {
     }
 
    private:
+    void CountOverlaps(const Shard& acquired) {
+      const std::lock_guard lock(all_->mutex_);
+      for (const auto& [place, other] : all_->shards_) {
+        if (other->id() == acquired.id() && other->HoldsLease()) ++all_->overlaps_;
+      }
+    }
     Behavior behavior() {
       const std::lock_guard lock(all_->mutex_);
       return all_->behavior_;

@@ -1,0 +1,95 @@
+#include "controller/terms.h"
+
+#include <algorithm>
+#include <set>
+
+#include "controller/bounds.h"
+#include "controller/registry.h"
+#include "metadata/image_state.h"
+#include "metadata/version_gate.h"
+#include "quorate/limits.h"
+
+namespace quorate::controller {
+namespace {
+
+// The history that a quorum recovery has lost may have had any topic, with epochs below the recovery's.
+int32_t EpochAboveLostHistory(const MetadataImage& image) {
+  const int32_t recovery_epoch = metadata::LastRecovery(image).leader_epoch;
+  return recovery_epoch > 0 ? recovery_epoch + 1 : 0;
+}
+
+// Release 0.4 knows only records that raise an epoch by one.
+absl::Status RaiseEpochsStepwise(const TopicId& topic, int32_t epoch, size_t other_records, Draft& draft) {
+  const MetadataImage& image = draft.image();
+  size_t records = other_records;
+  image.ForEachPartition(topic, [&](const PartitionId& /*id*/, const PartitionInfo& partition) {
+    records += static_cast<size_t>(epoch - partition.leader_epoch);
+    return true;
+  });
+  if (records > limits::kRecordsPerOperationMax)
+    return metadata::RequireQuorateVersion(image, kQuorateVersionClusterMembers, "Adding partitions to this topic");
+  image.ForEachPartition(topic, [&](const PartitionId& id, const PartitionInfo& partition) {
+    for (int32_t reached = partition.leader_epoch; reached < epoch; ++reached)
+      draft.Add(metadata::PartitionChangeRecord{id, {}, partition.leader, {}, {}});
+    return true;
+  });
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<wire::SettleTermsResponse> SettleTerms(const wire::SettleTermsRequest& request,
+                                                      const ControllerConfig& /*config*/, Draft& draft) {
+  const NodeId sender(request.broker_id);
+  const BrokerEpoch epoch(request.broker_epoch);
+  if (absl::Status stale = RequireBrokerEpoch(draft.image(), sender, epoch); !stale.ok()) return stale;
+  if (request.terms.size() > limits::kRecordsPerOperationMax) return TooManyRecords();
+  wire::SettleTermsResponse response;
+  std::set<metadata::TermId> seen;
+  for (size_t i = 0; i < request.terms.size(); ++i) {
+    const wire::SettleTermsRequest::Term& asked = request.terms[i];
+    const metadata::TermId id{{TopicId(asked.topic_id), asked.partition}, asked.epoch};
+    const metadata::TermRecord* const term = draft.image().state().terms().ending().Find(id);
+    if (term == nullptr || !seen.insert(id).second) continue;
+    const bool holds = term->holder == sender && term->holder_epoch == epoch;
+    const bool has_expired = asked.action == wire::kExpireTerm && asked.renewals == term->renewals;
+    if (has_expired || (holds && asked.action == wire::kReleaseTerm)) {
+      draft.Add(metadata::TermRecord{.id = id, .removed = true});
+    } else if (holds && asked.action == wire::kRenewTerm) {
+      metadata::TermRecord renewed = *term;
+      ++renewed.renewals;
+      draft.Add(std::move(renewed));
+    } else {
+      continue;
+    }
+    response.applied.push_back(static_cast<int32_t>(i));
+  }
+  return response;
+}
+
+absl::StatusOr<int32_t> EndTermsForGrowth(const TopicInfo& topic, int32_t more, Draft& draft) {
+  const metadata::ImageState& state = draft.image().state();
+  // Every partition skips an epoch. Where terms aren't listed yet, nobody can release that one, so all owners wait.
+  const int32_t epoch =
+      std::max(metadata::HighestLeaderEpoch(state.topics(), topic.id) + 2, EpochAboveLostHistory(draft.image()));
+  if (state.terms().is_in_use()) {
+    draft.Add(metadata::NewTermsRecord{topic.id, epoch});
+    return epoch;
+  }
+  const absl::Status raised = RaiseEpochsStepwise(topic.id, epoch, draft.size() + static_cast<size_t>(more), draft);
+  if (!raised.ok()) return raised;
+  return epoch;
+}
+
+int32_t BeginTermsOfTopic(const TopicId& id, const std::string& name, Draft& draft) {
+  const metadata::TermsSection& terms = draft.image().state().terms();
+  const int32_t epoch = std::max(terms.token_floor(), EpochAboveLostHistory(draft.image()));
+  const metadata::TermsSection::EarlyDeletion* const deleted = terms.FindEarlyDeletion(name);
+  if (deleted == nullptr) return epoch;
+  // Where terms aren't listed yet, an epoch above 0 makes the owners wait.
+  if (terms.is_in_use() && deleted->lease_ms > 0)
+    draft.Add(metadata::TermRecord{.id = {{id, -1}, 0}, .lease_ms = deleted->lease_ms, .covered_name = name});
+  return std::max(epoch, deleted->token_floor);
+}
+
+}  // namespace quorate::controller
