@@ -72,7 +72,7 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 //   8: topics of an application's data plane
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
 inline constexpr int16_t kQuorateVersionMin = 0;
-inline constexpr int16_t kQuorateVersionMax = 9;
+inline constexpr int16_t kQuorateVersionMax = 10;
 // The first level whose records, messages and disk formats release 0.2 can't read.
 inline constexpr int16_t kQuorateVersionElr = 3;
 inline constexpr int16_t kQuorateVersionTransactions = 4;
@@ -81,6 +81,8 @@ inline constexpr int16_t kQuorateVersionSecurity = 5;
 inline constexpr int16_t kQuorateVersionRecovery = 7;
 inline constexpr int16_t kQuorateVersionDataPlanes = 8;
 inline constexpr int16_t kQuorateVersionShareGroups = 9;  // and the settings of groups
+// Workers, committed releases, and what the controller remembers about the placement of applications.
+inline constexpr int16_t kQuorateVersionClusterMembers = 10;
 
 // A quorum recovery (quorate/quorum_recovery.h) sets this feature to level 1, because the restored settings may be
 // outdated. Brokers then delete nothing by themselves, and neither should an application's own data plane. The operator

@@ -140,8 +140,18 @@ struct NodeOptions {
   bool hosts_kafka_topics = true;
   // Where the application's own clients reach it. The node only publishes the host and the port (OwnerClient).
   std::optional<Endpoint> data_plane_endpoint = {};
-  // The broker asks to be fenced while a call of its data plane has taken longer than this.
+  // The broker asks to be fenced while a call of its data plane has taken longer than this. With several
+  // threads and data_plane_fails_shards, only that call's shard fails, unless all threads hang.
   absl::Duration data_plane_stall = absl::Seconds(5);
+  // Above 1, calls about different partitions may run at once. A thread is added only when a slow call holds up others.
+  int data_plane_threads = 1;
+  // Whether an exception fails only its shard (Shard::Fail). Otherwise it halts the node.
+  bool data_plane_fails_shards = false;
+  // For how long the node goes on renewing a lease after DataPlane::OnHandOver. Needs quorate.version 10.
+  absl::Duration data_plane_drain = absl::ZeroDuration();
+  // For a controller: once a node has been fenced or unregistered for this long, its replicas of applications' topics
+  // are rebuilt on other nodes. Replicas of Kafka topics never move by themselves.
+  absl::Duration replace_absent_replicas_after = absl::InfiniteDuration();
 
   [[nodiscard]] const std::string& metadata_dir() const {
     return metadata_log_dir.empty() && !log_dirs.empty() ? log_dirs.front() : metadata_log_dir;

@@ -63,7 +63,7 @@ void Demote(const BrokerInfo& suspect, const ControllerConfig& config, Instant n
   };
   image.ForEachIsrOf(suspect.id, [&](const PartitionId& id, const PartitionInfo& current) {
     if (image.KindOf(id.topic) == TopicKind::kOwnership) {
-      auto moved = BuildOwnerChange(image, id, current, {current.isr, ElectionMode::kOnline, {}}, is_healthy);
+      auto moved = BuildOwnerChange(draft.placer(), id, current, {current.isr, ElectionMode::kOnline, {}}, is_healthy);
       if (moved.has_value() && moved->leader != kNoNode) draft.Add(*std::move(moved));
       return draft.size() < config.slice_records;
     }

@@ -47,6 +47,7 @@ struct ControllerConfig {
   // share.coordinator.state.topic.replication.factor
   int32_t share_state_replication_factor = config::defaults::kShareStateReplicationFactor;
   ConfigMap properties = {};  // NodeOptions::properties, which bound the settings of groups
+  absl::Duration replace_absent_replicas_after = config::NodeDefaults().replace_absent_replicas_after;
 };
 
 }  // namespace quorate::controller

@@ -25,7 +25,6 @@
 #include "controller/sessions.h"
 #include "controller/suspicions.h"
 #include "controller/topics.h"
-#include "metadata/hosting.h"
 #include "metadata/image_builder.h"
 #include "metadata/log_doubt.h"
 #include "quorate/limits.h"
@@ -83,11 +82,12 @@ void Controller::Claim(MetadataImagePtr committed, Epoch epoch, Instant now) {
   epoch_ = epoch;
   suspicions_.Clear();
   balance_.Begin(now);
-  if (metadata::CountHosts(*uncommitted_, TopicKind::kOwnership) > 0) owners_.Restart();
+  placement_.Begin(*uncommitted_);
   sessions_.Clear();
   uncommitted_->ForEachBroker([&](const BrokerInfo& broker) {
     sessions_.Expect(broker.id, now);
     if (!broker.fenced) sessions_.Track(broker.id);
+    silent_workers_.Note(broker);
     // When exactly its shutdown began, the former controller knew. It was no later than now.
     if (broker.in_controlled_shutdown) sessions_.SetShutdownOffset(broker.id, kStillLeaving);
     return true;
@@ -108,16 +108,16 @@ void Controller::Renounce() {
 }
 
 // decide(Draft&) -> absl::StatusOr<Response>, or decide(Draft&, Portion&). What it decided is applied once here, so
-// that records that no node could apply never reach the log.
+// that records that no node could apply never reach the log. `stopping` is a broker that asks to shut down.
 template <typename Response, typename Decide>
-absl::StatusOr<Decision<Response>> Controller::Make(const RequestContext& ctx, Decide decide) {
+absl::StatusOr<Decision<Response>> Controller::Make(const RequestContext& ctx, Decide decide, NodeId stopping) {
   if (!active()) return Inactive();
   if (ctx.next_offset < uncommitted_->provenance().end) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat("The next record can't be at offset ", ctx.next_offset.value(), ": records up to ",
                                   uncommitted_->provenance().end.value(), " were replayed."));
   }
-  Draft draft(uncommitted_, ctx.next_offset);
+  Draft draft(uncommitted_, ctx.next_offset, &suspicions_, ctx.now);
   Portion portion{ctx.from, std::nullopt};
   absl::StatusOr<Response> response = [&]() -> absl::StatusOr<Response> {
     if constexpr (std::is_invocable_v<Decide, Draft&, Portion&>) {
@@ -127,6 +127,7 @@ absl::StatusOr<Decision<Response>> Controller::Make(const RequestContext& ctx, D
     }
   }();
   if (!response.ok()) return response.status();
+  RecordComingsAndGoings(*uncommitted_, stopping, draft);
   if (absl::Status status = draft.Settle(); !status.ok()) return status;
   prospect_ = {prospect_.number + 1, uncommitted_, draft.settled(), draft.size()};
   Decision<Response> decision{std::move(draft).Take(), *std::move(response)};
@@ -168,14 +169,15 @@ absl::StatusOr<Decision<BrokerRegistrationResponse>> Controller::RegisterBroker(
 
 absl::StatusOr<Decision<BrokerHeartbeatResponse>> Controller::Heartbeat(const BrokerHeartbeatRequest& request,
                                                                         const RequestContext& ctx) {
-  return Make<BrokerHeartbeatResponse>(ctx, [&](Draft& draft) {
+  const auto decide = [&](Draft& draft) {
     // A broker with doubts first leaves all ISRs that have a leader. It could otherwise succeed that leader unchecked.
     BrokerHeartbeatRequest heeded = request;
     const BrokerInfo* broker = draft.image().FindBroker(request.broker);
     if (broker != nullptr && broker->fenced && sweeper_.IsLeaving(broker->id))
       heeded.want_fence = heeded.want_fence || metadata::HasDoubts(*broker);
     return controller::Heartbeat(heeded, config_, reports_, ctx.now, sessions_, draft);
-  });
+  };
+  return Make<BrokerHeartbeatResponse>(ctx, decide, request.want_shut_down ? request.broker : kNoNode);
 }
 
 absl::StatusOr<Decision<UnregisterBrokerResponse>> Controller::UnregisterBroker(const UnregisterBrokerRequest& request,
@@ -188,7 +190,7 @@ absl::StatusOr<Decision<AlterPartitionResponse>> Controller::AlterPartition(cons
                                                                             const RequestContext& ctx) {
   return Make<AlterPartitionResponse>(ctx, [&](Draft& draft, Portion& portion) {
     absl::StatusOr<AlterPartitionResponse> response =
-        controller::AlterPartition(request, config_, ctx.now, suspicions_, portion, draft);
+        controller::AlterPartition(request, config_, ctx.now, suspicions_, placement_.refusals(), portion, draft);
     if (response.ok()) response->controller_epoch = epoch_;
     return response;
   });
@@ -282,7 +284,7 @@ absl::StatusOr<Decision<BrokerGoneResponse>> Controller::BrokerGone(const Broker
                                                                     const RequestContext& ctx) {
   return Make<BrokerGoneResponse>(ctx, [&](Draft& draft) {
     auto response = controller::BrokerGone(request, config_, reports_, ctx.now, sessions_, suspicions_, draft);
-    if (draft.size() > 0 && metadata::CountHosts(draft.image(), TopicKind::kOwnership) > 0) owners_.Restart();
+    if (draft.size() > 0) placement_.Restart(draft.image());
     return response;
   });
 }
@@ -330,7 +332,8 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
         AddOffsetsReplicas(config_, draft);
         PublishMinIsr(config_, draft);
       }
-      if (draft.size() == 0) owners_.OnTime(ctx.now, suspicions_, draft);
+      if (draft.size() == 0) placement_.OnTime(ctx.now, sessions_, draft);
+      if (draft.size() == 0) silent_workers_.OnTime(ctx.now, config_, reports_, sessions_, draft);
       if (draft.size() == 0) balance_.OnTime(ctx.now, suspicions_, reports_, draft);
       return response;
     }
@@ -343,7 +346,8 @@ absl::StatusOr<Decision<TickResponse>> Controller::Tick(const RequestContext& ct
 Instant Controller::NextDeadline() const {
   if (!active()) return Instant::Infinite();
   if (sweeper_.pending() || defaults_due_) return {};
-  return std::min({NextSessionEnd(), balance_.next_deadline(), owners_.next_deadline()});
+  return std::min(
+      {NextSessionEnd(), silent_workers_.next_deadline(), balance_.next_deadline(), placement_.next_deadline()});
 }
 
 Instant Controller::NextSessionEnd() const { return active() ? sessions_.NextDeadline() : Instant::Infinite(); }
@@ -381,6 +385,7 @@ void Controller::NoteDefaults() {
 }
 
 void Controller::Note(const metadata::Record& record) {
+  placement_.Note(record, *uncommitted_);
   if (std::holds_alternative<metadata::PartitionRecord>(record)) {
     balance_.OnChanged();
   } else if (const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record)) {
@@ -391,7 +396,6 @@ void Controller::Note(const metadata::Record& record) {
     reports_.ForgetTopic(deletion->id);
   } else if (const auto* setting = std::get_if<metadata::ConfigRecord>(&record)) {
     if (setting->key == kUncleanElectionKey) sweeper_.OnRulesChanged(*uncommitted_);
-    if (setting->key == kCordonKey && metadata::CountHosts(*uncommitted_, TopicKind::kOwnership) > 0) owners_.Restart();
   } else if (const auto* registration = std::get_if<metadata::RegisterBrokerRecord>(&record)) {
     NoteBroker(registration->broker.id);
   } else if (const auto* state = std::get_if<metadata::BrokerRegistrationChangeRecord>(&record)) {
@@ -401,6 +405,10 @@ void Controller::Note(const metadata::Record& record) {
     NoteBroker(removal->broker);
   } else if (std::holds_alternative<metadata::RecoveryRecord>(record)) {
     sessions_.Clear();
+    uncommitted_->ForEachBroker([this](const BrokerInfo& broker) {
+      silent_workers_.Note(broker);
+      return true;
+    });
     sweeper_.Begin(*uncommitted_);
   }
 }
@@ -412,6 +420,7 @@ void Controller::NoteBroker(NodeId id) {
     suspicions_.Forget(id);
   } else if (broker->fenced) {
     sessions_.Untrack(id);
+    silent_workers_.Note(*broker);
   } else {
     sessions_.Track(id);
   }
@@ -419,7 +428,6 @@ void Controller::NoteBroker(NodeId id) {
   // Unclean elections may have waited for this broker's reports.
   if (broker != nullptr && !broker->active() && metadata::HasDoubts(*broker)) sweeper_.OnRulesChanged(*uncommitted_);
   balance_.OnChanged();
-  if (broker != nullptr && metadata::CanHost(*broker, TopicKind::kOwnership)) owners_.Restart();
 }
 
 // Those that have left all their partitions by now may stop once the others know of it.

@@ -55,12 +55,13 @@
 #include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/leader_elections.h"
-#include "controller/owners.h"
 #include "controller/partition_sweeper.h"
+#include "controller/placement_upkeep.h"
 #include "controller/requests.h"
 #include "controller/sessions.h"
 #include "controller/suspicions.h"
 #include "controller/unclean_recovery.h"
+#include "controller/workers.h"
 #include "metadata/records.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
@@ -155,7 +156,7 @@ class Controller {
 
  private:
   template <typename Response, typename Decide>
-  absl::StatusOr<Decision<Response>> Make(const RequestContext& ctx, Decide decide);
+  absl::StatusOr<Decision<Response>> Make(const RequestContext& ctx, Decide decide, NodeId stopping = kNoNode);
   // `record` took effect.
   void Note(const metadata::Record& record);
   void NoteBroker(NodeId id);
@@ -173,9 +174,10 @@ class Controller {
   const ControllerConfig config_;
   Random& random_;
   Sessions sessions_;
+  SilentWorkers silent_workers_;
   Suspicions suspicions_{config_.leader_balance_interval};
   LeaderBalance balance_;
-  OwnerBalance owners_{config_};
+  PlacementUpkeep placement_{config_};
   LogReports reports_;
   PartitionSweeper sweeper_{config_, reports_};
   Epoch epoch_;

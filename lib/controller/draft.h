@@ -10,18 +10,24 @@
 #define QUORATE_CONTROLLER_DRAFT_H_
 
 #include <cstddef>
+#include <memory>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "metadata/records.h"
+#include "quorate/environment.h"
 #include "quorate/metadata.h"
 
 namespace quorate::controller {
 
+class Placer;
+class Suspicions;
+
 class Draft {
  public:
-  Draft(MetadataImagePtr base, Offset next_offset) : image_(std::move(base)), next_offset_(next_offset) {}
+  Draft(MetadataImagePtr base, Offset next_offset, const Suspicions* suspicions = nullptr, Instant now = {})
+      : image_(std::move(base)), next_offset_(next_offset), suspicions_(suspicions), now_(now) {}
 
   // The base, with the records up to the last Settle() applied.
   [[nodiscard]] const MetadataImage& image() const { return *image_; }
@@ -30,6 +36,9 @@ class Draft {
   [[nodiscard]] Offset next_offset() const { return next_offset_ + static_cast<int64_t>(records_.size()); }
   [[nodiscard]] size_t size() const { return records_.size(); }
   [[nodiscard]] bool is_settled() const { return settled_ == records_.size(); }
+  [[nodiscard]] const std::vector<metadata::Record>& records() const { return records_; }
+  // The placer of this decision. Like image(), it lives until the next Settle().
+  Placer& placer();
 
   // Not inline: gcc 12 takes the moves of the variant, once inlined, for reads of uninitialized memory.
   void Add(metadata::Record record);
@@ -44,6 +53,9 @@ class Draft {
   Offset next_offset_;
   std::vector<metadata::Record> records_;
   size_t settled_ = 0;
+  const Suspicions* suspicions_;  // may be null
+  Instant now_;
+  std::shared_ptr<Placer> placer_;
 };
 
 }  // namespace quorate::controller

@@ -37,7 +37,7 @@ void LeaveIsrs(const ControllerConfig& config, const LogReports& reports, const 
         return !leaves(replica) && IsActive(image, replica) && !reports.IsOffline(image, id, replica);
       };
       const PartitionTarget target{current.isr, unclean.ModeOf(id.topic), std::nullopt};
-      if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(image, id.topic)))
+      if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(draft, id.topic)))
         draft.Add(*std::move(record));
       return true;
     });
@@ -54,7 +54,7 @@ void DropFromIsrs(const ControllerConfig& config, const LogReports& reports, Nod
       return replica != broker && IsActive(image, replica) && !reports.IsOffline(image, id, replica);
     };
     const PartitionTarget target{current.isr, unclean.ModeOf(id.topic), std::nullopt, broker};
-    if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(image, id.topic)))
+    if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(draft, id.topic)))
       draft.Add(*std::move(record));
     return true;
   });
@@ -69,7 +69,7 @@ void ElectLeaderless(const ControllerConfig& config, const LogReports& reports, 
       return (replica == broker || IsActive(image, replica)) && !reports.IsOffline(image, id, replica);
     };
     const PartitionTarget target{current.isr, unclean.ModeOf(id.topic), std::nullopt};
-    if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(image, id.topic)))
+    if (auto record = BuildPartitionChange(id, current, target, acceptable, RulesOf(draft, id.topic)))
       draft.Add(*std::move(record));
     return true;
   };
@@ -175,10 +175,12 @@ absl::Status CheckMembers(const AlterPartitionRequest::Partition& asked, const P
 
 // An owner's only request is to resign.
 absl::StatusOr<PartitionInfo> ResignOwner(const PartitionId& id, const PartitionInfo& current, Instant now,
-                                          const Suspicions& suspicions, Draft& draft) {
+                                          const Suspicions& suspicions, Refusals& refusals, Draft& draft) {
   const MetadataImage& image = draft.image();
-  auto record = BuildOwnerChange(image, id, current, {current.isr, ElectionMode::kOnline, std::nullopt, current.leader},
-                                 [&](NodeId broker) { return MayTakeOver(broker, image, now, suspicions); });
+  if (absl::Status pause = refusals.OnResignation(id, current, now, draft); !pause.ok()) return pause;
+  auto record =
+      BuildOwnerChange(draft.placer(), id, current, {current.isr, ElectionMode::kOnline, std::nullopt, current.leader},
+                       [&](NodeId broker) { return MayTakeOver(broker, image, now, suspicions); });
   if (!record.has_value() || record->leader == kNoNode)
     return MakeKafkaError(kIneligibleReplica, absl::StrCat("No other broker can own ", Show(id, image), "."));
   PartitionInfo changed = metadata::Changed(current, *record);
@@ -188,7 +190,7 @@ absl::StatusOr<PartitionInfo> ResignOwner(const PartitionId& id, const Partition
 
 absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
                                        const AlterPartitionRequest::Partition& asked, Instant now,
-                                       Suspicions& suspicions, Draft& draft) {
+                                       Suspicions& suspicions, Refusals& refusals, Draft& draft) {
   const MetadataImage& image = draft.image();
   if (!image.FindTopic(asked.id.topic)) {
     return MakeKafkaError(kUnknownTopicId,
@@ -199,7 +201,7 @@ absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
   if (!current) return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no ", name, "."));
   if (absl::Status status = CheckVersion(request, asked, *current, name); !status.ok()) return status;
   if (image.KindOf(asked.id.topic) == TopicKind::kOwnership)
-    return ResignOwner(asked.id, *current, now, suspicions, draft);
+    return ResignOwner(asked.id, *current, now, suspicions, refusals, draft);
   if (absl::Status status = CheckMembers(asked, *current, image, now, suspicions, name); !status.ok()) return status;
 
   PartitionTarget target{{}, ElectionMode::kOnline, asked.recovery};
@@ -210,9 +212,12 @@ absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
   auto acceptable = [&](NodeId replica) {
     return target.isr.empty() ? MayTakeOver(replica, image, now, suspicions) : IsActive(image, replica);
   };
-  auto record = BuildPartitionChange(asked.id, *current, target, acceptable, RulesOf(image, asked.id.topic));
-  if (!record) return *current;
   const bool resigns = std::find(target.isr.begin(), target.isr.end(), request.broker) == target.isr.end();
+  if (resigns && !target.isr.empty() && image.KindOf(asked.id.topic) == TopicKind::kReplicated) {
+    if (absl::Status pause = refusals.OnResignation(asked.id, *current, now, draft); !pause.ok()) return pause;
+  }
+  auto record = BuildPartitionChange(asked.id, *current, target, acceptable, RulesOf(draft, asked.id.topic));
+  if (!record) return *current;
   if (resigns) suspicions.Penalize(*image.FindBroker(request.broker), now);
   PartitionInfo changed = metadata::Changed(*current, *record);
   draft.Add(*std::move(record));
@@ -223,7 +228,8 @@ absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
 
 absl::StatusOr<AlterPartitionResponse> AlterPartition(const AlterPartitionRequest& request,
                                                       const ControllerConfig& config, Instant now,
-                                                      Suspicions& suspicions, Portion& portion, Draft& draft) {
+                                                      Suspicions& suspicions, Refusals& refusals, Portion& portion,
+                                                      Draft& draft) {
   if (absl::Status stale = RequireBrokerEpoch(draft.image(), request.broker, request.epoch); !stale.ok()) return stale;
   AlterPartitionResponse response;
   absl::btree_set<PartitionId> seen;
@@ -236,7 +242,7 @@ absl::StatusOr<AlterPartitionResponse> AlterPartition(const AlterPartitionReques
     if (!seen.insert(asked.id).second) {  // rests on what came of the first
       if (absl::Status status = draft.Settle(); !status.ok()) return status;
     }
-    absl::StatusOr<PartitionInfo> result = AlterOne(request, asked, now, suspicions, draft);
+    absl::StatusOr<PartitionInfo> result = AlterOne(request, asked, now, suspicions, refusals, draft);
     AlterPartitionResponse::Partition answer{asked.id, result.status(), {}};
     if (result.ok()) answer.info = *std::move(result);
     response.partitions.push_back(std::move(answer));

@@ -14,6 +14,7 @@
 #include "controller/bounds.h"
 #include "controller/config.h"
 #include "controller/draft.h"
+#include "controller/refusals.h"
 #include "controller/requests.h"
 #include "controller/suspicions.h"
 #include "controller/unclean_recovery.h"
@@ -39,7 +40,8 @@ void ElectLeaderless(const ControllerConfig& config, const LogReports& reports, 
 // A leader resigns with an ISR that lacks it; another member then leads.
 absl::StatusOr<AlterPartitionResponse> AlterPartition(const AlterPartitionRequest& request,
                                                       const ControllerConfig& config, Instant now,
-                                                      Suspicions& suspicions, Portion& portion, Draft& draft);
+                                                      Suspicions& suspicions, Refusals& refusals, Portion& portion,
+                                                      Draft& draft);
 
 }  // namespace quorate::controller
 

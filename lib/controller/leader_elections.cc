@@ -11,6 +11,7 @@
 #include "controller/election.h"
 #include "controller/errors.h"
 #include "controller/partition_change.h"
+#include "controller/placer.h"
 #include "metadata/image_state.h"
 #include "quorate/limits.h"
 #include "quorate/metadata.h"
@@ -45,7 +46,7 @@ absl::Status ElectOne(const PartitionId& id, const PartitionInfo& current, bool 
   const auto can_lead = [&](NodeId replica) {
     return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
   };
-  auto record = BuildPartitionChange(id, current, target, can_lead, RulesOf(image, id.topic));
+  auto record = BuildPartitionChange(id, current, target, can_lead, RulesOf(draft, id.topic));
   if (record.has_value() && record->leader.has_value()) {
     draft.Add(*std::move(record));
     return absl::OkStatus();
@@ -176,7 +177,9 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, const LogR
       // A partition's only replica stays in the ISR when its directory fails, but it can't lead.
       if (reports.IsOffline(image, {topic.id, p}, partition.replica(0))) continue;
       const BrokerInfo& preferred = *image.FindBroker(partition.replica(0));
-      if (suspicions.IsPenalized(preferred, now) || suspicions.IsSuspect(preferred, now)) {
+      const bool is_unwelcome =
+          image.KindOf(topic.id) != TopicKind::kRecords && !draft.placer().Welcomes({topic.id, p}, preferred.id);
+      if (is_unwelcome || suspicions.IsPenalized(preferred, now) || suspicions.IsSuspect(preferred, now)) {
         changed_ = true;  // try again in a later pass
         continue;
       }
@@ -186,7 +189,7 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, const LogR
       }
       const PartitionInfo current = partition.Unpack();
       auto record = BuildPartitionChange({topic.id, p}, current, {current.isr, ElectionMode::kPreferred, {}}, is_active,
-                                         RulesOf(image, topic.id));
+                                         RulesOf(draft, topic.id));
       if (record.has_value()) draft.Add(*std::move(record));
     }
     return true;

@@ -22,7 +22,7 @@ namespace quorate::controller {
 absl::Status BadAssignment(int32_t partition, absl::string_view what);
 // Checks that these brokers are a valid replica set for a partition with this replication factor.
 absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size_t replication_factor,
-                             const MetadataImage& image, TopicKind kind);
+                             const MetadataImage& image, TopicKind kind, absl::string_view topic);
 
 // Returns the initial state of a partition. The ISR consists of the replicas on active brokers, which are the brokers
 // that are neither fenced nor shutting down. The first ISR member is the leader. Fails if the ISR would be empty.

@@ -6,6 +6,7 @@
 #include "controller/configs.h"
 #include "controller/imports.h"
 #include "controller/owners.h"
+#include "controller/placer.h"
 #include "controller/recovery.h"
 #include "metadata/log_doubt.h"
 #include "metadata/shard_feature.h"
@@ -85,10 +86,16 @@ ElectionMode ModeInForce(const PartitionInfo& current, const PartitionTarget& ta
 
 }  // namespace
 
-PartitionRules RulesOf(const MetadataImage& image, const TopicId& topic) {
-  return {image.quorate_version(), MinIsrOf(image, topic), metadata::LastRecovery(image).leader_epoch, &image,
-          image.KindOf(topic)};
+PartitionRules RulesOf(Placer& placer, const TopicId& topic) {
+  const MetadataImage& image = placer.image();
+  const TopicKind kind = image.KindOf(topic);
+  PartitionRules rules{image.quorate_version(), MinIsrOf(image, topic), metadata::LastRecovery(image).leader_epoch,
+                       &image, kind};
+  if (kind != TopicKind::kRecords) rules.placer = &placer;
+  return rules;
 }
+
+PartitionRules RulesOf(Draft& draft, const TopicId& topic) { return RulesOf(draft.placer(), topic); }
 
 bool CompletesReassignment(const PartitionInfo& current, const ReplicaList& isr, NodeId leader, size_t min_isr) {
   const ReplicaList& adding = current.adding_replicas;
@@ -117,7 +124,7 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
                                                                     const PartitionTarget& target,
                                                                     Acceptable acceptable,
                                                                     const PartitionRules& rules) {
-  if (rules.kind == TopicKind::kOwnership) return BuildOwnerChange(*rules.image, id, current, target, acceptable);
+  if (rules.kind == TopicKind::kOwnership) return BuildOwnerChange(*rules.placer, id, current, target, acceptable);
   if (KeepsAwaitingImport(current, target)) return std::nullopt;
   metadata::PartitionChangeRecord record{id, {}, {}, {}, {}};
   const bool has_elr = rules.level >= kQuorateVersionElr;
@@ -162,6 +169,12 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
     if (lossy) record.lossy_leader_epoch = current.leader_epoch + 1;
   }
   if (election.leader != current.leader) record.leader = election.leader;
+  // Each member of the new ISR is as safe a successor as the elected one, so an application gets the least loaded.
+  const bool fails_over = current.leader != kNoNode && election.leader != kNoNode && !IsAmong(isr, current.leader);
+  if (rules.placer != nullptr && fails_over) {
+    const NodeId best = rules.placer->ChooseLeader(id, replicas, [&](NodeId member) { return IsAmong(isr, member); });
+    if (best != kNoNode) record.leader = best;
+  }
   if (confirmation.new_leader != kNoNode) record.leader = confirmation.new_leader;
   // The leader must forget a removed replica's position, even if it sees the broker's return in the same image.
   if (record.replicas.has_value())
@@ -169,6 +182,7 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
   if (isr != current.isr) record.isr = std::move(isr);
   if (recovery != current.recovery) record.recovery = recovery;
   if (record.changes_nothing()) return std::nullopt;
+  if (rules.placer != nullptr) rules.placer->Count(current, record);
   return record;
 }
 

@@ -29,6 +29,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "controller/draft.h"
 #include "controller/election.h"
 #include "metadata/records.h"
 #include "quorate/metadata.h"
@@ -47,6 +48,7 @@ struct PartitionTarget {
   bool is_lossy = false;              // the confirmed replicas may still lack committed records
   NodeId owner = kNoNode;             // of an ownership topic: the broker that the balance has chosen
   bool by_leader = false;             // the leader has proposed this ISR
+  bool reassigns = false;             // an operator has just named the replicas
 };
 
 // The part of the metadata that the rules depend on.
@@ -56,8 +58,10 @@ struct PartitionRules {
   int32_t recovery_epoch = 0;            // RecoveryRecord::leader_epoch
   const MetadataImage* image = nullptr;  // for the brokers' doubts; null: there are none
   TopicKind kind = TopicKind::kRecords;
+  Placer* placer = nullptr;  // set for an application's topic; it counts the change
 };
-PartitionRules RulesOf(const MetadataImage& image, const TopicId& topic);
+PartitionRules RulesOf(Placer& placer, const TopicId& topic);
+PartitionRules RulesOf(Draft& draft, const TopicId& topic);
 
 // The record that takes the partition from `current` to `target`; nullopt if it is there already.
 std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const PartitionId& id, const PartitionInfo& current,

@@ -9,6 +9,7 @@
 #include "controller/bounds.h"
 #include "controller/election.h"
 #include "controller/partition_change.h"
+#include "controller/placer.h"
 #include "metadata/image_state.h"
 
 namespace quorate::controller {
@@ -50,9 +51,13 @@ bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image
 // compact PartitionState in place. It builds a full PartitionInfo only if the partition may need a change.
 class PartitionSweeper::Scan {
  public:
-  Scan(const ControllerConfig& config, const LogReports& reports, const MetadataImage& image)
-      : image_(image), reports_(reports), topics_(image.state().topics()), unclean_(config, image) {
-    image.ForEachBroker([this](const BrokerInfo& broker) {
+  Scan(const ControllerConfig& config, const LogReports& reports, Placer& placer)
+      : image_(placer.image()),
+        placer_(placer),
+        reports_(reports),
+        topics_(image_.state().topics()),
+        unclean_(config, image_) {
+    image_.ForEachBroker([this](const BrokerInfo& broker) {
       if (broker.active()) active_.insert(broker.id);
       return true;
     });
@@ -113,11 +118,12 @@ class PartitionSweeper::Scan {
     const auto can_lead = [&](NodeId replica) {
       return active_.contains(replica) && !reports_.IsOffline(image_, id, replica);
     };
-    auto record = BuildPartitionChange(id, current_, target_, can_lead, RulesOf(image_, id.topic));
+    auto record = BuildPartitionChange(id, current_, target_, can_lead, RulesOf(placer_, id.topic));
     return !record.has_value() || take(slot, *std::move(record));
   }
 
   const MetadataImage& image_;
+  Placer& placer_;
   const LogReports& reports_;
   const TopicsState& topics_;
   UncleanElections unclean_;
@@ -194,7 +200,7 @@ void PartitionSweeper::Decide(Draft& draft) const {
   if (sweeps_.empty() || !QUORATE_INVARIANT(draft.is_settled(), "records=", draft.size())) return;
   const size_t end = draft.size() + config_.slice_records;
   draft.Reserve(end);
-  Scan(config_, reports_, draft.image()).Walk(sweeps_.front(), [&](Slot, PartitionChangeRecord record) {
+  Scan(config_, reports_, draft.placer()).Walk(sweeps_.front(), [&](Slot, PartitionChangeRecord record) {
     draft.Add(std::move(record));
     return draft.size() < end;
   });
@@ -202,7 +208,8 @@ void PartitionSweeper::Decide(Draft& draft) const {
 
 void PartitionSweeper::Advance(const MetadataImage& image) {
   if (sweeps_.empty()) return;
-  Scan scan(config_, reports_, image);
+  Placer placer(image);
+  Scan scan(config_, reports_, placer);
   while (!sweeps_.empty()) {
     Sweep& first = sweeps_.front();
     const std::optional<Slot> left = scan.Walk(first, [](Slot, const PartitionChangeRecord&) { return false; });

@@ -8,6 +8,7 @@
 #include "base/xoshiro.h"
 #include "controller/configs.h"
 #include "controller/errors.h"
+#include "controller/placer.h"
 #include "metadata/hosting.h"
 #include "quorate/status.h"
 
@@ -124,33 +125,7 @@ class StripedPlacer {
   Position at_;
 };
 
-}  // namespace
-
-std::vector<PlacementBroker> UsableBrokers(const MetadataImage& image, TopicKind kind) {
-  std::vector<PlacementBroker> usable;
-  image.ForEachBroker([&](const BrokerInfo& broker) {
-    if (IsCordoned(image, broker.id) || !metadata::CanHost(broker, kind)) return true;
-    // Release 0.2 leaves the mark on a broker that has stopped.
-    if (broker.fenced || !broker.in_controlled_shutdown) usable.push_back({broker.id, broker.rack, broker.fenced});
-    return true;
-  });
-  return usable;
-}
-
-absl::StatusOr<std::vector<ReplicaList>> PlaceTopic(const MetadataImage& image, TopicKind kind, int32_t partitions,
-                                                    int32_t replication_factor, Random& random) {
-  const size_t hosts = metadata::CountHosts(image, kind);
-  if (hosts < image.broker_count() && std::cmp_less(hosts, replication_factor)) {
-    return MakeKafkaError(
-        kInvalidReplicationFactor,
-        absl::StrCat("The target replication factor of ", replication_factor, " cannot be reached because only ", hosts,
-                     " broker(s) can host the topic; each other one ", metadata::WhyNotHosted(kind), "."));
-  }
-  return PlaceReplicas(UsableBrokers(image, kind), partitions, replication_factor, random);
-}
-
-absl::StatusOr<std::vector<ReplicaList>> PlaceReplicas(const std::vector<PlacementBroker>& brokers, int32_t partitions,
-                                                       int32_t replication_factor, Random& random) {
+absl::Status CheckEnoughBrokers(const std::vector<PlacementBroker>& brokers, int32_t replication_factor) {
   if (replication_factor <= 0) {
     return MakeKafkaError(kInvalidReplicationFactor,
                           absl::StrCat("The replication factor is ", replication_factor, "; it must be 1 or more."));
@@ -165,6 +140,52 @@ absl::StatusOr<std::vector<ReplicaList>> PlaceReplicas(const std::vector<Placeme
   if (std::all_of(brokers.begin(), brokers.end(), [](const PlacementBroker& b) { return b.fenced; })) {
     return MakeKafkaError(kInvalidReplicationFactor, "All brokers are currently fenced.");
   }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::vector<PlacementBroker> UsableBrokers(const MetadataImage& image, TopicKind kind, absl::string_view topic) {
+  std::vector<PlacementBroker> usable;
+  image.ForEachBroker([&](const BrokerInfo& broker) {
+    if (IsCordoned(image, broker.id) || !metadata::CanHost(broker, kind, topic)) return true;
+    // Release 0.2 leaves the mark on a broker that has stopped.
+    if (broker.fenced || !broker.in_controlled_shutdown) usable.push_back({broker.id, broker.rack, broker.fenced});
+    return true;
+  });
+  return usable;
+}
+
+absl::StatusOr<std::vector<ReplicaList>> PlaceTopic(Draft& draft, TopicKind kind, absl::string_view topic,
+                                                    int32_t partitions, int32_t replication_factor, Random& random) {
+  const MetadataImage& image = draft.image();
+  const size_t hosts = metadata::CountHosts(image, kind);
+  if (hosts < image.broker_count() && std::cmp_less(hosts, replication_factor)) {
+    return MakeKafkaError(
+        kInvalidReplicationFactor,
+        absl::StrCat("The target replication factor of ", replication_factor, " cannot be reached because only ", hosts,
+                     " broker(s) can host the topic; each other one ", metadata::WhyNotHosted(kind), "."));
+  }
+  const std::vector<PlacementBroker> brokers = UsableBrokers(image, kind, topic);
+  if (kind == TopicKind::kRecords) return PlaceReplicas(brokers, partitions, replication_factor, random);
+  if (brokers.size() < hosts && std::cmp_less(brokers.size(), replication_factor)) {
+    return MakeKafkaError(
+        kInvalidReplicationFactor,
+        absl::StrCat(
+            "The target replication factor of ", replication_factor, " cannot be reached because only ", brokers.size(),
+            " broker(s) take the topic; the others declare only other topics, are cordoned, or are shutting down."));
+  }
+  if (absl::Status status = CheckEnoughBrokers(brokers, replication_factor); !status.ok()) return status;
+  ReplicaList usable;
+  for (const PlacementBroker& broker : brokers) usable.push_back(broker.id);
+  std::vector<ReplicaList> placed(static_cast<size_t>(partitions));
+  for (ReplicaList& replicas : placed) replicas = draft.placer().PlaceNew(topic, kind, replication_factor, usable);
+  return placed;
+}
+
+absl::StatusOr<std::vector<ReplicaList>> PlaceReplicas(const std::vector<PlacementBroker>& brokers, int32_t partitions,
+                                                       int32_t replication_factor, Random& random) {
+  if (absl::Status status = CheckEnoughBrokers(brokers, replication_factor); !status.ok()) return status;
   Xoshiro shuffles(random.Next());  // each draw of the system's generator is a system call
   StripedPlacer placer(brokers, shuffles);
   std::vector<ReplicaList> placed;

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "controller/draft.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 
@@ -35,11 +36,11 @@ struct PlacementBroker {
 };
 
 // Registered, able to host that kind of topic, and not in controlled shutdown.
-std::vector<PlacementBroker> UsableBrokers(const MetadataImage& image, TopicKind kind);
+std::vector<PlacementBroker> UsableBrokers(const MetadataImage& image, TopicKind kind, absl::string_view topic);
 
-// PlaceReplicas on the usable brokers.
-absl::StatusOr<std::vector<ReplicaList>> PlaceTopic(const MetadataImage& image, TopicKind kind, int32_t partitions,
-                                                    int32_t replication_factor, Random& random);
+// PlaceReplicas on the usable brokers. For an application's topic, the draft's placer chooses among them (placer.h).
+absl::StatusOr<std::vector<ReplicaList>> PlaceTopic(Draft& draft, TopicKind kind, absl::string_view topic,
+                                                    int32_t partitions, int32_t replication_factor, Random& random);
 
 // One replica list for each of `partitions`. INVALID_REPLICATION_FACTOR when the brokers don't suffice.
 absl::StatusOr<std::vector<ReplicaList>> PlaceReplicas(const std::vector<PlacementBroker>& brokers, int32_t partitions,

@@ -8,6 +8,7 @@
 #include "controller/admin_decisions.h"
 #include "controller/configs.h"
 #include "controller/errors.h"
+#include "controller/owners.h"
 #include "controller/partition_change.h"
 #include "metadata/hosting.h"
 #include "metadata/log_doubt.h"
@@ -45,6 +46,8 @@ absl::Status CheckTarget(const ReassignedPartition& partition, const ReplicaList
     if (IsCordoned(image, broker)) return partition.Refuse(absl::StrCat("names cordoned broker ", broker.value()));
     if (const TopicKind kind = image.KindOf(partition.id.topic); !metadata::CanHost(*image.FindBroker(broker), kind))
       return partition.Refuse(absl::StrCat("names broker ", broker.value(), ", which ", metadata::WhyNotHosted(kind)));
+    if (!metadata::TakesTopic(image.FindBroker(broker)->features, image.FindTopic(partition.id.topic)->name))
+      return partition.Refuse(absl::StrCat("names broker ", broker.value(), ", which doesn't declare the topic"));
   }
   all.insert(partition.info.replicas.begin(), partition.info.replicas.end());
   if (all.size() <= limits::kReplicasMax) return absl::OkStatus();
@@ -58,7 +61,7 @@ void AddChange(const PartitionId& id, const PartitionInfo& current, const Partit
   const auto can_lead = [&](NodeId replica) {
     return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
   };
-  if (auto record = BuildPartitionChange(id, current, target, can_lead, RulesOf(image, id.topic)))
+  if (auto record = BuildPartitionChange(id, current, target, can_lead, RulesOf(draft, id.topic)))
     draft.Add(*std::move(record));
 }
 
@@ -76,7 +79,10 @@ absl::Status StartReassignment(const ReassignedPartition& partition, const Repli
   const PartitionInfo begun = metadata::Changed(current, record);
   if (!record.changes_nothing()) draft.Add(std::move(record));
   // A reassignment that adds no replica has nothing to wait for, so try to complete it at once.
-  AddChange(partition.id, begun, {begun.isr, ElectionMode::kOnline, std::nullopt}, reports, draft);
+  PartitionTarget completion{begun.isr, ElectionMode::kOnline, std::nullopt};
+  completion.reassigns = true;
+  AddChange(partition.id, begun, completion, reports, draft);
+  PinReassignment(partition.id, current, target, draft);
   return absl::OkStatus();
 }
 

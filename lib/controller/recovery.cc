@@ -26,6 +26,7 @@ int64_t HighestNumber(const Draft& draft) {
   const MetadataImage& image = draft.image();
   int64_t highest = std::max(image.NextProducerId() >> kProducerIdShift,
                              BrokerEpochAt(image, draft.next_offset()).value() >> kBrokerEpochShift);
+  highest = std::max<int64_t>(highest, image.state().terms().token_floor());
   const auto& partitions = image.state().topics().partitions;
   for (metadata::Slot slot = 0; slot < partitions.size(); ++slot) {
     highest = std::max<int64_t>({highest, partitions[slot].leader_epoch(), partitions[slot].partition_epoch()});

@@ -16,6 +16,7 @@
 #include "controller/recovery.h"
 #include "controller/requests.h"
 #include "metadata/hosting.h"
+#include "metadata/image_state.h"
 #include "metadata/log_doubt.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
@@ -51,6 +52,8 @@ bool HasAppliedRegistration(const BrokerHeartbeatRequest& request, const Metadat
 BrokerState NextState(const BrokerInfo& broker, const BrokerHeartbeatRequest& request, const MetadataImage& image,
                       const Sessions& sessions) {
   const bool leads = image.LeaderCount(broker.id) > 0;
+  // If the broker left now, its successors would wait for its leases.
+  const bool drains = request.want_shut_down && image.state().terms().AwaitsReleaseBy(broker.id, broker.epoch);
   switch (StateOf(broker)) {
     case BrokerState::kFenced:
       if (request.want_shut_down) return BrokerState::kShutdownNow;
@@ -62,10 +65,10 @@ BrokerState NextState(const BrokerInfo& broker, const BrokerHeartbeatRequest& re
     case BrokerState::kUnfenced:
       if (request.want_fence) return request.want_shut_down ? BrokerState::kShutdownNow : BrokerState::kFenced;
       if (!request.want_shut_down) return BrokerState::kUnfenced;
-      return leads ? BrokerState::kControlledShutdown : BrokerState::kShutdownNow;
+      return leads || drains ? BrokerState::kControlledShutdown : BrokerState::kShutdownNow;
     case BrokerState::kControlledShutdown: {
       const std::optional<Offset> offset = sessions.ShutdownOffset(broker.id);
-      if (leads || !offset || *offset == kStillLeaving) return BrokerState::kControlledShutdown;
+      if (leads || drains || !offset || *offset == kStillLeaving) return BrokerState::kControlledShutdown;
       return OthersKnowOfShutdown(image, sessions, *offset) ? BrokerState::kShutdownNow
                                                             : BrokerState::kControlledShutdown;
     }
@@ -215,13 +218,22 @@ absl::Status CheckEndpoints(const BrokerRegistrationRequest& request) {
 absl::Status CheckHosting(const BrokerRegistrationRequest& request, const MetadataImage& image) {
   const metadata::Hosting hosting = metadata::HostingIn(request.features);
   const BrokerInfo* former = image.FindBroker(request.broker);
-  if (former != nullptr && metadata::HostingIn(former->features) == hosting) return absl::OkStatus();
+  const bool is_worker = metadata::HasFeature(request.features, metadata::kWorkerFeature);
+  if (former != nullptr && metadata::IsWorker(*former) != is_worker) {
+    return Invalid(request, is_worker ? "is a worker's, but a node with a disk has that id" : "has a worker's id");
+  }
+  const bool declares = metadata::HasFeature(request.features, metadata::kDeclaringFeature);
+  if (former != nullptr && metadata::HostingIn(former->features) == hosting && !declares) return absl::OkStatus();
   absl::Status status;
   image.ForEachReplicaOf(request.broker, [&](const PartitionId& id, const PartitionInfo& /*partition*/) {
     const TopicKind kind = image.KindOf(id.topic);
-    if (metadata::CanHost(hosting, kind)) return true;
-    status = Invalid(request, absl::StrCat("says that it ", metadata::WhyNotHosted(kind), ", but it has a replica of ",
-                                           image.FindTopic(id.topic)->name, "; first move such replicas away"));
+    const absl::string_view name = image.FindTopic(id.topic)->name;
+    // An ownership topic has no data, so the controller simply finds other owners.
+    const bool drops_log = kind == TopicKind::kReplicated && !metadata::TakesTopic(request.features, name);
+    if (metadata::CanHost(hosting, kind) && !drops_log) return true;
+    const absl::string_view why = drops_log ? "serves only other topics" : metadata::WhyNotHosted(kind);
+    status = Invalid(request, absl::StrCat("says that it ", why, ", but it has a replica of ", name,
+                                           "; first move such replicas away"));
     return false;
   });
   return status;
@@ -334,6 +346,7 @@ absl::StatusOr<BrokerRegistrationResponse> RegisterBroker(const BrokerRegistrati
   }
   broker.epoch = BrokerEpochAt(draft.image(), draft.next_offset());
   sessions.SetMetadataOffset(request.broker, kNoOffset);
+  if (metadata::IsWorker(broker)) sessions.Expect(broker.id, now);  // SilentWorkers counts from here
   draft.Add(metadata::RegisterBrokerRecord{broker});
   return BrokerRegistrationResponse{broker.epoch};
 }
@@ -373,6 +386,10 @@ absl::StatusOr<BrokerHeartbeatResponse> Heartbeat(const BrokerHeartbeatRequest& 
     if (fits) LeaveIsrs(config, reports, {current.id}, draft);
     draft.Add(metadata::BrokerRegistrationChangeRecord{current.id, current.epoch, std::nullopt, true});
     sessions.SetShutdownOffset(current.id, fits ? draft.next_offset() - 1 : kStillLeaving);
+  }
+  if (next == BrokerState::kShutdownNow && metadata::IsWorker(current)) {
+    if (absl::Status status = draft.Settle(); !status.ok()) return status;
+    UnregisterBroker({current.id}, config, reports, draft).IgnoreError();  // it is registered
   }
   BrokerHeartbeatResponse response;
   response.is_caught_up = HasAppliedRegistration(request, image);

@@ -166,6 +166,14 @@ struct AllocateProducerIdsResponse {
   int32_t count = 0;
 };
 
+// An id for a worker that starts (controller/workers.h).
+struct AssignWorkerIdRequest {
+  ClusterId cluster;
+};
+struct AssignWorkerIdResponse {
+  NodeId id = kNoNode;
+};
+
 // What is known of the quorum's members and of who follows its log, besides what brokers registered with.
 struct RaiseVersionRequest {
   NodeId least = kNoNode;   // who knows the least

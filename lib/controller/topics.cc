@@ -20,8 +20,10 @@
 #include "controller/errors.h"
 #include "controller/imports.h"
 #include "controller/new_partitions.h"
+#include "controller/owners.h"
 #include "controller/partition_change.h"
 #include "controller/placement.h"
+#include "controller/terms.h"
 #include "metadata/hosting.h"
 #include "metadata/image_builder.h"
 #include "metadata/image_state.h"
@@ -92,7 +94,8 @@ absl::StatusOr<std::vector<ReplicaList>> TakeAssignments(const AskedTopic& asked
                                                " should be: partitions must be 0 to ", by_index.size() - 1));
     }
     const size_t factor = by_index.begin()->second->brokers.size();
-    if (absl::Status status = CheckAssignment(index, assignment->brokers, factor, image, kind); !status.ok())
+    if (absl::Status status = CheckAssignment(index, assignment->brokers, factor, image, kind, asked.name);
+        !status.ok())
       return status;
     replicas.push_back(assignment->brokers);
   }
@@ -100,7 +103,7 @@ absl::StatusOr<std::vector<ReplicaList>> TakeAssignments(const AskedTopic& asked
 }
 
 absl::StatusOr<std::vector<ReplicaList>> Place(const AskedTopic& asked, const ControllerConfig& config, Random& random,
-                                               const MetadataImage& image, TopicKind kind) {
+                                               Draft& draft, TopicKind kind) {
   if (asked.replication_factor == 0 || asked.replication_factor < -1) {
     return MakeKafkaError(kInvalidReplicationFactor,
                           absl::StrCat("The replication factor of topic '", asked.name, "' is ",
@@ -119,7 +122,7 @@ absl::StatusOr<std::vector<ReplicaList>> Place(const AskedTopic& asked, const Co
                                        limits::kReplicasMax, " replicas are allowed."));
   }
   if (count >= static_cast<int32_t>(limits::kRecordsPerOperationMax)) return TooManyRecords();
-  return PlaceTopic(image, kind, count, factor, random);
+  return PlaceTopic(draft, kind, asked.name, count, factor, random);
 }
 
 absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, const ControllerConfig& config,
@@ -136,10 +139,11 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
                           "An application's topic can't be imported, or begin with two underscores.");
   }
   absl::StatusOr<std::vector<ReplicaList>> placed =
-      asked.assignments.empty() ? Place(asked, config, random, image, kind) : TakeAssignments(asked, image, kind);
+      asked.assignments.empty() ? Place(asked, config, random, draft, kind) : TakeAssignments(asked, image, kind);
   if (!placed.ok()) return placed.status();
 
   const TopicId id = NewTopicId(image, random);
+  const std::vector<ReplicaList> assigned = asked.assignments.empty() ? std::vector<ReplicaList>() : *placed;
   std::vector<PartitionInfo> partitions;
   partitions.reserve(placed->size());
   const auto replication_factor = static_cast<int32_t>(placed->front().size());
@@ -150,6 +154,10 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
     partitions.push_back(*std::move(partition));
   }
   if (draft.size() + partitions.size() + configs->size() + 1 > limits::kRecordsPerOperationMax) return TooManyRecords();
+  if (kind != TopicKind::kRecords) {
+    const int32_t first_epoch = BeginTermsOfTopic(id, asked.name, draft);
+    for (PartitionInfo& partition : partitions) partition.leader_epoch = first_epoch;
+  }
   draft.Add(metadata::TopicRecord{id, asked.name});
   for (const auto& [key, value] : *configs) {
     draft.Add(metadata::ConfigRecord{{metadata::ConfigResourceType::kTopic, asked.name}, key, value});
@@ -157,6 +165,7 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
   for (size_t p = 0; p < partitions.size(); ++p) {
     draft.Add(metadata::PartitionRecord{{id, static_cast<int32_t>(p)}, std::move(partitions[p])});
   }
+  PinAssignments({id, 0}, kind, assigned, draft);
   if (std::string key = metadata::CollisionKey(asked.name); !key.empty()) taken.emplace(std::move(key), asked.name);
   return CreateTopicsResponse::Topic{asked.name, absl::OkStatus(), id, static_cast<int32_t>(placed->size()),
                                      replication_factor};

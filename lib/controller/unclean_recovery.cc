@@ -9,6 +9,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/strings/str_cat.h"
 #include "controller/partition_change.h"
+#include "controller/refusals.h"
 #include "controller/registry.h"
 #include "metadata/version_gate.h"
 #include "quorate/migration.h"
@@ -210,9 +211,10 @@ Verdict Judge(const MetadataImage& image, const LogReports& reports, const Parti
 // no other copy exists.
 //
 // An application's replica that `resigns` is still running. If it is the only one, it leads again by a lossy election.
-std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& image, const LogReports& reports,
+std::optional<metadata::PartitionChangeRecord> TakeOffline(Draft& draft, const LogReports& reports,
                                                            const PartitionId& id, const PartitionInfo& partition,
                                                            NodeId broker, ElectionMode mode, bool resigns) {
+  const MetadataImage& image = draft.image();
   PartitionTarget target{partition.isr, mode, std::nullopt};
   const bool is_sole = partition.replicas.size() == 1;
   if (!is_sole || resigns) target.distrusted = broker;
@@ -220,7 +222,7 @@ std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& 
   const auto can_lead = [&](NodeId replica) {
     return (replica != broker || is_sole) && IsActive(image, replica) && !reports.IsOffline(image, id, replica);
   };
-  auto record = BuildPartitionChange(id, partition, target, can_lead, RulesOf(image, id.topic));
+  auto record = BuildPartitionChange(id, partition, target, can_lead, RulesOf(draft, id.topic));
   // Put the leader's id into the record even if the leader stays the same, because this bumps the leader epoch. In the
   // new epoch, the leader forgets the failed replica's last fetch. Otherwise the leader might consider that replica
   // caught up, and add it to the ISR again.
@@ -318,8 +320,9 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
     if (reported.offline) {
       // A failed directory stays offline until its broker restarts, but an application's replica may catch up again.
       const bool resigns = image.KindOf(id.topic) == TopicKind::kReplicated;
+      if (resigns && current->leader == request.broker) RecordRefusal(id, *current, draft);
       if (!resigns) reports.AddOffline(request.broker, request.epoch, id);
-      if (auto record = TakeOffline(image, reports, id, *current, request.broker, unclean.ModeOf(id.topic), resigns)) {
+      if (auto record = TakeOffline(draft, reports, id, *current, request.broker, unclean.ModeOf(id.topic), resigns)) {
         failed.Add(image, id,
                    resigns ? absl::StrCat("the replica on broker ", request.broker.value(), " has resigned")
                            : absl::StrCat("a data directory of broker ", request.broker.value(), " has failed"));
@@ -349,7 +352,7 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
     const auto can_lead = [&](NodeId replica) {
       return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
     };
-    if (auto record = BuildPartitionChange(id, *current, target, can_lead, RulesOf(image, id.topic)))
+    if (auto record = BuildPartitionChange(id, *current, target, can_lead, RulesOf(draft, id.topic)))
       draft.Add(*std::move(record));
   }
   ReportLogsResponse response;

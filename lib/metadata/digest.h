@@ -32,7 +32,11 @@ enum class EntryKind : uint64_t {
   kClientQuota,
   kScramCredential,
   kRecovery,
-  kGroupConfig
+  kGroupConfig,
+  kPlacement,
+  kWorkerIds = 20,
+  kTerm = 16,
+  kTokenFloor = 17
 };
 
 // Hashes one entry, field by field. Each field is framed by its own length or width, so that

@@ -6,12 +6,14 @@
 #ifndef QUORATE_METADATA_HOSTING_H_
 #define QUORATE_METADATA_HOSTING_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
 #include "quorate/metadata.h"
 
 namespace quorate::metadata {
@@ -36,7 +38,38 @@ inline Hosting HostingIn(const std::vector<FeatureRange>& features) {
 inline bool CanHost(Hosting hosting, TopicKind kind) {
   return hosting != (kind == TopicKind::kRecords ? Hosting::kApplication : Hosting::kRecords);
 }
-inline bool CanHost(const BrokerInfo& broker, TopicKind kind) { return CanHost(HostingIn(broker.features), kind); }
+
+// A ClusterMember registers these as features too, so that a controller of release 0.4 accepts the registration. A
+// broker with kDeclaringFeature hosts only the topics for which it has a feature.
+inline constexpr absl::string_view kWorkerFeature = "quorate.worker";
+inline constexpr absl::string_view kDeclaringFeature = "quorate.declares.topics";
+inline constexpr absl::string_view kTopicFeaturePrefix = "topic:";
+
+// The controller assigns the ids from here on to workers. A Node may have one too, so the id proves nothing.
+inline constexpr NodeId kWorkerIdMin{1'000'000'000};
+
+inline bool HasFeature(const std::vector<FeatureRange>& features, absl::string_view name) {
+  return std::ranges::any_of(features, [name](const FeatureRange& feature) { return feature.name == name; });
+}
+
+// A worker has no disk, and its id ends with its process (controller/workers.h).
+inline bool IsWorker(const BrokerInfo& broker) { return HasFeature(broker.features, kWorkerFeature); }
+
+// True for every topic if the broker declares none, as a Node does.
+inline bool TakesTopic(const std::vector<FeatureRange>& features, absl::string_view topic) {
+  return !HasFeature(features, kDeclaringFeature) ||
+         std::ranges::any_of(features, [topic](const FeatureRange& feature) {
+           absl::string_view name = feature.name;
+           return absl::ConsumePrefix(&name, kTopicFeaturePrefix) && name == topic;
+         });
+}
+
+inline bool CanHost(const BrokerInfo& broker, TopicKind kind) {
+  return CanHost(HostingIn(broker.features), kind) && (kind != TopicKind::kReplicated || !IsWorker(broker));
+}
+inline bool CanHost(const BrokerInfo& broker, TopicKind kind, absl::string_view topic) {
+  return CanHost(broker, kind) && TakesTopic(broker.features, topic);
+}
 
 // Counts fenced brokers too.
 inline size_t CountHosts(const MetadataImage& image, TopicKind kind) {

@@ -174,7 +174,10 @@ absl::Status CheckImage(const MetadataImage& image, CheckMoment moment) {
   });
   if (absl::Status status = CheckConfigs(image, derived); !status.ok()) return status;
   AddTo(derived.digest, image.state().producer_ids().digest());
+  AddTo(derived.digest, image.state().worker_ids().digest());
   AddTo(derived.digest, image.state().recovery().digest());
+  AddTo(derived.digest, image.state().terms().DeriveDigest());
+  AddTo(derived.digest, PlacementOf(image).digest());
   DeriveSecurityDigest(image, derived);
   size_t brokers = 0;
   image.ForEachBroker([&](const BrokerInfo& broker) {
@@ -212,7 +215,9 @@ absl::Status CheckChange(const PartitionId& id, TopicKind kind, const PartitionI
                                          [&](NodeId replica) { return after.HasReplica(replica); });
   // An application's leader confirms a removal in an epoch of its own.
   const bool may_confirm = kind == TopicKind::kReplicated && !after.removing_replicas.empty();
-  if (changes == 1 && !may_confirm && elections != (moved || lost_replica ? 1 : 0)) {
+  // An owner keeps no positions of its standbys, so it needs no new epoch to forget one.
+  const bool swaps_standby = kind == TopicKind::kOwnership && elections == 0;
+  if (changes == 1 && !may_confirm && !swaps_standby && elections != (moved || lost_replica ? 1 : 0)) {
     return Broken(absl::StrCat("partition ", Show(id), " has leader epoch +", elections, " where its leader ",
                                moved ? "changed" : "stayed"));
   }

@@ -17,7 +17,11 @@ namespace {
 bool IsState(const Record& record) {
   const auto* config = std::get_if<ConfigRecord>(&record);
   if (config != nullptr && !config->value) return false;  // it removes
+  if (const auto* pin = std::get_if<PinRecord>(&record)) return !pin->removes();
+  if (const auto* refusals = std::get_if<RefusalsRecord>(&record)) return !refusals->removes();
+  if (const auto* history = std::get_if<NodeHistoryRecord>(&record)) return !history->removes();
   if (const auto* acl = std::get_if<AclRecord>(&record)) return !acl->removed;
+  if (const auto* term = std::get_if<TermRecord>(&record)) return !term->removed;
   if (const auto* quota = std::get_if<ClientQuotaRecord>(&record)) return quota->value.has_value();
   if (const auto* user = std::get_if<ScramCredentialRecord>(&record)) return user->credential.has_value();
   return std::visit([](const auto& r) { return ImageSections::kInSnapshots<std::remove_cvref_t<decltype(r)>>; },

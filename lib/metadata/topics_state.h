@@ -93,6 +93,12 @@ struct TopicsState {
   [[nodiscard]] std::optional<Slot> FindTopicSlot(const TopicId& id) const;
   [[nodiscard]] TopicInfo InfoOf(Slot topic) const;
   [[nodiscard]] PartitionId IdOf(const PartitionState& partition) const;
+  // Calls visit(const PartitionState&) for each partition of an existing topic, by index.
+  template <typename Visit>
+  void ForEachState(const TopicId& id, const Visit& visit) const {
+    const TopicState& topic = topics[*FindTopicSlot(id)];
+    for (int32_t p = 0; p < topic.partition_count; ++p) visit(partitions[topic.SlotOf(p)]);
+  }
 
   // Modifiers. A method that fails leaves the state unchanged.
   absl::Status AddTopic(const TopicId& id, absl::string_view name);

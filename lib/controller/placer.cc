@@ -1,0 +1,289 @@
+#include "controller/placer.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "controller/configs.h"
+#include "controller/node_histories.h"
+#include "metadata/hosting.h"
+#include "metadata/image_state.h"
+
+namespace quorate::controller {
+namespace {
+
+// Keeps the node with the lowest rank, and the first of equals.
+class BestNode {
+ public:
+  using Rank = std::array<int64_t, 10>;
+
+  void Offer(NodeId node, const Rank& rank) {
+    if (node_ != kNoNode && rank >= rank_) return;
+    node_ = node;
+    rank_ = rank;
+  }
+  [[nodiscard]] NodeId node() const { return node_; }
+
+ private:
+  NodeId node_ = kNoNode;
+  Rank rank_ = {};
+};
+
+}  // namespace
+
+Placer::Placer(const MetadataImage& image, ReplicaList suspects) : image_(image), suspects_(std::move(suspects)) {}
+
+Placer::~Placer() = default;
+
+// ---- Loads ----------------------------------------------------------------------------------------------------------
+
+void Placer::CountLoads() {
+  if (std::exchange(has_loads_, true)) return;
+  image_.ForEachBroker([this](const BrokerInfo& broker) {
+    if (!metadata::CanHost(broker, TopicKind::kOwnership)) return true;
+    hosts_[broker.id].broker = &broker;
+    hosts_[broker.id].is_cordoned = IsCordoned(image_, broker.id);
+    return true;
+  });
+  const metadata::PlacementSection& placement = metadata::PlacementOf(image_);
+  placement.topics().ForEach([&](const TopicId& topic, TopicKind kind) {
+    image_.state().topics().ForEachState(topic, [&](const metadata::PartitionState& partition) {
+      const PartitionId id{topic, partition.partition()};
+      for (size_t i = 0; i < partition.replica_count(); ++i) {
+        const auto host = hosts_.find(partition.replica(i));
+        if (host == hosts_.end()) continue;
+        ++host->second.Of(kind).replicas;
+        if (i > 0) ++host->second.Of(kind).beside[partition.replica(0)];
+        if (host->first != partition.leader()) continue;
+        ++host->second.Of(kind).leads;
+        if (kind == TopicKind::kOwnership && !IsMovable(id)) ++host->second.immovable;
+      }
+      const metadata::PinRecord* const pin = placement.pins().Find(id);
+      if (pin != nullptr && pin->origin != partition.leader() && hosts_.contains(pin->origin))
+        ++hosts_[pin->origin].vacated;
+    });
+    return true;
+  });
+  ReadHistories();
+}
+
+void Placer::ReadHistories() {
+  using State = metadata::NodeHistoryRecord::State;
+  std::map<uint64_t, std::vector<const metadata::NodeHistoryRecord*>> idle_successors;  // by service
+  for (auto& [id, host] : hosts_) {
+    const metadata::NodeHistoryRecord* const history = metadata::PlacementOf(image_).histories().Find(id);
+    if (history == nullptr) continue;
+    host.crashes = history->crashes;
+    if (history->state == State::kCrashed || history->state == State::kOnProbation) host.allowance = history->allowance;
+    if (history->state == State::kSucceeding && host.owned.leads == 0)
+      idle_successors[history->service].push_back(history);
+  }
+  // If more nodes have come than could still leave, the service is growing or its update is over.
+  for (const auto& [service, successors] : idle_successors) {
+    size_t outdated = 0;
+    for (const auto& [id, host] : hosts_) {
+      const BrokerInfo& broker = *host.broker;
+      if (broker.active() && broker.epoch < successors.back()->update_began && ServiceOf(broker) == service) ++outdated;
+    }
+    for (const auto* successor : successors) hosts_[successor->node].awaits_departure = successors.size() <= outdated;
+  }
+}
+
+Placer::Topic& Placer::TopicOf(const TopicId& id) { return TopicOf(image_.FindTopic(id)->name, image_.KindOf(id)); }
+
+Placer::Topic& Placer::TopicOf(absl::string_view name, TopicKind kind) {
+  if (const auto known = topics_.find(name); known != topics_.end()) return known->second;
+  CountLoads();
+  Topic& topic = topics_[std::string(name)];
+  topic.kind = kind;
+  for (auto& [id, host] : hosts_) {
+    if (metadata::CanHost(*host.broker, kind, name)) topic.shares[id].host = &host;
+  }
+  const std::optional<TopicInfo> existing = image_.FindTopic(name);
+  if (!existing.has_value()) return topic;
+  topic.id = existing->id;
+  image_.state().topics().ForEachState(topic.id, [&](const metadata::PartitionState& partition) {
+    const PartitionId id{topic.id, partition.partition()};
+    const auto leader = topic.shares.find(partition.leader());
+    if (leader == topic.shares.end()) return;
+    ++leader->second.leads;
+    if (kind == TopicKind::kOwnership && IsMovable(id)) leader->second.movable.push_back(id.partition);
+    // A partition that fails everywhere says nothing about a node.
+    const metadata::RefusalsRecord* const refusals = metadata::PlacementOf(image_).refusals().Find(id);
+    if (refusals == nullptr || metadata::KeepsFailing(image_, *refusals)) return;
+    for (auto& [node, share] : topic.shares) {
+      if (node != leader->first && RefusalRank(id, *share.host) > 0) ++share.refused;
+    }
+  });
+  return topic;
+}
+
+void Placer::AddLoad(Topic& topic, NodeId leader, const ReplicaList& replicas, int sign) {
+  for (const NodeId replica : replicas) {
+    const auto share = topic.shares.find(replica);
+    if (share == topic.shares.end()) continue;
+    Load& load = share->second.host->Of(topic.kind);
+    load.replicas += sign;
+    if (replica != replicas.front()) load.beside[replicas.front()] += sign;
+    if (replica != leader) continue;
+    load.leads += sign;
+    share->second.leads += sign;
+  }
+}
+
+void Placer::Count(const PartitionInfo& before, const metadata::PartitionChangeRecord& change) {
+  if (!change.leader.has_value() && !change.replicas.has_value()) return;
+  Topic& topic = TopicOf(change.id.topic);
+  AddLoad(topic, before.leader, before.replicas, -1);
+  AddLoad(topic, change.leader.value_or(before.leader), change.replicas.value_or(before.replicas), 1);
+}
+
+// ---- What speaks against a node -------------------------------------------------------------------------------------
+
+bool Placer::IsSuspect(NodeId node) const { return std::ranges::count(suspects_, node) > 0; }
+
+bool Placer::IsInService(const Host& host) const {
+  return host.broker->active() && !host.is_cordoned && !IsSuspect(host.broker->id);
+}
+
+bool Placer::IsMovable(const PartitionId& id) const {
+  const metadata::PlacementSection& placement = metadata::PlacementOf(image_);
+  const metadata::RefusalsRecord* const refusals = placement.refusals().Find(id);
+  return !placement.pins().Contains(id) && (refusals == nullptr || !refusals->is_recent);
+}
+
+// 0 if the host's present process hasn't refused the partition. Otherwise the latest refusal has the highest rank.
+int Placer::RefusalRank(const PartitionId& id, const Host& host) const {
+  const metadata::RefusalsRecord* const refusals = metadata::PlacementOf(image_).refusals().Find(id);
+  if (refusals == nullptr) return 0;
+  const auto found = std::ranges::find(refusals->nodes, metadata::Refuser{host.broker->id, host.broker->epoch});
+  return found == refusals->nodes.end() ? 0 : 1 + static_cast<int>(found - refusals->nodes.begin());
+}
+
+int Placer::RackMates(NodeId node, const ReplicaList& others) const {
+  const BrokerInfo* const broker = image_.FindBroker(node);
+  if (broker == nullptr || !broker->rack.has_value()) return 0;
+  return static_cast<int>(std::ranges::count_if(others, [&](NodeId id) {
+    const BrokerInfo* const other = image_.FindBroker(id);
+    return other != nullptr && other->rack == broker->rack;
+  }));
+}
+
+bool Placer::Welcomes(const PartitionId& id, NodeId node) {
+  Topic& topic = TopicOf(id.topic);
+  const auto share = topic.shares.find(node);
+  if (share == topic.shares.end()) return false;
+  Host& host = *share->second.host;
+  return host.broker->active() && !IsSuspect(node) && host.Of(topic.kind).leads < host.allowance &&
+         RefusalRank(id, host) == 0;
+}
+
+// ---- Choices --------------------------------------------------------------------------------------------------------
+
+NodeId Placer::BestLeader(Topic& topic, const PartitionId& id, const ReplicaList& replicas, Acceptable acceptable) {
+  const bool owns = topic.kind == TopicKind::kOwnership;
+  checks_ += topic.shares.size();
+  BestNode best;
+  for (const auto& [node, share] : topic.shares) {
+    if (!acceptable(node)) continue;
+    Host& host = *share.host;
+    const int distrust = owns && host.owned.leads >= host.allowance ? host.crashes : 0;
+    const int load = owns ? host.AsTaker() : host.replicated.leads;
+    const auto position = std::ranges::find(replicas, node) - replicas.begin();
+    best.Offer(node, {IsSuspect(node), host.is_cordoned, RefusalRank(id, host), share.shuns_topic(), distrust, load,
+                      share.leads, position, host.Of(topic.kind).replicas, -host.broker->epoch.value()});
+  }
+  return best.node();
+}
+
+NodeId Placer::BestReplica(Topic& topic, const ReplicaList& others, Acceptable acceptable) {
+  checks_ += topic.shares.size();
+  BestNode best;
+  for (const auto& [node, share] : topic.shares) {
+    if (std::ranges::count(others, node) > 0 || !acceptable(node)) continue;
+    Host& host = *share.host;
+    // Replicas beside the same leader count twice, or all its partitions would fail over to the same few nodes.
+    Load& load = host.Of(topic.kind);
+    const int replicas = load.replicas + (others.empty() ? 0 : load.beside[others.front()]);
+    // Of equals, one that leads less is spared, because the next new partition will bring it a replica anyway.
+    best.Offer(node, {RackMates(node, others), !IsInService(host), share.shuns_topic(), replicas, -load.leads,
+                      -host.broker->epoch.value()});
+  }
+  return best.node();
+}
+
+ReplicaList Placer::PlaceNew(absl::string_view name, TopicKind kind, int32_t count, const ReplicaList& usable) {
+  Topic& topic = TopicOf(name, kind);
+  const auto is_usable = [&](NodeId node) { return std::ranges::binary_search(usable, node); };
+  const auto may_lead = [&](NodeId node) { return is_usable(node) && IsActive(image_, node); };
+  ReplicaList replicas = {BestLeader(topic, {}, {}, may_lead)};
+  while (std::cmp_less(replicas.size(), count)) replicas.push_back(BestReplica(topic, replicas, is_usable));
+  AddLoad(topic, replicas.front(), replicas, 1);
+  return replicas;
+}
+
+NodeId Placer::ChooseLeader(const PartitionId& id, const ReplicaList& replicas, Acceptable acceptable) {
+  return BestLeader(TopicOf(id.topic), id, replicas, acceptable);
+}
+
+NodeId Placer::ChooseReplica(const PartitionId& id, const ReplicaList& others) {
+  return BestReplica(TopicOf(id.topic), others, [&](NodeId node) { return IsInService(hosts_[node]); });
+}
+
+// ---- The balance ----------------------------------------------------------------------------------------------------
+
+// A giver has at least two movable partitions more than its taker. So each move lowers the sum of the squares of these
+// numbers, and the moves come to an end.
+std::optional<Placer::Move> Placer::NextMove() {
+  CountLoads();
+  std::vector<const Host*> givers;
+  std::vector<const Host*> takers;
+  for (const auto& [id, host] : hosts_) {
+    if (!IsInService(host)) continue;
+    givers.push_back(&host);
+    if (!host.awaits_departure && host.owned.leads < host.allowance) takers.push_back(&host);
+  }
+  // Among equals, the oldest node gives and the newest takes, because an update stops the oldest next.
+  std::ranges::sort(givers, {}, [](const Host* h) { return std::pair(-h->AsGiver(), h->broker->epoch.value()); });
+  std::ranges::sort(takers, {}, [](const Host* h) { return std::pair(h->AsTaker(), -h->broker->epoch.value()); });
+  for (const Host* giver : givers) {
+    for (const Host* taker : takers) {
+      if (giver->AsGiver() - taker->AsTaker() < 2) break;
+      if (std::optional<Move> move = MoveBetween(giver->broker->id, taker->broker->id)) return move;
+    }
+  }
+  return std::nullopt;
+}
+
+// Takes from the topic that the two share most unevenly.
+std::optional<Placer::Move> Placer::MoveBetween(NodeId giver, NodeId taker) {
+  if (!std::exchange(has_all_topics_, true)) {
+    metadata::PlacementOf(image_).topics().ForEach([this](const TopicId& id, TopicKind kind) {
+      if (kind == TopicKind::kOwnership) TopicOf(id);
+      return true;
+    });
+  }
+  checks_ += topics_.size();
+  std::optional<Move> move;
+  Share* source = nullptr;
+  int widest = INT32_MIN;
+  for (auto& entry : topics_) {
+    Topic& topic = entry.second;
+    const auto from = topic.shares.find(giver);
+    const auto to = topic.shares.find(taker);
+    if (from == topic.shares.end() || to == topic.shares.end() || to->second.shuns_topic()) continue;
+    const int gap = from->second.leads - to->second.leads;
+    if (gap <= widest) continue;
+    const auto partition = std::ranges::find_if(from->second.movable, [&](int32_t index) {
+      return RefusalRank({topic.id, index}, *to->second.host) == 0;
+    });
+    if (partition == from->second.movable.end()) continue;
+    move = Move{{topic.id, *partition}, taker};
+    source = &from->second;
+    widest = gap;
+  }
+  if (move.has_value()) source->movable.erase(std::ranges::find(source->movable, move->id.partition));
+  return move;
+}
+
+}  // namespace quorate::controller
