@@ -387,6 +387,15 @@ struct ScramUserDescription {
   std::map<ScramMechanism, int32_t> iterations = {};  // of each credential that the user has
 };
 
+// What the controller knows about the placement of applications' partitions (quorate/data_plane.h).
+struct PlacementDescription {
+  int32_t pinned = 0;  // the number of ownership partitions that stay where an operator has put them
+  // The partitions that their leaders keep giving up, each with the last node that did. At most 10,000.
+  std::map<PartitionName, NodeId> failing = {};
+  // The nodes that take only the topics that they declare.
+  std::map<NodeId, std::vector<std::string>> declared_topics = {};
+};
+
 struct AdminClientOptions {
   std::vector<Endpoint> servers = {};  // tried in turn
   absl::Duration timeout = absl::Seconds(30);
@@ -399,6 +408,8 @@ struct AdminClientOptions {
 class AdminClient {
  public:
   static absl::StatusOr<std::unique_ptr<AdminClient>> Create(AdminClientOptions options);
+  // The same for programs that link only quorate::cluster: without OAUTHBEARER, and without the fallback to gRPC.
+  static absl::StatusOr<std::unique_ptr<AdminClient>> CreateTcp(AdminClientOptions options);
   virtual ~AdminClient() = default;
 
   virtual absl::StatusOr<std::vector<TopicResult>> CreateTopics(std::vector<NewTopic> topics, bool validate_only) = 0;
@@ -566,6 +577,13 @@ class AdminClient {
       const std::vector<ReplicaLogDir>& /*replicas*/) {
     return Unsupported();
   }
+
+  // ---- Applications' partitions, from quorate.version 10 on.
+  virtual absl::StatusOr<PlacementDescription> DescribePlacement() { return Unsupported(); }
+  // Makes the controller forget operators' assignments of ownership partitions, past refusals and crashes. It then
+  // evens out the owners, even if its automatic balance is off. Returns the number of partitions that the call has
+  // moved.
+  virtual absl::StatusOr<int32_t> RebalanceOwners() { return Unsupported(); }
 
  private:
   // The result of a call that an application's own implementation doesn't override.

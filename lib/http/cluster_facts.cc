@@ -9,6 +9,8 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "base/utf8.h"
+#include "metadata/hosting.h"
+#include "metadata/placement_section.h"
 #include "net/member_check.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/migration.h"
@@ -118,6 +120,7 @@ void CheckSetup(const ClusterFacts& facts, Problems* problems) {
     const auto has_id = [id](const ReplicaStatus& voter) { return voter.key.id == id; };
     if (IsSilent(quorum, observer) || std::ranges::any_of(quorum.voters, has_id)) continue;
     const BrokerFacts* const broker = FindBrokerFacts(facts, id);
+    if (broker == nullptr && id >= metadata::kWorkerIdMin) continue;  // a worker that comes or has just left
     if (broker == nullptr ? !facts.lists_all_brokers : !broker->is_controller) continue;
     problems->push_back(
         {"controller_not_voting",
@@ -134,7 +137,11 @@ void CheckBrokers(const ClusterFacts& facts, Problems* problems) {
   }
   for (const BrokerFacts& broker : facts.brokers) {
     const std::string name = absl::StrCat("broker ", broker.id.value());
-    if (broker.fenced) {
+    if (broker.id >= metadata::kWorkerIdMin && (broker.fenced || broker.shutting_down)) {
+      problems->push_back({"broker_fenced", name + " is starting, stopping, down or cut off",
+                           "If it is a worker that has ended, wait: the controller forgets it after two sessions "
+                           "(broker.session.timeout.ms). Otherwise read its log"});
+    } else if (broker.fenced) {
       problems->push_back(
           {"broker_fenced", name + " is fenced: it is down, cut off, or still starting",
            absl::StrCat("Start it and read its log. If it is gone for good, start a new node with its node.id; or run ",
@@ -241,6 +248,9 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
                                       std::cmp_greater(tally.count, kExamplesMax) ? " and more" : ""),
                          absl::StrCat(advice, named.size() == 1 ? " " : "s ", brokers, all_run ? "" : afterwards,
                                       replacement, last_resort)});
+    // A worker never returns, and any other host takes its place.
+    if (!all_run && named.front() >= metadata::kWorkerIdMin)
+      problems->back().remedy = "Start more instances that declare these topics";
   };
   const PartitionFacts& partitions = facts.partitions;
   report("partitions_offline", partitions.offline, "without a leader", "",
@@ -268,6 +278,17 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
   }
 }
 
+void CheckFailingPartitions(const PartitionFacts::Tally& failing, Problems* problems) {
+  if (failing.count == 0) return;
+  problems->push_back(
+      {"partitions_failing",
+       absl::StrCat(
+           "the application keeps failing or resigning ", absl::StrJoin(failing.examples, ", "),
+           std::cmp_greater(failing.count, kExamplesMax) ? absl::StrCat(" and more, ", failing.count, " in all") : ""),
+       absl::StrCat("Look for event=shard_failed and the application's own messages in the log of node ",
+                    failing.missing.begin()->value(), ", and remove the cause. The nodes keep trying by themselves")});
+}
+
 std::vector<HealthProblem> Ranked(const Problems& findings, HealthSeverity least) {
   std::vector<HealthProblem> problems;
   for (const ProblemKind& kind : kProblemKinds) {
@@ -283,6 +304,15 @@ std::vector<HealthProblem> Ranked(const Problems& findings, HealthSeverity least
 }
 
 }  // namespace
+
+HealthProblem DeclarationProblem(absl::string_view kind, std::string message) {
+  const char* const remedy =
+      kind == kTopicMissing
+          ? "Remove the cause. After a deletion, create the topic, restart an instance, or stop declaring it"
+          : "Change the declaration, or the topic with quorate topics --alter or quorate configs --alter";
+  return {std::string(kind), std::move(message), remedy,
+          std::ranges::find(kProblemKinds, kind, &ProblemKind::name)->severity};
+}
 
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr) {
   if (partition.leader == kNoNode) return PartitionHealth::kOffline;
@@ -311,7 +341,17 @@ PartitionFacts PartitionFacts::Of(const MetadataImage& image, int32_t fallback_m
     });
     return true;
   });
+  metadata::PlacementOf(image).refusals().ForEach([&](const PartitionId& id, const metadata::RefusalsRecord& refusals) {
+    if (metadata::KeepsFailing(image, refusals))
+      facts.AddFailing(image.FindTopic(id.topic)->name, id.partition, refusals.nodes.back().node);
+    return true;
+  });
   return facts;
+}
+
+void PartitionFacts::AddFailing(absl::string_view topic, int32_t index, NodeId node) {
+  Count(topic, index, {}, &failing);
+  failing.missing.insert(node);
 }
 
 void PartitionFacts::Add(absl::string_view topic, int32_t index, const PartitionInfo& partition, int32_t min_isr) {
@@ -373,12 +413,19 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverit
   for (const std::string& reason : facts.unready_nodes) {
     problems.push_back({"voter_lost", ReadableText(reason), "Replace no other disk until this node is ready"});
   }
+  // All instances of a service report the same, so one example of each kind is enough.
+  for (const HealthProblem& declared : facts.declaration_problems) {
+    if (std::ranges::count(problems, declared.kind, &Finding::kind) > 0) continue;
+    problems.push_back({declared.kind, ReadableText(declared.message), declared.remedy});
+  }
   CheckSetup(facts, &problems);
   CheckBrokers(facts, &problems);
   CheckDisks(facts.disks, &problems);
   CheckPartitions(facts, &problems);
+  CheckFailingPartitions(facts.partitions.failing, &problems);
   CheckLeaders(facts, &problems);
   CheckCertificates(facts, &problems);
+  for (const HealthProblem& own : facts.shard_problems) problems.push_back({own.kind, own.message, own.remedy});
   if (facts.unconfirmed_recovery) {
     problems.push_back(
         {"recovery_unconfirmed",

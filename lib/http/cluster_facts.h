@@ -32,18 +32,27 @@ struct ProblemKind {
   HealthSeverity severity;
 };
 
+// The problems of a ClusterMember's declared topics, which only that instance can find.
+inline constexpr absl::string_view kTopicMissing = "topic_missing";
+inline constexpr absl::string_view kTopicDiffers = "topic_differs";
+// Adds the remedy and the severity of one of those kinds.
+HealthProblem DeclarationProblem(absl::string_view kind, std::string message);
+
 // The kinds of problem, most severe first.
 inline constexpr ProblemKind kProblemKinds[] = {
     {"unreachable", HealthSeverity::kError},
     {"history_conflict", HealthSeverity::kError},
     {"no_quorum", HealthSeverity::kError},
     {"partitions_offline", HealthSeverity::kError},
+    {"partitions_failing", HealthSeverity::kError},
     {"import_pending", HealthSeverity::kError},
     {"leader_lacks_records", HealthSeverity::kError},
     {"under_min_isr", HealthSeverity::kError},
     {"disk_offline", HealthSeverity::kError},
     {"disk_full", HealthSeverity::kError},
     {"brokers_down", HealthSeverity::kError},
+    {"data_plane_stuck", HealthSeverity::kError},
+    {"shard_failed", HealthSeverity::kWarning},
     {"broker_fenced", HealthSeverity::kWarning},
     {"broker_silent", HealthSeverity::kWarning},
     {"voter_lost", HealthSeverity::kWarning},
@@ -53,6 +62,8 @@ inline constexpr ProblemKind kProblemKinds[] = {
     {"transaction_open", HealthSeverity::kWarning},
     {"certificate_expiring", HealthSeverity::kWarning},  // an error once it has expired
     {"recovery_unconfirmed", HealthSeverity::kWarning},
+    {"topic_missing", HealthSeverity::kWarning},
+    {"topic_differs", HealthSeverity::kNotice},
     {"no_brokers", HealthSeverity::kNotice},
     {"two_voters", HealthSeverity::kNotice},
     {"controller_not_voting", HealthSeverity::kNotice},
@@ -81,6 +92,8 @@ struct PartitionFacts {
 
   static PartitionFacts Of(const MetadataImage& image, int32_t fallback_min_isr);
   void Add(absl::string_view topic, int32_t index, const PartitionInfo& partition, int32_t min_isr);
+  // `node` is the last one that gave the partition up.
+  void AddFailing(absl::string_view topic, int32_t index, NodeId node);
 
   Tally offline = {};
   Tally under_min_isr = {};
@@ -91,6 +104,7 @@ struct PartitionFacts {
   // For each broker with an offline or out-of-sync replica, the most replicas that one of those partitions has.
   std::map<NodeId, size_t> widest = {};
   Tally awaiting_import = {};  // not included in `offline`
+  Tally failing = {};          // applications' partitions that their leaders keep giving up
 };
 
 struct BrokerFacts {
@@ -151,6 +165,8 @@ struct ClusterFacts {
   // The nodes' NodeStatus::quorum_problem and NodeStatus::history_conflict, where those aren't empty.
   std::vector<std::string> unready_nodes = {};
   std::vector<std::string> history_conflicts = {};
+  std::vector<HealthProblem> shard_problems = {};  // of this node's own data plane
+  std::vector<HealthProblem> declaration_problems = {};
 };
 
 // Returns true if `replica` hasn't fetched from the quorum's leader for a few seconds. IsSilent compares only

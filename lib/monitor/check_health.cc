@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -46,6 +47,21 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
   }
 }
 
+absl::Status AddFailingPartitions(AdminClient& admin, const std::vector<TopicDescription>& topics,
+                                  http::PartitionFacts* facts) {
+  std::set<std::string> of_applications;
+  for (const TopicDescription& topic : topics) {
+    if (KindIn({topic.configs.begin(), topic.configs.end()}) != TopicKind::kRecords) of_applications.insert(topic.name);
+  }
+  if (of_applications.empty()) return absl::OkStatus();
+  const absl::StatusOr<PlacementDescription> placement = admin.DescribePlacement();
+  if (!placement.ok()) return node::CheckAnswered("DescribePlacement", placement.status());
+  for (const auto& [name, last] : placement->failing) {
+    if (of_applications.contains(name.topic)) facts->AddFailing(name.topic, name.partition, last);
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 std::vector<HealthProblem> CheckHealth(AdminClient& admin) { return CheckHealth(admin, HealthSeverity::kWarning); }
@@ -79,6 +95,7 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin, HealthSeverity least)
                                                               &FeatureDescription::name) > 0;
   facts.lists_all_brokers = !cluster->stale && (is_quorate || !facts.brokers.empty());
   absl::Status answered = node::CheckAnswered("DescribeFeatures", features.status());
+  if (topics.ok() && facts.leader.ok()) answered.Update(AddFailingPartitions(admin, *topics, &facts.partitions));
   answered.Update(node::SurveyBrokers(admin, &facts));
   facts.now = SystemClock()->WallNow();
   std::vector<HealthProblem> problems = http::FindProblems(facts, least);

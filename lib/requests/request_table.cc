@@ -15,9 +15,11 @@ void AddDescribeQuorum(RequestTable* table);
 void AddDescribeTopics(RequestTable* table);
 void AddElectLeaders(RequestTable* table);
 void AddFeatures(RequestTable* table);
+void AddPlacement(RequestTable* table);
 void AddQuorumChanges(RequestTable* table);
 void AddReassignments(RequestTable* table);
 void AddScramUsers(RequestTable* table);
+void AddSettleTerms(RequestTable* table);
 void AddUnregisterBroker(RequestTable* table);
 
 const RequestTable& RequestTable::OfNode() {
@@ -35,9 +37,11 @@ const RequestTable& RequestTable::OfNode() {
     AddDescribeTopics(table);
     AddElectLeaders(table);
     AddFeatures(table);
+    AddPlacement(table);
     AddQuorumChanges(table);
     AddReassignments(table);
     AddScramUsers(table);
+    AddSettleTerms(table);
     AddUnregisterBroker(table);
     return table;
   }();

@@ -162,7 +162,10 @@ void WalkCluster(Walk& walk) {
   WALK(UpdateFeatures, 31, q.feature_updates = {{"quorate.version", 1}});
   WALK(UnregisterBroker, 31, q.broker_id = 2);
   WALK(DescribeQuorum, 31, );
+  WALK(SettleTerms, 31, );
   WALK(ShardMessages, 31, );
+  WALK(DescribePlacement, 31, );
+  WALK(RebalanceOwners, 31, );
   WALK(AddRaftVoter, 31, q.timeout_ms = 9000);
   WALK(RemoveRaftVoter, 31, );
   WALK(DescribeAcls, 31, );
@@ -220,6 +223,7 @@ std::map<absl::string_view, std::string> SamplePayloads(GuardedCluster& cluster)
       {requests::kBrokerHeartbeat, requests::EncodeHeartbeat(heartbeat)},
       {requests::kAlterPartition, requests::EncodeIsrChanges(isr_change)},
       {requests::kAllocateProducerIds, requests::EncodeAllocateIds({NodeId(2), epoch})},
+      {requests::kAssignWorkerId, requests::EncodeAssignWorkerId({registration.cluster})},
       {requests::kBrokerGone, requests::EncodeBrokerGone({NodeId(1), epoch, NodeId(2), epoch})},
       {requests::kReportLogs, requests::EncodeLogReport({NodeId(2), epoch})},
   };

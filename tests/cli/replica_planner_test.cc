@@ -59,6 +59,16 @@ bool IsRebalanced(const Layout& layout) {
                             &Layout::Partition::replicas);
 }
 
+TEST_CASE("a rebalance gives a node only the topics that it declares") {
+  Layout layout = WithRacks("aaa");
+  Stripe(layout, "carts", 6, 1, 1);
+  for (Layout::Partition& partition : layout.partitions) partition.kind = TopicKind::kReplicated;
+  layout.brokers[1].declared_topics = std::vector<std::string>{"bills"};
+  layout.brokers[2].declared_topics = std::vector<std::string>{"carts"};
+  PlanRebalance(&layout);
+  CHECK(ReplicaCounts(layout) == std::vector{3, 0, 3});
+}
+
 TEST_CASE("a rebalance gives a new broker its share of each topic and of the leaders, and copies nothing else") {
   Layout before = WithRacks("aaaa");
   Stripe(before, "big", 48, 3, 3);

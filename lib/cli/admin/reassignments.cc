@@ -124,6 +124,20 @@ absl::Status ReadPartitionPlacement(AdminClient& admin, ClusterPlacement* placem
   return Bad(absl::StrCat("the replicas of ", TopicAndIndex(pending.begin()->first), " keep changing; try again"));
 }
 
+// An older cluster has neither declared topics nor pins.
+absl::Status ReadApplicationPlacement(AdminClient& admin, ClusterPlacement* placement) {
+  const auto is_kafkas = [](const Layout::Partition& partition) { return partition.kind == TopicKind::kRecords; };
+  if (std::ranges::all_of(placement->layout.partitions, is_kafkas)) return absl::OkStatus();
+  const absl::StatusOr<PlacementDescription> described = admin.DescribePlacement();
+  if (!described.ok()) return IsTooOld(described.status()) ? absl::OkStatus() : described.status();
+  placement->pinned = described->pinned;
+  for (Layout::Broker& broker : placement->layout.brokers) {
+    const auto declared = described->declared_topics.find(broker.id);
+    if (declared != described->declared_topics.end()) broker.declared_topics = declared->second;
+  }
+  return absl::OkStatus();
+}
+
 // Checks that the user may make all the changes, without applying any. Otherwise a missing permission could stop
 // ChangeThrottles after it has applied only some of them.
 absl::Status CheckThrottleRights(AdminClient& admin, const std::vector<ResourceChange>& changes) {
@@ -186,6 +200,10 @@ absl::Status SendReassignments(AdminClient& admin, const std::vector<NewReassign
 
 }  // namespace
 
+bool IsTooOld(const absl::Status& status) {
+  return ReasonOf(status) == Reason::kUnsupportedVersion || KafkaErrorOf(status) == kafka_errors::kUnsupportedVersion;
+}
+
 bool HasCordon(const ResourceDescription& broker) {
   return std::ranges::any_of(broker.configs, [](const ConfigDescription& config) {
     return config.key == kCordonKey && config.source == ConfigSource::kBroker &&
@@ -197,6 +215,7 @@ absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordo
   ClusterPlacement placement;
   if (absl::Status read = ReadBrokers(admin, cordons, &placement); !read.ok()) return OfRead(read);
   if (absl::Status read = ReadPartitionPlacement(admin, &placement); !read.ok()) return read;
+  if (absl::Status read = ReadApplicationPlacement(admin, &placement); !read.ok()) return OfRead(read);
   std::ranges::sort(placement.layout.partitions, {}, &Layout::Partition::name);
   return placement;
 }

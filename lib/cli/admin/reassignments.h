@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -27,7 +28,12 @@ struct ClusterPlacement {
   std::set<NodeId> running;    // the brokers that are neither fenced nor shutting down
   ReplicaAssignments present;  // the replicas of each partition, without those that are being added
   std::map<PartitionName, ReassignmentDescription> ongoing;
+  // PlacementDescription::pinned; nullopt without an application's topic, and in an older cluster.
+  std::optional<int32_t> pinned = {};
 };
+
+// Whether a call has failed because the cluster doesn't have it yet.
+bool IsTooOld(const absl::Status& status);
 
 // Says whether ReadPlacement should find out which brokers are cordoned, that is, closed to new replicas. Finding out
 // costs one request per running broker, and only planning needs the result. With kSkip, Layout::Broker::accepts is

@@ -184,9 +184,7 @@ class ReplicaMover {
     if (IsAccessDenied(status)) return Fail(context_, status);
     if (status.ok()) status = StartReassignments(admin_, new_targets_, true);
     // If the cluster is too old to support reassignments, no move has started. Fail without the hint on how to resume.
-    if (ReasonOf(status) == Reason::kUnsupportedVersion || KafkaErrorOf(status) == kafka_errors::kUnsupportedVersion) {
-      return Fail(context_, status);
-    }
+    if (IsTooOld(status)) return Fail(context_, status);
     if (status.ok() && !targets_.empty()) {
       if (status = Wait(); absl::IsAborted(status)) return Fail(context_, status.message());
     }
@@ -226,7 +224,8 @@ class ReplicaMover {
       WritePlanAsJson(*context_.out, std::move(list));
       return;
     }
-    if (targets_.empty()) return Say("No partition needs to move.");
+    if (targets_.empty())
+      return Say(placement_.pinned.has_value() ? "No replica needs to be copied." : "No partition needs to move.");
     if (options_.dry_run) PrintTable(*context_.out, rows);
     const size_t resumed = targets_.size() - new_targets_.size();
     Say(absl::StrCat(options_.dry_run ? "Would reassign " : "Reassigning ", targets_.size(), " partition(s), copying ",
@@ -467,6 +466,14 @@ int Rebalance(const MoveArgs& args, AdminClient& admin, const Context& context) 
   for (const Layout::Broker& broker : mover.placement().layout.brokers) {
     if (broker.accepts) continue;
     Warn(context, absl::StrCat("broker ", broker.id.value(), " is left out, because it isn't running or is cordoned"));
+  }
+  // The controller moves the owners at once, so they needn't wait for the copies of other topics.
+  if (const std::optional<int32_t> pinned = mover.placement().pinned) {
+    if (*pinned > 0)
+      mover.Say(absl::StrCat(args.options.dry_run ? "Would unpin " : "Unpinning ", *pinned, " partition(s)."));
+    const absl::StatusOr<int32_t> moved = args.options.dry_run ? absl::StatusOr<int32_t>(0) : admin.RebalanceOwners();
+    if (!moved.ok()) return Fail(context, moved.status());
+    if (*moved > 0) mover.Say(absl::StrCat("Gave ", *moved, " partition(s) another owner."));
   }
   const int exit_code = mover.Run();
   if (exit_code != kExitOk || args.options.dry_run) return exit_code;

@@ -25,7 +25,7 @@ class CountedLayout {
     for (const Layout::Broker& broker : layout->brokers) {
       racks_[broker.id] = racks.try_emplace(broker.rack, static_cast<int>(racks.size())).first->second;
       if (broker.accepts) accepting_.push_back(broker.id);
-      hosts_[broker.id] = {broker.hosts_records, broker.hosts_applications};
+      hosts_[broker.id] = &broker;
     }
     std::sort(accepting_.begin(), accepting_.end());
     absl::flat_hash_map<absl::string_view, size_t> topics;
@@ -42,8 +42,11 @@ class CountedLayout {
   [[nodiscard]] bool Holds(size_t p, NodeId broker) const { return std::ranges::count(replicas(p), broker) > 0; }
   // `broker` must be registered.
   [[nodiscard]] bool MayGain(size_t p, NodeId broker) const {
-    const auto [records, applications] = hosts_.at(broker);
-    return !Holds(p, broker) && (partitions_[p].kind == TopicKind::kRecords ? records : applications);
+    const Layout::Broker& host = *hosts_.at(broker);
+    if (host.declared_topics.has_value() && std::ranges::count(*host.declared_topics, partitions_[p].name.topic) == 0)
+      return false;
+    return !Holds(p, broker) &&
+           (partitions_[p].kind == TopicKind::kRecords ? host.hosts_records : host.hosts_applications);
   }
   [[nodiscard]] int Load(NodeId broker) const { return ValueOr(loads_, broker, 0); }
   [[nodiscard]] int TopicLoad(size_t p, NodeId broker) const {
@@ -102,7 +105,7 @@ class CountedLayout {
   std::vector<NodeId> accepting_;  // sorted
   std::vector<size_t> topics_;     // for each partition, a number that identifies its topic
   absl::flat_hash_map<NodeId, int> racks_;
-  absl::flat_hash_map<NodeId, std::pair<bool, bool>> hosts_;  // records, and applications' topics
+  absl::flat_hash_map<NodeId, const Layout::Broker*> hosts_;
   absl::flat_hash_map<NodeId, int> loads_;
   absl::flat_hash_map<std::pair<size_t, NodeId>, int> topic_loads_;
 };

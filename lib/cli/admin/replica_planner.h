@@ -7,6 +7,7 @@
 #define QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_
 
 #include <cstddef>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -27,6 +28,7 @@ struct Layout {
     // Both are assumed where the configuration is not read. The controller refuses a wrong target.
     bool hosts_records = true;
     bool hosts_applications = true;
+    std::optional<std::vector<std::string>> declared_topics = {};  // if it takes no others
   };
   struct Partition {
     PartitionName name = {};

@@ -10,13 +10,13 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/calls.h"
 #include "client/cluster_client.h"
+#include "client/factories.h"
 #include "quorate/broker_versions.h"
-#include "quorate/inspection_client.h"
 #include "quorate/kafka_errors.h"
-#include "quorate/maintenance_client.h"
 #include "quorate/status.h"
 #include "requests/admin_codec.h"
 #include "requests/methods.h"
+#include "wire/messages/quorate.h"
 #include "wire/messages/quorum.h"
 
 namespace quorate::client {
@@ -24,7 +24,7 @@ namespace {
 
 class KafkaAdminClient final : public AdminClient {
  public:
-  explicit KafkaAdminClient(AdminClientOptions options) : cluster_(std::move(options)) {}
+  KafkaAdminClient(AdminClientOptions options, GrpcFallback fallback) : cluster_(std::move(options), fallback) {}
 
   // ---- Topics and configuration ----
   Results<TopicResult> CreateTopics(std::vector<NewTopic> topics, bool validate_only) override {
@@ -127,6 +127,27 @@ class KafkaAdminClient final : public AdminClient {
     return status;
   }
 
+  // ---- Applications' partitions ----
+  absl::StatusOr<PlacementDescription> DescribePlacement() override {
+    const auto response = cluster_.Send<wire::DescribePlacementResponse>(wire::DescribePlacementRequest(),
+                                                                         Route::Controller(), Effect::kNone);
+    if (!response.ok()) return response.status();
+    PlacementDescription placement{response->pinned};
+    for (const auto& one : response->failing) placement.failing[{one.topic, one.partition}] = NodeId(one.broker_id);
+    for (const auto& host : response->hosts) placement.declared_topics[NodeId(host.broker_id)] = host.topics;
+    return placement;
+  }
+  absl::StatusOr<int32_t> RebalanceOwners() override {
+    wire::RebalanceOwnersRequest request;
+    request.forget = true;
+    for (int32_t moved = 0;;) {
+      const auto step = cluster_.Send<wire::RebalanceOwnersResponse>(request, Route::Controller(), Effect::kIdempotent);
+      if (!step.ok()) return step.status();
+      moved += step->moved;
+      if (!step->more && !std::exchange(request.forget, false)) return moved;
+    }
+  }
+
   // ---- ACLs, SCRAM users and client quotas ----
   Results<absl::Status> CreateAcls(const std::vector<AclBinding>& acls) override {
     return client::CreateAcls(cluster_, acls);
@@ -218,6 +239,11 @@ class KafkaAdminClient final : public AdminClient {
 };
 
 }  // namespace
+
+std::unique_ptr<AdminClient> NewAdminClient(AdminClientOptions options, GrpcFallback fallback) {
+  return std::make_unique<KafkaAdminClient>(std::move(options), fallback);
+}
+
 }  // namespace quorate::client
 
 namespace quorate {
@@ -232,88 +258,13 @@ absl::StatusOr<std::vector<ResourceResult>> AdminClient::AlterConfigs(std::vecto
   return Unsupported();
 }
 
-absl::StatusOr<std::unique_ptr<AdminClient>> AdminClient::Create(AdminClientOptions options) {
+absl::StatusOr<std::unique_ptr<AdminClient>> AdminClient::CreateTcp(AdminClientOptions options) {
   if (absl::Status checked = client::ClusterClient::Check(options); !checked.ok()) return checked;
-  return std::make_unique<client::KafkaAdminClient>(std::move(options));
-}
-
-// ---- Forwarding wrappers --------------------------------------------------------------------------------------------
-//
-// MaintenanceClient, InspectionClient and DescribeBrokerVersions each expose a part of AdminClient as public API. They
-// forward every call to an AdminClient.
-
-namespace {
-
-class MaintenanceForward final : public MaintenanceClient {
- public:
-  explicit MaintenanceForward(std::unique_ptr<AdminClient> admin) : admin_(std::move(admin)) {}
-
-  absl::StatusOr<std::vector<ElectionResult>> ElectLeaders(
-      Election election, std::optional<std::vector<PartitionName>> partitions) override {
-    return admin_->ElectLeaders(election, std::move(partitions));
+  if (client::LacksTokenSource(options.security)) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "CreateTcp has no OAUTHBEARER: link quorate::client, and use Create");
   }
-  absl::Status UnregisterBroker(NodeId broker) override { return admin_->UnregisterBroker(broker); }
-
- private:
-  const std::unique_ptr<AdminClient> admin_;
-};
-
-class InspectionForward final : public InspectionClient {
- public:
-  explicit InspectionForward(std::unique_ptr<AdminClient> admin) : admin_(std::move(admin)) {}
-
-  absl::StatusOr<std::string> ClusterName() override { return admin_->ClusterName(); }
-  absl::StatusOr<std::vector<BrokerLogDirs>> DescribeLogDirs(std::optional<std::vector<NodeId>> brokers) override {
-    return admin_->DescribeLogDirs(std::move(brokers));
-  }
-  absl::StatusOr<AssignedGroup> DescribeGroup(const std::string& group) override {
-    const absl::StatusOr<std::vector<GroupDescription>> groups = admin_->DescribeGroups({group});
-    if (!groups.ok()) return groups.status();
-    const GroupDescription& found = groups->front();
-    if (!found.status.ok()) return found.status;
-    if (!found.epoch.has_value()) {
-      return MakeKafkaError(kafka_errors::kGroupIdNotFound, absl::StrCat("Group ", group, " is not a consumer group."));
-    }
-    AssignedGroup result{group, found.state, found.assignor, *found.epoch, found.assignment_epoch.value_or(0), {}};
-    for (const GroupMemberDescription& member : found.members) {
-      result.members.push_back({member.member_id, member.instance_id, member.client_id, member.host,
-                                member.epoch.value_or(0), Convert(member.assignment),
-                                Convert(member.target_assignment)});
-    }
-    return result;
-  }
-
- private:
-  static std::vector<AssignedMember::Partition> Convert(const std::vector<TopicPartition>& from) {
-    std::vector<AssignedMember::Partition> partitions;
-    for (const TopicPartition& partition : from) partitions.push_back({partition.topic, partition.partition});
-    return partitions;
-  }
-
-  const std::unique_ptr<AdminClient> admin_;
-};
-
-}  // namespace
-
-absl::StatusOr<std::unique_ptr<MaintenanceClient>> MaintenanceClient::Create(AdminClientOptions options) {
-  absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(std::move(options));
-  if (!admin.ok()) return admin.status();
-  return std::make_unique<MaintenanceForward>(*std::move(admin));
-}
-
-absl::StatusOr<std::unique_ptr<InspectionClient>> InspectionClient::Create(InspectionClientOptions options) {
-  absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(
-      {.servers = std::move(options.servers), .timeout = options.timeout, .security = std::move(options.security)});
-  if (!admin.ok()) return admin.status();
-  return std::make_unique<InspectionForward>(*std::move(admin));
-}
-
-absl::StatusOr<std::vector<BrokerVersions>> DescribeBrokerVersions(const std::vector<Endpoint>& servers,
-                                                                   absl::Duration timeout) {
-  const absl::StatusOr<std::unique_ptr<AdminClient>> admin =
-      AdminClient::Create({.servers = servers, .timeout = timeout});
-  if (!admin.ok()) return admin.status();
-  return (*admin)->DescribeBrokerVersions();
+  return client::NewAdminClient(std::move(options), nullptr);
 }
 
 }  // namespace quorate
