@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
+#include "client/factories.h"
 #include "quorate/admin_client.h"
 #include "quorate/metadata.h"
 #include "quorate/status.h"
@@ -97,6 +98,8 @@ class PollingOwnerClient final : public OwnerClient {
       if (found != broker.endpoints.end()) endpoints[broker.id] = *found;
     }
     const MutexLock lock(mutex_);
+    // A lagging server may still describe a deleted topic of this name.
+    if (topic.stale && topic.topic_id != topic_id_ && !owners_.empty()) return;
     if (std::exchange(topic_id_, topic.topic_id) != topic.topic_id) owners_.clear();
     for (size_t index = 0; index < topic.partitions.size(); ++index) {
       const PartitionDescription& partition = topic.partitions[index];
@@ -123,10 +126,15 @@ class PollingOwnerClient final : public OwnerClient {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<OwnerClient>> OwnerClient::Create(OwnerClientOptions options) {
+absl::StatusOr<std::unique_ptr<OwnerClient>> OwnerClient::CreateTcp(OwnerClientOptions options) {
+  return client::NewOwnerClient(std::move(options), &AdminClient::CreateTcp);
+}
+
+absl::StatusOr<std::unique_ptr<OwnerClient>> client::NewOwnerClient(OwnerClientOptions options,
+                                                                    AdminFactory create_admin) {
   if (options.poll_interval <= absl::ZeroDuration() || options.poll_interval == absl::InfiniteDuration())
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "poll_interval must be positive and finite");
-  absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(
+  absl::StatusOr<std::unique_ptr<AdminClient>> admin = create_admin(
       {.servers = std::move(options.servers), .timeout = options.timeout, .security = std::move(options.security)});
   if (!admin.ok()) return admin.status();
   auto client =

@@ -11,6 +11,7 @@
 #include "auth/node_tls.h"
 #include "base/endpoint_text.h"
 #include "base/metrics_builder.h"
+#include "base/problem_list.h"
 #include "base/utf8.h"
 #include "client/cluster_client.h"
 #include "config/option_fields.h"
@@ -18,6 +19,7 @@
 #include "metadata/hosting.h"
 #include "monitor/in_sync.h"
 #include "net/tls_context.h"
+#include "node/member_parts.h"
 #include "quorate/cluster_name.h"
 #include "quorate/health.h"
 #include "quorate/kafka_errors.h"
@@ -66,6 +68,7 @@ absl::Status Monitor::Start(bool has_sockets) {
     const ClusterId cluster = sources_.node->status().cluster_id;
     cluster_ = IsMadeFromText(cluster) ? ReadClusterName(dependencies_.files, options_.metadata_dir()).value_or("")
                                        : cluster.ToString();
+    if (dependencies_.member != nullptr) cluster_ = dependencies_.member->cluster_name;
     if (has_sockets && dependencies_.log_sink->Enabled(LogLevel::kWarning)) {
       watcher_ = dependencies_.executors->MakeSerial("quorate-monitor");
     }
@@ -138,6 +141,10 @@ absl::Status Monitor::Readiness(const NodeStatus& status) const {
     return absl::UnavailableError(absl::StrCat("the broker's heartbeat fails: ", status.broker_problem.message()));
   }
   const MetadataImagePtr image = sources_.node->image();
+  if (dependencies_.member != nullptr) {
+    const std::string missing = WhatBlocks(dependencies_.member->topic_problems(*image), Blocks::kReadiness);
+    if (!missing.empty()) return absl::UnavailableError(missing);
+  }
   const BrokerInfo* const broker = image->FindBroker(options_.id);
   if (broker != nullptr && broker->epoch == status.broker_epoch && broker->active()) return absl::OkStatus();
   return absl::UnavailableError("the broker is fenced");
@@ -166,7 +173,12 @@ http::ClusterFacts Monitor::OwnFacts(const NodeStatus& status, const QuorumDescr
   if (quorum.leader != kNoNode && !status.quorum_problem.empty()) facts.unready_nodes = {status.quorum_problem};
   if (!status.history_conflict.empty()) facts.history_conflicts = {status.history_conflict};
   if (quorum.role == ReplicaRole::kLeader) facts.quorum = quorum;
-  facts.disks = sources_.disks();
+  const MemberParts* const member = dependencies_.member.get();
+  if (member != nullptr && status.broker == BrokerState::kRunning) {
+    facts.declaration_problems = member->topic_problems(*sources_.node->image());
+  }
+  if (member == nullptr || !member->is_worker) facts.disks = sources_.disks();
+  if (sources_.shard_problems != nullptr) facts.shard_problems = sources_.shard_problems();
   facts.certificates = sources_.certificates();
   facts.now = dependencies_.clock->WallNow();
   return facts;
@@ -269,6 +281,7 @@ void Monitor::AddSurveyedFacts(http::Snapshot* snapshot) const {
   facts.held_partitions = survey_.held_partitions;
   if (facts.unready_nodes.empty()) facts.unready_nodes = survey_.unready_nodes;
   if (facts.history_conflicts.empty()) facts.history_conflicts = survey_.history_conflicts;
+  if (facts.declaration_problems.empty()) facts.declaration_problems = survey_.declaration_problems;
   if (!facts.quorum.has_value() && survey_.quorum.has_value() && survey_.quorum->epoch == snapshot->own_quorum.epoch) {
     facts.quorum = survey_.quorum;
   }
@@ -297,7 +310,7 @@ void Monitor::Survey(const SurveyTarget& target, GroupScope scope) {
                                 .timeout = kSurveyTimeout,
                                 .security = options_.security.Of(target.listener).outgoing()};
     };
-    absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(options());
+    absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::CreateTcp(options());
     groups_client_ = admin.ok() ? std::make_shared<client::ClusterClient>(options()) : nullptr;
     admin_ = admin.ok() ? *std::move(admin) : nullptr;
   }

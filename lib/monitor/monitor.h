@@ -49,6 +49,7 @@ class Monitor {
     std::function<std::vector<http::DiskFacts>()> disks = {};
     std::function<std::vector<http::CertificateFacts>()> certificates = {};
     std::function<void(MetricsBuilder*)> collect = {};
+    std::function<std::vector<HealthProblem>()> shard_problems = {};  // may be null
   };
 
   // `options` and `dependencies` must outlive the monitor.

@@ -1,22 +1,40 @@
-# node: controller and broker in one embeddable object.
+# cluster: a node without Kafka's records: controller, registration, failure detection and an application's shards.
 #
-# The library also holds the six modules around node, because applications get all of them from quorate::node. As
-# libraries of their own, they would form a cycle with it, and each would instantiate the same templates again.
-quorate_room(node
-  SOURCES metadata_applier.cc publisher_hub.cc record_access.cc
+# The library also holds the modules around node. As libraries of their own, they would form a cycle with it, and each
+# would instantiate the same templates again.
+quorate_room(cluster
+  SOURCES metadata_applier.cc publisher_hub.cc
           ../shards/hosted_shard.cc ../shards/lease_renewer.cc ../shards/messenger.cc
-  COLD_SOURCES broker_role.cc broker_settings.cc kafka_plane.cc first_format.cc log_dirs.cc networks.cc node.cc
-          node_impl.cc node_ports.cc status_board.cc
-          ../auth/access_control.cc ../auth/node_tls.cc ../auth/node_tokens.cc ../auth/scram_users.cc
+          ../shards/plane_threads.cc ../shards/shard_context.cc ../shards/shard_failures.cc
+  COLD_SOURCES broker_role.cc broker_settings.cc first_format.cc networks.cc node.cc
+          node_impl.cc node_ports.cc protocol_server.cc status_board.cc
+          cluster_member.cc declared_topics.cc member_plan.cc topic_router.cc worker_id_request.cc
+          ../auth/access_control.cc ../auth/node_tls.cc ../auth/scram_users.cc
           ../auth/listed_users.cc
           ../monitor/check_health.cc ../monitor/cluster_survey.cc ../monitor/monitor.cc
           ../monitor/group_lag.cc ../monitor/in_sync.cc ../monitor/survey_target.cc
-          ../reports/broker_probes.cc ../reports/broker_watch.cc ../reports/disk_report.cc ../reports/journal_logs.cc
+          ../reports/broker_probes.cc ../reports/broker_watch.cc ../reports/disk_probe.cc
           ../reports/log_reporter.cc
-          ../test_cluster/cluster_faults.cc ../test_cluster/leader_mover.cc ../test_cluster/test_cluster.cc
-          ../test_cluster/test_properties.cc ../test_cluster/test_security.cc
+  SEEDED_SOURCES ../shards/log_memory.cc ../shards/shard_table.cc ../shards/term_keeper.cc
+  DEPENDS quorate::http quorate::kafka_core quorate::member quorate::status)
+if(NOT QUORATE_NODE)
+  return()
+endif()
+
+# node: plugs the Kafka broker, OAuth and gRPC into that node.
+quorate_room(node
+  SOURCES record_access.cc
+  COLD_SOURCES kafka_node.cc kafka_plane.cc log_dirs.cc record_settings.cc ../auth/node_tokens.cc
+          ../reports/disk_report.cc ../reports/journal_logs.cc
           ../transfer/import_checks.cc ../transfer/partition_export.cc ../transfer/partition_import.cc
           ../transfer/replica_importer.cc ../transfer/stopped_node.cc ../transfer/stored_metadata.cc
-  SEEDED_SOURCES ../shards/log_memory.cc ../shards/shard_table.cc
-  DEPENDS quorate::broker quorate::client quorate::config quorate::controller quorate::groups quorate::grpc quorate::journal
-          quorate::http quorate::kafka quorate::metadata quorate::oauth quorate::quorum quorate::requests quorate::storage)
+  DEPENDS quorate::broker quorate::client quorate::cluster quorate::grpc quorate::kafka quorate::oauth)
+
+# test_cluster: a library of its own, so that the linker leaves it out of programs that don't use TestCluster.
+quorate_room(test_cluster
+  SOURCES ../test_cluster/cluster_faults.cc ../test_cluster/leader_mover.cc ../test_cluster/test_cluster.cc
+          ../test_cluster/test_properties.cc ../test_cluster/test_security.cc
+  DEPENDS quorate::node)
+quorate_optimize_lightly(quorate_test_cluster)
+# Applications get TestCluster by linking quorate::node.
+target_link_libraries(quorate_node INTERFACE quorate::test_cluster)

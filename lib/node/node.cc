@@ -1,6 +1,7 @@
-// Node::Create: everything that can be checked before anything runs.
+// OpenNode: everything that can be checked before anything runs.
 #include "quorate/node.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,15 +10,15 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "auth/node_tokens.h"
 #include "base/host_handle.h"
 #include "base/log_levels.h"
 #include "base/threads.h"
 #include "base/voter_check.h"
 #include "config/server_properties.h"
 #include "node/first_format.h"
+#include "node/networks.h"
 #include "node/node_impl.h"
-#include "quorate/metadata_directory.h"
+#include "node/open_node.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/engine.h"
@@ -86,26 +87,45 @@ class NodeHandle final : public Node {
   const HostHandle<node::NodeImpl> node_;
 };
 
-void FillDefaults(NodeDependencies* dependencies) {
-  if (dependencies->clock == nullptr) dependencies->clock = SystemClock();
-  if (dependencies->random == nullptr) dependencies->random = SystemRandom();
-  if (dependencies->files == nullptr) dependencies->files = PosixFileSystem();
-  if (dependencies->executors == nullptr) dependencies->executors = ThreadExecutorFactory();
-  if (dependencies->log_sink == nullptr) dependencies->log_sink = NullLogSink();
+void FillDefaults(NodeDependencies* dependencies, node::BrokerLayer* layer) {
+  node::FillEnvironment(dependencies);
   dependencies->log_sink = std::make_shared<LogLevels>(std::move(dependencies->log_sink));
-  if (dependencies->network == nullptr) dependencies->network = NewGrpcNodeNetwork(dependencies->log_sink);
+  if (dependencies->network != nullptr) return;
+  dependencies->network = layer == nullptr ? node::NewTcpNodeNetwork(dependencies->log_sink)
+                                           : layer->DefaultNetwork(dependencies->log_sink);
+}
+
+absl::Status CheckNeedsNoBrokerLayer(const NodeOptions& options) {
+  std::string setting;
+  if (options.is_broker && options.hosts_kafka_topics) setting = "hosts_kafka_topics";
+  if (!options.peer_tcp) setting = "gRPC between nodes (peer_tcp=false)";
+  for (const auto& [name, listener] : options.security.listeners) {
+    const bool offers =
+        listener.sasl.has_value() && std::ranges::count(listener.sasl->mechanisms, SaslMechanism::kOAuthBearer) > 0;
+    const bool logs_in = listener.login.has_value() && listener.login->mechanism == SaslMechanism::kOAuthBearer;
+    if (offers || logs_in) setting = absl::StrCat("OAUTHBEARER on the listener ", name);
+  }
+  if (setting.empty()) return absl::OkStatus();
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                   absl::StrCat(setting, " needs the broker layer: link quorate::node, and use Node::Create"));
 }
 
 absl::Status CheckDataPlane(const NodeOptions& options, const NodeDependencies& dependencies) {
   const std::optional<Endpoint>& endpoint = options.data_plane_endpoint;
   std::string problem;
-  if (dependencies.data_plane == nullptr) {
+  if (options.replace_absent_replicas_after <= absl::ZeroDuration()) {
+    problem = "replace_absent_replicas_after must be positive";
+  } else if (dependencies.data_plane == nullptr) {
     if (!options.hosts_kafka_topics) problem = "hosts_kafka_topics=false needs NodeDependencies::data_plane";
     if (endpoint.has_value()) problem = "data_plane_endpoint needs NodeDependencies::data_plane";
   } else if (!options.is_broker) {
     problem = "a data plane needs a node with the broker role";
   } else if (options.data_plane_stall <= absl::ZeroDuration()) {
     problem = "data_plane_stall must be positive";
+  } else if (options.data_plane_threads < 1) {
+    problem = "data_plane_threads must be positive";
+  } else if (options.data_plane_drain < absl::ZeroDuration() || options.data_plane_drain == absl::InfiniteDuration()) {
+    problem = "data_plane_drain must be finite, and not negative";
   } else if (const std::string fault = endpoint.has_value() ? FindAddressFault(*endpoint) : ""; !fault.empty()) {
     problem = absl::StrCat("data_plane_endpoint ", fault);
   }
@@ -161,17 +181,34 @@ absl::StatusOr<QuorumOptions> MakeQuorumOptions(const NodeOptions& options, cons
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDependencies dependencies) {
+void node::FillEnvironment(NodeDependencies* dependencies) {
+  if (dependencies->clock == nullptr) dependencies->clock = SystemClock();
+  if (dependencies->random == nullptr) dependencies->random = SystemRandom();
+  if (dependencies->files == nullptr) dependencies->files = PosixFileSystem();
+  if (dependencies->executors == nullptr) dependencies->executors = ThreadExecutorFactory();
+  if (dependencies->log_sink == nullptr) dependencies->log_sink = NullLogSink();
+}
+
+absl::StatusOr<std::unique_ptr<Node>> node::OpenNode(NodeOptions options, NodeDependencies dependencies,
+                                                     std::unique_ptr<BrokerLayer> layer) {
+  if (absl::Status bad = layer == nullptr ? CheckNeedsNoBrokerLayer(options) : absl::OkStatus(); !bad.ok()) return bad;
   if (absl::Status bad = ValidateNodeOptions(options); !bad.ok()) return bad;
   if (absl::Status bad = CheckDataPlane(options, dependencies); !bad.ok()) return bad;
-  FillDefaults(&dependencies);
+  FillDefaults(&dependencies, layer.get());
   for (const config::OptionProblem& ignored : config::IgnoredProperties(options)) {
     dependencies.log_sink->Write(
         LogLevel::kWarning, "node",
         absl::StrCat("event=property_ignored key=", ignored.key, " cause=\"", ignored.message, "\""));
   }
-  if (absl::Status loaded = node::LoadListenerTls(&options, dependencies); !loaded.ok()) return loaded;
-  if (absl::Status started = node::StartTokens(&options, dependencies); !started.ok()) return started;
+  const auto find_metadata = [&]() -> absl::StatusOr<std::string> {
+    if (layer == nullptr) return options.metadata_dir();
+    return layer->FindMetadataDirectory(options, dependencies.files);
+  };
+  const auto guess_metadata = [&] { return find_metadata().value_or(options.metadata_dir()); };
+  if (absl::Status loaded = node::LoadListenerTls(&options, dependencies, guess_metadata); !loaded.ok()) return loaded;
+  if (layer != nullptr) {
+    if (absl::Status started = layer->StartTokens(&options, dependencies); !started.ok()) return started;
+  }
   // The application's own DataDirectory may lie in memory.
   const bool has_files =
       dependencies.directory == nullptr ||
@@ -179,13 +216,14 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
           .value_or(false);
   absl::Status has_metadata;
   if (dependencies.directory == nullptr) {
-    const absl::StatusOr<std::string> found = FindMetadataDirectory(options, dependencies.files);
+    const absl::StatusOr<std::string> found = find_metadata();
     if (!found.ok()) return found.status();
     if (*found != options.metadata_dir()) options.metadata_log_dir = *found;
     if (options.format_if_empty.has_value()) {
       if (absl::Status formatted = node::FormatIfEmpty(options, dependencies); !formatted.ok()) return formatted;
     }
-    if (options.is_controller) has_metadata = node::CheckPartitionsHaveMetadata(options, dependencies.files);
+    if (options.is_controller && layer != nullptr)
+      has_metadata = layer->CheckPartitionsHaveMetadata(options, dependencies.files);
   }
   if (!has_metadata.ok()) {
     dependencies.log_sink->Write(LogLevel::kWarning, "node",
@@ -205,8 +243,9 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Create(NodeOptions options, NodeDepe
                                   kQuorateVersionSecurity, " of quorate.version: raise quorate.version.max"));
   }
   try {
-    return std::make_unique<NodeHandle>(std::make_unique<node::NodeImpl>(
-        std::move(options), std::move(dependencies), *std::move(quorum), *std::move(users), !has_metadata.ok()));
+    return std::make_unique<NodeHandle>(std::make_unique<node::NodeImpl>(std::move(options), std::move(dependencies),
+                                                                         *std::move(quorum), *std::move(users),
+                                                                         !has_metadata.ok(), std::move(layer)));
   } catch (const std::system_error& error) {
     return NoThreadError(error);
   }

@@ -13,15 +13,13 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "auth/listed_users.h"
-#include "auth/node_tokens.h"
 #include "base/threads.h"
-#include "broker/coordinator/coordinators.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "config/options_check.h"
-#include "kafka/handlers/backend.h"
 #include "monitor/monitor.h"
 #include "node/broker_settings.h"
+#include "node/member_parts.h"
 #include "quorate/status.h"
 #include "requests/admin_types.h"
 
@@ -30,7 +28,6 @@ namespace {
 
 constexpr absl::Duration kCatchUpMax = absl::Minutes(1);  // then it asks again how far it has to go
 constexpr absl::Duration kCatchUpAgain = absl::Milliseconds(100);
-constexpr absl::Duration kCreateTopicMax = absl::Seconds(10);  // one that a producer in this process names
 
 controller::ControllerConfig MakeControllerConfig(const NodeOptions& options, const ClusterId& cluster_id,
                                                   const ScramUsers& scram_users) {
@@ -82,15 +79,14 @@ class ForwardingChannel final : public broker::ControllerChannel {
 }  // namespace
 
 NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOptions quorum,
-                   std::shared_ptr<ScramUsers> scram_users, bool lacks_metadata)
+                   std::shared_ptr<ScramUsers> scram_users, bool lacks_metadata, std::unique_ptr<BrokerLayer> layer)
     : options_(std::move(options)),
       dependencies_(std::move(dependencies)),
       quorum_options_(std::move(quorum)),
       start_backoff_(std::min(dependencies_.directory->start_backoff(), options_.start_backoff_max)),
       scram_users_(std::move(scram_users)),
       lacks_metadata_(lacks_metadata),
-      records_(options_.is_broker && options_.hosts_kafka_topics ? std::make_shared<RecordAccess>(PartsForRecords())
-                                                                 : nullptr),
+      layer_(std::move(layer)),
       apply_(dependencies_.executors->MakeSerial("quorate-apply")),
       executor_(dependencies_.executors->MakeSerial("quorate-node")),
       hub_(apply_.get(), [this](absl::Status why) { HaltBecause(std::move(why)); }),
@@ -111,6 +107,16 @@ NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOpt
   });
   last_quorum_.cluster_id = quorum_options_.cluster_id;
   last_quorum_.self = quorum_options_.self;
+  if (dependencies_.member != nullptr) dependencies_.member->image = [this] { return slot_.Load(); };
+  if (layer_ != nullptr) {
+    layer_->Attach({.options = &options_,
+                    .dependencies = &dependencies_,
+                    .requests = [this] { return requests_.get(); },
+                    .image = [this] { return slot_.Load(); },
+                    .run_on_apply = [this](Task task) { RunOnApply(std::move(task)); },
+                    .is_in_application = [this] { return IsCalling(); },
+                    .on_exception = [this](absl::Status why) { HaltBecause(std::move(why)); }});
+  }
 }
 
 NodeImpl::~NodeImpl() { Dismantle(absl::ZeroDuration()); }
@@ -186,7 +192,7 @@ absl::Status NodeImpl::StartParts() {
     requests_ = std::move(requests);
   }
   channel_ = std::make_unique<ForwardingChannel>(requests_.get());
-  if (absl::Status opened = OpenKafkaPlane(); !opened.ok()) return opened;
+  if (absl::Status opened = OpenProtocolServer(); !opened.ok()) return opened;
   MakeEngine(network->get());
   if (options_.is_broker) MakeBroker();
   if (absl::Status served = Serve(); !served.ok()) return served;
@@ -236,10 +242,11 @@ void NodeImpl::MakeEngine(NodeNetwork* network) {
   engine_ = std::move(engine);
 }
 
-absl::Status NodeImpl::OpenKafkaPlane() {
-  KafkaPlaneDependencies parts;
+absl::Status NodeImpl::OpenProtocolServer() {
+  ServerDependencies parts;
   parts.options = &options_;
   parts.cluster_id = quorum_options_.cluster_id;
+  if (dependencies_.member != nullptr) parts.cluster_name = dependencies_.member->cluster_name;
   parts.metadata_directory = quorum_options_.self.directory;
   parts.clock = dependencies_.clock;
   parts.random = dependencies_.random;
@@ -254,7 +261,7 @@ absl::Status NodeImpl::OpenKafkaPlane() {
   parts.accounts = accounts_;
   parts.own_configs.alter = std::bind_front(&NodeTls::AlterConfigs, &tls_, requests_.get());
   parts.own_configs.describe = [this] { return DescribeOwnConfigs(); };
-  parts.metrics = broker_metrics_;
+  parts.layer = layer_.get();
   parts.features = SupportedFeatures();
   if (dependencies_.data_plane != nullptr) {
     parts.shard_messages = [this](wire::ShardMessagesRequest request, shards::ShardTable::Verdicts respond) {
@@ -263,10 +270,9 @@ absl::Status NodeImpl::OpenKafkaPlane() {
   }
   parts.on_disk_failed = [this](const absl::Status& why) { OnDiskFailed(why); };
   for (const BoundListener& bound : ports_.listeners) parts.has_sockets |= bound.listener->SupportsKafka();
-  absl::StatusOr<std::unique_ptr<KafkaPlane>> data = KafkaPlane::Open(std::move(parts));
+  absl::StatusOr<std::unique_ptr<ProtocolServer>> data = ProtocolServer::Open(std::move(parts));
   if (!data.ok()) return data.status();
   data_ = *std::move(data);
-  if (records_ != nullptr) records_->Open(data_->replicas(), data_->channel(), data_->consumers());
   return absl::OkStatus();
 }
 
@@ -277,67 +283,31 @@ config::Values NodeImpl::DescribeOwnConfigs() const {
   if (dependencies_.data_plane != nullptr)
     configs.emplace(kHostedTopicsKey, options_.hosts_kafka_topics ? "kafka,application" : "application");
   if (!own.history_conflict.empty()) configs.emplace(kHistoryConflictKey, own.history_conflict);
-  const MetadataImagePtr current = image();
-  const absl::Time long_ago = dependencies_.clock->WallNow() - http::kLongTransaction;
-  for (const PartitionId& id : broker_metrics_->OpenSince(absl::ToUnixMillis(long_ago))) {
-    // A follower may just be behind.
-    const std::optional<PartitionInfo> partition = current->FindPartition(id.topic, id.partition);
-    if (!partition.has_value() || partition->leader != options_.id) continue;
-    configs.emplace(kHeldPartitionKey, absl::StrCat(current->FindTopic(id.topic)->name, "-", id.partition));
-    break;
+  if (dependencies_.member != nullptr) {
+    for (const HealthProblem& problem : dependencies_.member->topic_problems(*image())) {
+      configs.emplace(kDeclarationKeyPrefix + problem.kind, problem.message);
+    }
   }
+  if (layer_ != nullptr) layer_->DescribeOwnConfigs(&configs);
   return configs;
 }
 
-RecordAccess::Parts NodeImpl::PartsForRecords() {
-  RecordAccess::Parts parts;
-  parts.self = options_.id;
-  parts.listener = config::InterBrokerListener(options_);
-  parts.clock = dependencies_.clock;
-  parts.random = dependencies_.random;
-  parts.executors = dependencies_.executors;
-  parts.image = [this] { return slot_.Load(); };
-  parts.run_on_apply = [this](Task task) { RunOnApply(std::move(task)); };
-  parts.is_in_application = [this] { return IsCalling(); };
-  parts.on_exception = [this](absl::Status why) { HaltBecause(std::move(why)); };
-  parts.create_internal_topic = [this](absl::string_view name, Task done) {
-    const auto make = name == broker::kGroupsTopic ? kafka::GroupsTopic : kafka::TransactionsTopic;
-    requests_->CallWithin(kCreateTopicMax, make(config::FileValues(options_), *slot_.Load()),
-                          [done = std::move(done)](const absl::StatusOr<controller::CreateTopicsResponse>&) mutable {
-                            std::move(done)();
-                          });
-  };
-  if (!options_.broker.auto_create_topics) return parts;
-  parts.create_topic = [this](std::string name, absl::AnyInvocable<void(absl::Status) &&> done) {
-    const int64_t max = config::BrokerNumber(options_.properties, "quorate.auto.create.topics.max");
-    if (static_cast<int64_t>(slot_.Load()->topic_count()) >= max) {
-      return std::move(done)(MakeError(
-          Reason::kRefused, Outcome::kNotApplied,
-          absl::StrCat("the topic ", name, " isn't created: the cluster has reached quorate.auto.create.topics.max")));
-    }
-    NewTopic topic;
-    topic.name = std::move(name);
-    requests_->CallWithin(
-        kCreateTopicMax, requests::ToRequest({topic}, false),
-        [done = std::move(done)](absl::StatusOr<controller::CreateTopicsResponse> answer) mutable {
-          std::move(done)(answer.ok() ? requests::ToResults(*answer).front().status : answer.status());
-        });
-  };
-  return parts;
-}
-
-// The Kafka plane lives as long as the engine may be used.
+// The protocol server lives as long as the engine may be used.
 Monitor::Sources NodeImpl::SourcesForMonitor() {
   Monitor::Sources sources{.node = this, .flush_audit = [this] { access_.FlushAudit(); }};
   sources.requests = [this] { return requests_.get(); };
   sources.disks = [this] {
     std::vector<http::DiskFacts> disks;
-    UseEngine([&](quorum::Engine& /*engine*/) { disks = data_->disk_report().DescribeDisks(); });
+    UseEngine([&](quorum::Engine& /*engine*/) { disks = data_->DescribeDisks(); });
     return disks;
   };
   sources.certificates = [this] {
     tls_.ReloadChangedFiles();
     return tls_.Certificates();
+  };
+  sources.shard_problems = [this] {
+    const std::lock_guard<std::mutex> lock(life_);
+    return shards_ == nullptr ? std::vector<HealthProblem>() : shards_->Problems();
   };
   sources.collect = [this](MetricsBuilder* out) {
     UseEngine([&](quorum::Engine& engine) {
@@ -354,6 +324,10 @@ void NodeImpl::MakeShards() {
   shards::ShardTable::Parts parts;
   parts.options = ReplicasOptionsOf(options_, config::FileValues(options_));
   parts.stall_max = options_.data_plane_stall;
+  parts.drain_max = options_.data_plane_drain;
+  parts.threads_max = options_.data_plane_threads;
+  parts.fails_shards = options_.data_plane_fails_shards;
+  parts.requests = requests_.get();
   parts.plane = dependencies_.data_plane;
   parts.clock = dependencies_.clock;
   parts.random = dependencies_.random;
@@ -364,9 +338,12 @@ void NodeImpl::MakeShards() {
   parts.barrier = [this](absl::Duration timeout, broker::ChannelDone<Offset> done) {
     MetadataBarrier(requests_.get(), dependencies_.clock->Now() + timeout, std::move(done));
   };
-  parts.guard = [this](absl::string_view what, absl::FunctionRef<void()> call) { hub_.CallHost(what, call); };
+  parts.guard = [this](absl::string_view what, absl::FunctionRef<void()> call) { return hub_.TryHost(what, call); };
   parts.halt = [this](absl::Status why) { HaltBecause(std::move(why)); };
   std::shared_ptr<shards::ShardTable> table = shards::ShardTable::Make(std::move(parts));
+  if (dependencies_.member != nullptr) {
+    dependencies_.member->shard_problems = [shards = table.get()] { return shards->Problems(); };
+  }
   const std::lock_guard<std::mutex> lock(life_);
   shards_ = std::move(table);
 }
@@ -387,7 +364,10 @@ void NodeImpl::MakeBroker() {
                           .shards = shards_};
   parts.write_age = [this] {
     absl::Duration age;
-    UseEngine([&](quorum::Engine& engine) { age = std::max(engine.Describe().disk_age, data_->JournalWriteAge()); });
+    UseEngine([&](quorum::Engine& engine) {
+      age = engine.Describe().disk_age;
+      if (data_->records() != nullptr) age = std::max(age, data_->records()->WriteAge());
+    });
     return age;
   };
   broker_ = std::make_unique<BrokerRole>(options_, dependencies_, std::move(parts));
@@ -411,7 +391,7 @@ void NodeImpl::OnImage(const MetadataImagePtr& image, MetadataDelta delta) {
   access_.OnImage(*image, delta);
   active_controller_.SetRecoveryDue(applier_.recovery_due());
   const bool is_superseded = applier_.PredatesRecovery(*image);
-  if (is_superseded && records_ != nullptr) data_->replicas()->AwaitRegistration();
+  if (is_superseded && data_->records() != nullptr) data_->records()->AwaitRegistration();
   if (delta.everything) {
     active_controller_.OnLoaded(image);
   } else {
@@ -462,7 +442,9 @@ void NodeImpl::OnHistory(const raft::HistoryStatus& history) {
     status.history_conflict = history.conflict;
   });
   // A running broker would go on accepting records without a controller. After a restart it never registers.
-  if (history.superseded && status_.Get().broker == BrokerState::kRunning) {
+  // A worker has nothing to keep, and only a new process can follow another history.
+  const bool is_worker = dependencies_.member != nullptr && dependencies_.member->is_worker;
+  if (is_worker ? !history.conflict.empty() : history.superseded && status_.Get().broker == BrokerState::kRunning) {
     HaltBecause(MakeError(Reason::kWrongCluster, Outcome::kUnknown, history.conflict));
   }
 }
@@ -475,7 +457,7 @@ void NodeImpl::OnHalted(const absl::Status& cause) {
     broker_->Stop();
     executor_->Post([this, cause] {
       data_->Stop(absl::ZeroDuration());
-      if (records_ != nullptr) records_->Close(cause);
+      if (layer_ != nullptr) layer_->CloseClients(cause);
     });
   }
   status_.Update([&](NodeStatus& status) {
@@ -754,8 +736,8 @@ void NodeImpl::Dismantle(absl::Duration grace) {
     shards_->EndTable();
   }
   if (data_ != nullptr) data_->Stop(grace);
-  if (records_ != nullptr) {
-    records_->Close(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down"));
+  if (layer_ != nullptr) {
+    layer_->CloseClients(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down"));
   }
   if (requests_ != nullptr) {
     requests_->Stop(Reason::kShuttingDown, "this node was shut down");
@@ -770,7 +752,7 @@ void NodeImpl::Dismantle(absl::Duration grace) {
   }
   // Nothing comes from the quorum any more. Now who can still call us, then who can still call back.
   for (BoundListener& bound : ports_.listeners) bound.listener->Stop(grace);
-  StopTokens(options_);
+  if (layer_ != nullptr) layer_->StopTokens();
   rpc_client_.reset();
   executor_.reset();  // runs what is left in it, which may refer to the engine
   data_.reset();
