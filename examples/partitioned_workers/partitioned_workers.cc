@@ -1,30 +1,30 @@
-// One instance of a service whose work is split into the partitions of the topic `jobs`. Each partition has one worker
-// in the whole cluster. The instances need no other service to agree on that (docs/manual/data-plane.md).
+// One instance of a service whose work is split into the partitions of the topic `jobs`. Each partition has one owner
+// in the whole cluster. The instances need no other service to agree on that (docs/manual/dividing-work.md).
 //
-//   partitioned_workers server.properties
-//
-// A worker's "work" is the line "PARTITION TOKEN NODE" on standard output. Whoever reads these lines stands for a
+// An owner's "work" is the line "PARTITION TOKEN NODE" on standard output. Whoever reads these lines stands for a
 // database that checks the tokens.
 #include <unistd.h>
 
 #include <chrono>
 #include <condition_variable>
-#include <csignal>
 #include <cstdio>
 #include <fstream>
-#include <future>
 #include <map>
 #include <mutex>
 #include <sstream>
 #include <thread>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "quorate/data_plane.h"
-#include "quorate/kafka_errors.h"
-#include "quorate/node.h"
-#include "quorate/status.h"
+#include "quorate/cluster_member.h"
+#include "quorate/log_sinks.h"
 
 namespace {
+
+constexpr char kUsage[] =
+    "usage: partitioned_workers --members 1@HOST:PORT,… [--id ID --dir DIRECTORY] [--port PORT] [--http HOST:PORT]\n"
+    "       partitioned_workers server.properties\n"
+    "Without an id and a directory, the instance is a worker.";
 
 // The process may be paused between HoldsLease and this write. So the write carries the token.
 void DoJob(const quorate::Shard& shard) {
@@ -44,79 +44,81 @@ void Work(const std::stop_token& stop, const quorate::ShardPtr& shard) {
 
 class Workers : public quorate::DataPlane {
  public:
-  void OnAcquired(const quorate::ShardPtr& shard) override { workers_[shard->id()] = std::jthread(Work, shard); }
+  void OnAcquired(const quorate::ShardPtr& shard) override { ThreadOf(shard) = std::jthread(Work, shard); }
   void OnHandOver(const quorate::ShardPtr& shard, quorate::Task release) override {
-    workers_.erase(shard->id());  // waits for the running job
+    ThreadOf(shard) = {};  // waits for the running job
     std::move(release)();
   }
-  void OnLost(const quorate::ShardPtr& shard) override { workers_.erase(shard->id()); }
+  void OnLost(const quorate::ShardPtr& shard) override { ThreadOf(shard) = {}; }
 
  private:
-  std::map<quorate::PartitionId, std::jthread> workers_;  // needs no lock, because all calls come on one thread
-};
-
-class StderrLog : public quorate::LogSink {
- public:
-  [[nodiscard]] bool Enabled(quorate::LogLevel level) const override { return level >= quorate::LogLevel::kInfo; }
-  void Write(quorate::LogLevel /*level*/, absl::string_view component, absl::string_view line) override {
-    std::fputs(absl::StrCat("[", component, "] ", line, "\n").c_str(), stderr);
+  // Calls for different partitions may run at the same time.
+  std::jthread& ThreadOf(const quorate::ShardPtr& shard) {
+    const std::lock_guard lock(mutex_);
+    return threads_[shard->id()];
   }
+
+  std::mutex mutex_;
+  std::map<quorate::PartitionId, std::jthread> threads_;
 };
 
-absl::Status EnsureTopic(quorate::Node& node) {
-  const quorate::NewTopic topic{.name = "jobs",
-                                .partitions = 12,
-                                .replication_factor = 1,
-                                .configs = {{"quorate.data.plane", "ownership"}, {"quorate.lease.ms", "1000"}}};
-  std::promise<absl::Status> answer;
-  node.CreateTopics({topic}, /*validate_only=*/false, absl::Seconds(10),
-                    [&](absl::StatusOr<std::vector<quorate::TopicResult>> results) {
-                      answer.set_value(results.ok() ? results->front().status : results.status());
-                    });
-  absl::Status status = answer.get_future().get();
-  return quorate::KafkaErrorOf(status) == quorate::kafka_errors::kTopicAlreadyExists ? absl::OkStatus() : status;
+absl::Status Serve(quorate::ClusterMemberOptions options) {
+  Workers workers;  // outlives the member
+  options.cluster_name = "partitioned-workers";
+  options.topics = {{.name = "jobs", .partitions = 12, .data_plane = &workers, .lease = absl::Seconds(1)}};
+  options.log_sink = quorate::StderrLogSink();
+  auto member = quorate::ClusterMember::Open(std::move(options));
+  if (!member.ok()) return member.status();
+  return (*member)->RunUntilSignalled();
 }
 
-absl::Status Serve(const std::string& path) {
-  // The node's threads inherit this mask.
-  sigset_t signals;
-  sigemptyset(&signals);
-  for (const int signal : {SIGINT, SIGTERM}) sigaddset(&signals, signal);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+bool ReadFlag(const std::string& flag, const std::string& value, quorate::ClusterMemberOptions* options) {
+  int number = 0;
+  const bool is_number = absl::SimpleAtoi(value, &number) && number >= 0;
+  if (flag == "--members") {
+    options->members = value;
+  } else if (flag == "--id" && is_number) {
+    options->id = quorate::NodeId(number);
+  } else if (flag == "--dir") {
+    options->storage.path = value;
+  } else if (flag == "--port" && is_number && number <= UINT16_MAX) {
+    options->address.port = static_cast<uint16_t>(number);
+  } else if (flag == "--http") {
+    options->http = quorate::StatusServer(value);
+  } else {
+    return false;
+  }
+  return true;
+}
 
+// For a service that keeps the properties file of its Node. A new service doesn't need this.
+absl::Status ServeWithProperties(const std::string& path) {
   std::stringstream text;
   if (!(text << std::ifstream(path).rdbuf())) return absl::NotFoundError(path + " is missing or empty");
   std::vector<std::string> warnings;
-  absl::StatusOr<quorate::NodeOptions> options = quorate::ParseServerProperties(text.str(), path, {}, &warnings);
-  if (!options.ok()) return options.status();
+  absl::StatusOr<quorate::NodeOptions> file = quorate::ParseServerProperties(text.str(), path, {}, &warnings);
+  if (!file.ok()) return file.status();
   for (const std::string& warning : warnings) std::fprintf(stderr, "warning: %s\n", warning.c_str());
-  options->format_if_empty = {.cluster_id = "partitioned-workers"};
-  options->hosts_kafka_topics = false;
-
-  Workers workers;  // outlives the node
-  auto node = quorate::Node::Create(*options, {.log_sink = std::make_shared<StderrLog>(),
-                                               .on_fault = [](const absl::Status&) { kill(getpid(), SIGTERM); },
-                                               .data_plane = &workers});
-  if (!node.ok()) return node.status();
-  if (absl::Status started = (*node)->Start(); !started.ok()) return started;
-  if (absl::Status running = (*node)->WaitUntilBrokerRunning(absl::Seconds(60)); !running.ok()) return running;
-  if (!(*node)->image()->FindTopic("jobs").has_value()) {
-    if (absl::Status topic = EnsureTopic(**node); !topic.ok()) return topic;
-  }
-  int signal = 0;
-  sigwait(&signals, &signal);
-  if (absl::Status fault = (*node)->status().fault; !fault.ok()) return fault;
-  return (*node)->Shutdown(absl::Seconds(10));
+  return Serve({.members = "0@unused:1",  // the file names the controllers
+                .id = file->id,
+                .storage = {.path = file->metadata_dir()},
+                .configure = [&file](quorate::NodeOptions& derived) {
+                  file->format_if_empty = derived.format_if_empty;
+                  derived = *file;
+                }});
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc != 2 || argv[1][0] == '-') {
-    std::puts("usage: partitioned_workers server.properties");
+  quorate::ClusterMemberOptions options;
+  bool has_flags = argc > 1 && argc % 2 == 1;
+  for (int i = 1; has_flags && i < argc; i += 2) has_flags = ReadFlag(argv[i], argv[i + 1], &options);
+  if (!has_flags && (argc != 2 || argv[1][0] == '-')) {
+    std::puts(kUsage);
     return argc == 2 && std::string(argv[1]) == "--help" ? 0 : 2;
   }
-  const absl::Status status = Serve(argv[1]);
+  const absl::Status status = has_flags ? Serve(std::move(options)) : ServeWithProperties(argv[1]);
   if (!status.ok()) std::fprintf(stderr, "error: %s\n", std::string(status.message()).c_str());
   return status.ok() ? 0 : 1;
 }

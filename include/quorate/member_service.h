@@ -68,6 +68,8 @@ class MemberService {
     std::function<Endpoint(const LeaderHint& leader)> leader_endpoint = {};
     std::shared_ptr<LogSink> log_sink = {};
     ExecutorFactory* executors = nullptr;
+    // A ClusterMember sets only this. Its node has a status page of its own, so StatusServer just names the address.
+    std::function<void(const std::string& address, const std::optional<TlsOptions>& https)> serve_status = {};
   };
   using Factory = std::function<absl::StatusOr<std::unique_ptr<MemberService>>(const Parts& parts)>;
 

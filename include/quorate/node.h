@@ -56,6 +56,7 @@ class DataPlane;  // quorate/data_plane.h
 namespace node {
 class ApiHook;
 class RecordAccess;
+struct MemberParts;
 struct NetworkContext;
 }  // namespace node
 
@@ -118,6 +119,7 @@ struct NodeDependencies {
   node::ApiHook* faults = nullptr;  // for TestCluster; null otherwise
   // Gets this broker's partitions of the application's own topics. Null: the controller places none here.
   DataPlane* data_plane = nullptr;
+  std::shared_ptr<node::MemberParts> member = {};  // for ClusterMember; null otherwise
 };
 
 struct NodeStatus {

@@ -81,6 +81,10 @@ struct MemberStatusServer final : MemberService {
 MemberService::Factory StatusServer(std::string address, std::optional<TlsOptions> https) {
   return [address = std::move(address), https = std::move(https)](
              const MemberService::Parts& parts) -> absl::StatusOr<std::unique_ptr<MemberService>> {
+    if (parts.serve_status != nullptr) {
+      parts.serve_status(address, https);
+      return std::make_unique<MemberService>();
+    }
     const absl::StatusOr<Endpoint> bind = ParseAddress(address, /*may_be_any=*/true);
     const std::shared_ptr<net::TlsContext> tls = net::TlsContext::Of(https, parts.log_sink);
     if (const absl::Status bad = bind.ok() && tls != nullptr ? tls->CheckServer() : bind.status(); !bad.ok()) {

@@ -1,4 +1,6 @@
 // Defines QuorumMember::RunUntilSignalled. No other part of a member touches the application's signal handlers.
+#include "service/run_until_signalled.h"
+
 #include <algorithm>
 #include <atomic>
 #include <csignal>
@@ -64,12 +66,14 @@ bool HasEnded(const QuorumDescription& member) {
 
 }  // namespace
 
-absl::Status QuorumMember::RunUntilSignalled(absl::Duration shutdown_deadline) {
-  {
-    StopSignalCatcher signal;
-    while (!signal.ComesWithin(absl::Milliseconds(50)) && !HasEnded(node()->Describe())) {
-    }
+void service::AwaitStopSignal(absl::FunctionRef<bool()> has_ended) {
+  StopSignalCatcher signal;
+  while (!signal.ComesWithin(absl::Milliseconds(50)) && !has_ended()) {
   }
+}
+
+absl::Status QuorumMember::RunUntilSignalled(absl::Duration shutdown_deadline) {
+  service::AwaitStopSignal([this] { return HasEnded(node()->Describe()); });
   absl::Status fault = node()->Describe().fault;
   Shutdown(shutdown_deadline).IgnoreError();  // the last member has nobody to hand over to
   return fault;

@@ -1,0 +1,126 @@
+// File: quorate/cluster_member.h
+//
+// One call starts an instance of a service whose instances divide the partitions of some topics among themselves
+// (docs/manual/dividing-work.md).
+//
+//   quorate::ClusterMemberOptions options;
+//   options.cluster_name = "mailer";                                 // the same on all instances
+//   options.members = "1@host-1:9093,2@host-2:9093,3@host-3:9093";   // the controllers; the same on all instances
+//   options.id = quorate::NodeId(1);                                 // a worker sets neither of these two
+//   options.storage.path = "/var/lib/mailer";
+//   options.topics = {{.name = "jobs", .partitions = 64, .data_plane = &workers}};
+//   auto member = quorate::ClusterMember::Open(std::move(options));
+//   if (quorate::ShardPtr shard = (*member)->ShardFor("jobs", key)) { /* this instance owns the key */ }
+//   (*member)->RunUntilSignalled();
+//
+// Pass the same options at every start. A new cluster begins once all of `members` run.
+//
+// A data plane must be thread-safe: each partition's calls come in order, but those of different partitions may run at
+// the same time. An exception ends only its shard.
+//
+// Link against the CMake target quorate::cluster. ClusterMember is thread-safe.
+#ifndef QUORATE_CLUSTER_MEMBER_H_
+#define QUORATE_CLUSTER_MEMBER_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "quorate/data_plane.h"
+#include "quorate/health.h"
+#include "quorate/log_sink.h"
+#include "quorate/member_service.h"
+#include "quorate/node.h"
+#include "quorate/storage_adapters.h"
+#include "quorate/tls.h"
+
+namespace quorate {
+
+// A topic that an instance serves. The instance creates it if it is missing at the start. An existing topic stays as it
+// is, and a difference is the problem `topic_differs`.
+struct DeclaredTopic {
+  std::string name = {};
+  int32_t partitions = 0;
+  int16_t replicas = 1;             // the topic is created once this many instances have declared it
+  DataPlane* data_plane = nullptr;  // must outlive the member; several topics may share one
+  TopicKind kind = TopicKind::kOwnership;
+  std::optional<absl::Duration> lease = {};  // quorate.lease.ms
+  std::map<std::string, std::string> configs = {};
+};
+
+struct ClusterListenerOptions {
+  // A host replaces the one at which the instance listens; "0.0.0.0" means all interfaces. A port replaces a
+  // controller's port in `members`, or another instance's port in `address`. Others are still told those addresses.
+  Endpoint bind = {};
+};
+
+// The options that QuorumMemberOptions has too mean the same here.
+struct ClusterMemberOptions {
+  std::string cluster_name = {};  // any text (quorate/cluster_name.h)
+  std::string members = {};       // the controllers, as ParseMembers reads them
+  // An instance whose id is in `members` is a controller. One with another id doesn't vote. One with neither an id nor
+  // `storage.path` is a *worker*: it stores nothing, gets a new id at each start, and takes only ownership topics.
+  NodeId id = kNoNode;
+  FileStorageOptions storage = {};  // only path, segment_bytes and files
+  // The instance gets partitions of these topics only. One with an id may have none.
+  std::vector<DeclaredTopic> topics = {};
+
+  ClusterListenerOptions listener = {};
+  // Where other instances, OwnerClient and the commands reach this instance. Without a host: its host in `members`, or
+  // else the local address from which it reaches the controllers. Without a port: any free one.
+  Endpoint address = {};
+  std::optional<Endpoint> data_plane_endpoint = {};  // as in NodeOptions
+  std::string rack = {};
+
+  std::optional<TlsOptions> tls = {};  // for both ports, and for connections to other instances
+  MemberService::Factory http = {};    // StatusServer(":8080")
+  std::shared_ptr<LogSink> log_sink = {};
+  absl::AnyInvocable<void(absl::Status)> on_fault = {};  // NodeDependencies::on_fault
+  ExecutorFactory* executors = nullptr;                  // NodeDependencies::executors
+
+  // How long Open waits for the controllers to give a worker its id.
+  absl::Duration join_timeout = absl::Minutes(1);
+  // Changes the node's other options, such as timeouts, SASL and the authorizer, once Open has derived them.
+  std::function<void(NodeOptions& options)> configure = {};
+};
+
+class ClusterMember {
+ public:
+  // Also starts the instance, so a data plane may be called before Open returns. Blocks while the metadata log is
+  // recovered, or until a worker has its id. After an error nothing runs. kInvalidArgument names every wrong option.
+  static absl::StatusOr<std::unique_ptr<ClusterMember>> Open(ClusterMemberOptions options);
+  virtual ~ClusterMember() = default;  // stops at once, without a hand-over
+
+  [[nodiscard]] virtual NodeId id() const = 0;
+  [[nodiscard]] virtual Node* node() = 0;              // for the metadata, the metrics and admin calls
+  [[nodiscard]] virtual Endpoint address() const = 0;  // ClusterMemberOptions::address, completed
+
+  // The shard of the key's partition if this instance owns it, and otherwise null. It is null before OnAcquired has
+  // returned, and once a hand-over has begun. Work that takes time must still check Shard::HoldsLease. Doesn't block.
+  [[nodiscard]] virtual ShardPtr ShardFor(absl::string_view topic, absl::string_view key) const = 0;
+
+  // What is wrong with this instance's topics and shards. CheckHealth covers the whole cluster.
+  [[nodiscard]] virtual std::vector<HealthProblem> Problems() const = 0;
+
+  // ---- These block. Don't call them from a data plane, or from a callback of the node.
+
+  // Waits until the instance may get partitions, and its topics exist. The error says what it still waits for.
+  virtual absl::Status WaitUntilReady(absl::Duration timeout) = 0;
+  // Hands the partitions over, and stops, as Node::Shutdown does. The cluster then forgets a worker.
+  virtual absl::Status Shutdown(absl::Duration deadline) = 0;
+  // As QuorumMember::RunUntilSignalled: waits for SIGTERM or SIGINT, and calls Shutdown. Returns the cause of a halt.
+  absl::Status RunUntilSignalled(absl::Duration shutdown_deadline = absl::Minutes(1));
+};
+
+}  // namespace quorate
+
+#endif  // QUORATE_CLUSTER_MEMBER_H_

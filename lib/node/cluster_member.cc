@@ -1,0 +1,229 @@
+// ClusterMember: a node with a TopicRouter as its data plane, and with DeclaredTopics.
+#include "quorate/cluster_member.h"
+
+#include <netdb.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <future>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/mutex.h"
+#include "base/problem_list.h"
+#include "base/text.h"
+#include "base/threads.h"
+#include "base/voter_check.h"
+#include "config/listener_security.h"
+#include "metadata/hosting.h"
+#include "node/declared_topics.h"
+#include "node/member_parts.h"
+#include "node/member_start.h"
+#include "node/open_node.h"
+#include "node/topic_router.h"
+#include "quorate/cluster_name.h"
+#include "quorate/status.h"
+#include "quorate/system.h"
+#include "service/run_until_signalled.h"
+
+namespace quorate {
+namespace node {
+namespace {
+
+constexpr absl::Duration kMemberPoll = absl::Milliseconds(25);
+
+// A worker's copy of the metadata log. The node destroys the stores first.
+class WorkerDirectory final : public DataDirectory {
+ public:
+  explicit WorkerDirectory(const MemberPlan& plan)
+      : identity_{plan.cluster, plan.node.id, NewDirectoryId(*plan.dependencies.random)},
+        executor_(plan.dependencies.executors->MakeSerial("quorate-memory")) {}
+
+  [[nodiscard]] const DirectoryIdentity& identity() const override { return identity_; }
+  std::unique_ptr<LogStore> MakeLogStore() override { return NewMemoryLogStore(executor_.get()); }
+  std::unique_ptr<ElectionStateStore> MakeElectionStateStore() override {
+    return NewMemoryElectionStateStore(executor_.get());
+  }
+  std::unique_ptr<SnapshotStore> MakeSnapshotStore() override { return NewMemorySnapshotStore(); }
+
+ private:
+  const DirectoryIdentity identity_;
+  const std::unique_ptr<Executor> executor_;
+};
+
+class RunningMember final : public ClusterMember {
+ public:
+  explicit RunningMember(const MemberPlan& plan)
+      : id_(plan.node.id),
+        clock_(plan.dependencies.clock),
+        topics_(std::make_shared<DeclaredTopics>(id_, plan.topics)),
+        creator_(plan.dependencies.executors->MakeSerial("quorate-member")) {}
+
+  absl::Status Start(MemberPlan plan) {
+    const std::string listener = config::InterBrokerListener(plan.node);
+    parts_ = MakeParts(plan);
+    plan.dependencies.member = parts_;
+    plan.dependencies.data_plane = router_.get();
+    if (plan.is_worker) plan.dependencies.directory = std::make_unique<WorkerDirectory>(plan);
+    absl::StatusOr<std::unique_ptr<Node>> opened = OpenNode(std::move(plan.node), std::move(plan.dependencies));
+    if (!opened.ok()) return opened.status();
+    node_ = *std::move(opened);
+    if (absl::Status started = node_->Start(); !started.ok()) return started;
+    for (const Endpoint& endpoint : node_->advertised_endpoints()) {
+      if (endpoint.listener == listener) address_ = endpoint;
+    }
+    CreateTopicsSoon(creator_.get());
+    return absl::OkStatus();
+  }
+
+  [[nodiscard]] NodeId id() const override { return id_; }
+  [[nodiscard]] Node* node() override { return node_.get(); }
+  [[nodiscard]] Endpoint address() const override { return address_; }
+  [[nodiscard]] ShardPtr ShardFor(absl::string_view topic, absl::string_view key) const override {
+    return router_->ShardFor(topic, key);
+  }
+  [[nodiscard]] std::vector<HealthProblem> Problems() const override {
+    std::vector<HealthProblem> problems = parts_->shard_problems();
+    for (HealthProblem& problem : topics_->Problems(*node_->image())) problems.push_back(std::move(problem));
+    return problems;
+  }
+
+  absl::Status WaitUntilReady(absl::Duration timeout) override {
+    const Instant began = SystemClock()->Now();
+    const auto left = [&] { return timeout - (SystemClock()->Now() - began); };
+    if (absl::Status usable = node_->WaitUntilQuorumUsable(timeout); !usable.ok()) return usable;
+    Mutex mutex;
+    while (true) {
+      if (absl::Status running = node_->WaitUntilBrokerRunning(left()); !running.ok()) return running;
+      std::string awaited = node_->status().quorum_problem;
+      if (awaited.empty()) awaited = WhatBlocks(Problems(), Blocks::kReadiness);
+      if (awaited.empty()) return absl::OkStatus();
+      if (left() <= absl::ZeroDuration()) {
+        return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
+                         absl::StrCat(awaited, "; waited ", ShownDuration(timeout)));
+      }
+      const MutexLock lock(mutex);
+      CondVar().WaitFor(mutex, kMemberPoll);
+    }
+  }
+
+  absl::Status Shutdown(absl::Duration deadline) override { return node_->Shutdown(deadline); }
+
+ private:
+  std::shared_ptr<MemberParts> MakeParts(const MemberPlan& plan) {
+    auto parts = std::make_shared<MemberParts>();
+    parts->cluster_name = plan.cluster_name;
+    parts->is_worker = plan.is_worker;
+    if (plan.is_worker) parts->features.push_back({std::string(metadata::kWorkerFeature)});
+    parts->features.push_back({std::string(metadata::kDeclaringFeature)});
+    for (const DeclaredTopic& topic : plan.topics) {
+      parts->features.push_back({absl::StrCat(metadata::kTopicFeaturePrefix, topic.name)});
+    }
+    router_ = std::make_shared<TopicRouter>(plan.topics, [owner = parts.get()] { return owner->image(); });
+    parts->plane = router_;
+    parts->topic_problems = [topics = topics_](const MetadataImage& image) { return topics->Problems(image); };
+    return parts;
+  }
+
+  // Takes the executor as an argument, because a task may run while `creator_` is being destroyed.
+  void CreateTopicsSoon(Executor* executor) {
+    executor->PostAt(clock_->Now() + kMemberPoll, [this, executor] {
+      if (topics_->CreateMissing(*node_, clock_->Now())) CreateTopicsSoon(executor);
+    });
+  }
+
+  const NodeId id_;
+  Clock* const clock_;
+  const std::shared_ptr<DeclaredTopics> topics_;
+  std::shared_ptr<TopicRouter> router_;
+  std::shared_ptr<MemberParts> parts_;
+  Endpoint address_;
+  std::unique_ptr<Node> node_;
+  const std::unique_ptr<Executor> creator_;  // ends before the node
+};
+
+// Returns the source address of the route to `peer`, or an empty text. Connecting a datagram socket sends nothing.
+std::string LocalAddressToward(const Endpoint& peer, int family) {
+  addrinfo hints{};
+  hints.ai_family = family;
+  hints.ai_socktype = SOCK_DGRAM;
+  addrinfo* found = nullptr;
+  if (::getaddrinfo(peer.host.c_str(), absl::StrCat(peer.port).c_str(), &hints, &found) != 0) return "";
+  sockaddr_storage storage{};
+  auto* const own = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t size = sizeof(storage);
+  char text[NI_MAXHOST] = {};
+  const int probe = ::socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  const bool is_known = probe >= 0 && ::connect(probe, found->ai_addr, found->ai_addrlen) == 0 &&
+                        ::getsockname(probe, own, &size) == 0 &&
+                        ::getnameinfo(own, size, text, sizeof(text), nullptr, 0, NI_NUMERICHOST) == 0;
+  if (probe >= 0) ::close(probe);
+  ::freeaddrinfo(found);
+  return is_known ? text : "";
+}
+
+// A Node would advertise its host name, but nobody can resolve that of a container.
+absl::Status CompleteMemberAddress(MemberPlan* plan) {
+  std::vector<Endpoint>& advertised = plan->node.advertised_listeners;
+  if (advertised.empty() || !advertised.front().host.empty()) return absl::OkStatus();
+  std::string& host = advertised.front().host;
+  std::string& bound = std::ranges::find(plan->node.listeners, advertised.front().listener, &Endpoint::listener)->host;
+  if (!IsAnyAddress(bound)) host = bound;
+  for (const int family : {AF_INET, AF_INET6}) {
+    for (const Endpoint& controller : plan->Controllers()) {
+      if (host.empty()) host = LocalAddressToward(controller, family);
+    }
+  }
+  if (bound.empty()) bound = host;
+  if (!host.empty()) return absl::OkStatus();
+  return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
+                   "this machine has no route to any of members, so its own address is unknown: set address.host");
+}
+
+absl::StatusOr<NodeId> AwaitWorkerId(const MemberPlan& plan) {
+  std::promise<absl::StatusOr<NodeId>> answer;
+  std::future<absl::StatusOr<NodeId>> id = answer.get_future();
+  const auto request = RequestWorkerId(plan, [&](const absl::StatusOr<NodeId>& result) { answer.set_value(result); });
+  if (!request.ok()) return request.status();
+  return id.get();
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ClusterMember>> StartMember(MemberPlan plan) {
+  auto member = std::make_unique<RunningMember>(plan);
+  if (absl::Status started = member->Start(std::move(plan)); !started.ok()) return started;
+  return member;
+}
+
+}  // namespace node
+
+absl::StatusOr<std::unique_ptr<ClusterMember>> ClusterMember::Open(ClusterMemberOptions options) {
+  try {
+    absl::StatusOr<node::MemberPlan> plan = node::PlanMember(std::move(options));
+    if (!plan.ok()) return plan.status();
+    if (plan->is_worker) {
+      const absl::StatusOr<NodeId> id = node::AwaitWorkerId(*plan);
+      if (!id.ok()) return id.status();
+      plan->node.id = *id;
+    }
+    if (absl::Status completed = node::CompleteMemberAddress(&*plan); !completed.ok()) return completed;
+    return node::StartMember(*std::move(plan));
+  } catch (const std::system_error& error) {
+    return NoThreadError(error);
+  }
+}
+
+absl::Status ClusterMember::RunUntilSignalled(absl::Duration shutdown_deadline) {
+  service::AwaitStopSignal([this] {
+    const NodeStatus status = node()->status();
+    return !status.running || !status.fault.ok();
+  });
+  absl::Status fault = node()->status().fault;
+  Shutdown(shutdown_deadline).IgnoreError();  // the leases cover a hand-over that fails
+  return fault;
+}
+
+}  // namespace quorate

@@ -1,0 +1,160 @@
+#include "node/declared_topics.h"
+
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/utf8.h"
+#include "config/keys.h"
+#include "controller/topics.h"
+#include "http/cluster_facts.h"
+#include "metadata/hosting.h"
+#include "quorate/limits.h"
+
+namespace quorate::node {
+namespace {
+
+// Each declared topic takes one of the registration's features.
+constexpr size_t kDeclaredTopicsMax = limits::kFeaturesMax - 16;
+constexpr size_t kDeclaredNameBytesMax = limits::kTopicNameBytesMax - metadata::kTopicFeaturePrefix.size();
+// One batch of records creates a topic with its partitions and configs.
+constexpr auto kDeclaredPartitionsMax = static_cast<int32_t>(limits::kRecordsPerOperationMax) - 100;
+constexpr absl::Duration kDeclarationTimeout = absl::Seconds(10);
+constexpr absl::Duration kDeclarationPause = absl::Milliseconds(500);
+
+NewTopic NewTopicOf(const DeclaredTopic& declared) {
+  NewTopic topic{declared.name, declared.partitions, declared.replicas, {}, declared.configs};
+  topic.configs[std::string(kDataPlaneKey)] = declared.kind == TopicKind::kReplicated ? "replicated" : "ownership";
+  if (declared.lease.has_value()) {
+    const absl::Duration lease = absl::Ceil(*declared.lease, absl::Milliseconds(1));
+    topic.configs[std::string(kLeaseKey)] = absl::StrCat(absl::ToInt64Milliseconds(lease));
+  }
+  return topic;
+}
+
+std::vector<std::string> DifferencesFrom(const NewTopic& wanted, const TopicInfo& topic, const MetadataImage& image) {
+  std::vector<std::string> differences;
+  if (topic.partition_count != wanted.partitions) {
+    differences.push_back(absl::StrCat(topic.partition_count, " partitions instead of ", wanted.partitions));
+  }
+  const std::optional<PartitionInfo> first = image.FindPartition(topic.id, 0);
+  if (first.has_value() && first->adding_replicas.empty() && std::ssize(first->replicas) != wanted.replication_factor) {
+    differences.push_back(absl::StrCat(first->replicas.size(), " replicas instead of ", wanted.replication_factor));
+  }
+  const ConfigMap& configs = image.TopicConfigs(topic.id);
+  for (const auto& [key, value] : wanted.configs) {
+    const auto set = configs.find(key);
+    if (set != configs.end() && set->second == value) continue;
+    differences.push_back(
+        absl::StrCat(key, set == configs.end() ? " unset" : "=" + set->second, " instead of ", value));
+  }
+  return differences;
+}
+
+}  // namespace
+
+void CheckDeclaredTopics(const std::vector<DeclaredTopic>& topics, bool is_worker, std::vector<std::string>* problems) {
+  if (topics.empty() && is_worker) problems->emplace_back("topics is empty, so this worker would get no work");
+  if (topics.size() > kDeclaredTopicsMax) {
+    problems->push_back(absl::StrCat("topics has ", topics.size(), " entries, allowed are ", kDeclaredTopicsMax));
+  }
+  std::set<std::string> names;
+  for (const DeclaredTopic& topic : topics) {
+    const auto refuse = [&](const auto&... parts) {
+      problems->push_back(absl::StrCat("topic ", QuotedText(topic.name), ": ", parts...));
+    };
+    if (const absl::Status bad = controller::CheckTopicName(topic.name); !bad.ok()) refuse(bad.message());
+    if (topic.name.size() > kDeclaredNameBytesMax) refuse("the name has more than ", kDeclaredNameBytesMax, " bytes");
+    if (!names.insert(topic.name).second) refuse("it is declared twice");
+    if (topic.partitions < 1 || topic.partitions > kDeclaredPartitionsMax) {
+      refuse("partitions is ", topic.partitions, ", allowed are 1 to ", kDeclaredPartitionsMax);
+    }
+    if (topic.replicas < 1 || std::cmp_greater(topic.replicas, limits::kReplicasMax)) {
+      refuse("replicas is ", topic.replicas, ", allowed are 1 to ", limits::kReplicasMax);
+    }
+    if (topic.data_plane == nullptr) refuse("data_plane is not set");
+    if (topic.kind == TopicKind::kRecords) refuse("a topic of Kafka records needs a Node");
+    if (topic.kind == TopicKind::kReplicated && is_worker) refuse("a replicated topic needs an id and storage.path");
+    if (topic.configs.contains(std::string(kDataPlaneKey))) refuse("set kind instead of ", kDataPlaneKey);
+    if (topic.configs.contains(std::string(kLeaseKey)) && topic.lease.has_value()) refuse("the lease is set twice");
+    const NewTopic wanted = NewTopicOf(topic);
+    const absl::Status configs =
+        config::CheckTopicConfigs(config::Values(wanted.configs.begin(), wanted.configs.end()));
+    if (!configs.ok()) refuse(configs.message());
+  }
+}
+
+DeclaredTopics::DeclaredTopics(NodeId self, const std::vector<DeclaredTopic>& topics) : self_(self) {
+  for (const DeclaredTopic& topic : topics) {
+    wanted_.push_back(NewTopicOf(topic));
+    unseen_.emplace(topic.name, absl::OkStatus());
+  }
+}
+
+void DeclaredTopics::NoteSeen(const MetadataImage& image) {
+  // Before the node's own registration, the image may be of the past, with a topic that has since been deleted.
+  const BrokerInfo* self = image.FindBroker(self_);
+  if (self == nullptr || self->epoch != registration_) return;
+  std::erase_if(unseen_, [&](const auto& topic) { return image.FindTopic(topic.first).has_value(); });
+}
+
+bool DeclaredTopics::CreateMissing(Node& node, Instant now) {
+  const NodeStatus status = node.status();
+  if (!status.running || !status.fault.ok()) return false;
+  if (status.broker != BrokerState::kRunning) return true;
+  std::vector<NewTopic> missing;
+  {
+    const MutexLock lock(mutex_);
+    registration_ = status.broker_epoch;
+    NoteSeen(*node.image());
+    if (unseen_.empty()) return false;
+    if (is_asking_ || now < ask_again_at_) return true;
+    is_asking_ = true;
+    ask_again_at_ = now + kDeclarationPause;
+    for (const NewTopic& topic : wanted_) {
+      if (unseen_.contains(topic.name)) missing.push_back(topic);
+    }
+  }
+  node.CreateTopics(std::move(missing), /*validate_only=*/false, kDeclarationTimeout,
+                    [self = shared_from_this()](const absl::StatusOr<std::vector<TopicResult>>& results) {
+                      self->OnAnswer(results);
+                    });
+  return true;
+}
+
+void DeclaredTopics::OnAnswer(const absl::StatusOr<std::vector<TopicResult>>& results) {
+  const MutexLock lock(mutex_);
+  is_asking_ = false;
+  for (auto& [name, result] : unseen_) result = results.status();
+  if (!results.ok()) return;
+  for (const TopicResult& result : *results) {
+    if (unseen_.contains(result.name)) unseen_[result.name] = result.status;
+  }
+}
+
+std::vector<HealthProblem> DeclaredTopics::Problems(const MetadataImage& image) {
+  const MutexLock lock(mutex_);
+  NoteSeen(image);
+  std::vector<HealthProblem> problems;
+  for (const NewTopic& wanted : wanted_) {
+    const std::string subject = absl::StrCat("the topic ", wanted.name, ", which node ", self_.value(), " declares, ");
+    const std::optional<TopicInfo> topic = image.FindTopic(wanted.name);
+    if (const auto unseen = unseen_.find(wanted.name); unseen != unseen_.end()) {
+      const absl::Status& last = unseen->second;
+      problems.push_back(http::DeclarationProblem(
+          http::kTopicMissing,
+          absl::StrCat(subject, last.ok() ? "isn't known there yet" : "can't be created yet: ", last.message())));
+      problems.back().blocks = Blocks::kReadiness;
+    } else if (!topic.has_value()) {
+      problems.push_back(http::DeclarationProblem(http::kTopicMissing, subject + "was deleted"));
+    } else if (const std::vector<std::string> found = DifferencesFrom(wanted, *topic, image); !found.empty()) {
+      problems.push_back(
+          http::DeclarationProblem(http::kTopicDiffers, absl::StrCat(subject, "has ", absl::StrJoin(found, ", "))));
+    }
+  }
+  return problems;
+}
+
+}  // namespace quorate::node

@@ -1,0 +1,50 @@
+// File: node/declared_topics.h
+//
+// Creates a ClusterMember's missing topics, and compares the existing ones with their declarations.
+//
+// A topic that this instance has seen is never created again. An operator could otherwise not delete it, nor create it
+// anew with other settings, while any instance runs.
+//
+// Thread-safe.
+#ifndef QUORATE_NODE_DECLARED_TOPICS_H_
+#define QUORATE_NODE_DECLARED_TOPICS_H_
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "base/mutex.h"
+#include "quorate/cluster_member.h"
+
+namespace quorate::node {
+
+// Adds a sentence for each declaration that can't be right.
+void CheckDeclaredTopics(const std::vector<DeclaredTopic>& topics, bool is_worker, std::vector<std::string>* problems);
+
+class DeclaredTopics : public std::enable_shared_from_this<DeclaredTopics> {
+ public:
+  DeclaredTopics(NodeId self, const std::vector<DeclaredTopic>& topics);
+
+  // Asks for the topics that haven't been seen yet, unless a request is under way or has just been made. Returns false
+  // once nothing is left to do.
+  bool CreateMissing(Node& node, Instant now);
+  [[nodiscard]] std::vector<HealthProblem> Problems(const MetadataImage& image);
+
+ private:
+  void NoteSeen(const MetadataImage& image) QUORATE_REQUIRES(mutex_);
+  void OnAnswer(const absl::StatusOr<std::vector<TopicResult>>& results);
+
+  const NodeId self_;
+  std::vector<NewTopic> wanted_;  // constant
+  Mutex mutex_;
+  std::map<std::string, absl::Status> unseen_ QUORATE_GUARDED_BY(mutex_);  // each with the last attempt's result
+  BrokerEpoch registration_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
+  bool is_asking_ QUORATE_GUARDED_BY(mutex_) = false;
+  Instant ask_again_at_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_DECLARED_TOPICS_H_

@@ -1,0 +1,150 @@
+// PlanMember: from a ClusterMember's options to those of its node.
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/voter_check.h"
+#include "metadata/hosting.h"
+#include "node/declared_topics.h"
+#include "node/member_start.h"
+#include "node/open_node.h"
+#include "quorate/cluster_name.h"
+#include "quorate/quorum_member.h"
+#include "quorate/status.h"
+#include "quorum/guarded.h"
+
+namespace quorate::node {
+namespace {
+
+const Endpoint* AddressInMembers(const std::vector<Voter>& members, NodeId id) {
+  const auto own = std::ranges::find(members, ReplicaKey{id}, &Voter::key);
+  return own == members.end() ? nullptr : &own->endpoints.front();
+}
+
+void CheckMemberOptions(const ClusterMemberOptions& options, std::vector<std::string>* problems) {
+  const FileStorageOptions& storage = options.storage;
+  if ((options.id == kNoNode) != storage.path.empty()) {
+    problems->emplace_back("set both id and storage.path, or neither for a worker");
+  }
+  if (options.id < kNoNode || options.id >= metadata::kWorkerIdMin) {
+    problems->push_back(
+        absl::StrCat("id is ", options.id.value(), ", allowed are 0 to ", metadata::kWorkerIdMin.value() - 1));
+  }
+  if (storage.executors != nullptr || storage.clock != nullptr || storage.log_sink != nullptr ||
+      storage.snapshot_sync_bytes != FileStorageOptions().snapshot_sync_bytes) {
+    problems->emplace_back("of storage, only path, segment_bytes and files may be set");
+  }
+  if (IsAnyAddress(options.address.host)) {
+    problems->emplace_back("address needs a host that others can reach; listener.bind chooses the interfaces");
+  }
+  if (options.join_timeout <= absl::ZeroDuration()) problems->emplace_back("join_timeout must be positive");
+  CheckDeclaredTopics(options.topics, options.id == kNoNode, problems);
+}
+
+// The listeners have Kafka's usual names, so that members and Nodes reach each other.
+void AddMemberListeners(const ClusterMemberOptions& options, NodeOptions* node) {
+  const Endpoint* const own = AddressInMembers(node->static_voters, options.id);
+  Endpoint address{options.tls.has_value() ? "SSL" : "PLAINTEXT", options.address.host, options.address.port};
+  if (address.host.empty() && own != nullptr) address.host = own->host;
+  node->inter_broker_listener = address.listener;
+  node->controller_listener_names = {node->static_voters.front().endpoints.front().listener};
+  node->advertised_listeners = {address};
+  if (own != nullptr) node->advertised_listeners.push_back(*own);
+  node->listeners = node->advertised_listeners;
+  const Endpoint& bind = options.listener.bind;
+  for (Endpoint& listener : node->listeners) {
+    if (!bind.host.empty()) listener.host = bind.host;
+  }
+  if (bind.port != 0) node->listeners.back().port = bind.port;
+  if (!options.tls.has_value()) return;
+  node->security.listeners[address.listener].tls = options.tls;
+  node->security.listeners[node->controller_listener_names.front()].tls = options.tls;
+}
+
+NodeOptions MemberNodeOptions(const ClusterMemberOptions& options, std::vector<Voter> members) {
+  NodeOptions node;
+  node.is_broker = true;
+  node.is_controller = AddressInMembers(members, options.id) != nullptr;
+  node.static_voters = std::move(members);
+  node.founding = Founding::kAll;
+  node.rack = options.rack;
+  node.data_plane_endpoint = options.data_plane_endpoint;
+  node.data_plane_threads = 256;
+  node.data_plane_fails_shards = true;
+  node.data_plane_stall = absl::Minutes(1);
+  node.data_plane_drain = absl::Seconds(30);
+  node.replace_absent_replicas_after = absl::Minutes(5);
+  AddMemberListeners(options, &node);
+  if (options.id == kNoNode) {
+    // These two stand in, so that the other options are checked before the worker asks for its id.
+    node.id = NodeId(INT32_MAX);
+    node.log_dirs = {"(memory)"};
+    return node;
+  }
+  node.id = options.id;
+  node.log_dirs = {options.storage.path};
+  node.metadata_segment_bytes = options.storage.segment_bytes;
+  node.format_if_empty = NodeFormat{.cluster_id = options.cluster_name};
+  // A founding waits for all members, and a restart wouldn't bring them sooner.
+  node.initial_registration_timeout = absl::Milliseconds(INT32_MAX);
+  return node;
+}
+
+absl::Status UseStatusServer(const MemberService::Factory& http, NodeOptions* node) {
+  MemberService::Parts parts;
+  parts.serve_status = [node](const std::string& address, const std::optional<TlsOptions>& https) {
+    node->http_listener = address;
+    node->security.http_tls = https;
+  };
+  if (http(parts).ok() && !node->http_listener.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError("http must be a StatusServer with an address");
+}
+
+}  // namespace
+
+absl::StatusOr<MemberPlan> PlanMember(ClusterMemberOptions options, NodeDependencies dependencies) {
+  std::vector<std::string> problems;
+  const absl::StatusOr<ClusterId> cluster = ParseClusterId(options.cluster_name);
+  if (!cluster.ok()) problems.push_back(absl::StrCat("cluster_name: ", cluster.status().message()));
+  absl::StatusOr<std::vector<Voter>> members = ParseMembers(options.members);
+  if (!members.ok()) problems.emplace_back(members.status().message());
+  CheckMemberOptions(options, &problems);
+  if (!problems.empty()) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrJoin(problems, "; "));
+  }
+  NodeOptions node = MemberNodeOptions(options, *std::move(members));
+  const auto complete = [&] {
+    absl::Status status = options.http == nullptr ? absl::OkStatus() : UseStatusServer(options.http, &node);
+    if (options.configure != nullptr) options.configure(node);
+    node.hosts_kafka_topics = false;
+    return status;
+  };
+  if (absl::Status bad = quorum::Guarded("the options", complete, Reason::kInvalidArgument); !bad.ok()) return bad;
+  if (absl::Status bad = ValidateNodeOptions(node); !bad.ok()) return bad;
+
+  if (options.storage.files != nullptr) dependencies.files = options.storage.files;
+  if (options.executors != nullptr) dependencies.executors = options.executors;
+  if (options.log_sink != nullptr) dependencies.log_sink = std::move(options.log_sink);
+  if (options.on_fault != nullptr) dependencies.on_fault = std::move(options.on_fault);
+  FillEnvironment(&dependencies);
+  return MemberPlan{.node = std::move(node),
+                    .dependencies = std::move(dependencies),
+                    .cluster_name = std::move(options.cluster_name),
+                    .cluster = *cluster,
+                    .topics = std::move(options.topics),
+                    .is_worker = options.id == kNoNode,
+                    .join_timeout = options.join_timeout};
+}
+
+std::vector<Endpoint> MemberPlan::Controllers() const {
+  std::vector<Endpoint> controllers = node.bootstrap_servers;
+  for (const Voter& voter : node.static_voters) controllers.push_back(voter.endpoints.front());
+  return controllers;
+}
+
+}  // namespace quorate::node
