@@ -15,6 +15,7 @@ endif()
 include(CMakeDependentOption)
 option(QUORATE_GRPC "Build the gRPC transport and everything that needs it (node, program)" ON)
 cmake_dependent_option(QUORATE_TCP "Without gRPC: build the TCP transport and QuorumMember" ON "NOT QUORATE_GRPC" ON)
+cmake_dependent_option(QUORATE_CLUSTER "Without gRPC: build ClusterMember" ON "NOT QUORATE_GRPC" ON)
 cmake_dependent_option(QUORATE_BUILD_PROGRAM "Build the quorate program" ${PROJECT_IS_TOP_LEVEL} QUORATE_GRPC OFF)
 # Tests and benchmarks link second copies of some modules, which needs static libraries.
 cmake_dependent_option(QUORATE_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL} "NOT BUILD_SHARED_LIBS" OFF)

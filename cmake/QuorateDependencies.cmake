@@ -8,7 +8,8 @@
 #   grpc     grpc, service
 #   node     all others
 #
-# The targets status, sqlite and rocksdb each need one more library, which counts as a level of that name.
+# The targets status, sqlite and rocksdb each need one more library, which counts as a level of that name. The target
+# cluster needs the levels tcp and status.
 #
 # If the application has already defined a dependency's target, that target is used unchanged. No imported target is
 # made GLOBAL.

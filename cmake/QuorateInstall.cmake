@@ -172,4 +172,5 @@ quorate_pc(requests "The admin service of a quorum, and the admin requests of a 
 quorate_pc(client "The clients of a cluster in Kafka's protocol")
 quorate_pc(controller "The controller: topics, brokers, partition leaders, on a quorum of quorate")
 quorate_pc(broker "The broker's side of the cluster: registration, heartbeats, partition leaders")
-quorate_pc(node "A whole node: controller, broker or both")
+quorate_pc(cluster "Divides the work of an application among its instances, without the Kafka broker and gRPC")
+quorate_pc(node "A whole node: controller, broker or both" quorate_test_cluster)

@@ -1,4 +1,4 @@
-# Rooms, from the ground up. A room links only rooms above it in this list (docs/internals/architecture.md).
+# The rooms, by layer (README.md). Some rooms of the cluster layer also define a target of the broker layer.
 set(rooms base raft storage)
 if(QUORATE_TCP)
   list(APPEND rooms security net)
@@ -8,11 +8,14 @@ if(QUORATE_TCP)
   list(APPEND rooms multiraft)
 endif()
 list(APPEND rooms databases testing)
-if(QUORATE_STATUS AND NOT QUORATE_NODE)
+if(QUORATE_STATUS)
   list(APPEND rooms http)
 endif()
+if(QUORATE_CLUSTER)
+  list(APPEND rooms wire config metadata controller partition broker requests client kafka node)
+endif()
 if(QUORATE_NODE)
-  list(APPEND rooms wire config metadata controller journal partition groups transactions shares broker requests oauth client kafka http node)
+  list(APPEND rooms journal groups transactions shares oauth)
   if(QUORATE_BUILD_PROGRAM)
     # Ninja starts units in the order of this list. cli is the longest, and at the end it would leave the other cores idle.
     list(PREPEND rooms cli)

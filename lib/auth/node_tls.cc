@@ -142,14 +142,14 @@ absl::Status RefusedRenewal(absl::string_view why) { return MakeKafkaError(kafka
 
 }  // namespace
 
-absl::Status LoadListenerTls(NodeOptions* options, const NodeDependencies& dependencies) {
+absl::Status LoadListenerTls(NodeOptions* options, const NodeDependencies& dependencies,
+                             absl::FunctionRef<std::string()> find_metadata_dir) {
   const std::shared_ptr<LogSink>& log_sink = dependencies.log_sink;
   config::Values noted;
   const auto has_tls = [](const auto& entry) { return entry.second.tls.has_value(); };
   if (options->security.http_tls.has_value() || std::ranges::any_of(options->security.listeners, has_tls)) {
     FileSystem* const files = dependencies.files;
-    const std::string metadata_dir = FindMetadataDirectory(*options, files).value_or(options->metadata_dir());
-    noted = ReadNotedStores(files, DirectoryForStores(files, metadata_dir));
+    noted = ReadNotedStores(files, DirectoryForStores(files, find_metadata_dir()));
   }
   for (auto& [name, security] : options->security.listeners) {
     const ListenerUse use = UseOf(*options, name);

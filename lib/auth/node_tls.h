@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "base/mutex.h"
 #include "config/keys.h"
 #include "controller/admin_requests.h"
@@ -33,7 +34,8 @@ namespace quorate::node {
 
 // Loads the stores of all listeners, and sets each TlsOptions::context. Also fails if other nodes would refuse
 // this node's certificate. The error names the listener and the cause.
-absl::Status LoadListenerTls(NodeOptions* options, const NodeDependencies& dependencies);
+absl::Status LoadListenerTls(NodeOptions* options, const NodeDependencies& dependencies,
+                             absl::FunctionRef<std::string()> find_metadata_dir);
 
 class NodeTls {
  public:

@@ -23,6 +23,7 @@
 #include "broker/replicas.h"
 #include "broker/replication/fetchers.h"
 #include "broker/replication/isr_proposals.h"
+#include "broker/replication/partition_isr_source.h"
 #include "broker/replication/peer_polls.h"
 #include "broker/replication/wakeups.h"
 #include "broker/serve/fetch_session.h"
@@ -287,7 +288,11 @@ NodeReplicas::NodeReplicas(ReplicasOptions options, ReplicasDependencies depende
   }
   if (dependencies_.controller != nullptr) {
     isr_proposals_ = IsrProposals::Make(context_, dependencies_.controller, table_);
-    context_->hooks.on_isr = CallWeakly(isr_proposals_, &IsrProposals::OnChange);
+    context_->hooks.on_isr = [weak = std::weak_ptr<IsrProposals>(isr_proposals_),
+                              clock = context_->clock](const std::shared_ptr<Partition>& partition) {
+      if (const auto proposals = weak.lock())
+        proposals->OnSourceChange(std::make_shared<PartitionIsrSource>(partition, clock));
+    };
     context_->hooks.on_dormant_isrs = CallWeakly(isr_proposals_, &IsrProposals::OnDormantIsrs);
   }
   if (dependencies_.damage != nullptr) {
@@ -388,13 +393,7 @@ void NodeReplicas::InitProducerId(const CallContext& /*context*/, int16_t versio
                                   std::move(respond)(std::get<wire::InitProducerIdResponse>(response));
                                 });
   }
-  producer_ids_->Next([respond = std::move(respond)](wire::ErrorCode error, int64_t id) mutable {
-    wire::InitProducerIdResponse response;
-    response.error_code = error;
-    response.producer_id = id;
-    response.producer_epoch = error == wire::kNone ? 0 : -1;
-    std::move(respond)(std::move(response));
-  });
+  producer_ids_->InitProducer(std::move(respond));
 }
 
 wire::ErrorCode NodeReplicas::MoveReplica(absl::string_view topic, int32_t partition, absl::string_view path) {

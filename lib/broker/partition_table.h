@@ -34,6 +34,7 @@
 #include "base/mutex.h"
 #include "broker/affected_partitions.h"
 #include "broker/partition.h"
+#include "broker/replication/isr_proposals.h"
 #include "partition/replica.h"
 #include "partition/settings.h"
 #include "quorate/metadata.h"
@@ -56,10 +57,7 @@ namespace quorate::broker {
 class DormantIsrs {
  public:
   using Proposal = partition::IsrProposal;
-  struct Entry {
-    PartitionId id;
-    Proposal proposal;
-  };
+  using Entry = DormantProposal;
 
   explicit DormantIsrs(NodeId self) : self_(self) {}
 
@@ -110,7 +108,7 @@ struct TopicRules {
   static std::shared_ptr<const TopicRules> Make(const partition::Settings& settings, absl::string_view topic);
 };
 
-class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
+class PartitionTable final : public DormantIsrSource, public std::enable_shared_from_this<PartitionTable> {
  public:
   using SettingsOf = std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)>;
 
@@ -167,9 +165,9 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   bool DeleteRemoved(const PartitionId& id, int32_t partition_epoch);
 
   // These forward to DormantIsrs::has_due, Take and Repeat, with the lock held.
-  [[nodiscard]] bool HasDormantIsrs() const;
-  std::vector<DormantIsrs::Entry> TakeDormantIsrs(size_t checks);
-  void RepeatDormantIsr(const PartitionId& id, bool is_void);
+  [[nodiscard]] bool HasDormantIsrs() const override;
+  std::vector<DormantIsrs::Entry> TakeDormantIsrs(size_t checks) override;
+  void RepeatDormantIsr(const PartitionId& id, bool is_void) override;
 
   // Runs on the serial executor that applies metadata. The affected partitions are updated later, in the background.
   void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta);

@@ -37,20 +37,15 @@
 #include "base/invariant.h"
 #include "base/mutex.h"
 #include "broker/lifecycle/controller_channel.h"
-#include "config/group_settings.h"
-#include "config/property_defaults.h"
+#include "broker/replicas_options.h"
+#include "broker/serve/producer_id_pool.h"
 #include "journal/journal.h"
-#include "partition/adaptive_timeout.h"
 #include "partition/settings.h"
 #include "quorate/broker_options.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
 #include "wire/errors.h"
-
-namespace quorate {
-class ResponseBudget;
-}  // namespace quorate
 
 namespace quorate::groups {
 class Coordinator;
@@ -84,51 +79,6 @@ class PeerContact;
 class ReplicaChannel;
 class ShareGroups;
 class TransactionCoordinators;
-
-// The controller hands out producer ids in blocks. It commits each block to the metadata log before a broker uses the
-// block (K-I9).
-struct ProducerIdBlock {
-  int64_t first = 0;
-  int32_t count = 0;
-};
-class ProducerIdSource {
- public:
-  virtual ~ProducerIdSource() = default;
-  // Thread-safe. `done` runs exactly once, on any thread, possibly before the call returns.
-  virtual void NextBlock(NodeId broker, BrokerEpoch epoch, absl::Duration timeout,
-                         ChannelDone<ProducerIdBlock> done) = 0;
-};
-
-struct ReplicasOptions {
-  NodeId self = kNoNode;
-  bool rack_aware_reads = false;                         // replica.selector.class
-  std::shared_ptr<ResponseBudget> response_budget = {};  // limits consumers' fetch responses; null means no limit
-  absl::Duration request_timeout = absl::Seconds(30);    // for requests to the controller and other brokers
-  absl::Duration replica_lag_time_max = BrokerOptions{}.replica_lag_time_max;
-  partition::SilenceBounds silence = {};  // quorate.broker.silence.{min,max}.ms
-  absl::Duration fetch_wait_max = BrokerOptions{}.replica_fetch_wait_max;
-  absl::Duration fetch_backoff = BrokerOptions{}.replica_fetch_backoff;
-  int32_t fetch_min_bytes = BrokerOptions{}.replica_fetch_bytes_min;
-  int32_t fetch_response_max_bytes = BrokerOptions{}.replica_fetch_response_bytes_max;
-  int32_t fetch_partition_max_bytes = BrokerOptions{}.replica_fetch_bytes_max;
-  int32_t client_fetch_max_bytes = BrokerOptions{}.fetch_bytes_max;  // fetch.max.bytes: per response to a consumer
-  absl::Duration producer_id_expiration = BrokerOptions{}.producer_id_expiration;
-  absl::Duration retention_check_interval = BrokerOptions{}.retention_check_interval;
-  absl::Duration compaction_check_interval = BrokerOptions{}.compaction_check_interval;
-  size_t fetch_sessions_max = static_cast<size_t>(BrokerOptions{}.fetch_sessions_max);
-  uint64_t fetch_sessions_bytes_max = UINT64_MAX;  // of all consumers' sessions
-  uint64_t coordinator_state_bytes = UINT64_MAX;   // of all coordinators, and of share groups' sessions
-  absl::Duration groups_commit_timeout = BrokerOptions{}.offsets_commit_timeout;
-  absl::Duration transaction_timeout_max = BrokerOptions{}.transaction_timeout_max;
-  absl::Duration transactional_id_expiration = BrokerOptions{}.transactional_id_expiration;
-  // quorate.stray.delete.delay.ms; infinite means never
-  absl::Duration stray_delete_delay = config::defaults::kStrayDeleteDelay;
-  uint64_t producer_state_bytes = 256u << 20;  // quorate.producer.state.bytes
-  absl::Duration producer_retry_window = config::defaults::kProducerRetryWindow;
-  config::GroupSettings share_defaults = {};
-  int64_t share_sessions_max = config::defaults::kShareSessionsMax;
-  absl::Duration share_write_timeout = config::defaults::kShareWriteTimeout;
-};
 
 struct NodeTime {
   NodeId node = kNoNode;

@@ -25,7 +25,6 @@
 #include "net/frame_stream.h"
 #include "net/monotonic.h"
 #include "net/tls_context.h"
-#include "oauth/token_fetcher.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "security/oauth_bearer.h"
@@ -531,11 +530,7 @@ bool IsSecurityFailure(const absl::Status& status) {
 
 Credentials Credentials::Of(const ClientSecurity& security) {
   if (!security.sasl.has_value()) return {net::TlsContext::Of(security.tls), nullptr};
-  SaslOptions login = *security.sasl;
-  if (login.mechanism == SaslMechanism::kOAuthBearer && login.oauth.source == nullptr) {
-    login.oauth.source = oauth::StartTokenSource(login.oauth, NullLogSink());
-  }
-  return {net::TlsContext::Of(security.tls), std::make_shared<security::SaslLogin>(std::move(login))};
+  return {net::TlsContext::Of(security.tls), std::make_shared<security::SaslLogin>(*security.sasl)};
 }
 
 std::shared_ptr<ClientConnection> ClientConnection::Make(net::IoThread* thread, ClientConnectionOptions options) {

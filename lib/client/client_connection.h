@@ -39,6 +39,7 @@ namespace quorate::client {
 
 // The TLS context and SASL login that are built from a ClientSecurity. All connections of a client share them.
 struct Credentials {
+  // An OAUTHBEARER login must have its token source.
   static Credentials Of(const ClientSecurity& security);
 
   std::shared_ptr<net::TlsContext> tls = {};              // null means no TLS

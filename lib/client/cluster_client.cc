@@ -210,10 +210,10 @@ absl::Status ClusterClient::Check(const AdminClientOptions& options) {
   return absl::OkStatus();
 }
 
-ClusterClient::ClusterClient(AdminClientOptions options)
+ClusterClient::ClusterClient(AdminClientOptions options, GrpcFallback fallback)
     : servers_(std::move(options.servers)),
       timeout_(options.timeout),
-      connections_(std::move(options.rpc), std::min(kConnectTimeoutMax, timeout_ / 2), options.security) {}
+      connections_(std::move(options.rpc), std::min(kConnectTimeoutMax, timeout_ / 2), options.security, fallback) {}
 
 // ---- Retries -------------------------------------------------------------------------------------------
 

@@ -99,7 +99,8 @@ class ClusterClient {
   using SendBatch = absl::FunctionRef<absl::StatusOr<Statuses<Key>>(const Server&, const std::vector<Key>&)>;
 
   static absl::Status Check(const AdminClientOptions& options);
-  explicit ClusterClient(AdminClientOptions options);  // `options` must have passed Check
+  // `options` must have passed Check.
+  explicit ClusterClient(AdminClientOptions options, GrpcFallback fallback = nullptr);
 
   [[nodiscard]] Deadline NewDeadline() const { return Deadline::After(timeout_); }
   ServerConnections& connections() { return connections_; }

@@ -10,7 +10,6 @@
 #include "quorate/metadata.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorate/transport_adapters.h"
 #include "requests/admin_codec.h"
 #include "requests/methods.h"
 #include "wire/messages/quorate.h"
@@ -49,10 +48,11 @@ struct MethodCall {
 }  // namespace
 
 ServerConnections::ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout,
-                                     const ClientSecurity& security)
+                                     const ClientSecurity& security, GrpcFallback fallback)
     : has_application_rpc_(rpc != nullptr),
       connect_timeout_(connect_timeout),
       credentials_(Credentials::Of(security)),
+      fallback_(fallback),
       rpc_(std::move(rpc)) {}
 
 ServerConnections::~ServerConnections() {
@@ -101,7 +101,8 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
     server->is_quorate = std::any_of(apis->supported_features.begin(), apis->supported_features.end(),
                                      [](const auto& feature) { return feature.name == kQuorateVersionFeature; });
     server->has_quorate_admin = server->is_quorate && offers(wire::ApiKey::kQuorateAdmin);
-  } else if (IsHandshakeFailure(apis.status()) && accepts_rpc && credentials_.login == nullptr) {
+  } else if (IsHandshakeFailure(apis.status()) && accepts_rpc && credentials_.login == nullptr &&
+             fallback_ != nullptr) {
     server = ProbeRpc(*server, apis.status());
   } else {
     server = apis.status();
@@ -242,10 +243,7 @@ absl::Status ServerConnections::ExchangeValues(const Server& server, wire::ApiKe
 
 RpcClient* ServerConnections::Rpc() {
   const MutexLock lock(mutex_);
-  if (rpc_ != nullptr) return rpc_.get();
-  GrpcRpcClientOptions options;
-  if (credentials_.tls != nullptr) options.tls = TlsOptions{.context = credentials_.tls};
-  rpc_ = NewGrpcRpcClient(std::move(options));
+  if (rpc_ == nullptr && fallback_ != nullptr) rpc_ = fallback_(credentials_);
   return rpc_.get();
 }
 
@@ -254,6 +252,11 @@ std::shared_ptr<ServerConnections::Flight> ServerConnections::StartMethod(const 
   if (!server.has_quorate_admin && credentials_.login != nullptr) {
     std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
                               "this server accepts the call only over gRPC, which has no SASL login"));
+    return nullptr;
+  }
+  if (!server.has_quorate_admin && Rpc() == nullptr) {
+    std::move(done)(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                              "this server accepts the call only over gRPC: use Create instead of CreateTcp"));
     return nullptr;
   }
   if (!server.has_quorate_admin) {

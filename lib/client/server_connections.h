@@ -58,12 +58,16 @@ struct Versions {
   int16_t newest = INT16_MAX;
 };
 
+// Makes the client for servers that speak only gRPC. It is a parameter, so that the cluster layer doesn't link gRPC.
+using GrpcFallback = std::unique_ptr<RpcClient> (*)(const Credentials& credentials);
+
 class ServerConnections {
  public:
   using OnProgress = std::function<void(const PendingVoterChange&)>;
 
   // `rpc` is an RpcClient that the application supplies, or null.
-  ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout, const ClientSecurity& security);
+  ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout, const ClientSecurity& security,
+                    GrpcFallback fallback = nullptr);
   ~ServerConnections();
 
   // Finds out what the server supports, and caches the result until the server becomes unreachable. If `accepts_rpc` is
@@ -125,12 +129,13 @@ class ServerConnections {
   // Pings the server if a ping is due, and fails the request if the server doesn't respond. See Server::patience.
   void AbandonIfFrozen(const Server& server, Flight& flight);
   absl::StatusOr<std::shared_ptr<ClientConnection>> TakeConnection(const Endpoint& endpoint);
-  RpcClient* Rpc();
+  RpcClient* Rpc();  // null without a fallback
   void ForgetIfGone(const Endpoint& endpoint, const absl::Status& status);
 
   const bool has_application_rpc_;
   const absl::Duration connect_timeout_;
   const Credentials credentials_;
+  const GrpcFallback fallback_;  // may be null
 
   Mutex mutex_;
   std::map<std::string, Probed> probed_ QUORATE_GUARDED_BY(mutex_);  // by address

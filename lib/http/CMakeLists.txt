@@ -5,7 +5,7 @@ quorate_room(status SOURCES status_server.cc DEPENDS quorate::http_listener quor
 set(targets quorate_http_listener quorate_status)
 
 # http: the rules that detect a cluster's problems, and the probes, metrics and page of a Node.
-if(QUORATE_NODE)
+if(QUORATE_CLUSTER)
   quorate_room(http SOURCES cluster_facts.cc routes.cc status_json.cc DEPENDS quorate::http_listener quorate::metadata)
   list(APPEND targets quorate_http)
 endif()

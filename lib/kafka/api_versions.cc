@@ -6,9 +6,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/string_view.h"
 #include "quorate/cluster_name.h"
-#include "transactions/requests.h"
 #include "wire/errors.h"
 #include "wire/messages/quorate.h"
+#include "wire/producer_epochs.h"
 
 namespace quorate::kafka {
 namespace {
@@ -62,7 +62,7 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
   // Java producers use the feature transaction.version to choose their transaction protocol. The metadata log has no
   // record for that feature, so its level is derived from quorate.version.
   if (image->quorate_version() >= kQuorateVersionTransactions) {
-    constexpr int16_t kLevel = transactions::kBumpsEpochs;
+    constexpr int16_t kLevel = wire::kBumpsEpochs;
     response->supported_features.push_back({"transaction.version", kLevel, kLevel});
     response->finalized_features.push_back({"transaction.version", kLevel, kLevel});
   }

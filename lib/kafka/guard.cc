@@ -5,7 +5,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/strip.h"
-#include "broker/replicas.h"
 #include "kafka/api_table.h"
 #include "kafka/ruling.h"
 #include "security/authorizer.h"
@@ -137,7 +136,7 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
   const std::optional<double> bytes_max = parts_.quotas->FetchBytesMax(exchange->call.context);
   if (!bytes_max.has_value()) return;
   if (*bytes_max < request->max_bytes) request->max_bytes = static_cast<int32_t>(*bytes_max);
-  exchange->Amend<wire::FetchResponse>([quotas = parts_.quotas, replicas = parts_.replicas, exchange,
+  exchange->Amend<wire::FetchResponse>([quotas = parts_.quotas, close_session = parts_.close_fetch_session, exchange,
                                         is_full = request->session_epoch <= 0](wire::FetchResponse& response) {
     const security::Quotas::FetchVerdict verdict = quotas->RecordFetch(exchange->call.context, RecordBytesOf(response));
     exchange->Throttle(verdict.wait);
@@ -148,10 +147,7 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
     if (!is_full || response.session_id == 0) return;
     // This full fetch has created a fetch session. Clients ignore the session id in an empty response, so the client
     // will never use that session. Close the session to free its slot in the cache.
-    wire::FetchRequest close;
-    close.session_id = std::exchange(response.session_id, 0);
-    replicas->Fetch(exchange->call.context, exchange->call.version(), std::move(close),
-                    [](const wire::FetchResponse&) {});
+    close_session(exchange->call, std::exchange(response.session_id, 0));
   });
 }
 

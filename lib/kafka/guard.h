@@ -18,9 +18,6 @@
 #include "quorate/metadata.h"
 #include "wire/api.h"
 
-namespace quorate::broker {
-class Replicas;
-}  // namespace quorate::broker
 namespace quorate::security {
 class Access;
 class Authorizer;
@@ -40,13 +37,14 @@ class Exchange;
 template <typename Request>
 class Ruling;
 
-// The guard's dependencies. `clock` and `replicas` must outlive the ApiTable that uses the guard.
+// The guard's dependencies. `clock` must outlive the ApiTable that uses the guard.
 struct GuardParts {
   std::shared_ptr<security::Authorizer> authorizer = {};  // if null, everything is allowed
   std::shared_ptr<security::Quotas> quotas = {};          // if null, no client is throttled
   std::function<MetadataImagePtr()> image = {};
   Clock* clock = nullptr;
-  broker::Replicas* replicas = nullptr;  // if null, this node serves no Fetch
+  // Null if this node serves no Fetch.
+  std::function<void(const Call& call, int32_t session_id)> close_fetch_session = {};
   bool auto_create_topics = true;
   std::string inter_broker_listener = {};
 };

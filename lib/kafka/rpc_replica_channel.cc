@@ -23,16 +23,8 @@
 namespace quorate::kafka {
 namespace {
 
-// Followers on release 0.2.0 call these RPC methods.
-constexpr char kFetch[] = "/quorate.v1.Replicas/Fetch";
-constexpr char kListOffsets[] = "/quorate.v1.Replicas/ListOffsets";
-constexpr char kProduce[] = "/quorate.v1.Replicas/Produce";
 // The Kafka API versions that this channel sends through the RPC method kKafkaCall. Nodes of release 0.2.0 serve these
 // versions too.
-//
-// This node also uses kFetchVersion to decode the requests that arrive through the RPC method kFetch. Followers of
-// release 0.2.0 encode those requests as version 17, not 18. That is harmless, because the two versions differ only by
-// a tagged field.
 constexpr int16_t kFetchVersion = 18;
 constexpr int16_t kListOffsetsVersion = 9;
 constexpr int16_t kJoinGroupVersion = 9;
@@ -45,8 +37,6 @@ constexpr int16_t kOffsetsVersion = 10;
 constexpr int16_t kAddPartitionsVersion = 5;
 constexpr int16_t kMarkersVersion = 2;
 constexpr int16_t kTransactionsVersion = 5;
-// Records may fill half of an RPC message. The other half is left for the partitions' headers.
-constexpr auto kRpcFetchBytesMax = static_cast<int32_t>(limits::kRpcMessageBytesMax / 2);
 
 // An RPC has no handshake, so each request names its addressee. The name is part of the client id, where earlier
 // releases ignore it.
@@ -54,48 +44,6 @@ constexpr char kRpcClientId[] = "broker";
 constexpr char kAddressedClientId[] = "broker>";
 std::string ClientIdFor(ClusterId cluster, NodeId to) {
   return absl::StrCat(kAddressedClientId, to.value(), "@", cluster.ToString());
-}
-
-template <typename Message>
-absl::StatusOr<std::string> ToBytes(const Message& message, int16_t version) {
-  wire::Writer out;
-  wire::Encode(message, version, &out);
-  return ReadSlices(out.Finish());
-}
-
-// Wraps an RpcServer to add authorization. Every method that is registered through this wrapper requires the
-// CLUSTER_ACTION permission.
-class ForNodes final : public RpcServer {
- public:
-  ForNodes(RpcServer* server, std::shared_ptr<security::Authorizer> authorizer)
-      : server_(server), authorizer_(std::move(authorizer)) {}
-
-  void Handle(std::string method, RpcHandler handler) override {
-    server_->Handle(std::move(method), [authorizer = authorizer_, handler = std::move(handler)](
-                                           RpcRequest call, RpcReply reply) mutable {
-      const absl::Status allowed =
-          authorizer == nullptr
-              ? absl::OkStatus()
-              : authorizer->CheckCluster(call.principal, call.peer, AclOperation::kClusterAction, "Replicas");
-      allowed.ok() ? handler(std::move(call), std::move(reply)) : std::move(reply)(allowed);
-    });
-  }
-
- private:
-  RpcServer* const server_;
-  const std::shared_ptr<security::Authorizer> authorizer_;
-};
-
-// Registers an RPC method that decodes the request, passes it to `serve`, and encodes the response.
-template <typename Request, typename Response, typename Serve>
-void Handle(RpcServer* server, const char* method, int16_t version, Serve serve) {
-  server->Handle(method, [version, serve](RpcRequest call, RpcReply reply) {
-    absl::StatusOr<Request> request = wire::Decode<Request>(call.payload, version);
-    if (!request.ok()) return std::move(reply)(request.status());
-    serve(*std::move(request), [version, reply = std::move(reply)](const Response& response) mutable {
-      std::move(reply)(ToBytes(response, version));
-    });
-  });
 }
 
 }  // namespace
@@ -251,30 +199,6 @@ void RpcReplicaChannel::ListOffsets(NodeId leader, std::shared_ptr<const wire::L
 void RpcReplicaChannel::Produce(NodeId leader, std::shared_ptr<const wire::ProduceRequest> request,
                                 absl::Duration timeout, Done<wire::ProduceResponse> done) {
   Send(leader, kProduceVersion, *request, timeout, std::move(done));
-}
-
-void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
-                   const std::shared_ptr<security::Authorizer>& authorizer) {
-  ForNodes guarded(server, authorizer);
-  guarded.Handle(kProduce, [replicas](RpcRequest call, RpcReply reply) {
-    // The decoded records point into the frame, so the frame must stay alive while the broker uses them.
-    const auto frame = std::make_shared<const std::string>(std::move(call.payload));
-    absl::StatusOr<wire::ProduceRequest> request = wire::Decode<wire::ProduceRequest>(*frame, kProduceVersion, frame);
-    if (!request.ok()) return std::move(reply)(request.status());
-    replicas->Produce({}, kProduceVersion, *std::move(request), frame,
-                      [reply = std::move(reply)](const wire::ProduceResponse& response) mutable {
-                        std::move(reply)(ToBytes(response, kProduceVersion));
-                      });
-  });
-  Handle<wire::FetchRequest, wire::FetchResponse>(
-      &guarded, kFetch, kFetchVersion, [replicas](wire::FetchRequest request, auto result) {
-        request.max_bytes = std::min(request.max_bytes, kRpcFetchBytesMax);
-        replicas->Fetch({}, kFetchVersion, std::move(request), std::move(result));
-      });
-  Handle<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(
-      &guarded, kListOffsets, kListOffsetsVersion, [replicas](wire::ListOffsetsRequest request, auto result) {
-        replicas->ListOffsets({}, kListOffsetsVersion, std::move(request), std::move(result));
-      });
 }
 
 // ---- Kafka's protocol over RPCs -------------------------------------------------------------------------------------

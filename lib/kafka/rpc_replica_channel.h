@@ -16,13 +16,12 @@
 #include "absl/status/statusor.h"
 #include "base/buffer_slice.h"
 #include "base/mutex.h"
-#include "broker/replicas.h"
 #include "broker/replication/replica_channel.h"
 #include "kafka/api_table.h"
 #include "quorate/environment.h"
+#include "quorate/limits.h"
 #include "quorate/metadata.h"
 #include "quorate/transport.h"
-#include "security/authorizer.h"
 
 namespace quorate::kafka {
 
@@ -93,11 +92,8 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
 // Concatenates buffer slices. A slice that refers to a file is read from disk.
 absl::StatusOr<std::string> ReadSlices(const std::vector<BufferSlice>& slices);
 
-// Serves the RPC methods Fetch, ListOffsets and Produce. Nodes of release 0.2.0 call these three methods instead of the
-// general method kKafkaCall (see below). `replicas` must outlive the server. With an authorizer, callers need
-// CLUSTER_ACTION.
-void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
-                   const std::shared_ptr<security::Authorizer>& authorizer = nullptr);
+// Records may fill half of an RPC message. The other half is left for the partitions' headers.
+inline constexpr auto kRpcFetchBytesMax = static_cast<int32_t>(limits::kRpcMessageBytesMax / 2);
 
 // ---- Kafka's protocol over RPCs -------------------------------------------------------------------------------------
 //

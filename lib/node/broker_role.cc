@@ -4,9 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "metadata/hosting.h"
-#include "metadata/log_doubt.h"
 #include "metadata/records.h"
 #include "metadata/shard_feature.h"
+#include "node/member_parts.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 
@@ -19,12 +19,9 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
   broker.cluster_id = parts_.cluster_id;
   broker.endpoints = parts_.endpoints;
   broker.features = parts_.features;
-  if (options_.hosts_kafka_topics) {
-    broker.log_dirs = parts_.data->directory_ids();
-    const broker::LogDoubts& doubts = parts_.data->doubts();
-    broker.previous_epoch = doubts.proven_epoch();
-    if (doubts.worst() != metadata::LogDoubt::kNone) broker.features.push_back(metadata::FeatureOf(doubts.worst()));
-    log_reporters_.push_back(parts_.data->MakeLogReporter(parts_.executor));
+  if (records_ != nullptr) {
+    records_->AddToRegistration(&broker);
+    log_reporters_.push_back(records_->MakeLogReporter(parts_.executor));
   } else {
     // The broker keeps its places. The controller compares an application's logs before it uses them.
     broker.log_dirs = {parts_.metadata_directory};
@@ -39,14 +36,17 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
     broker.features.push_back(
         {std::string(metadata::kAcknowledgementFeature), 0, metadata::kAcknowledgementVersionMax});
   }
+  if (const MemberParts* member = dependencies_.member.get(); member != nullptr) {
+    broker.features.insert(broker.features.end(), member->features.begin(), member->features.end());
+  }
   if (const std::optional<Endpoint>& own = options_.data_plane_endpoint; own.has_value())
     broker.endpoints.push_back({{std::string(kDataPlaneListener), own->host, own->port}});
   if (!options_.rack.empty()) broker.rack = options_.rack;
   broker.heartbeat_interval = options_.broker_heartbeat_interval;
   broker.session_timeout = options_.broker_session_timeout;
   broker.initial_registration_timeout = options_.initial_registration_timeout;
-  broker.must_stay_fenced = [data = parts_.data, shards = parts_.shards] {
-    return data->is_ahead_of_metadata() || (shards != nullptr && shards->IsStuck());
+  broker.must_stay_fenced = [records = records_, shards = parts_.shards] {
+    return (records != nullptr && records->is_ahead_of_metadata()) || (shards != nullptr && shards->IsStuck());
   };
   broker::LifecycleListener listener;
   listener.on_change = [this](const broker::LifecycleStatus& now) { OnBrokerStatus(now); };
@@ -84,6 +84,7 @@ void BrokerRole::BeginControlledShutdown(absl::Duration timeout, absl::AnyInvoca
 
 void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
   isr_keeper_->OnMetadata(image, delta);
+  if (records_ != nullptr) records_->OnMetadata(image, delta);
   parts_.data->OnMetadata(image, delta);
   if (parts_.shards != nullptr) parts_.shards->OnMetadata(image, delta);
   for (const auto& reporter : log_reporters_) reporter->OnMetadata(image, delta);
@@ -109,7 +110,7 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
 void BrokerRole::OnControllerChanged() {
   lifecycle_->OnControllerChanged();
   isr_keeper_->OnControllerChanged();
-  parts_.data->OnControllerChanged();
+  if (records_ != nullptr) records_->OnControllerChanged();
   if (parts_.shards != nullptr) parts_.shards->OnControllerChanged();
 }
 
@@ -151,7 +152,7 @@ void BrokerRole::LeaveBecause(absl::Status cause) {
 void BrokerRole::ChooseIsrOwner() {
   const bool has_records = parts_.image->Load()->quorate_version() >= 1;
   isr_keeper_->SetBrokerEpoch(has_records ? kNoBrokerEpoch : leading_epoch_);
-  parts_.data->SetLeadingEpoch(has_records ? leading_epoch_ : kNoBrokerEpoch);
+  if (records_ != nullptr) records_->SetLeadingEpoch(has_records ? leading_epoch_ : kNoBrokerEpoch);
 }
 
 }  // namespace quorate::node

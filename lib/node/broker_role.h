@@ -1,8 +1,9 @@
 // File: node/broker_role.h
 //
 // The part of a node that makes it a broker. broker::Lifecycle (broker/lifecycle/lifecycle.h) registers the broker and
-// sends heartbeats. KafkaPlane stores and serves records. BrokerRole connects the two, and passes metadata updates and
-// controller changes to both. BrokerRole also shuts the broker down when the disk has failed.
+// sends heartbeats. A RecordPlane hosts Kafka's partitions, and a ShardTable an application's. BrokerRole connects the
+// three, and passes metadata updates and controller changes to each. It also shuts the broker down when the disk has
+// failed.
 //
 // Call OnMetadata and OnControllerChanged on the Raft engine's strand (its serial executor). Call LeaveBecause on
 // Parts::executor. Any thread may call the other methods.
@@ -19,8 +20,8 @@
 #include "absl/time/time.h"
 #include "broker/lifecycle/lifecycle.h"
 #include "broker/replication/isr_keeper.h"
-#include "node/kafka_plane.h"
 #include "node/metadata_applier.h"
+#include "node/protocol_server.h"
 #include "node/status_board.h"
 #include "quorate/node.h"
 #include "reports/broker_probes.h"
@@ -37,7 +38,7 @@ class BrokerRole {
     std::vector<FeatureRange> features;
     Executor* executor;
     broker::ControllerChannel* controller;
-    KafkaPlane* data;
+    ProtocolServer* data;
     const ImageSlot* image;
     StatusBoard* status;
     absl::AnyInvocable<void(absl::Status)> halt;  // stops the node
@@ -64,6 +65,7 @@ class BrokerRole {
   const NodeOptions& options_;
   const NodeDependencies& dependencies_;
   Parts parts_;
+  RecordPlane* const records_ = parts_.data->records();  // null without Kafka topics
   std::vector<std::shared_ptr<LogReporter>> log_reporters_;
   std::shared_ptr<broker::Lifecycle> lifecycle_;
   std::shared_ptr<broker::IsrKeeper> isr_keeper_;

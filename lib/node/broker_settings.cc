@@ -2,68 +2,12 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <initializer_list>
-#include <optional>
-#include <string>
-#include <utility>
-#include <vector>
 
-#include "absl/strings/numbers.h"
-#include "absl/strings/str_split.h"
 #include "base/memory_budget.h"
 #include "config/option_fields.h"
-#include "config/topic_settings.h"
-#include "controller/configs.h"
-#include "metadata/version_gate.h"
 #include "reports/broker_probes.h"
 
 namespace quorate::node {
-namespace {
-
-// Returns the dynamic value of a config that holds a duration. The value may be set for this broker or for all brokers.
-// Returns nullopt if there is no dynamic value. The broker then uses the static value in ReplicasOptions.
-std::optional<absl::Duration> DynamicDuration(absl::string_view key,
-                                              std::initializer_list<const config::Values*> layers) {
-  for (const config::Values* values : layers) {
-    const auto set = values->find(key);
-    if (set == values->end()) continue;
-    const absl::StatusOr<int64_t> number =
-        config::ParseNumber(*config::FindKey(config::Resource::kBroker, key), set->second);
-    if (number.ok()) return absl::Milliseconds(*number);
-  }
-  return std::nullopt;
-}
-
-// Returns a broker config's value from the first of `layers` that sets it. Returns the default if none does.
-int64_t BrokerNumber(absl::string_view name, std::initializer_list<const config::Values*> layers) {
-  const config::Key& key = *config::FindKey(config::Resource::kBroker, name);
-  for (const config::Values* values : layers) {
-    const auto set = values->find(name);
-    if (set == values->end()) continue;
-    const absl::StatusOr<int64_t> number = config::ParseNumber(key, set->second);
-    if (number.ok()) return *number;
-  }
-  return config::ParseNumber(key, key.value.value_or("")).value_or(0);
-}
-
-// `replicas` holds "*", or entries like "0:1" for partition 0 on broker 1.
-partition::ThrottleSettings ThrottleOf(const std::vector<std::string>& replicas, NodeId broker, int64_t rate) {
-  partition::ThrottleSettings throttle;
-  if (replicas.empty()) return throttle;
-  throttle.rate = std::max<int64_t>(rate, 1);
-  for (const std::string& replica : replicas) {
-    const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(replica, ':');
-    int32_t partition = 0;
-    int32_t id = 0;
-    if (absl::SimpleAtoi(parts.first, &partition) && absl::SimpleAtoi(parts.second, &id) && id == broker.value())
-      throttle.partitions.push_back(partition);
-    throttle.all_partitions = throttle.all_partitions || replica == "*";
-  }
-  std::sort(throttle.partitions.begin(), throttle.partitions.end());
-  return throttle;
-}
-
-}  // namespace
 
 controller::ControllerConfig ControllerConfigOf(const NodeOptions& options) {
   controller::ControllerConfig config;
@@ -79,6 +23,7 @@ controller::ControllerConfig ControllerConfigOf(const NodeOptions& options) {
       static_cast<int32_t>(config::BrokerNumber(config::FileValues(options), "min.insync.replicas"));
   config.offsets_replication_factor = options.broker.offsets_topic_replication_factor;
   config.transactions_replication_factor = options.broker.transaction_log_replication_factor;
+  config.replace_absent_replicas_after = options.replace_absent_replicas_after;
   config.leader_balance_interval = number("auto.leader.rebalance.enable") == 0
                                        ? absl::InfiniteDuration()
                                        : absl::Seconds(number("leader.imbalance.check.interval.seconds"));
@@ -124,91 +69,6 @@ broker::ReplicasOptions ReplicasOptionsOf(const NodeOptions& options, const conf
   const int64_t stray_delay_ms = config::BrokerNumber(properties, "quorate.stray.delete.delay.ms");
   replicas.stray_delete_delay = stray_delay_ms < 0 ? absl::InfiniteDuration() : absl::Milliseconds(stray_delay_ms);
   return replicas;
-}
-
-groups::Options GroupOptionsOf(const BrokerOptions& broker, const config::Values& properties) {
-  groups::Options options;
-  options.initial_rebalance_delay = broker.group_initial_rebalance_delay;
-  options.session_timeout_min = broker.group_session_timeout_min;
-  options.session_timeout_max = broker.group_session_timeout_max;
-  options.members_max = broker.group_size_max;
-  options.metadata_bytes_max = broker.offset_metadata_bytes_max;
-  options.offsets_retention = broker.offsets_retention;
-  options.offsets_check_interval = broker.offsets_retention_check_interval;
-  options.defaults = config::GroupDefaults(properties);
-  options.share_members_max = static_cast<int32_t>(config::BrokerNumber(properties, "group.share.max.size"));
-  options.consumer_members_max = static_cast<int32_t>(config::BrokerNumber(properties, "group.consumer.max.size"));
-  const auto count = [&](absl::string_view name) {
-    return static_cast<size_t>(config::BrokerNumber(properties, name));
-  };
-  options.total_groups_max = count("quorate.coordinator.groups.max");
-  options.total_members_max = count("quorate.coordinator.members.max");
-  options.total_offsets_max = count("quorate.coordinator.offsets.max");
-  return options;
-}
-
-partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo& topic, NodeId broker,
-                                    const config::Values& file) {
-  const config::TopicSettings now =
-      config::Resolve({&image.TopicConfigs(topic.id), &image.BrokerConfigs(broker), &image.ClusterConfigs(), &file});
-  partition::Settings settings;
-  settings.min_insync_replicas = now.min_insync_replicas;
-  if (image.quorate_version() >= kQuorateVersionElr) {
-    // Use at least the min ISR that the controller uses. With a lower value, the high watermark could advance past the
-    // log end of an eligible leader replica (ELR). Electing that replica would then lose committed records.
-    settings.min_insync_replicas =
-        std::max(now.min_insync_replicas, static_cast<int32_t>(controller::MinIsrOf(image, topic.id)));
-  }
-  settings.max_message_bytes = now.max_message_bytes;
-  settings.max_decompressed_message_bytes = now.max_decompressed_message_bytes;
-  if (now.compression != config::CompressionType::kProducer)
-    settings.compression = static_cast<int8_t>(now.compression);
-  settings.gzip_level = now.compression_gzip_level;
-  settings.lz4_level = now.compression_lz4_level;
-  settings.zstd_level = now.compression_zstd_level;
-  settings.log_append_time = now.log_append_time;
-  settings.timestamp_before_max = config::Millis(now.message_timestamp_before_max_ms);
-  settings.timestamp_after_max = config::Millis(now.message_timestamp_after_max_ms);
-  settings.delete_old = now.cleanup_delete;
-  settings.compact = now.cleanup_compact;
-  settings.retention = config::Millis(now.retention_ms);
-  settings.retention_bytes = now.retention_bytes;
-  settings.segment_bytes = now.segment_bytes;
-  settings.segment_age = config::Millis(now.segment_ms);
-  settings.segment_jitter = config::Millis(now.segment_jitter_ms);
-  settings.index_interval_bytes = now.index_interval_bytes;
-  settings.delete_retention = config::Millis(now.delete_retention_ms);
-  settings.min_compaction_lag = config::Millis(now.min_compaction_lag_ms);
-  settings.max_compaction_lag = config::Millis(now.max_compaction_lag_ms);
-  settings.min_cleanable_dirty_ratio = now.min_cleanable_dirty_ratio;
-  const auto dynamic_duration = [&](absl::string_view key) {
-    return DynamicDuration(key, {&image.BrokerConfigs(broker), &image.ClusterConfigs()});
-  };
-  settings.producer_id_expiration = dynamic_duration("producer.id.expiration.ms");
-  settings.compaction_interval = dynamic_duration("log.cleaner.backoff.ms");
-  const auto broker_number = [&](absl::string_view key) {
-    return BrokerNumber(key, {&image.BrokerConfigs(broker), &image.ClusterConfigs(), &file});
-  };
-  const auto broker_int = [&](absl::string_view key) { return static_cast<int32_t>(broker_number(key)); };
-  settings.leader_throttle =
-      ThrottleOf(now.leader_throttled_replicas, broker, broker_number("leader.replication.throttled.rate"));
-  settings.follower_throttle =
-      ThrottleOf(now.follower_throttled_replicas, broker, broker_number("follower.replication.throttled.rate"));
-  settings.producers_max = broker_int("quorate.partition.producers.max");
-  if (image.quorate_version() < broker::kQuorateVersionProducerBudget)
-    settings.producers_max = std::min<int32_t>(settings.producers_max, partition::Producers::kProducersMax);
-  settings.decompression_ratio_max = broker_int("quorate.decompression.ratio.max");
-  return settings;
-}
-
-journal::DirectoryPolicy DirectoryPolicyOf(const MetadataImage& image, NodeId broker,
-                                           const config::Values& properties) {
-  const config::Values& own = image.BrokerConfigs(broker);
-  journal::DirectoryPolicy policy;
-  policy.move_bytes_per_second = BrokerNumber(controller::kMoveRateKey, {&own, &image.ClusterConfigs(), &properties});
-  if (const auto cordon = own.find(controller::kCordonKey); cordon != own.end())
-    policy.cordoned = controller::SplitList(cordon->second);
-  return policy;
 }
 
 }  // namespace quorate::node

@@ -1,15 +1,12 @@
-// Translates a node's configuration into the options of the controller and the broker's modules.
+// Translates a node's configuration into the options of the controller and the replicas.
 //
-// `properties` and `file` hold the node's static configuration. The functions keep no state.
+// `properties` holds the node's static configuration. The functions keep no state.
 #ifndef QUORATE_NODE_BROKER_SETTINGS_H_
 #define QUORATE_NODE_BROKER_SETTINGS_H_
 
-#include "broker/replicas.h"
+#include "broker/replicas_options.h"
 #include "config/keys.h"
 #include "controller/config.h"
-#include "groups/coordinator.h"
-#include "partition/settings.h"
-#include "quorate/metadata.h"
 #include "quorate/node_options.h"
 
 namespace quorate::node {
@@ -18,15 +15,6 @@ namespace quorate::node {
 controller::ControllerConfig ControllerConfigOf(const NodeOptions& options);
 
 broker::ReplicasOptions ReplicasOptionsOf(const NodeOptions& options, const config::Values& properties);
-
-groups::Options GroupOptionsOf(const BrokerOptions& broker, const config::Values& properties);
-
-// Computes a topic's effective settings for its replicas. Each value comes from the first source that sets it: the
-// topic's configs, this broker's dynamic configs, the cluster-wide defaults, or `file` (config/topic_settings.h).
-partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo& topic, NodeId broker,
-                                    const config::Values& file);
-
-journal::DirectoryPolicy DirectoryPolicyOf(const MetadataImage& image, NodeId broker, const config::Values& properties);
 
 }  // namespace quorate::node
 

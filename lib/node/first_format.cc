@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/null_argument.h"
 #include "base/random_uuid.h"
 #include "base/voter_check.h"
 #include "quorate/cluster_name.h"
@@ -103,3 +104,15 @@ absl::Status FormatIfEmpty(const NodeOptions& options, const NodeDependencies& d
 }
 
 }  // namespace quorate::node
+
+namespace quorate {
+
+absl::StatusOr<bool> HasMetadataLog(FileSystem* files, const std::string& path) {
+  if (files == nullptr) return NullArgument("the file system");
+  const absl::StatusOr<bool> is_directory = files->IsDirectory(path);
+  if (!is_directory.ok()) return is_directory.status();
+  if (!*is_directory) return false;
+  return storage::HoldsLog(files, path);
+}
+
+}  // namespace quorate

@@ -211,14 +211,6 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
 
 }  // namespace node
 
-absl::StatusOr<bool> HasMetadataLog(FileSystem* files, const std::string& path) {
-  if (files == nullptr) return NullArgument("the file system");
-  const absl::StatusOr<bool> is_directory = files->IsDirectory(path);
-  if (!is_directory.ok()) return is_directory.status();
-  if (!*is_directory) return false;
-  return storage::HoldsLog(files, path);
-}
-
 absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files) {
   if (files == nullptr) return NullArgument("the file system");
   const std::string& named = options.metadata_dir();

@@ -1,4 +1,6 @@
 // The two networks that nodes come with: real sockets, and the in-process one.
+#include "node/networks.h"
+
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,10 +21,10 @@
 namespace quorate {
 namespace {
 
-class GrpcNodeListener final : public NodeListener {
+class SocketNodeListener final : public NodeListener {
  public:
-  explicit GrpcNodeListener(std::unique_ptr<GrpcListener> listener) : listener_(std::move(listener)) {}
-  ~GrpcNodeListener() override { listener_->Stop(absl::ZeroDuration()); }
+  explicit SocketNodeListener(std::unique_ptr<TcpListener> listener) : listener_(std::move(listener)) {}
+  ~SocketNodeListener() override { listener_->Stop(absl::ZeroDuration()); }
 
   RpcServer* server() override { return listener_.get(); }
   absl::Status Start() override { return listener_->Start(); }
@@ -46,15 +48,16 @@ class GrpcNodeListener final : public NodeListener {
            security.sasl.has_value() == server.requires_login();
   }
 
-  GrpcListener* listener() { return listener_.get(); }
+  TcpListener* listener() { return listener_.get(); }
 
  private:
-  const std::unique_ptr<GrpcListener> listener_;
+  const std::unique_ptr<TcpListener> listener_;
 };
 
-class GrpcNodeNetwork : public NodeNetwork {
+class SocketNodeNetwork : public NodeNetwork {
  public:
-  explicit GrpcNodeNetwork(std::shared_ptr<LogSink> log_sink) : log_sink_(std::move(log_sink)) {}
+  SocketNodeNetwork(std::shared_ptr<LogSink> log_sink, const node::GrpcFactories* grpc)
+      : log_sink_(std::move(log_sink)), grpc_(grpc) {}
 
   absl::StatusOr<std::unique_ptr<NodeListener>> Listen(const Endpoint& bind, const NodeOptions& options) override {
     GrpcListenerOptions listener;
@@ -71,19 +74,22 @@ class GrpcNodeNetwork : public NodeNetwork {
     listener.tls = options.security.Of(bind.listener).tls;
     listener.limit_http2_headers = true;
     listener.log_sink = log_sink_;
-    absl::StatusOr<std::unique_ptr<GrpcListener>> made = GrpcListener::Create(std::move(listener));
+    using Made = absl::StatusOr<std::unique_ptr<TcpListener>>;
+    Made made =
+        grpc_ == nullptr ? TcpListener::Create(std::move(listener)) : Made(grpc_->listener(std::move(listener)));
     if (!made.ok()) return made.status();
-    return std::make_unique<GrpcNodeListener>(*std::move(made));
+    return std::make_unique<SocketNodeListener>(*std::move(made));
   }
 
   std::unique_ptr<Transport> MakeTransport(NodeListener* listener, const Endpoint&) override {
-    GrpcTransportOptions options;
-    options.listener = listener == nullptr ? nullptr : static_cast<GrpcNodeListener*>(listener)->listener();
-    options.log_sink = log_sink_;
-    return NewGrpcTransport(std::move(options));
+    TcpListener* const port = listener == nullptr ? nullptr : static_cast<SocketNodeListener*>(listener)->listener();
+    if (grpc_ == nullptr) return NewTcpTransport({.listener = port, .log_sink = log_sink_});
+    return grpc_->transport({.listener = static_cast<GrpcListener*>(port), .log_sink = log_sink_});
   }
 
-  std::unique_ptr<RpcClient> MakeRpcClient() override { return NewGrpcRpcClient(); }
+  std::unique_ptr<RpcClient> MakeRpcClient() override {
+    return grpc_ == nullptr ? NewTcpRpcClient({}).value_or(nullptr) : grpc_->client({});
+  }
 
   std::string HostName() override {
     char name[256] = {};
@@ -95,6 +101,7 @@ class GrpcNodeNetwork : public NodeNetwork {
 
  protected:
   const std::shared_ptr<LogSink> log_sink_;
+  const node::GrpcFactories* const grpc_;  // null: only TCP
 };
 
 // One value for each of a node's controller listeners. An endpoint of another name gets the first one's, so that no
@@ -129,10 +136,11 @@ class ControllerRpcClient final : public RpcClient {
 };
 
 // Real sockets with one node's settings.
-class ConfiguredNodeNetwork final : public GrpcNodeNetwork {
+class ConfiguredNodeNetwork final : public SocketNodeNetwork {
  public:
-  ConfiguredNodeNetwork(std::shared_ptr<LogSink> log_sink, const node::NetworkContext& context)
-      : GrpcNodeNetwork(std::move(log_sink)),
+  ConfiguredNodeNetwork(std::shared_ptr<LogSink> log_sink, const node::GrpcFactories* grpc,
+                        const node::NetworkContext& context)
+      : SocketNodeNetwork(std::move(log_sink), grpc),
         use_tcp_(context.options->peer_tcp),
         authorize_peer_(context.authorize_peer),
         doors_(context.doors) {
@@ -153,7 +161,7 @@ class ConfiguredNodeNetwork final : public GrpcNodeNetwork {
       if (dial.tls != nullptr) parts.options.problem.Update(dial.tls->status());
     }
     parts.doors = doors_;
-    parts.opener = transport::NewGrpcStreamOpener(security_of);
+    if (grpc_ != nullptr) parts.opener = grpc_->opener(security_of);
     if (use_tcp_) parts.fallback = std::exchange(parts.opener, transport::NewTcpStreamOpener(security_of));
     return transport::NewPeerTransport(std::move(parts));
   }
@@ -163,7 +171,7 @@ class ConfiguredNodeNetwork final : public GrpcNodeNetwork {
     for (const auto& [name, dial] : security_.all()) {
       GrpcRpcClientOptions options;
       if (dial.tls != nullptr) options.tls.emplace().context = dial.tls;
-      absl::StatusOr<std::unique_ptr<RpcClient>> client = NewGrpcRpcClient(options);
+      absl::StatusOr<std::unique_ptr<RpcClient>> client = grpc_ == nullptr ? nullptr : grpc_->client(options);
       if (use_tcp_) client = transport::NewTcpRpcClient(options, dial, *std::move(client));
       if (!client.ok()) return nullptr;
       clients.Add(name, *std::move(client));
@@ -178,8 +186,8 @@ class ConfiguredNodeNetwork final : public GrpcNodeNetwork {
   ByControllerListener<transport::DialSecurity> security_;
 };
 
-std::shared_ptr<NodeNetwork> GrpcNodeNetwork::ForNode(const node::NetworkContext& context) {
-  return std::make_shared<ConfiguredNodeNetwork>(log_sink_, context);
+std::shared_ptr<NodeNetwork> SocketNodeNetwork::ForNode(const node::NetworkContext& context) {
+  return std::make_shared<ConfiguredNodeNetwork>(log_sink_, grpc_, context);
 }
 
 class InProcessNodeListener final : public NodeListener {
@@ -225,8 +233,8 @@ class InProcessNodeNetwork final : public NodeNetwork {
 
 }  // namespace
 
-std::shared_ptr<NodeNetwork> NewGrpcNodeNetwork(std::shared_ptr<LogSink> log_sink) {
-  return std::make_shared<GrpcNodeNetwork>(std::move(log_sink));
+std::shared_ptr<NodeNetwork> node::NewTcpNodeNetwork(std::shared_ptr<LogSink> log_sink, const GrpcFactories* grpc) {
+  return std::make_shared<SocketNodeNetwork>(std::move(log_sink), grpc);
 }
 
 std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network) {

@@ -23,12 +23,12 @@
 #include "auth/scram_users.h"
 #include "broker/lifecycle/controller_channel.h"
 #include "monitor/monitor.h"
+#include "node/broker_layer.h"
 #include "node/broker_role.h"
-#include "node/kafka_plane.h"
 #include "node/metadata_applier.h"
 #include "node/node_ports.h"
+#include "node/protocol_server.h"
 #include "node/publisher_hub.h"
-#include "node/record_access.h"
 #include "node/status_board.h"
 #include "quorate/node.h"
 #include "quorum/engine.h"
@@ -41,7 +41,7 @@ class NodeImpl final : public Node {
  public:
   // Everything was checked; pointers in `dependencies` are non-null.
   NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOptions quorum,
-           std::shared_ptr<ScramUsers> scram_users, bool lacks_metadata);
+           std::shared_ptr<ScramUsers> scram_users, bool lacks_metadata, std::unique_ptr<BrokerLayer> layer);
   ~NodeImpl() override;
 
   // Whether the calling thread is inside of the host's code that this node called.
@@ -73,7 +73,9 @@ class NodeImpl final : public Node {
   NodeStatus status() const override;
   absl::Status WaitUntilBrokerRunning(absl::Duration timeout) override;
   absl::Status WaitUntilQuorumUsable(absl::Duration timeout) override;
-  std::shared_ptr<RecordAccess> record_access() override { return records_; }
+  std::shared_ptr<RecordAccess> record_access() override {
+    return layer_ == nullptr ? nullptr : layer_->record_access();
+  }
   Metrics CollectMetrics() override { return monitor_.TakeSnapshot().metrics; }
   std::optional<Endpoint> http_endpoint() const override { return monitor_.http_endpoint(); }
   std::vector<Endpoint> bound_endpoints() const override;
@@ -83,7 +85,7 @@ class NodeImpl final : public Node {
   // ---- Start
   absl::Status StartParts();
   void MakeEngine(NodeNetwork* network);
-  absl::Status OpenKafkaPlane();
+  absl::Status OpenProtocolServer();
   config::Values DescribeOwnConfigs() const;
   void MakeShards();
   void MakeBroker();
@@ -102,7 +104,6 @@ class NodeImpl final : public Node {
   template <typename Request, typename Answer, typename Translate>
   void CallFor(Request request, absl::Duration timeout, absl::AnyInvocable<void(Answer) &&> done, Translate translate);
   void RunOnApply(Task task);
-  RecordAccess::Parts PartsForRecords();
   Monitor::Sources SourcesForMonitor();
   std::string WhyNoLeader();
   void RunOnEngine(absl::AnyInvocable<void(quorum::Engine*) &&> task);
@@ -116,13 +117,12 @@ class NodeImpl final : public Node {
   const QuorumOptions quorum_options_;
   const absl::Duration start_backoff_;
   const std::shared_ptr<ScramUsers> scram_users_;
-  const bool lacks_metadata_;                    // see CheckPartitionsHaveMetadata
-  AccountsByListener accounts_;                  // set before any port is served
-  const std::shared_ptr<RecordAccess> records_;  // null: no broker with records
+  const bool lacks_metadata_;                 // see CheckPartitionsHaveMetadata
+  AccountsByListener accounts_;               // set before any port is served
+  const std::unique_ptr<BrokerLayer> layer_;  // null: only the cluster layer
 
   AccessControl access_{options_, dependencies_.clock, dependencies_.log_sink};
   NodeTls tls_{options_, dependencies_};
-  const std::shared_ptr<broker::BrokerMetrics> broker_metrics_ = std::make_shared<broker::BrokerMetrics>();
   StatusBoard status_;
   ImageSlot slot_;
   std::unique_ptr<Executor> apply_;  // before what they run
@@ -132,7 +132,7 @@ class NodeImpl final : public Node {
   NodePorts ports_;
   std::shared_ptr<requests::Service> requests_;
   std::unique_ptr<broker::ControllerChannel> channel_;
-  std::unique_ptr<KafkaPlane> data_;
+  std::unique_ptr<ProtocolServer> data_;
   std::shared_ptr<shards::ShardTable> shards_;  // null: no application's data plane
   std::unique_ptr<BrokerRole> broker_;          // null: no broker
   requests::ActiveController active_controller_;

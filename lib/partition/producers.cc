@@ -18,7 +18,7 @@
 #include "base/simulation.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
-#include "wire/records.h"
+#include "wire/producer_epochs.h"
 
 namespace quorate::partition {
 namespace {

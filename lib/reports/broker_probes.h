@@ -22,7 +22,7 @@
 
 #include "absl/time/time.h"
 #include "base/mutex.h"
-#include "broker/broker_context.h"
+#include "broker/lifecycle/peer_contact.h"
 #include "broker/replication/replica_channel.h"
 #include "partition/adaptive_timeout.h"
 #include "quorate/environment.h"

@@ -6,36 +6,15 @@
 #include <set>
 #include <utility>
 
-#include "base/file_errors.h"
 #include "config/options_check.h"
 #include "quorate/kafka_errors.h"
-#include "quorate/metadata_directory.h"
 #include "quorate/status.h"
-#include "quorate/storage_adapters.h"
+#include "reports/disk_probe.h"
 
 namespace quorate::node {
 
 http::DiskFacts DiskReport::DescribeDisk(const std::string& path) const {
-  const auto known = [](const absl::StatusOr<uint64_t>& bytes) {
-    return bytes.ok() ? static_cast<int64_t>(*bytes) : -1;
-  };
-  http::DiskFacts disk{.node = options_->id,
-                       .path = path,
-                       .free_bytes = known(files_->FreeBytes(path)),
-                       .total_bytes = known(files_->TotalBytes(path))};
-  // Probe the disk by reading the directory's identity file. The journal notices a failure only when it uses the disk.
-  const absl::StatusOr<std::optional<DirectoryIdentity>> read = ReadDirectoryIdentity(files_, path);
-  if (ErrnoOf(read.status()) == EIO) disk.status = read.status();
-  // A missing directory is an error only if it is one of log.dirs. The metadata directory needn't exist, because an
-  // application may keep the metadata log in memory.
-  const bool has_journal = std::ranges::count(log_dirs_, path) > 0;
-  if (has_journal && read.ok() && !read->has_value()) {
-    disk.status =
-        MakeError(Reason::kStorage, Outcome::kNotApplied, "the directory is missing, or its disk isn't mounted");
-  }
-  // Report no sizes for a failed disk. If the disk is unmounted, the sizes would describe the parent file system.
-  if (!disk.status.ok()) disk.free_bytes = disk.total_bytes = -1;
-  return disk;
+  return ProbeDisk(options_->id, files_, path, /*has_journal=*/std::ranges::count(log_dirs_, path) > 0);
 }
 
 std::vector<http::DiskFacts> DiskReport::DescribeDisks() const {
@@ -44,8 +23,7 @@ std::vector<http::DiskFacts> DiskReport::DescribeDisks() const {
   // Directories() reports failed and hung directories, but is costly because it lists all partitions. A node with a
   // single directory halts when that directory fails, so it needs the call only while a write hangs.
   std::vector<journal::DirectoryState> states;
-  if (journal_ != nullptr && (log_dirs_.size() > 1 || journal_->WriteAge() > journal::kHungAfter))
-    states = journal_->Directories();
+  if (log_dirs_.size() > 1 || journal_->WriteAge() > journal::kHungAfter) states = journal_->Directories();
   for (const std::string& path : log_dirs_) {
     http::DiskFacts& disk = disks.emplace_back(DescribeDisk(path));
     disk.reserve_bytes = static_cast<int64_t>(std::max(options_->broker.reserve_bytes, config::kReserveBytesMin));
@@ -54,7 +32,7 @@ std::vector<http::DiskFacts> DiskReport::DescribeDisks() const {
     }
   }
   if (std::none_of(disks.begin(), disks.end(), [&](const http::DiskFacts& disk) { return disk.path == metadata; })) {
-    disks.emplace_back(DescribeDisk(metadata)).reserve_bytes = config::kMetadataReserveBytes;
+    disks.push_back(DescribeDisk(metadata));
   }
   return disks;
 }

@@ -1,4 +1,4 @@
-// Describes a node's directories, for monitoring and for DescribeLogDirs.
+// Describes the directories of a broker with records, for monitoring and for DescribeLogDirs.
 //
 // The methods do blocking I/O, and may be called from any thread.
 #ifndef QUORATE_REPORTS_DISK_REPORT_H_
@@ -19,14 +19,14 @@ namespace quorate::node {
 
 class DiskReport {
  public:
-  // The pointers must outlive the report. A node that isn't a broker has no journal and no `log_dirs`.
+  // The pointers must outlive the report.
   DiskReport(const NodeOptions* options, FileSystem* files, journal::Journal* journal,
              std::vector<std::string> log_dirs)
       : options_(options), files_(files), journal_(journal), log_dirs_(std::move(log_dirs)) {}
 
   // Describes each directory in log.dirs. Also describes the metadata directory, unless log.dirs includes it.
   [[nodiscard]] std::vector<http::DiskFacts> DescribeDisks() const;
-  // Lists the replicas in each directory. Only a broker may call it.
+  // Lists the replicas in each directory.
   [[nodiscard]] std::vector<kafka::LogDir> DescribeLogDirs(const MetadataImage& image) const;
 
  private:

@@ -14,11 +14,11 @@
 
 #include "wire/errors.h"
 #include "wire/messages/transactions.h"
+#include "wire/producer_epochs.h"
 
 namespace quorate::transactions {
 
-// At this transaction.version and above, the producer's epoch is bumped at the end of each transaction (K-T11).
-inline constexpr int16_t kBumpsEpochs = 2;
+using wire::kBumpsEpochs;
 // From this version on, only brokers send AddPartitionsToTxn, on a client's behalf. Clients send earlier versions.
 inline constexpr int16_t kAddVersionOfBrokers = 4;
 

@@ -52,6 +52,10 @@ class TcpListenerImpl final : public TcpListener {
   }
   [[nodiscard]] uint16_t port() const override { return loop_->port(); }
   [[nodiscard]] Counters counters() const override { return transport::CountersOf(*loop_); }
+  bool ServeKafka(std::shared_ptr<net::ConnectionHandler> handler) override {
+    loop_->ServeKafka(std::move(handler));
+    return true;
+  }
   transport::TcpServer* tcp_server() override { return &server_; }
 
  private:

@@ -11,11 +11,19 @@ set(hot_messages ${generated}/wire/messages/fetch.cc ${generated}/wire/messages/
 file(GLOB cold_messages ${generated}/wire/messages/*.cc)
 list(REMOVE_ITEM cold_messages ${hot_messages})
 
-quorate_room(wire
-  SOURCES api.cc batch_builder.cc batch_check.cc codec.cc compression.cc compression_workspace.cc coordinator_key.cc
-          frame.cc reader.cc record_batch.cc records.cc writer.cc ${hot_messages}
+# wire_core: the messages.
+quorate_room(wire_core
+  SOURCES api.cc codec.cc coordinator_key.cc frame.cc reader.cc writer.cc ${hot_messages}
   COLD_SOURCES field_printer.cc ${cold_messages}
-  DEPENDS quorate::base
+  DEPENDS quorate::base)
+target_include_directories(quorate_wire_core PUBLIC $<BUILD_INTERFACE:${generated}>)
+target_include_directories(quorate_wire_core_cold PRIVATE ${generated})
+if(NOT QUORATE_NODE)
+  return()
+endif()
+
+# wire: record batches and their compression.
+quorate_room(wire
+  SOURCES batch_builder.cc batch_check.cc compression.cc compression_workspace.cc record_batch.cc records.cc
+  DEPENDS quorate::wire_core
   PRIVATE_DEPENDS PkgConfig::LIBZ PkgConfig::LIBSNAPPY PkgConfig::LIBLZ4 PkgConfig::LIBZSTD)
-target_include_directories(quorate_wire PUBLIC $<BUILD_INTERFACE:${generated}>)
-target_include_directories(quorate_wire_cold PRIVATE ${generated})

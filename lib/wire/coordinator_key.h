@@ -13,6 +13,10 @@
 
 namespace quorate::wire {
 
+inline constexpr absl::string_view kGroupsTopic = "__consumer_offsets";
+inline constexpr absl::string_view kTransactionsTopic = "__transaction_state";
+inline constexpr absl::string_view kShareStateTopic = "__share_group_state";
+
 // The absolute value of Java's String.hashCode, modulo the number of partitions. `key` is UTF-8; `partitions` > 0.
 int32_t CoordinatorPartition(absl::string_view key, int32_t partitions);
 

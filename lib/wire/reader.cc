@@ -26,14 +26,4 @@ int64_t Reader::ZigZag() {
   return 0;
 }
 
-absl::string_view Reader::Bytes(size_t length) {
-  if (!ok_ || rest_.size() < length) {
-    ok_ = false;
-    return {};
-  }
-  const absl::string_view bytes = rest_.substr(0, length);
-  rest_.remove_prefix(length);
-  return bytes;
-}
-
 }  // namespace quorate::wire

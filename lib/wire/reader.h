@@ -71,6 +71,17 @@ class Reader {
   bool is_over_memory_limit_ = false;
 };
 
+// Inline, because it runs for each record.
+inline absl::string_view Reader::Bytes(size_t length) {
+  if (!ok_ || rest_.size() < length) {
+    ok_ = false;
+    return {};
+  }
+  const absl::string_view bytes = rest_.substr(0, length);
+  rest_.remove_prefix(length);
+  return bytes;
+}
+
 }  // namespace quorate::wire
 
 #endif  // QUORATE_WIRE_READER_H_

@@ -16,6 +16,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "wire/producer_epochs.h"
 #include "wire/reader.h"
 #include "wire/record_batch.h"
 #include "wire/writer.h"
@@ -92,19 +93,6 @@ std::optional<std::string> MakePortable(const Batch& batch);
 std::optional<bool> CommitsTransaction(const Batch& control);
 // The epoch of the coordinator that wrote a transaction marker; -1 if the batch has none.
 int32_t CoordinatorEpochOf(const Batch& marker);
-// Detects that a transaction's commit or abort marker is missing from the log. The caller is reading the log in order.
-// It has seen a transaction's records, with producer epoch `open_epoch`, but no marker yet. `epoch` and `is_marker`
-// describe the next batch from the same producer. Returns true if that batch proves that the marker is missing. There
-// are two such cases.
-//
-// First, the batch holds data and has an epoch above `open_epoch`. A producer writes data in a new epoch only after its
-// previous transaction has ended, so the marker should have come before this batch.
-//
-// Second, the batch is a marker with an epoch above `open_epoch + 1`. The transaction's own marker has epoch
-// `open_epoch` or `open_epoch + 1`, so this marker belongs to a later transaction.
-constexpr bool FollowsLostMarker(int16_t epoch, bool is_marker, int16_t open_epoch) {
-  return epoch > open_epoch + (is_marker ? 1 : 0);
-}
 
 // Writes a key, a value or a header's value: a length, -1 for null, and then the bytes.
 void WriteNullable(const std::optional<absl::string_view>& bytes, Writer* out);

@@ -3,6 +3,7 @@
 #include "broker/replication/isr_proposals.h"
 
 #include "broker/partitions_fixture.h"
+#include "broker/replication/partition_isr_source.h"
 #include "broker/scripted_controller.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
@@ -15,7 +16,9 @@ struct ProposalsFixture : Partitions {
   ProposalsFixture() {
     context->options.replica_lag_time_max = absl::Seconds(30);
     proposals = IsrProposals::Make(context, &controller);
-    context->hooks.on_isr = [this](const std::shared_ptr<Partition>& host) { proposals->OnChange(host); };
+    context->hooks.on_isr = [this](const std::shared_ptr<Partition>& host) {
+      proposals->OnSourceChange(std::make_shared<PartitionIsrSource>(host, context->clock));
+    };
     proposals->SetBrokerEpoch(BrokerEpoch(10));
     Assign(0, 1, 4, {1, 2});
     Follow(0, 2);

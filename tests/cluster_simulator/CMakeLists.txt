@@ -1,6 +1,7 @@
 add_library(quorate_cluster_simulator STATIC
   admin.cc application.cc cluster.cc consumer.cc copies.cc directory_moves.cc disasters.cc disk.cc events.cc fencing.cc
-  far_cluster.cc group_member.cc health.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc plan.cc producer.cc
+  far_cluster.cc flawed_application.cc fleet.cc fleet_checks.cc group_member.cc hanging_calls.cc health.cc instance.cc
+  key_ledger.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc plan.cc producer.cc
   repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc simulation.cc
   transaction_ledger.cc transaction_loops.cc unmarked_batches.cc volume_faults.cc workload.cc)
 target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
@@ -32,11 +33,13 @@ cluster_simulator_test(_shares_only 3..5,2949 6..14 --shares-only --moves)
 cluster_simulator_test(_sole_replica 835,2378 "" --shares-only)
 cluster_simulator_test(_moves 1 2,3 --moves --twice)
 cluster_simulator_test(_far 1..12 13..50 --far --twice)
+cluster_simulator_test(_workers 3..22 23..100 --workers)
+cluster_simulator_test(_workers_determinism 1,2 3..10 --workers --twice)
 
 if(NOT QUORATE_SANITIZE)
   # quorate-cluster-mutants links object files that contain deliberate bugs. These files come before the node's
   # libraries on the link line, so the linker never uses the libraries' normal versions of the same code.
-  quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller kafka node ROOMS shares transactions
+  quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller kafka_core cluster ROOMS shares transactions
     DEPENDS quorate::node PRIVATE_DEPENDS PkgConfig::LIBRE2)
   add_executable(quorate-cluster-mutants mutants.cc mutants_main.cc $<TARGET_OBJECTS:quorate_cluster_simulated>
     $<TARGET_OBJECTS:quorate_journal_simulated> $<TARGET_OBJECTS:quorate_partition_simulated>)

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Tests the ways in which people get quorate, and the systems on which they build it.
 #
-#   tests/install/ways.sh WAY[+WAY...] [quorum|member|service|node]      for example: fetchcontent+conda+shared node
+#   tests/install/ways.sh WAY[+WAY...] [quorum|member|service|cluster|node]      for example: fetchcontent+conda+shared node
 #
 # These ways build and run an application outside the checkout, and check that quorate adds no compiler flags to it. The
-# second argument is the library that it links; with `service`, the application is durable_counter.
+# second argument is the library that it links; with `service`, the application is durable_counter, and with
+# `cluster` it is partitioned_workers.
 #
 #   installed      from `cmake --install` (the default)
 #   fetchcontent   from the checkout's last commit, by a git URL
@@ -35,8 +36,8 @@ fail() {
 has() { [[ +$ways+ == *+$1+* ]]; }
 way='(installed|fetchcontent|conan|shared|posix|conda|aarch64)'
 system='(debian12|debian13|unprivileged|packages)'
-[[ $ways =~ ^($way(\+$way)*|$system)$ && $linked =~ ^(quorum|member|service|node)$ ]] ||
-  fail "usage: $0 WAY[+WAY...] [quorum|member|service|node]; WAY is $way, or alone $system"
+[[ $ways =~ ^($way(\+$way)*|$system)$ && $linked =~ ^(quorum|member|service|cluster|node)$ ]] ||
+  fail "usage: $0 WAY[+WAY...] [quorum|member|service|cluster|node]; WAY is $way, or alone $system"
 if has conan && [[ ! $ways =~ ^(conan|conan\+shared|shared\+conan)$ ]]; then fail "conan combines only with shared"; fi
 if has aarch64 && [[ $linked != quorum || ! $ways =~ ^(aarch64|aarch64\+posix|posix\+aarch64)$ ]]; then
   fail "aarch64 supports only the quorum library, and combines only with posix"
@@ -140,6 +141,7 @@ create_conan_package() {
 }
 
 common+=("-DCMAKE_PREFIX_PATH=$work/prefix")
+if [[ $linked == member ]]; then common+=(-DQUORATE_CLUSTER=OFF); fi
 if has shared; then common+=(-DBUILD_SHARED_LIBS=ON); fi
 if has posix; then common+=(-DQUORATE_POSIX_FALLBACKS=ON); fi
 if has conda; then use_conda; fi
@@ -156,6 +158,8 @@ main=$root/tests/install/$linked/main.cc arguments=()
 if [[ $linked == service ]]; then
   main=$root/examples/durable_counter/durable_counter.cc
   arguments=(data "$(python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])')")
+elif [[ $linked == cluster ]]; then
+  main=$root/examples/partitioned_workers/partitioned_workers.cc arguments=(--help)
 fi
 cp -u "$root/tests/install/outside/CMakeLists.txt" "$work/application"
 cp -u "$main" "$work/application/main.cc"

@@ -20,7 +20,7 @@ const std::vector<std::string> kRooms = {
     "raft", "storage", "transport", "quorum", "service", "multiraft", "databases", "testing",
     // The cluster layer.
     "config", "metadata", "controller", "requests",
-    // The broker layer.
+    // The broker layer, and the rooms that it shares with the cluster layer. tests/layers checks their files.
     "journal", "partition", "groups", "transactions", "shares", "broker", "client", "kafka",
     // The whole node.
     "http", "auth", "reports", "shards", "monitor", "node", "transfer", "test_cluster", "cli"};

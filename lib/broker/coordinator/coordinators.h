@@ -12,6 +12,7 @@
 #include "broker/replicas.h"
 #include "groups/requests.h"
 #include "transactions/requests.h"
+#include "wire/coordinator_key.h"
 
 namespace quorate::wire {
 struct ShareFetchRequest;
@@ -38,7 +39,7 @@ namespace quorate::broker {
 //
 // Thread-safe. `respond` runs exactly once, on any thread, possibly before the call returns. It must not block.
 
-inline constexpr absl::string_view kGroupsTopic = "__consumer_offsets";
+using wire::kGroupsTopic;
 
 class GroupCoordinators {
  public:
@@ -62,7 +63,7 @@ class GroupCoordinators {
 //
 // Thread-safe. `respond` runs exactly once, on any thread, possibly before the call returns. It must not block.
 
-inline constexpr absl::string_view kTransactionsTopic = "__transaction_state";
+using wire::kTransactionsTopic;
 
 class TransactionCoordinators {
  public:
@@ -90,7 +91,7 @@ class TransactionCoordinators {
 //
 // Thread-safe. `respond` runs exactly once, on any thread, possibly before the call returns. It must not block.
 
-inline constexpr absl::string_view kShareStateTopic = "__share_group_state";
+using wire::kShareStateTopic;
 
 class ShareGroups {
  public:

@@ -13,9 +13,6 @@
 namespace quorate::broker {
 namespace {
 
-using partition::Effects;
-using partition::Replica;
-
 constexpr absl::Duration kResendBackoffMin = absl::Milliseconds(50);
 constexpr absl::Duration kResendBackoffMax = absl::Seconds(1);
 constexpr absl::Duration kRequestTimeoutMax = absl::Seconds(5);
@@ -55,30 +52,6 @@ void AddChange(const PartitionId& id, const partition::IsrProposal& proposal, Al
   }
 }
 
-class PartitionIsrSource final : public IsrSource {
- public:
-  PartitionIsrSource(std::shared_ptr<Partition> partition, Clock* clock)
-      : partition_(std::move(partition)), clock_(clock) {}
-
-  [[nodiscard]] const PartitionId& id() const override { return partition_->id(); }
-  void Poll(Polled done) override {
-    partition_->Notify([clock = clock_, done = std::move(done)](Replica& replica, Effects* out) mutable {
-      std::optional<partition::IsrProposal> proposal = replica.ProposeIsr(clock->Now(), out);
-      const bool leads = proposal.has_value() ||  // a replica that has stopped leading may propose to leave the ISR
-                         (replica.role() == Replica::Role::kLeader && replica.assignment().replicas.size() > 1);
-      std::move(done)(std::move(proposal), leads);
-    });
-  }
-  void OnResponse(Instant now, const partition::IsrProposal& proposal, wire::ErrorCode error) override {
-    partition_->Notify(
-        [now, proposal, error](Replica& replica, Effects* out) { replica.OnIsrResponse(now, proposal, error, out); });
-  }
-
- private:
-  const std::shared_ptr<Partition> partition_;
-  Clock* const clock_;
-};
-
 }  // namespace
 
 struct IsrProposals::Round {
@@ -88,29 +61,25 @@ struct IsrProposals::Round {
     std::optional<Proposal> proposal;
   };
   std::vector<Entry> entries;
-  std::vector<DormantIsrs::Entry> dormant;  // proposals for unopened partitions; they follow `entries` in the request
-  std::atomic<size_t> pending{0};           // how many entries haven't reported their proposal yet
+  std::vector<DormantProposal> dormant;  // proposals for unopened partitions; they follow `entries` in the request
+  std::atomic<size_t> pending{0};        // how many entries haven't reported their proposal yet
   BrokerEpoch epoch;
   Instant sent_at;
 
   [[nodiscard]] size_t size() const { return entries.size() + dormant.size(); }
 };
 
-std::shared_ptr<IsrProposals> IsrProposals::Make(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
-                                                 std::shared_ptr<PartitionTable> table) {
+std::shared_ptr<IsrProposals> IsrProposals::Make(std::shared_ptr<ReplicationContext> context,
+                                                 ControllerChannel* channel, std::shared_ptr<DormantIsrSource> table) {
   return std::shared_ptr<IsrProposals>(new IsrProposals(std::move(context), channel, std::move(table)));
 }
 
-IsrProposals::IsrProposals(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
-                           std::shared_ptr<PartitionTable> table)
+IsrProposals::IsrProposals(std::shared_ptr<ReplicationContext> context, ControllerChannel* channel,
+                           std::shared_ptr<DormantIsrSource> table)
     : context_(std::move(context)),
       channel_(channel),
       table_(std::move(table)),
       request_timeout_(std::min(context_->options.request_timeout, kRequestTimeoutMax)) {}
-
-void IsrProposals::OnChange(const std::shared_ptr<Partition>& partition) {
-  OnSourceChange(std::make_shared<PartitionIsrSource>(partition, context_->clock));
-}
 
 void IsrProposals::OnSourceChange(const std::shared_ptr<IsrSource>& source) {
   {
@@ -258,7 +227,7 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
   }
   if (round->size() == 0) return SendDue();
   for (const Round::Entry& entry : round->entries) AddChange(entry.partition->id(), *entry.proposal, &request);
-  for (const DormantIsrs::Entry& entry : round->dormant) AddChange(entry.id, entry.proposal, &request);
+  for (const DormantProposal& entry : round->dormant) AddChange(entry.id, entry.proposal, &request);
   channel_->AlterPartition(std::move(request), request_timeout_,
                            [self = shared_from_this(), round](absl::StatusOr<AlterPartitionResponse> reply) {
                              self->OnResponse(round, std::move(reply));
@@ -335,7 +304,7 @@ void IsrProposals::OnFailure(const Round& round, const absl::Status& why) {
       due_.insert(leader->first);
       if (OutcomeOf(why) == Outcome::kUnknown) leader->second.uncertain_until = round.sent_at + 2 * request_timeout_;
     }
-    for (const DormantIsrs::Entry& entry : round.dormant) table_->RepeatDormantIsr(entry.id, /*is_void=*/false);
+    for (const DormantProposal& entry : round.dormant) table_->RepeatDormantIsr(entry.id, /*is_void=*/false);
     if (!round.dormant.empty() && OutcomeOf(why) == Outcome::kUnknown) {
       dormant_uncertain_until_ = round.sent_at + 2 * request_timeout_;
     }

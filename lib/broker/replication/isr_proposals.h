@@ -8,7 +8,7 @@
 // K-R24). A "dormant" partition exists in the metadata, but hasn't been opened yet (partition_table.h).
 //
 //   auto proposals = IsrProposals::Make(context, controller);
-//   context->hooks.on_isr = …;   // a function that calls proposals->OnChange
+//   context->hooks.on_isr = …;   // a function that calls proposals->OnSourceChange
 //   proposals->SetBrokerEpoch(epoch);
 //
 // One request is in flight at a time. It carries at most kChangesPerRequest proposals. Proposals for dormant partitions
@@ -28,7 +28,7 @@
 // therefore doesn't tell the leader about a refusal while an unanswered request may still be in flight.
 //
 // IsrProposals also polls every leader twice per replica.lag.time.max.ms. These polls detect followers that have
-// stopped fetching, because such followers trigger no call to OnChange.
+// stopped fetching, because such followers trigger no call to OnSourceChange.
 //
 // Thread-safe. IsrProposals holds no lock while it calls a partition or the controller channel.
 #ifndef QUORATE_BROKER_REPLICATION_ISR_PROPOSALS_H_
@@ -46,8 +46,7 @@
 #include "absl/container/btree_set.h"
 #include "base/mutex.h"
 #include "broker/lifecycle/controller_channel.h"
-#include "broker/partition.h"
-#include "broker/partition_table.h"
+#include "broker/replication/replication_context.h"
 #include "quorate/environment.h"
 
 namespace quorate::broker {
@@ -65,6 +64,20 @@ class IsrSource {
   virtual void OnResponse(Instant now, const partition::IsrProposal& proposal, wire::ErrorCode error) = 0;
 };
 
+struct DormantProposal {
+  PartitionId id;
+  partition::IsrProposal proposal;
+};
+
+// Makes the proposals of dormant partitions (see DormantIsrs in broker/partition_table.h). Thread-safe.
+class DormantIsrSource {
+ public:
+  virtual ~DormantIsrSource() = default;
+  [[nodiscard]] virtual bool HasDormantIsrs() const = 0;
+  virtual std::vector<DormantProposal> TakeDormantIsrs(size_t checks) = 0;
+  virtual void RepeatDormantIsr(const PartitionId& id, bool is_void) = 0;
+};
+
 class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
  public:
   using Proposal = partition::IsrProposal;
@@ -72,11 +85,10 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
 
   // `channel` must stay valid until the last response arrives. A null `table` disables proposals for dormant
   // partitions.
-  static std::shared_ptr<IsrProposals> Make(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
-                                            std::shared_ptr<PartitionTable> table = nullptr);
+  static std::shared_ptr<IsrProposals> Make(std::shared_ptr<ReplicationContext> context, ControllerChannel* channel,
+                                            std::shared_ptr<DormantIsrSource> table = nullptr);
 
   // Call it, from any thread, when a leader may have an ISR change to propose.
-  void OnChange(const std::shared_ptr<Partition>& partition);
   void OnSourceChange(const std::shared_ptr<IsrSource>& source);
   // Call it when the table's dormant partitions may have ISR changes to propose.
   void OnDormantIsrs() { SendDue(); }
@@ -99,8 +111,8 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   // The state of one request: the polled leaders and their proposals.
   struct Round;
 
-  IsrProposals(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
-               std::shared_ptr<PartitionTable> table);
+  IsrProposals(std::shared_ptr<ReplicationContext> context, ControllerChannel* channel,
+               std::shared_ptr<DormantIsrSource> table);
 
   // ---- With mutex_ held ----
   void PollAll() QUORATE_REQUIRES(mutex_);
@@ -118,9 +130,9 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   void OnResponse(const std::shared_ptr<Round>& round, absl::StatusOr<AlterPartitionResponse> reply);
   void OnFailure(const Round& round, const absl::Status& why);
 
-  const std::shared_ptr<BrokerContext> context_;
+  const std::shared_ptr<ReplicationContext> context_;
   ControllerChannel* const channel_;
-  const std::shared_ptr<PartitionTable> table_;
+  const std::shared_ptr<DormantIsrSource> table_;
   const absl::Duration request_timeout_;
 
   Mutex mutex_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "wire/errors.h"
+#include "wire/messages/transactions.h"
 
 namespace quorate::broker {
 
@@ -20,6 +21,16 @@ void ProducerIdPool::Next(Done done) {
   }
   if (done) std::move(done)(id < 0 ? wire::kCoordinatorLoadInProgress : wire::kNone, id);
   RequestBlock();
+}
+
+void ProducerIdPool::InitProducer(absl::AnyInvocable<void(wire::InitProducerIdResponse) &&> respond) {
+  Next([respond = std::move(respond)](wire::ErrorCode error, int64_t id) mutable {
+    wire::InitProducerIdResponse response;
+    response.error_code = error;
+    response.producer_id = id;
+    response.producer_epoch = error == wire::kNone ? 0 : -1;
+    std::move(respond)(std::move(response));
+  });
 }
 
 void ProducerIdPool::SetBrokerEpoch(BrokerEpoch epoch) {

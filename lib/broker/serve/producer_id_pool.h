@@ -14,10 +14,28 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "broker/replicas.h"
+#include "broker/lifecycle/controller_channel.h"
 #include "wire/errors.h"
 
+namespace quorate::wire {
+struct InitProducerIdResponse;
+}  // namespace quorate::wire
+
 namespace quorate::broker {
+
+// The controller hands out producer ids in blocks. It commits each block to the metadata log before a broker uses the
+// block (K-I9).
+struct ProducerIdBlock {
+  int64_t first = 0;
+  int32_t count = 0;
+};
+class ProducerIdSource {
+ public:
+  virtual ~ProducerIdSource() = default;
+  // Thread-safe. `done` runs exactly once, on any thread, possibly before the call returns.
+  virtual void NextBlock(NodeId broker, BrokerEpoch epoch, absl::Duration timeout,
+                         ChannelDone<ProducerIdBlock> done) = 0;
+};
 
 class ProducerIdPool : public std::enable_shared_from_this<ProducerIdPool> {
  public:
@@ -29,6 +47,8 @@ class ProducerIdPool : public std::enable_shared_from_this<ProducerIdPool> {
       : source_(source), self_(self), timeout_(timeout) {}
 
   void Next(Done done);
+  // Like Next, for an InitProducerId request without a transactional id.
+  void InitProducer(absl::AnyInvocable<void(wire::InitProducerIdResponse) &&> respond);
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Pending and later requests fail with COORDINATOR_LOAD_IN_PROGRESS.
   void Stop();

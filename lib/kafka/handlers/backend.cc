@@ -16,9 +16,9 @@ CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeou
   return context;
 }
 
-void ServeBrokerApis(const Backend& backend, ApiTable* table) {
+void ServeClusterApis(const Backend& backend, ApiTable* table) {
   ServeSasl(table);
-  for (const auto serve : kServeFunctions) serve(backend, table);
+  for (const auto serve : kServeClusterFunctions) serve(backend, table);
 }
 
 }  // namespace quorate::kafka

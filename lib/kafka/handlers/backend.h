@@ -34,6 +34,7 @@
 
 namespace quorate::broker {
 class GroupCoordinators;
+class ProducerIdPool;
 class Replicas;
 class ShareGroups;
 class TransactionCoordinators;
@@ -101,9 +102,8 @@ struct Backend {
   std::shared_ptr<LogLevels> log_levels = nullptr;  // if null, the log levels can't be changed
   std::shared_ptr<net::LogThrottle> log_throttle = std::make_shared<net::LogThrottle>(absl::Seconds(10));
   ShardMessagesHandler shard_messages = nullptr;  // null if this node has no application's data plane
-  // The node is a broker without replicas and coordinators. It responds to probes, and to the requests that admin
-  // clients send to every broker.
-  bool hosts_only_shards = false;
+  // Set only on a broker without replicas and coordinators (without_records.cc).
+  std::shared_ptr<broker::ProducerIdPool> producer_ids = nullptr;
   broker::ShareGroups* shares = nullptr;  // if null, this node offers no API for share groups
 };
 
@@ -119,7 +119,9 @@ constexpr int32_t AdminTimeoutMs(int32_t requested_ms) { return requested_ms > 0
 // older than `quota_error_since` doesn't know THROTTLING_QUOTA_EXCEEDED, and waits for its quota instead (KIP-599).
 CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeout_ms, int16_t quota_error_since = 0);
 
-// Registers every API that the backend has the parts for.
+// Registers the APIs of the cluster layer: logins, metadata and administration.
+void ServeClusterApis(const Backend& backend, ApiTable* table);
+// Registers those, and each API of the broker layer that the backend has the parts for.
 void ServeBrokerApis(const Backend& backend, ApiTable* table);
 
 // The key under which Backend::properties holds the cluster id, as the operator typed it. The key is present only if

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "broker/coordinator/coordinators.h"
 #include "config/option_fields.h"
 #include "kafka/handlers/auto_create.h"
 #include "kafka/handlers/backend.h"
@@ -36,8 +35,8 @@ constexpr int16_t kFirstVersionOfNewClients = 3;
 // Returns the name of the topic that holds the coordinator's state. The name is empty for a share coordinator, because
 // only brokers need one, and they find it in their own metadata.
 absl::string_view InternalTopicOf(int8_t type) {
-  if (type == kGroup) return broker::kGroupsTopic;
-  return type == kTransaction ? broker::kTransactionsTopic : "";
+  if (type == kGroup) return wire::kGroupsTopic;
+  return type == kTransaction ? wire::kTransactionsTopic : "";
 }
 
 absl::Status CheckLevel(const MetadataImage& image, int8_t type) {
@@ -160,15 +159,15 @@ const config::Values& PropertiesOf(const Backend& backend) {
 }
 
 controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, const MetadataImage& image) {
-  return InternalTopic(broker::kGroupsTopic, "offsets.topic.", "producer", properties, image);
+  return InternalTopic(wire::kGroupsTopic, "offsets.topic.", "producer", properties, image);
 }
 
 controller::CreateTopicsRequest TransactionsTopic(const config::Values& properties, const MetadataImage& image) {
-  return GuardedInternalTopic(broker::kTransactionsTopic, "transaction.state.log.", properties, image);
+  return GuardedInternalTopic(wire::kTransactionsTopic, "transaction.state.log.", properties, image);
 }
 
 controller::CreateTopicsRequest ShareStateTopic(const config::Values& properties, const MetadataImage& image) {
-  return GuardedInternalTopic(broker::kShareStateTopic, "share.coordinator.state.topic.", properties, image);
+  return GuardedInternalTopic(wire::kShareStateTopic, "share.coordinator.state.topic.", properties, image);
 }
 
 void ServeFindCoordinator(const Backend& backend, ApiTable* table) {

@@ -5,27 +5,16 @@
 
 #include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
-#include "kafka/ruling.h"
+#include "kafka/handlers/producer_rule.h"
 #include "wire/messages/transactions.h"
 
 namespace quorate::kafka {
-namespace {
-
-void Authorize(Ruling<wire::InitProducerIdRequest>& r) {
-  if (r.request.transactional_id.has_value()) {
-    r.Need(kWrite, Resource::TransactionalId(*r.request.transactional_id));
-  } else if (!r.access.AllowsOnSome(kWrite, AclResourceType::kTopic)) {
-    r.Need(kIdempotentWrite);
-  }
-}
-
-}  // namespace
 
 void ServeInitProducerId(const Backend& backend, ApiTable* table) {
   if (backend.replicas == nullptr) return;
   table->Serve<wire::InitProducerIdRequest>(
-      {.needs = Authorize}, [replicas = backend.replicas](const Call& call, wire::InitProducerIdRequest request,
-                                                          Reply<wire::InitProducerIdResponse> reply) {
+      {.needs = AuthorizeProducer}, [replicas = backend.replicas](const Call& call, wire::InitProducerIdRequest request,
+                                                                  Reply<wire::InitProducerIdResponse> reply) {
         replicas->InitProducerId(call.context, call.version(), std::move(request), std::move(reply));
       });
 }

@@ -52,11 +52,10 @@ void Authorize(Ruling<wire::ListGroupsRequest>& r) {
 }  // namespace
 
 void ServeListGroups(const Backend& backend, ApiTable* table) {
-  if (backend.groups == nullptr && !backend.hosts_only_shards) return;
+  if (backend.groups == nullptr) return;
   table->Serve<wire::ListGroupsRequest>(
       {.needs = Authorize, .bounds = {.is_copied = true}},
       [backend](const Call& call, const wire::ListGroupsRequest& request, Reply<wire::ListGroupsResponse> reply) {
-        if (backend.hosts_only_shards) return std::move(reply)({});
         ListGroups(backend, call, request, std::move(reply));
       });
 }

@@ -21,21 +21,9 @@ void Authorize(Ruling<wire::ListOffsetsRequest>& r) {
   r.EachTopic(kDescribe, &wire::ListOffsetsRequest::topics, &wire::ListOffsetsResponse::topics);
 }
 
-// Without replicas, only the failure detector's probes get a response.
-void ServeProbes(const Backend& backend, ApiTable* table) {
-  table->Serve<wire::ListOffsetsRequest>(
-      {.needs = Authorize},
-      [hangs = backend.redirects_clients](const Call& /*call*/, const wire::ListOffsetsRequest& request,
-                                          Reply<wire::ListOffsetsResponse> reply) {
-        if (!request.topics.empty()) return std::move(reply).Close("this broker stores no records");
-        hangs() ? std::move(reply).Close(kRedirected) : std::move(reply)({});
-      });
-}
-
 }  // namespace
 
 void ServeListOffsets(const Backend& backend, ApiTable* table) {
-  if (backend.hosts_only_shards) return ServeProbes(backend, table);
   if (backend.replicas == nullptr) return;
   table->Serve<wire::ListOffsetsRequest>(
       {.needs = Authorize}, [replicas = backend.replicas](const Call& call, wire::ListOffsetsRequest request,

@@ -21,13 +21,12 @@ void Authorize(Ruling<wire::ListTransactionsRequest>& r) {
 }  // namespace
 
 void ServeListTransactions(const Backend& backend, ApiTable* table) {
-  if (backend.transactions == nullptr && !backend.hosts_only_shards) return;
+  if (backend.transactions == nullptr) return;
   using wire::ListTransactionsRequest;
   using wire::ListTransactionsResponse;
   table->Serve<ListTransactionsRequest>(
       {.needs = Authorize, .bounds = {.is_copied = true}},
       [backend](const Call& call, ListTransactionsRequest request, Reply<ListTransactionsResponse> reply) {
-        if (backend.hosts_only_shards) return std::move(reply)({});
         // Every coordinator compiles the pattern, which takes seconds for one that is longer than Kafka's strings.
         if (request.transactional_id_pattern.has_value() && request.transactional_id_pattern->size() > INT16_MAX) {
           ListTransactionsResponse refusal;

@@ -25,8 +25,9 @@ class ListenerView {
     const Endpoint* address = nullptr;
   };
 
-  // Kafka's clients take every broker for a possible coordinator. So they don't see one that stores no records, unless
-  // the cluster has no other.
+  // Some clients take every broker for a possible coordinator. So they don't see one that stores no records, unless the
+  // cluster has no other. Java's clients see it, because their tools list the application's topics, and would show them
+  // without leaders. That waits for the level at which all such brokers serve InitProducerId.
   ListenerView(const MetadataImage& image, const Call& call);
 
   // Returns the reachable brokers, sorted by id.

@@ -1,0 +1,21 @@
+# Proves that each layer builds and links without those above it (lib/README.md).
+if(NOT TARGET quorate_node OR NOT QUORATE_BUILD_EXAMPLES)
+  return()
+endif()
+
+# One line for each library: its name, its file, what it links, and its sources.
+set(rows "")
+get_property(rooms GLOBAL PROPERTY QUORATE_ROOMS)
+foreach(room IN LISTS rooms)
+  get_target_property(name ${room} EXPORT_NAME)
+  get_target_property(links ${room} INTERFACE_LINK_LIBRARIES)
+  string(REGEX MATCHALL "[A-Za-z]+::[A-Za-z0-9_+]+" links "${links}")
+  get_property(sources GLOBAL PROPERTY QUORATE_SOURCES_${name})
+  string(APPEND rows "quorate::${name}\t$<TARGET_FILE:${room}>\t${links}\t${sources}\n")
+endforeach()
+set(libraries ${CMAKE_CURRENT_BINARY_DIR}/libraries-$<CONFIG>.txt)
+file(GENERATE OUTPUT ${libraries} CONTENT "${rows}")
+
+add_test(NAME layers COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_layers.py ${CMAKE_NM} ${libraries}
+  $<TARGET_FILE:partitioned_workers> $<TARGET_FILE:embedded_service>)
+quorate_timeout(layers 300)
