@@ -57,6 +57,13 @@ void Admin::CreateTopicWith(const std::string& name, int32_t partitions, int16_t
   Call<wire::CreateTopicsResponse>(cluster_->AnyBroker(), request, 4);
 }
 
+void Admin::Grow(const std::string& name, int32_t partitions) {
+  wire::CreatePartitionsRequest request;
+  request.timeout_ms = kAdminMillis;
+  request.topics = {{name, partitions, std::nullopt}};
+  Call<wire::CreatePartitionsResponse>(cluster_->AnyBroker(), request, 1);
+}
+
 void Admin::DeleteTopic(const std::string& name) {
   wire::DeleteTopicsRequest request;
   request.timeout_ms = kAdminMillis;

@@ -26,6 +26,7 @@ class Admin {
   // Draws no settings.
   void CreateTopicWith(const std::string& name, int32_t partitions, int16_t replicas,
                        const std::map<std::string, std::string>& settings);
+  void Grow(const std::string& name, int32_t partitions);
   void DeleteTopic(const std::string& name);
   void Configure(const std::string& topic, const std::map<std::string, std::string>& settings);
   void ConfigureGroup(const std::string& group, const std::string& key, const std::string& value);

@@ -115,6 +115,7 @@ bool Cluster::has_damage() const { return std::ranges::any_of(machines_, &Machin
 
 int Cluster::AnyBroker() {
   int id = 1 + static_cast<int>(scheduler_.random().Below(static_cast<uint64_t>(plan_.brokers())));
+  if (machines_.empty()) return id;
   for (int tries = 1; tries < plan_.brokers() && At(id).node() == nullptr; ++tries) id = id % plan_.brokers() + 1;
   return id;
 }

@@ -16,7 +16,6 @@ namespace quorate::cluster_simulator {
 
 namespace {
 
-constexpr char kMetadataPath[] = "/metadata";
 constexpr int64_t kDiskDelayNanosMax = 400'000;
 
 DirectoryId DirectoryOf(uint64_t number) { return DirectoryId(Uuid(5, 1000 + number)); }
@@ -97,7 +96,7 @@ Machine::Machine(int id, const Plan& plan, Scheduler* scheduler, Network* networ
 
 void Machine::Format(const std::string& path, uint64_t directory) {
   DirectoryIdentity identity;
-  identity.cluster_id = ClusterId(Uuid(11, 12));
+  identity.cluster_id = SimulatedClusterId();
   identity.node_id = options_.id;
   identity.directory_id = DirectoryOf(directory);
   if (path == kMetadataPath && plan_.voter_setup != VoterSetup::kStatic) {
@@ -109,12 +108,10 @@ void Machine::Format(const std::string& path, uint64_t directory) {
   if (!formatted.ok()) report_->Violate("starts", formatted.ToString());
 }
 
-// The metadata log has 64 KiB segments, which is below the minimum that can be configured. Each new segment is filled
-// with zeros, so larger segments would slow the simulation down.
 FileStorageOptions Machine::MetadataStorage() {
   FileStorageOptions storage;
   storage.path = metadata_path();
-  storage.segment_bytes = 64u << 10;
+  storage.segment_bytes = kMetadataSegmentBytes;
   storage.files = &disk_;
   storage.executors = this;
   storage.clock = this;

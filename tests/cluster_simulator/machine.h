@@ -22,6 +22,10 @@
 namespace quorate::cluster_simulator {
 
 inline constexpr char kOfflineCausesLogged[] = "causes of offline partitions logged";
+inline constexpr char kMetadataPath[] = "/metadata";
+// The metadata log has 64 KiB segments, which is below the minimum that can be configured. Each new segment is filled
+// with zeros, so larger segments would slow the simulation down.
+inline constexpr uint64_t kMetadataSegmentBytes = 64u << 10;
 
 class Machine final : private Clock, private ExecutorFactory {
  public:

@@ -24,6 +24,7 @@ constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,.
   --shares-only       the same without the checks that follow the group's, which is quicker
   --moves             move replicas between their brokers' directories, and interrupt the moves
   --far               instead of faults: long and narrow links, with large writes or one slow part
+  --workers           instead: ClusterMembers with flawed applications; odd seeds have Kafka's clients too
   --trace             print events, client results and the nodes' log lines
   --shrink            remove the events that a failure doesn't need
   --with KIND,...     run only the seeds that have one of these events
@@ -44,6 +45,7 @@ struct Arguments {
   bool shares_only = false;
   bool moves = false;
   bool far = false;
+  bool workers = false;
   bool shrink = false;
   bool twice = false;
   bool counts = false;
@@ -67,6 +69,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
                                                  {"--shares-only", &arguments.shares_only},
                                                  {"--moves", &arguments.moves},
                                                  {"--far", &arguments.far},
+                                                 {"--workers", &arguments.workers},
                                                  {"--shrink", &arguments.shrink},
                                                  {"--twice", &arguments.twice},
                                                  {"--counts", &arguments.counts}};
@@ -90,6 +93,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
 
 Plan PlanOf(uint64_t seed, const Arguments& arguments) {
   if (arguments.far) return DrawFarPlan(seed);
+  if (arguments.workers) return DrawWorkersPlan(seed);
   Plan plan = DrawPlan(seed);
   if (arguments.shards || arguments.shards_only) AddShards(&plan);
   if (arguments.shards_only) plan.has_kafka_clients = plan.transactions = false;

@@ -119,8 +119,8 @@ class Network::PeerTransport final : public Transport {
         host_(host),
         relay_(std::make_unique<PeerRelay>(
             network->peers_->MakeTransport(self), network->scheduler_, gate,
-            [network, host](int from) { return network->LinkOf(from, host) != Link::kDropping; }, network->wires_.get(),
-            host)) {}
+            [network, host](int from) { return network->LinkOf(network->HostOfNode(from), host) != Link::kDropping; },
+            network->wires_.get(), host)) {}
   ~PeerTransport() override { Stop(); }
 
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {

@@ -49,6 +49,8 @@ class Network {
   // Makes the bytes between nodes take time. Call it before the nodes start.
   void SetDistance(const Distance& distance) { wires_ = std::make_unique<Wires>(distance); }
   void SetHostState(int host, HostState state);
+  // A worker's id isn't the number of its host. Returns false if that id is known already.
+  bool AddWorker(NodeId id, int host) { return worker_hosts_.emplace(id.value(), host).second; }
   void SetLink(int from, int to, Link link);
   // Also ends the two faults below.
   void HealLinks();
@@ -97,6 +99,7 @@ class Network {
   };
 
   [[nodiscard]] Link LinkOf(int from, int to) const;
+  [[nodiscard]] int HostOfNode(int id) const { return worker_hosts_.contains(id) ? worker_hosts_.at(id) : id; }
   bool Stalls(int from, absl::string_view method, absl::string_view payload);
   int Resolve(int from, const Endpoint& to);
   void After(absl::Duration delay, void (Network::*step)(Packet), Packet packet);
@@ -113,6 +116,7 @@ class Network {
   const std::unique_ptr<InProcessNetwork> peers_;
   std::unique_ptr<Wires> wires_;  // null if bytes take no time
   std::map<int, HostState> hosts_;
+  std::map<int, int> worker_hosts_;
   std::map<std::pair<int, int>, Link> links_;
   std::map<std::pair<int, uint16_t>, Listener*> listeners_;  // by host and port
   // A machine that loses power doesn't close its connections. So this map keeps the machine's Raft transport

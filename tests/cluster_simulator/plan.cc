@@ -15,9 +15,8 @@ absl::Duration PickMillis(Random& random, std::initializer_list<int> values) {
   return absl::Milliseconds(Pick(random, values));
 }
 
-NodeOptions DrawOptions(Random& random, int brokers) {
+NodeOptions OptionsFor(int brokers) {
   NodeOptions options;
-  ApplySettings(DrawBrokerSettings(random), &options);
   options.broker.auto_create_topics = false;
   options.broker.offsets_topic_partitions = 1;
   options.broker.transaction_log_partitions = 1;
@@ -141,7 +140,16 @@ absl::string_view NameOf(EventKind kind) {
                                                  "remove-snapshot",
                                                  "lose-majority",
                                                  "recover-from-behind",
-                                                 "restore-backups"};
+                                                 "restore-backups",
+                                                 "throw",
+                                                 "hang",
+                                                 "resign",
+                                                 "crash-loop",
+                                                 "replace-workers",
+                                                 "grow-topic",
+                                                 "raise-lease",
+                                                 "change-controller",
+                                                 "upgrade"};
   return kNames[static_cast<size_t>(kind)];
 }
 
@@ -174,6 +182,51 @@ Plan DrawFarPlan(uint64_t seed) {
   distance.handshakes = Pick(random, {2, 6});
   distance.slowness = Pick(random, {kNone, kNone, kNone, kDataDisk, kMetadataDisk, kStateMachine});
   distance.wide_node = Pick(random, {0, 1, 2, 3});
+  return plan;
+}
+
+Plan DrawWorkersPlan(uint64_t seed) {
+  using enum EventKind;
+  Xoshiro random(seed * 0x9e3779b97f4a7c15 + 8);
+  Plan plan;
+  plan.seed = seed;
+  plan.workers = true;
+  plan.has_kafka_clients = seed % 2 == 1;
+  plan.shape = plan.has_kafka_clients ? Shape::kCombined : Shape::kMembers;
+  plan.latency = absl::Microseconds(Pick(random, {50, 500, 3000, 15'000}));
+  plan.options = OptionsFor(plan.brokers());
+  plan.options.broker_session_timeout = PickMillis(random, {6000, 9000});
+  plan.options.metadata_idle_interval = PickMillis(random, {0, 0, 5000});
+  plan.options.data_plane_stall = absl::Seconds(random.Below(8) == 0 ? 20 : 5);
+
+  // With the default timeouts, most of a run's work is the idle nodes' fetches and probes.
+  if (random.Below(16) != 0) {
+    ApplySettings({{"controller.quorum.fetch.timeout.ms", "3000"},
+                   {"controller.quorum.election.timeout.ms", "1500"},
+                   {"controller.quorum.request.timeout.ms", "3000"},
+                   {"quorate.quorum.silence.min.ms", "3000"},
+                   {"quorate.broker.silence.min.ms", "4000"},
+                   {"quorate.broker.silence.max.ms", "5000"}},
+                  &plan.options);
+  }
+
+  std::vector<EventKind> kinds = {kStart, kHeal};
+  for (int round = 0; round < 2; ++round) {
+    kinds.push_back(Pick(random, {kGrowTopic, kGrowTopic, kRecreateTopic, kRecreateTopic, kReassign, kRaiseLease}));
+    kinds.push_back(Pick(random, {kIsolate, kCutLink, kOneWayLink, kPause, kPause, kStallRequests, kSnapshot}));
+    kinds.push_back(Pick(random, {kCrash, kPowerLoss, kGracefulStop, kReplaceWorkers, kChangeController}));
+  }
+  const auto insert = [&](EventKind kind) {
+    InsertEvent(kind, 1 + static_cast<int>(random.Below(kSoundHost)), random, &plan);
+  };
+  for (uint64_t left = 5 + random.Below(10); left > 0; --left) insert(kinds[random.Below(kinds.size())]);
+  for (int left = Pick(random, {0, 1, 1, 2, 3}); left > 0; --left)
+    insert(Pick(random, {kThrow, kHang, kResign, kCrashLoop}));
+  if (!plan.has_kafka_clients && random.Below(4) == 0) {
+    plan.options.quorate_version_max = kQuorateVersionClusterMembers - 1;
+    insert(kUpgrade);
+  }
+  for (Event& event : plan.events) event.after = PickMillis(random, {0, 5, 50, 300, 300, 1000, 1000, 4000});
   return plan;
 }
 
@@ -239,7 +292,8 @@ Plan DrawBasicPlan(uint64_t seed) {
   Plan plan;
   plan.seed = seed;
   plan.shape = random.Below(10) == 0 ? Shape::kSingle : Pick(random, {Shape::kCombined, Shape::kDedicated});
-  plan.options = DrawOptions(random, plan.brokers());
+  plan.options = OptionsFor(plan.brokers());
+  ApplySettings(DrawBrokerSettings(random), &plan.options);
   plan.latency = absl::Microseconds(Pick(random, {50, 500, 3000}));
 
   std::vector<EventKind> kinds = {EventKind::kStart, EventKind::kHeal};
@@ -275,7 +329,7 @@ std::string Describe(const Plan& plan) {
                         " wide=", far->wide_node, " handshakes=", far->handshakes,
                         " slow=", kSlow[static_cast<size_t>(far->slowness)]);
   }
-  static constexpr std::array<absl::string_view, 3> kShapes = {"single", "combined", "dedicated"};
+  static constexpr std::array<absl::string_view, 4> kShapes = {"single", "combined", "dedicated", "members"};
   static constexpr std::array<absl::string_view, 3> kSetups = {"", " auto-join", " static"};
   std::string text = absl::StrCat(
       kShapes[static_cast<size_t>(plan.shape)], plan.syncs() ? "" : " flush=none",
@@ -285,7 +339,7 @@ std::string Describe(const Plan& plan) {
       " directories=", plan.data_directories, " session=", absl::FormatDuration(plan.options.broker_session_timeout),
       " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
   for (const Event& event : plan.events) absl::StrAppend(&text, " ", Describe(event));
-  return absl::StrCat(text, "; lasting ", Describe(plan.lasting_fault));
+  return plan.workers ? text : absl::StrCat(text, "; lasting ", Describe(plan.lasting_fault));
 }
 
 }  // namespace quorate::cluster_simulator

@@ -4,6 +4,7 @@
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_PLAN_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_PLAN_H_
 
+#include <array>
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
@@ -19,10 +20,19 @@ namespace quorate::cluster_simulator {
 inline constexpr char kOwnedTopic[] = "owned";
 inline constexpr char kReplicatedTopic[] = "replicated";
 
+// The topics and hosts of --workers. The host between the controllers and the workers has an id, but doesn't vote.
+inline constexpr std::array<const char*, 2> kWorkerTopics = {"jobs", "mail"};
+inline constexpr int kLastControllerHost = 3;
+inline constexpr int kFirstWorkerHost = 5;
+inline constexpr int kSoundHost = 9;  // the last one; it declares all topics, and gets no flaw of its own
+
+inline ClusterId SimulatedClusterId() { return ClusterId(Uuid(11, 12)); }
+
 enum class Shape : uint8_t {
   kSingle,     // one node with both roles
   kCombined,   // three nodes with both roles, and the metadata log on a disk of its own
   kDedicated,  // nodes 1 to 3 are brokers with one disk each, and node 4 is the controller
+  kMembers,    // no Machines: the three controllers belong to the Fleet
 };
 
 // How the controllers learn the first voters, and so how a blank volume is formatted.
@@ -98,6 +108,16 @@ enum class EventKind : uint8_t {
   kLoseMajority,
   kRecoverFromBehind,
   kRestoreBackups,
+  // Only DrawWorkersPlan draws these.
+  kThrow,
+  kHang,
+  kResign,
+  kCrashLoop,
+  kReplaceWorkers,
+  kGrowTopic,
+  kRaiseLease,
+  kChangeController,
+  kUpgrade,
 };
 inline constexpr size_t kEventKinds = static_cast<size_t>(EventKind::kHeal) + 1;  // excludes the kinds after kHeal
 absl::string_view NameOf(EventKind kind);
@@ -132,9 +152,10 @@ struct Plan {
   // minimum.
   bool calms_down = false;
   bool transactions = false;
-  bool shards = false;  // the brokers host an application's topics too, and their clocks drift
-  bool shares = false;  // a share group reads the ordinary topics
-  bool moves = false;   // replicas move between their brokers' directories
+  bool shards = false;   // the brokers host an application's topics too, and their clocks drift
+  bool shares = false;   // a share group reads the ordinary topics
+  bool moves = false;    // replicas move between their brokers' directories
+  bool workers = false;  // a Fleet carries out the events
   bool has_kafka_clients = true;
   bool ends_after_recovery = false;
   bool hits_metadata = false;  // the plan may have events that hit the metadata log
@@ -144,7 +165,10 @@ struct Plan {
   std::optional<Distance> distance;
 
   [[nodiscard]] int brokers() const { return shape == Shape::kSingle ? 1 : 3; }
-  [[nodiscard]] int nodes() const { return shape == Shape::kDedicated ? 4 : brokers(); }
+  [[nodiscard]] int nodes() const {
+    if (shape == Shape::kMembers) return 0;
+    return shape == Shape::kDedicated ? 4 : brokers();
+  }
   [[nodiscard]] int voters() const { return shape == Shape::kCombined ? 3 : 1; }
   [[nodiscard]] bool syncs() const { return options.broker.flush == DataFlush::kJournal; }
 };
@@ -154,6 +178,8 @@ Plan DrawPlan(uint64_t seed);
 Plan DrawBasicPlan(uint64_t seed);
 // Three combined nodes with default settings and a `distance`, and no events.
 Plan DrawFarPlan(uint64_t seed);
+// Sets `workers`. Odd seeds have Kafka's brokers and clients too.
+Plan DrawWorkersPlan(uint64_t seed);
 // Sets `shards`, and inserts the events.
 void AddShards(Plan* plan);
 // Sets `shares`, and draws the settings of share groups.

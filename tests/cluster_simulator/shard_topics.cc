@@ -62,6 +62,9 @@ void ShardTopics::Accompany(const Event& event) {
   } else if (step == 10) {
     admin_.DeleteTopic(partition.topic);
     CreateTopic(partition.topic, random);
+  } else if (step == 11) {
+    const auto count = std::ranges::count(partitions, partition.topic, &PartitionHistory::topic);
+    admin_.Grow(partition.topic, static_cast<int32_t>(count) + 1);
   }
 }
 

@@ -12,6 +12,7 @@
 #include "cluster_simulator/events.h"
 #include "cluster_simulator/far_cluster.h"
 #include "cluster_simulator/fencing.h"
+#include "cluster_simulator/fleet_checks.h"
 #include "cluster_simulator/health.h"
 #include "cluster_simulator/repairs.h"
 #include "cluster_simulator/shard_topics.h"
@@ -48,12 +49,7 @@ class Simulation {
 
   Verdict Run() {
     current_report = &report_;
-    RunPhases({&Simulation::Begin, &Simulation::RunEvents, &Simulation::Recover, &Simulation::CheckShards,
-               &Simulation::CheckShares, &Simulation::CheckMoves});
-    if (!cluster_.plan().ends_after_recovery) {
-      RunPhases({&Simulation::CheckVolumes, &Simulation::CheckProgress, &Simulation::CheckLastingFault,
-                 &Simulation::CheckDeleteRecords, &Simulation::ReadEveryReplica, &Simulation::CheckOfflineCause});
-    }
+    cluster_.plan().workers ? RunWorkers() : RunBrokers();
     current_report = nullptr;
     report_.Count("requests delivered late", cluster_.network().late_requests());
     report_.Count("connections to the wrong node", cluster_.network().wrong_connections());
@@ -65,6 +61,30 @@ class Simulation {
   }
 
  private:
+  void RunBrokers() {
+    RunPhases({&Simulation::Begin, &Simulation::RunEvents, &Simulation::Recover, &Simulation::CheckShards,
+               &Simulation::CheckShares, &Simulation::CheckMoves});
+    if (cluster_.plan().ends_after_recovery) return;
+    RunPhases({&Simulation::CheckVolumes, &Simulation::CheckProgress, &Simulation::CheckLastingFault,
+               &Simulation::CheckDeleteRecords, &Simulation::ReadEveryReplica, &Simulation::CheckOfflineCause});
+  }
+
+  void RunWorkers() {
+    const bool has_kafka = cluster_.plan().has_kafka_clients;
+    Fleet fleet(&cluster_, &ledger_, &events_);
+    if (has_kafka) Begin();
+    AwaitOwners(cluster_, fleet);
+    for (const Event& event : cluster_.plan().events) {
+      if (report_.failed()) return;
+      report_.Count(absl::StrCat("event ", NameOf(event.kind)));
+      fleet.Apply(event);
+      cluster_.RunFor(event.after);
+    }
+    fleet.Heal();
+    if (has_kafka) RunPhases({&Simulation::Recover, &Simulation::CheckProgress});
+    if (!report_.failed()) CheckFleet(cluster_, fleet);
+  }
+
   void RunPhases(std::initializer_list<void (Simulation::*)()> phases) {
     for (const auto phase : phases) {
       if (!report_.failed()) (this->*phase)();
