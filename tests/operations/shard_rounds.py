@@ -18,6 +18,7 @@ import time
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Protocol
 
 from links import LinkedNodes
 from nodes import IDS, TIMEOUT_S, free_ports, require, three_nodes, wait_until
@@ -71,14 +72,19 @@ class KvInstances(Instances):
         return [self.example, "serve", str(self.write_config(node)), str(self.kv_ports[node])]
 
 
+class Writers(Protocol):
+    output: int
+
+
 class TokenStore:
     topic, replicas = "jobs", 1
 
-    def __init__(self, instances: Instances) -> None:
+    def __init__(self, instances: Writers) -> None:
         reading, instances.output = os.pipe()
         self.owners: dict[int, tuple[int, int]] = {}  # each partition's highest token, with its node
         self.accepted: Counter[int] = Counter()
         self.refused = 0
+        self.moves = 0
         self.frozen = 0  # the node that was frozen last
         self.failure = ""
         threading.Thread(target=self.serve, args=(reading,), daemon=True).start()
@@ -92,6 +98,7 @@ class TokenStore:
             if token < newest:
                 self.refused += 1
             else:
+                self.moves += node != owner
                 self.owners[partition] = (token, node)
                 self.accepted[partition] += 1
 

@@ -13,7 +13,7 @@ if [ "${1:-}" = --last ]; then
   shift
 fi
 folder=${1:-${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/quorate-releases}
-(setup_build quorate replicated_kv)
+(setup_build quorate replicated_kv partitioned_workers sharded_kv)
 mkdir -p "$folder"
 work=$(mktemp -d "$folder/build-XXXXXX")
 trap 'rm -rf "$work"' EXIT
@@ -36,6 +36,11 @@ provide 0.4.0 quorate --quick
 provide 0.4.0 replicated_kv --quick
 "$SETUP_PYTHON" -B "$here/../operations/mixed_quorum.py" "$SETUP_BUILD/examples/replicated_kv/replicated_kv" "$old"
 "$SETUP_PYTHON" -B "$here/../operations/any_member.py" "$SETUP_BUILD/tests/operations/counter_member" --old "$old"
+for example in partitioned_workers sharded_kv; do
+  provide 0.4.0 $example --quick
+  "$SETUP_PYTHON" -B "$here/../operations/shard_upgrade.py" "$SETUP_BUILD/bin/quorate" \
+    "$SETUP_BUILD/examples/$example/$example" --old "$old"
+done
 if $only_last; then exit 0; fi
 provide 0.3.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
