@@ -34,6 +34,10 @@ absl::StatusOr<int64_t> SurveyConfigs(AdminClient& admin, NodeId broker, http::C
     if (config.key == kHeldPartitionKey) facts->held_partitions.push_back(value);
     if (config.key == kQuorumProblemKey) facts->unready_nodes.push_back(value);
     if (config.key == kHistoryConflictKey) facts->history_conflicts.push_back(value);
+    for (const absl::string_view kind : {http::kTopicMissing, http::kTopicDiffers}) {
+      if (config.key != absl::StrCat(kDeclarationKeyPrefix, kind)) continue;
+      facts->declaration_problems.push_back(http::DeclarationProblem(kind, value));
+    }
     if (const auto certificate = ParseCertificateConfig(broker, config.key, value)) {
       facts->certificates.push_back(*certificate);
     }

@@ -23,6 +23,8 @@ inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition"
 // Read-only configs with the texts of NodeStatus, present while those aren't empty.
 inline constexpr char kQuorumProblemKey[] = "quorate.quorum.problem";
 inline constexpr char kHistoryConflictKey[] = "quorate.history.conflict";
+// The kind of a problem of the declared topics completes this key.
+inline constexpr char kDeclarationKeyPrefix[] = "quorate.declared.";
 
 // Queries the unfenced brokers. Records their disks, roles and topics' sizes in `facts`, and whether each broker
 // responded.

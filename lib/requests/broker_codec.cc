@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "controller/workers.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/v1/broker.pb.h"
@@ -134,6 +135,32 @@ absl::StatusOr<controller::BrokerRegistrationResponse> DecodeRegistered(absl::st
   if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   if (!in.has_broker_epoch() || in.broker_epoch() < 0) return Invalid("the controller sent no broker epoch");
   return controller::BrokerRegistrationResponse{BrokerEpoch(in.broker_epoch())};
+}
+
+std::string EncodeAssignWorkerId(const controller::AssignWorkerIdRequest& request) {
+  v1::AssignWorkerIdRequest out;
+  UuidToWire(request.cluster.value(), out.mutable_cluster_id());
+  return out.SerializeAsString();
+}
+
+absl::StatusOr<controller::AssignWorkerIdRequest> DecodeAssignWorkerId(absl::string_view bytes) {
+  v1::AssignWorkerIdRequest in;
+  if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
+  if (!in.has_cluster_id()) return Invalid("cluster_id must be given");
+  return controller::AssignWorkerIdRequest{ClusterId(UuidFromWire(in.cluster_id()))};
+}
+
+std::string EncodeAssignedWorkerId(const controller::AssignWorkerIdResponse& response) {
+  v1::AssignWorkerIdResponse out;
+  out.set_broker_id(response.id.value());
+  return out.SerializeAsString();
+}
+
+absl::StatusOr<controller::AssignWorkerIdResponse> DecodeAssignedWorkerId(absl::string_view bytes) {
+  v1::AssignWorkerIdResponse in;
+  if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
+  if (absl::Status bad = CheckBrokerId(in.has_broker_id(), in.broker_id()); !bad.ok()) return bad;
+  return controller::AssignWorkerIdResponse{NodeId(in.broker_id())};
 }
 
 // ---- Heartbeat -------------------------------------------------------------------------------------
@@ -460,6 +487,16 @@ void AddBrokerRequests(RequestTable* table) {
       {.level = 1,
        .needs = kOfABroker,
        .decide = &Controller::AllocateProducerIds,
+       .audit = nullptr,
+       .repeatable = true,
+       .flags = {.of_brokers = true}});
+  AddProtoRequest<controller::AssignWorkerIdRequest>(
+      table,
+      {kAssignWorkerId, &EncodeAssignWorkerId, &Unmarked<&DecodeAssignWorkerId>, &Alone<&EncodeAssignedWorkerId>,
+       &DecodeAssignedWorkerId},
+      {.level = kQuorateVersionClusterMembers,
+       .needs = kOfABroker,
+       .decide = &controller::AssignWorkerId,
        .audit = nullptr,
        .repeatable = true,
        .flags = {.of_brokers = true}});

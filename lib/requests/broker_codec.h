@@ -40,6 +40,11 @@ absl::StatusOr<controller::AllocateProducerIdsRequest> DecodeAllocateIds(absl::s
 std::string EncodeAllocatedIds(const controller::AllocateProducerIdsResponse& response);
 absl::StatusOr<controller::AllocateProducerIdsResponse> DecodeAllocatedIds(absl::string_view bytes);
 
+std::string EncodeAssignWorkerId(const controller::AssignWorkerIdRequest& request);
+absl::StatusOr<controller::AssignWorkerIdRequest> DecodeAssignWorkerId(absl::string_view bytes);
+std::string EncodeAssignedWorkerId(const controller::AssignWorkerIdResponse& response);
+absl::StatusOr<controller::AssignWorkerIdResponse> DecodeAssignedWorkerId(absl::string_view bytes);
+
 std::string EncodeBrokerGone(const controller::BrokerGoneRequest& request);
 absl::StatusOr<controller::BrokerGoneRequest> DecodeBrokerGone(absl::string_view bytes);
 std::string EncodeBrokerFenced(const controller::BrokerGoneResponse& response);

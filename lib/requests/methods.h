@@ -44,6 +44,7 @@ inline constexpr char kAlterPartition[] = "/quorate.v1.Controller/AlterPartition
 inline constexpr char kAllocateProducerIds[] = "/quorate.v1.Controller/AllocateProducerIds";
 inline constexpr char kBrokerGone[] = "/quorate.v1.Controller/BrokerGone";
 inline constexpr char kReportLogs[] = "/quorate.v1.Controller/ReportLogs";
+inline constexpr char kAssignWorkerId[] = "/quorate.v1.Controller/AssignWorkerId";
 
 }  // namespace quorate::requests
 

@@ -136,6 +136,8 @@ struct ResponseTypeOf<controller::AlterPartitionRequest> : Is<controller::AlterP
 template <>
 struct ResponseTypeOf<controller::AllocateProducerIdsRequest> : Is<controller::AllocateProducerIdsResponse> {};
 template <>
+struct ResponseTypeOf<controller::AssignWorkerIdRequest> : Is<controller::AssignWorkerIdResponse> {};
+template <>
 struct ResponseTypeOf<controller::BrokerGoneRequest> : Is<controller::BrokerGoneResponse> {};
 template <>
 struct ResponseTypeOf<controller::ReportLogsRequest> : Is<controller::ReportLogsResponse> {};
