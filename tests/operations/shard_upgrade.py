@@ -87,7 +87,7 @@ def main() -> None:
             wait_until("the worker has a share", lambda: any(node not in IDS for _, node in list(owners.values())))
             instances.stop(WORKER)
         settle()
-        instances.tool("health")
+        instances.tool("health", "--wait", 60)
         print(service.finish())
 
 

@@ -76,7 +76,7 @@ class Steps:
         moves = self.store.moves - moves
         print(f"{name}: {moves} moves for {necessary} necessary, {moves / necessary:.2f} times; "
               f"{time.monotonic() - began:.1f} s", flush=True)
-        self.fleet.tool("health")
+        self.fleet.tool("health", "--wait", 60)
 
     def start(self, count: int) -> None:
         for _ in range(count):
@@ -114,7 +114,7 @@ def begin(fleet: Fleet, steps: Steps) -> None:
     fleet.tool("configs", "--alter", "--topic", "jobs", "--add-config", "quorate.lease.ms=600000")
     fleet.tool("topics", "--alter", "--topic", "jobs", "--partitions", PARTITIONS)
     steps.await_owners(even=True)
-    health = fleet.tool("health", "--output", "json")
+    health = fleet.tool("health", "--wait", 60, "--output", "json")
     require("60 partitions instead of 12" in health, f"health doesn't report the difference: {health}")
     with urlopen(f"http://{http}/metrics", timeout=TIMEOUT_S) as page:
         metrics = page.read().decode()
