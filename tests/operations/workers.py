@@ -15,7 +15,6 @@ from urllib.request import urlopen
 from nodes import IDS, TIMEOUT_S, Nodes, free_ports, require, three_nodes, wait_until
 from shard_rounds import TokenStore
 
-PARTITIONS = 60
 FEWEST = 3
 
 
@@ -47,8 +46,9 @@ class Fleet(Nodes):
 
 
 class Steps:
-    def __init__(self, fleet: Fleet) -> None:
+    def __init__(self, fleet: Fleet, partitions: int) -> None:
         self.fleet = fleet
+        self.partitions = partitions
         self.store = TokenStore(fleet)
 
     def shares(self) -> Counter[int]:
@@ -60,7 +60,7 @@ class Steps:
         def has_settled() -> bool:
             shares = self.shares()
             counts = [shares[node] for node in ids]
-            return sum(counts) == PARTITIONS and (not even or max(counts) - min(counts) <= 1)
+            return sum(counts) == self.partitions and (not even or max(counts) - min(counts) <= 1)
 
         wait_until(f"{len(ids)} workers own all partitions", has_settled)
         require(not self.store.failure, self.store.failure)
@@ -112,10 +112,10 @@ def begin(fleet: Fleet, steps: Steps) -> None:
     fleet.wait_until_ready()
     steps.store.await_service()
     fleet.tool("configs", "--alter", "--topic", "jobs", "--add-config", "quorate.lease.ms=600000")
-    fleet.tool("topics", "--alter", "--topic", "jobs", "--partitions", PARTITIONS)
+    fleet.tool("topics", "--alter", "--topic", "jobs", "--partitions", steps.partitions)
     steps.await_owners(even=True)
     health = fleet.tool("health", "--wait", 60, "--output", "json")
-    require("60 partitions instead of 12" in health, f"health doesn't report the difference: {health}")
+    require("partitions instead of 12" in health, f"health doesn't report the difference: {health}")
     with urlopen(f"http://{http}/metrics", timeout=TIMEOUT_S) as page:
         metrics = page.read().decode()
     require(fleet.cluster_id in metrics and 'notices{kind="topic_differs"} 1' in metrics, metrics)
@@ -128,12 +128,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("quorate")
     parser.add_argument("example", help="the program partitioned_workers")
-    parser.add_argument("--most", type=int, default=20, help="the largest number of workers")
+    parser.add_argument("--most", type=int, default=20, help="the largest number of workers, at least 5")
     options = parser.parse_args()
     more = options.most - FEWEST
     with three_nodes(options.quorate, {}, Fleet) as fleet:
         fleet.example = options.example
-        steps = Steps(fleet)
+        steps = Steps(fleet, partitions=FEWEST * options.most)
         begin(fleet, steps)
         steps.measure(f"{FEWEST} to {options.most} workers, one by one", [lambda: steps.start(1)] * more)
         steps.measure("rolling update, each new worker first", [lambda: steps.update(starts_first=True)])
