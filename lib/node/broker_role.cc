@@ -6,7 +6,7 @@
 #include "metadata/hosting.h"
 #include "metadata/records.h"
 #include "metadata/shard_feature.h"
-#include "node/member_parts.h"
+#include "monitor/member_parts.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
 

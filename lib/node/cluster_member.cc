@@ -1,9 +1,7 @@
 // ClusterMember: a node with a TopicRouter as its data plane, and with DeclaredTopics.
 #include "quorate/cluster_member.h"
 
-#include <netdb.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <future>
@@ -18,8 +16,9 @@
 #include "base/voter_check.h"
 #include "config/listener_security.h"
 #include "metadata/hosting.h"
+#include "monitor/member_parts.h"
+#include "net/local_address.h"
 #include "node/declared_topics.h"
-#include "node/member_parts.h"
 #include "node/member_start.h"
 #include "node/open_node.h"
 #include "node/topic_router.h"
@@ -144,26 +143,6 @@ class RunningMember final : public ClusterMember {
   const std::unique_ptr<Executor> creator_;  // ends before the node
 };
 
-// Returns the source address of the route to `peer`, or an empty text. Connecting a datagram socket sends nothing.
-std::string LocalAddressToward(const Endpoint& peer, int family) {
-  addrinfo hints{};
-  hints.ai_family = family;
-  hints.ai_socktype = SOCK_DGRAM;
-  addrinfo* found = nullptr;
-  if (::getaddrinfo(peer.host.c_str(), absl::StrCat(peer.port).c_str(), &hints, &found) != 0) return "";
-  sockaddr_storage storage{};
-  auto* const own = reinterpret_cast<sockaddr*>(&storage);
-  socklen_t size = sizeof(storage);
-  char text[NI_MAXHOST] = {};
-  const int probe = ::socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  const bool is_known = probe >= 0 && ::connect(probe, found->ai_addr, found->ai_addrlen) == 0 &&
-                        ::getsockname(probe, own, &size) == 0 &&
-                        ::getnameinfo(own, size, text, sizeof(text), nullptr, 0, NI_NUMERICHOST) == 0;
-  if (probe >= 0) ::close(probe);
-  ::freeaddrinfo(found);
-  return is_known ? text : "";
-}
-
 // A Node would advertise its host name, but nobody can resolve that of a container.
 absl::Status CompleteMemberAddress(MemberPlan* plan) {
   std::vector<Endpoint>& advertised = plan->node.advertised_listeners;
@@ -173,7 +152,7 @@ absl::Status CompleteMemberAddress(MemberPlan* plan) {
   if (!IsAnyAddress(bound)) host = bound;
   for (const int family : {AF_INET, AF_INET6}) {
     for (const Endpoint& controller : plan->Controllers()) {
-      if (host.empty()) host = LocalAddressToward(controller, family);
+      if (host.empty()) host = net::LocalAddressToward(controller, family);
     }
   }
   if (bound.empty()) bound = host;

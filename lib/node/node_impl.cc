@@ -17,9 +17,9 @@
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "config/options_check.h"
+#include "monitor/member_parts.h"
 #include "monitor/monitor.h"
 #include "node/broker_settings.h"
-#include "node/member_parts.h"
 #include "quorate/status.h"
 #include "requests/admin_types.h"
 

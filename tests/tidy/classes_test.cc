@@ -29,8 +29,8 @@ TEST_CASE("The functions of a class are defined in one file", "[tidy]") {
     if (!file.path.ends_with(".cc")) continue;
     for (const std::string& line : file.code) {
       const std::string name = ClassDefinedIn(line);
-      // QuorumMember::Open has its own file, so that programs that call only OpenTcp don't link gRPC.
-      if (name.empty() || name == "QuorumMember") continue;
+      // These have one factory apart, so that programs that call only OpenTcp or CreateTcp don't link gRPC.
+      if (name.empty() || name == "QuorumMember" || name == "OwnerClient") continue;
       const std::string& home =
           homes.try_emplace({file.path.substr(0, file.path.rfind('/')), name}, file.path).first->second;
       if (home != file.path) FAIL_CHECK(name << " has functions in " << home << " and in " << file.path);

@@ -58,10 +58,10 @@ const std::map<std::string, std::set<std::string>> kStrangers = {
     {"requests", {"raft", "storage", "net", "testing"}},
     {"client", {"raft", "storage", "service", "testing", "journal", "partition", "groups", "transactions", "broker"}},
     {"kafka", {"raft", "storage", "transport", "quorum", "service", "testing", "journal", "partition"}},
-    // It knows only snapshots of state.
+    // It knows only snapshots of state, such as metadata images.
     {"http",
-     {"wire", "raft", "storage", "transport", "quorum", "service", "testing", "config", "metadata", "controller",
-      "journal", "partition", "groups", "transactions", "broker", "requests", "client", "kafka"}},
+     {"wire", "raft", "storage", "transport", "quorum", "service", "testing", "config", "controller", "journal",
+      "partition", "groups", "transactions", "broker", "requests", "client", "kafka"}},
     {"auth", {"raft", "journal", "partition", "groups", "transactions", "broker", "client", "kafka"}},
     {"reports", {"raft", "storage", "quorum", "auth"}},
     {"shards", {"raft", "storage", "quorum", "journal", "groups", "transactions", "client", "kafka", "auth"}},

@@ -1,11 +1,11 @@
-// File: node/member_parts.h
+// File: monitor/member_parts.h
 //
 // What a ClusterMember adds to its node. The node shares the ownership, because a node that is destroyed in one of its
 // own callbacks outlives the member.
 //
 // The fields are set before the node runs, and any thread may use them.
-#ifndef QUORATE_NODE_MEMBER_PARTS_H_
-#define QUORATE_NODE_MEMBER_PARTS_H_
+#ifndef QUORATE_MONITOR_MEMBER_PARTS_H_
+#define QUORATE_MONITOR_MEMBER_PARTS_H_
 
 #include <functional>
 #include <memory>
@@ -34,4 +34,4 @@ struct MemberParts {
 
 }  // namespace quorate::node
 
-#endif  // QUORATE_NODE_MEMBER_PARTS_H_
+#endif  // QUORATE_MONITOR_MEMBER_PARTS_H_
