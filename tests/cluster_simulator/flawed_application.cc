@@ -75,7 +75,7 @@ void FlawedApplication::OnAcquired(const ShardPtr& shard) {
 void FlawedApplication::OnHandOver(const ShardPtr& shard, Task release) {
   Owned* const owned = is_dead_ ? nullptr : FindIdle(shard);
   if (owned == nullptr) return;
-  owned->serves = false;
+  const bool has_work = std::exchange(owned->serves, false);
   Misbehave(Flaw::Place::kOnHandOver, *owned);
   if (is_dead_) return;
   // The last two drains outlast most leases, and the deadline.
@@ -83,7 +83,7 @@ void FlawedApplication::OnHandOver(const ShardPtr& shard, Task release) {
       absl::Milliseconds(Pick(parts_.scheduler->random(), {0, 0, 0, 0, 0, 0, 100, 100, 500, 500, 3000, 60'000})));
   owned->release = std::move(release);
   owned->drained_at = parts_.scheduler->Now() + drain;
-  if (drain == absl::ZeroDuration()) Release(*owned);
+  if (drain == absl::ZeroDuration() || !has_work) Release(*owned);
 }
 
 void FlawedApplication::Release(Owned& owned) {

@@ -136,9 +136,8 @@ class FleetChecks {
 
   std::string HealthProblemText() {
     std::string text;
-    // Unlike a worker, a node with an id stays registered, and is missed.
-    Instance& named = fleet_.At(kFirstWorkerHost - 1);
-    if (fleet_.image().FindBroker(NodeId(named.host())) != nullptr) named.Start();
+    // Unlike a worker, the node with an id is missed. And a topic with a standby needs a second instance.
+    fleet_.At(kFirstWorkerHost - 1).Start();
     fleet_.image().ForEachBroker([&](const BrokerInfo& broker) {
       if (!broker.active()) text = absl::StrCat("node ", broker.id.value(), " is registered, but not active");
       return true;
