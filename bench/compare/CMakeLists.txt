@@ -25,6 +25,8 @@ quorate_optimize_lightly(compare)
 
 add_executable(groups_host groups/groups_host.cc)
 target_link_libraries(groups_host PRIVATE quorate::multiraft quorate_build_flags)
+add_executable(budgets_host groups/budgets_host.cc)
+target_link_libraries(budgets_host PRIVATE quorate::multiraft quorate_build_flags)
 
 # What run.sh builds.
 add_custom_target(compare_all DEPENDS commit compare register_host report)
@@ -46,6 +48,8 @@ if(QUORATE_BUILD_TESTS)
   add_test(NAME bench_compare COMMAND compare --quick --only quorate --rounds 1 --seconds 0.2 --kills 1 --transfers 1
     --entries 2000 --out ${CMAKE_CURRENT_BINARY_DIR}/quick)
   add_test(NAME bench_groups COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/groups/compare_groups.py
-    quorate=$<TARGET_FILE:groups_host> --groups 100 --seconds 0.2 --idle 0)
-  set_tests_properties(bench_compare bench_groups PROPERTIES LABELS bench TIMEOUT 300 PROCESSORS 2)
+    "quorate='$<TARGET_FILE:groups_host>'" --groups 100 --seconds 0.2 --idle 0)
+  add_test(NAME bench_budgets COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/groups/budgets.py
+    $<TARGET_FILE:budgets_host> --groups 30 --mib 4 --ignore resident_mib computing)
+  set_tests_properties(bench_compare bench_groups bench_budgets PROPERTIES LABELS bench TIMEOUT 300 PROCESSORS 2)
 endif()

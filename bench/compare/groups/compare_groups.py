@@ -3,6 +3,7 @@
 
 import argparse
 import os
+import shlex
 import sys
 import tempfile
 import time
@@ -16,6 +17,7 @@ CALLERS = 256
 COLUMNS = [
     "creation",
     "commits/s",
+    "CPU/commit",
     "p99",
     "idle CPU",
     "memory",
@@ -63,9 +65,11 @@ def measure(hosts: Hosts, seconds: float, idle_seconds: float, row: dict[str, st
 
     row["creation"] = timed(lambda: start_all(True))
     await_settled(hosts, deadline)
+    before = hosts.cpu_seconds()
     loads = hosts.ask("load", "loaded", deadline, seconds, CALLERS).values()
     failures, *buckets = (sum(counts) for counts in zip(*loads, strict=True))
     row["commits/s"] = f"{sum(buckets) / seconds:,.0f}" + (f" ({failures:,} failed)" if failures else "")
+    row["CPU/commit"] = f"{(hosts.cpu_seconds() - before) / max(sum(buckets), 1) * 1e6:,.0f} µs"
     row["p99"] = f"{percentile(buckets, 0.99):.1f} ms"
 
     time.sleep(idle_seconds)
@@ -90,7 +94,7 @@ def measure(hosts: Hosts, seconds: float, idle_seconds: float, row: dict[str, st
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("systems", nargs="+", metavar="NAME=PROGRAM")
+    parser.add_argument("systems", nargs="+", metavar="NAME=PROGRAM", help="the program may be followed by its flags")
     parser.add_argument("--groups", default="1,100,1000,10000", help="one row for each number")
     parser.add_argument("--seconds", type=float, default=5, help="of load, and of measuring idle hosts")
     parser.add_argument("--idle", type=float, default=25, help="seconds without load before that; dragonboat needs 20")
@@ -101,7 +105,7 @@ def main() -> int:
         for name, program in (system.split("=", 1) for system in arguments.systems):
             row: dict[str, str] = {}
             with tempfile.TemporaryDirectory(dir=os.environ.get("QUORATE_BENCH_FOLDER")) as directory:
-                hosts = Hosts([program], Path(directory), groups)
+                hosts = Hosts(shlex.split(program), Path(directory), groups)
                 try:
                     measure(hosts, arguments.seconds, arguments.idle, row)
                 except Unfinished as cause:

@@ -18,12 +18,15 @@ fi
 
 setup_packages build
 setup_build groups_host
-systems=("quorate=$SETUP_BUILD/bench/compare/groups_host")
+systems=("quorate='$SETUP_BUILD/bench/compare/groups_host'")
 if command -v go >/dev/null; then
   setup_run "building dragonboat" dragonboat env -C "$here/dragonboat" go build -o "$SETUP_BUILD/bench/compare/dragonboat_host"
-  systems+=("dragonboat=$SETUP_BUILD/bench/compare/dragonboat_host")
+  systems+=("dragonboat='$SETUP_BUILD/bench/compare/dragonboat_host'")
 else
   setup_note "Go isn't installed, so dragonboat is left out: apt-get install golang-go"
 fi
 setup_say "Measuring"
+# dragonboat reads dragonboat-soft-settings.json from its working directory.
+if [[ -n ${QUORATE_BENCH_FOLDER:-} ]]; then QUORATE_BENCH_FOLDER=$(realpath "$QUORATE_BENCH_FOLDER"); fi
+cd "$here/dragonboat"
 python3 -B "$here/compare_groups.py" "${systems[@]}" "$@"

@@ -1,17 +1,21 @@
 // One dragonboat NodeHost for the benchmark of many groups. ../hosts.py has the commands.
 //
-//	dragonboat_host ID MEMBERS DIRECTORY GROUPS create|open
+//	dragonboat_host ID MEMBERS DIRECTORY GROUPS create|open [FLAG...]
+//
+// The flags' defaults are the fastest configuration found (docs/internals/benchmark-method.md).
 package main
 
 import (
 	"bufio"
 	"context"
 	"encoding/binary"
+	"flag"
 	"fmt"
 	"io"
 	"log"
 	"math"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -136,8 +140,21 @@ func must[T any](value T, err error) T {
 
 func main() {
 	if len(os.Args) < 6 {
-		log.Fatal("usage: dragonboat_host ID MEMBERS DIRECTORY GROUPS create|open")
+		log.Fatal("usage: dragonboat_host ID MEMBERS DIRECTORY GROUPS create|open [FLAG...]")
 	}
+	logs := map[string]config.LogDBConfig{"tiny": config.GetTinyMemLogDBConfig(), "small": config.GetSmallMemLogDBConfig(),
+		"default": config.GetDefaultLogDBConfig()}
+	logSize := flag.String("log", "tiny", "the log's memory: tiny, small or default")
+	shards := flag.Uint64("shards", 1, "log shards and step workers")
+	appliers := flag.Uint64("appliers", 1, "commit and apply workers")
+	tick := flag.Uint64("tick", 100, "RTTMillisecond; it must divide 1000")
+	heartbeat := flag.Uint64("heartbeat", 4, "HeartbeatRTT")
+	garbage := flag.Int("gc", 400, "GOGC")
+	must(0, flag.CommandLine.Parse(os.Args[6:]))
+	debug.SetGCPercent(*garbage)
+	expert := config.ExpertConfig{LogDB: logs[*logSize], Engine: config.GetDefaultEngineConfig()}
+	expert.LogDB.Shards, expert.Engine.ExecShards = *shards, *shards
+	expert.Engine.CommitShards, expert.Engine.ApplyShards = *appliers, *appliers
 	for _, name := range []string{"raft", "rsm", "transport", "dragonboat", "logdb", "config", "settings", "raftpb"} {
 		logger.GetLogger(name).SetLevel(logger.ERROR)
 	}
@@ -149,9 +166,9 @@ func main() {
 	h := host{id: must(strconv.ParseUint(os.Args[1], 10, 64)), groups: must(strconv.Atoi(os.Args[4]))}
 	// dragonboat always syncs its log. The election timeout is one second, like quorate's host_timeout.
 	h.NodeHost = must(dragonboat.NewNodeHost(
-		config.NodeHostConfig{NodeHostDir: os.Args[3], RTTMillisecond: 100, RaftAddress: members[h.id]}))
+		config.NodeHostConfig{NodeHostDir: os.Args[3], RTTMillisecond: *tick, RaftAddress: members[h.id], Expert: expert}))
 	for group := 0; group < h.groups; group++ {
-		options := config.Config{NodeID: h.id, ClusterID: uint64(group + 1), ElectionRTT: 10, HeartbeatRTT: 1,
+		options := config.Config{NodeID: h.id, ClusterID: uint64(group + 1), ElectionRTT: 1000 / *tick, HeartbeatRTT: *heartbeat,
 			CheckQuorum: true, Quiesce: true, SnapshotEntries: 200000, CompactionOverhead: 200000}
 		create := func(uint64, uint64) statemachine.IStateMachine { return &counter{} }
 		must(0, h.StartCluster(members, false, create, options))
