@@ -21,4 +21,6 @@ fi
 git -C "$folder" checkout -q "$commit"
 cd "$folder"
 [ -e build/release/build.ninja ] || nice cmake --preset release "${options[@]}" >&2
+# This target is a benchmark, which --quick leaves out.
+if [[ $* == *groups_host* ]]; then nice cmake -DQUORATE_BUILD_BENCH=ON build/release >&2; fi
 nice ninja -C build/release -j"${JOBS:-2}" "$@" >&2

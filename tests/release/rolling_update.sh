@@ -13,7 +13,7 @@ if [ "${1:-}" = --last ]; then
   shift
 fi
 folder=${1:-${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/quorate-releases}
-(setup_build quorate replicated_kv)
+(setup_build quorate replicated_kv groups_host)
 mkdir -p "$folder"
 work=$(mktemp -d "$folder/build-XXXXXX")
 trap 'rm -rf "$work"' EXIT
@@ -36,6 +36,9 @@ provide 0.4.0 quorate --quick
 provide 0.4.0 replicated_kv --quick
 "$SETUP_PYTHON" -B "$here/../operations/mixed_quorum.py" "$SETUP_BUILD/examples/replicated_kv/replicated_kv" "$old"
 "$SETUP_PYTHON" -B "$here/../operations/any_member.py" "$SETUP_BUILD/tests/operations/counter_member" --old "$old"
+provide 0.4.0 groups_host --quick
+"$SETUP_PYTHON" -B "$here/../multiraft/host_rounds.py" "$SETUP_BUILD/bench/compare/groups_host" --old "$old" \
+  --groups 30 --rounds 1
 if $only_last; then exit 0; fi
 provide 0.3.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"

@@ -170,6 +170,8 @@ void Serve(quorate::QuorumHost& host, std::deque<Shard>& shards) {
       Print(Load(shards, first).Run(second));
     } else if (command == "states") {
       PrintStates(shards, static_cast<int>(first));
+    } else if (command == "levels") {
+      Print(absl::StrCat("behind ", quorate::kQuorumLevelMax - host.Describe().level));
     } else if (command == "snapshots") {
       for (size_t i = static_cast<size_t>(first); i < shards.size(); i += static_cast<size_t>(second)) {
         if (shards[i].is_open) shards[i].node->TakeSnapshot(nullptr);
@@ -179,7 +181,7 @@ void Serve(quorate::QuorumHost& host, std::deque<Shard>& shards) {
       int64_t epochs = 0;
       for (Shard& shard : shards) epochs += shard.is_open ? shard.node->Describe().epoch.value() : 0;
       Print(absl::StrCat("described ", own.leaders, " ", epochs, " ", own.asleep, " ", own.log_bytes, " ",
-                         own.log_syncs));
+                         own.log_syncs, " ", own.messages_sent));
     }
   }
 }

@@ -4,11 +4,12 @@ A command is a word and three numbers. The answers are lines:
 
     write ROUND INDEX HOSTS     "wrote ROUND GROUP" for each group, from one of the hosts
     load SECONDS CALLERS TELL   "loaded FAILURES BUCKET..."; bucket i counts commits of about 1.05**i microseconds
-    describe 0 0 0              "described LEADERS"; quorate adds "EPOCHS ASLEEP LOG_BYTES SYNCS"
+    describe 0 0 0              "described LEADERS"; quorate adds "EPOCHS ASLEEP LOG_BYTES SYNCS MESSAGES"
 
 Only quorate knows these. With TELL, a load prints "acknowledged GROUP COUNT HASH" for each commit.
 
     states ROUND 0 0            "state ROUND GROUP COUNT HASH" for each ready replica, by a linearizable read
+    levels 0 0 0                "behind LEVELS": how far the lowest group is below the highest level
     snapshots FIRST STEP 0      takes snapshots of these groups
 """
 
