@@ -28,6 +28,7 @@ void Strand::RunTurn(absl::FunctionRef<void()> task) {
 }
 
 void Strand::Drain(const absl::FunctionRef<void()>* first) {
+  if (prepare_) prepare_();
   const InvariantScope invariants;  // what breaks in a task, or in the flush, is for the flush to take
   for (int round = 0; round < kRoundsMax; ++round) {
     runner_.store(std::this_thread::get_id(), std::memory_order_relaxed);

@@ -68,6 +68,9 @@ class Strand {
   // Whether the calling thread is inside the strand.
   [[nodiscard]] bool RunsHere() const { return runner_.load(std::memory_order_relaxed) == std::this_thread::get_id(); }
 
+  // `prepare` runs whenever a thread becomes the runner. Set it before the first task.
+  void PrepareRunnersWith(absl::AnyInvocable<void()> prepare) { prepare_ = std::move(prepare); }
+
  private:
   static constexpr int kRoundsMax = 64;
 
@@ -82,6 +85,7 @@ class Strand {
   absl::AnyInvocable<void()> flush_;                         // only called by the runner
   absl::AnyInvocable<void(bool)> on_turn_;                   // likewise
   absl::AnyInvocable<std::shared_ptr<const void>()> owner_;  // likewise
+  absl::AnyInvocable<void()> prepare_;                       // likewise
   std::mutex mutex_;
   std::vector<Task> queue_;          // guarded by mutex_
   bool running_ = false;             // guarded by mutex_; if true, a runner will check queue_ again

@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "base/invariant.h"
+#include "base/prefetch.h"
 #include "base/simulation.h"
 #include "base/voter_check.h"
 #include "quorate/status.h"
@@ -116,8 +117,17 @@ class CoreImpl final : public Core {
   }
   void AnnounceCommitsAtOnce() override {
     Leader* const role = state_.As<Leader>();
-    if (role != nullptr && std::exchange(role->watermark_pace, {}).waits()) role->push_needed = true;
+    if (role != nullptr && role->watermark_pace.Hurry()) role->push_needed = true;
   }
+  void DelayCommitNotices(bool delay) override {
+    if (Leader* role = state_.As<Leader>()) role->watermark_pace.set_busy(delay);
+  }
+  void AnnounceTo(const ReplicaKey& replica) override {
+    if (state_.As<Leader>() == nullptr || state_.voters_in_force().Contains(replica)) return;
+    state_.outbox.Ask(replica, state_.outbox.NewRequestId(),
+                      BeginEpochRequest{state_.epoch, state_.leader.endpoints()});
+  }
+  void Prefetch() const override { PrefetchWhole(this); }
   void CloseMembership() override {
     if (Leader* role = state_.As<Leader>()) role->closes_membership = true;
   }

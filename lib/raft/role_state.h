@@ -50,11 +50,21 @@ class WatermarkPace {
   // Longer than a client that gets an answer needs for its next call, shorter than anybody minds.
   static constexpr absl::Duration kWait = absl::Milliseconds(1);
   static constexpr int kRow = 4;
+  // Takes the place of kWait on a busy host (M-191), where a group's next write queues behind those of other groups.
+  static constexpr absl::Duration kBusyWait = absl::Milliseconds(100);
+
+  void set_busy(bool is_busy) { is_busy_ = is_busy; }
+  // A follower waits for the next commit, and probably for later ones too. Returns true if a notice was waiting.
+  bool Hurry() {
+    const bool waited = std::exchange(*this, {}).waits();
+    is_awaited_ = true;
+    return waited;
+  }
 
   // The high watermark moved.
   void Moved(Instant now) {
     if (waits_) return;  // and has since then: nothing waits for longer than kWait
-    soon_until_ = now + kWait;
+    soon_until_ = now + (is_busy_ && !is_awaited_ ? kBusyWait : kWait);
     waits_ = row_ >= kRow;
     if (waits_) due_ = soon_until_;
   }
@@ -78,6 +88,8 @@ class WatermarkPace {
   Instant soon_until_ = Instant::FromNanos(0);
   int row_ = 0;  // batches that came soon upon a commit, one after the other; counted up to kRow
   bool waits_ = false;
+  bool is_busy_ = false;
+  bool is_awaited_ = false;
   Instant due_ = Instant::Infinite();
 };
 

@@ -55,6 +55,23 @@ TEST_CASE("in a row a commit waits for the next batch", "[raft][watermark]") {
   CHECK(row.pace.waits());
 }
 
+TEST_CASE("M-191: a busy host's commit waits longer, until a follower awaits one", "[raft][watermark]") {
+  Row row;
+  row.pace.set_busy(true);
+  const auto write_slowly = [&] {
+    for (int i = 0; i <= WatermarkPace::kRow; ++i) {
+      row.Pass(WatermarkPace::kBusyWait / 2);
+      row.Write(1);
+    }
+  };
+  write_slowly();
+  CHECK(row.pace.due() == row.now + WatermarkPace::kBusyWait);
+  CHECK(row.pace.Hurry());
+  row.pace.set_busy(true);
+  write_slowly();
+  CHECK_FALSE(row.pace.waits());
+}
+
 TEST_CASE("when no batch comes the commit is told, and the row is over", "[raft][watermark]") {
   Row row;
   row.Write(WatermarkPace::kRow + 1);

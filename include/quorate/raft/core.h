@@ -85,6 +85,11 @@ struct CoreConfig {
   // With state_precedes_log and keeps_history: a checksum of the backup that the state comes from, or 0. Once all
   // others answer that they are empty, this replica founds the quorum alone, and they join it.
   uint64_t backup = 0;
+  // With links_are_monitored. The bytes of records that one push to this peer may have. After 0, the driver must call
+  // TakeEffects once there is room. Null: any.
+  std::function<size_t(NodeId)> push_room = {};
+  // Likewise. Whether PeerConnected will come before this peer can be reached again. Null: that is never known.
+  std::function<bool(NodeId)> is_host_down = {};
 };
 
 // The state that Start continues from. Filled by Recovery (quorate/raft/recovery.h) while the log is opened.
@@ -141,6 +146,7 @@ struct ReadLog {
   uint64_t id = 0;  // give it back with LogRead
   Offset from;
   size_t bytes_max = 0;
+  NodeId peer = kNoNode;  // who will be sent the batches
 };
 struct ReadOutcome {
   uint64_t id = 0;
@@ -163,6 +169,8 @@ struct ReadSnapshotChunk {
   LogPosition snapshot;
   uint64_t position = 0;
   uint32_t bytes_max = 0;
+  NodeId peer = kNoNode;             // who will be sent the chunk
+  uint64_t bytes_left = UINT64_MAX;  // in the file, from `position` on
 };
 struct SnapshotChunk {
   SnapshotInfo info;  // of the whole file
@@ -403,6 +411,12 @@ class Core {
   virtual void AnnounceLongWork(Instant /*now*/) {}
   // Leader: a follower waits for the next commit, so the high watermark shouldn't wait for a batch to carry it.
   virtual void AnnounceCommitsAtOnce() {}
+  // Leader: the driver is busy with many quorums, so the high watermark may wait longer for a batch to carry it.
+  virtual void DelayCommitNotices(bool /*delay*/) {}
+  // Leader: tells a replica outside the voter set who leads. That replica may know only voters that have left.
+  virtual void AnnounceTo(const ReplicaKey& /*replica*/) {}
+  // A hint from a driver of many cores: an event is about to come, and this core has probably left the CPU's caches.
+  virtual void Prefetch() const {}
   // Leader, from level 3 on: notes in the log that a replica joins by itself only to replace a voter's lost disk.
   virtual void CloseMembership() {}
   // Charges CoreConfig::snapshot_bytes_per_second for a piece of up to `bytes_max` that the driver sends by itself.
