@@ -26,6 +26,8 @@
 
 namespace quorate {
 
+class QuorumHost;
+
 // A request on which QuorumMemberOptions::authorize decides.
 struct MemberAccess {
   enum class Operation : uint8_t {
@@ -68,6 +70,7 @@ class MemberService {
     std::function<Endpoint(const LeaderHint& leader)> leader_endpoint = {};
     std::shared_ptr<LogSink> log_sink = {};
     ExecutorFactory* executors = nullptr;
+    QuorumHost* host = nullptr;  // takes the place of `node` for QuorumHostOptions::http; it has been started
   };
   using Factory = std::function<absl::StatusOr<std::unique_ptr<MemberService>>(const Parts& parts)>;
 
@@ -80,7 +83,8 @@ class MemberService {
 MemberService::Factory AdminCommands();
 
 // Serves the probes, the metrics and a status page over HTTP at `address`, such as "127.0.0.1:8080", or ":8080" for all
-// interfaces. It changes nothing, and answers everybody whom `https` admits. Link quorate::status.
+// interfaces. It changes nothing, and answers everybody whom `https` admits. It also serves a QuorumHost.
+// Link quorate::status.
 MemberService::Factory StatusServer(std::string address, std::optional<TlsOptions> https = std::nullopt);
 
 }  // namespace quorate

@@ -19,6 +19,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -50,6 +51,7 @@ struct QuorumHostOptions {
   TcpListenerOptions listener = {};
   std::optional<TlsOptions> tls = {};
   PeerAuthorizer authorize_peer = {};
+  // A thread of its own calls it. If it falls 3 MiB behind, lines are dropped and counted.
   std::shared_ptr<LogSink> log_sink = {};  // a group's lines end with "group=ID"
   // Open calls it before the port opens, so that the application can add its own methods.
   std::function<absl::Status(RpcServer* server)> attach_rpc = {};
@@ -59,7 +61,8 @@ struct QuorumHostOptions {
   int apply_threads = 4;
   // For all groups' waiting proposals and unapplied records; at least 16 MiB. Over it: kOverloaded.
   size_t memory_bytes = 256u << 20;
-  // Above this size of all groups' logs together, groups take snapshots sooner than their SnapshotPolicy says.
+  // Above this size of all groups' logs together, groups take snapshots sooner than their SnapshotPolicy says. At a
+  // quarter more, records wait for those.
   uint64_t log_bytes = uint64_t{1} << 30;
   // The silence after which a host counts as dead; 50 ms to 1 h. A broken connection counts at once.
   absl::Duration host_timeout = absl::Seconds(1);
@@ -67,6 +70,20 @@ struct QuorumHostOptions {
   bool balance_leaders = true;
   // QuorumOptions::level_max for all groups. The lower of the two applies.
   int level_max = kQuorumLevelMax;
+  // The snapshots that groups take at the same time, and likewise the checkpoints that exist for peers; 1 to 256.
+  int snapshots_max = 4;
+  // What all groups together send of snapshots and checkpoints; at least 32 KiB. 0: no limit but each group's own.
+  uint64_t snapshot_bytes_per_second = SnapshotPolicy().send_bytes_per_second;
+  // Proposals fail with kDiskFull while the disk has less free; groups can still be deleted and moved. Unset: as in
+  // QuorumOptions, but at least four segments, up to a quarter of the disk. 0: no reserve.
+  std::optional<uint64_t> disk_reserve_bytes = {};
+  // StatusServer(":8080") serves the host's probes, metrics and status page. Link quorate::status.
+  MemberService::Factory http = {};
+  // A group with fewer voters has the problem "too_few_voters", unless the cluster has no more hosts than it has
+  // voters.
+  size_t voters_min = 3;
+  // For the other hosts' messages; 1 to 64. Raise it if the thread "quorate-peer" is always busy while cores are idle.
+  int receive_threads = 1;
 };
 
 // What an application gives to one group. The state machine must outlive the node.
@@ -89,10 +106,14 @@ struct GroupEvent {
 struct PeerHostStatus {
   NodeId id = kNoNode;
   Endpoint endpoint = {};
-  bool up = false;  // both hosts hear each other
-  bool draining = false;
+  bool up = false;        // both hosts hear each other
+  bool draining = false;  // or its disk is full
   uint32_t leaders = 0;
   int16_t known_level = 0;  // the highest that its release knows; 0: it hasn't connected yet
+  // As its heartbeats say; release 0.4 says none of them.
+  bool sick = false;
+  bool recovering = false;  // it was sick a while ago, so the balancer gives it no leaders yet
+  absl::Duration oldest_work = {};
 };
 
 struct HostDescription {
@@ -109,6 +130,18 @@ struct HostDescription {
   uint64_t messages_sent = 0;   // by groups, likewise
   absl::Status fault = {};      // the disk's error, which has halted all groups
   int16_t level = 0;            // the lowest of the open groups (quorate/quorum_level.h); 0: none is open
+  NodeId id = kNoNode;
+  std::vector<HealthProblem> problems = {};  // the host's own; QuorumHost::Health adds those of its groups
+  bool sick = false;                         // it is much slower than its peers, and lets them lead
+  absl::Duration oldest_work = {};           // how long a write, a task, or the data on most of its links have waited
+  uint64_t disk_free_bytes = 0;
+  uint64_t disk_reserve_bytes = 0;
+};
+
+struct HostHealth {
+  // Worst first. All groups with the same kind of problem share one entry. A probe fails if an entry blocks it.
+  std::vector<HealthProblem> problems = {};
+  std::map<std::string, std::vector<ClusterId>> groups = {};  // by the kind of their problem; sorted
 };
 
 class QuorumHost {
@@ -164,6 +197,15 @@ class QuorumHost {
 
   [[nodiscard]] virtual HostDescription Describe() const = 0;
   [[nodiscard]] virtual uint16_t port() const = 0;
+
+  // All that is wrong with this host and its groups (docs/manual/many-groups.md). It looks at every group, so a state
+  // machine that `never_blocks` must not call it. Calls in quick succession may share one look.
+  [[nodiscard]] virtual HostHealth Health() const { return {}; }
+  // The metrics of the host, with no series for single groups. It calls Health.
+  [[nodiscard]] virtual Metrics CollectMetrics() const { return {}; }
+  // As in QuorumNode.
+  virtual void RaiseHealthProblem(const HealthProblem& /*problem*/) {}
+  virtual void ClearHealthProblem(absl::string_view /*kind*/) {}
 
   // Drains for up to `deadline`, stops all groups, and closes the port and the log. The directory is released when the
   // host and all its nodes are destroyed. It waits for a running watcher or callback of MoveGroup. Refused (kRefused)

@@ -81,6 +81,20 @@ inline constexpr MetricRow kMetricRows[] = {
     HistogramRow("quorate_quorum_append_duration_seconds", "",
                  "From an append to the log until it is on this node's disk."),
 
+    // ---- A QuorumHost ----
+    GaugeRow("quorate_host_groups", "state", "The groups of a QuorumHost.",
+             "`state` is `stored`, `open`, `leading` or `asleep`."),
+    GaugeRow("quorate_host_groups_with_problem", "kind", "The groups that have a problem on this host.",
+             "`kind` is [a problem's kind](many-groups.md#problems)."),
+    GaugeRow("quorate_host_peer_up", "host", "1 if this host and that one hear each other."),
+    GaugeRow("quorate_host_oldest_work_seconds", "", "The age of this host's oldest unfinished work."),
+    GaugeRow("quorate_host_level", "", "The lowest level of the open groups."),
+    GaugeRow("quorate_host_memory_bytes", "", "What the groups use of the option memory_bytes."),
+    GaugeRow("quorate_host_log_bytes", "", "The size of all groups' logs."),
+    GaugeRow("quorate_host_log_disk_bytes", "", "The same with what isn't freed yet."),
+    CounterRow("quorate_host_log_syncs_total", "", "Syncs of the groups' shared log."),
+    CounterRow("quorate_host_messages_sent_total", "", "Messages that the groups have sent."),
+
     // ---- Requests ----
     HistogramRow("quorate_request_duration_seconds", "api",
                  "Time from a request's arrival to its response, including any wait that the client requested.",

@@ -1,8 +1,9 @@
-// StatusServer: the routes of an embedded member. They have the paths of a node's (routes.h).
+// StatusServer: the routes of an embedded member or a host. They have the paths of a node's (routes.h).
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/endpoint_text.h"
@@ -11,6 +12,7 @@
 #include "http/responses.h"
 #include "net/tls_context.h"
 #include "quorate/member_service.h"
+#include "quorate/quorum_host.h"
 
 namespace quorate {
 namespace {
@@ -20,46 +22,80 @@ constexpr char kMemberPage[] =
 #include "member_page.inc"
     ;
 
-std::string MemberJson(const QuorumDescription& quorum, const std::string& cluster_name) {
-  using Json = nlohmann::json;
-  Json status{{"cluster", cluster_name.empty() ? quorum.cluster_id.ToString() : cluster_name},
-              {"member", quorum.self.id.value()},
-              {"role", std::string(ToString(quorum.role))},
-              {"leader", quorum.leader.value()},
-              {"epoch", quorum.epoch.value()},
-              {"level", quorum.level},
-              {"live", WhatBlocks(quorum.problems, Blocks::kLiveness).empty()},
-              {"ready", quorum.not_ready.empty()},
-              {"in_sync", WhatBlocks(quorum.problems, Blocks::kNextStop).empty()},
-              {"log_start", quorum.log_start.value()},
-              {"log_end", quorum.log_end.value()},
-              {"committed", quorum.high_watermark.value()},
-              {"applied", quorum.applied_end.value()},
-              {"snapshot", quorum.snapshot.end.value()},
-              {"replicas", Json::array()},
-              {"problems", Json::array()}};
+using PageJson = nlohmann::json;
+
+std::string WithProblems(PageJson status, const std::vector<HealthProblem>& problems) {
+  status["live"] = WhatBlocks(problems, Blocks::kLiveness).empty();
+  status["ready"] = WhatBlocks(problems, Blocks::kReadiness).empty();
+  status["in_sync"] = WhatBlocks(problems, Blocks::kNextStop).empty();
+  status["problems"] = PageJson::array();
+  for (const HealthProblem& problem : problems) {
+    status["problems"].push_back(PageJson{{"kind", problem.kind},
+                                          {"message", ReadableText(problem.message)},
+                                          {"remedy", problem.remedy},
+                                          {"severity", std::string(ToString(problem.severity))}});
+  }
+  return status.dump(-1, ' ', false, PageJson::error_handler_t::replace);
+}
+
+std::string PageData(const QuorumNode& node, const std::string& cluster_name) {
+  const QuorumDescription quorum = node.Describe();
+  PageJson status{{"cluster", cluster_name.empty() ? quorum.cluster_id.ToString() : cluster_name},
+                  {"member", quorum.self.id.value()},
+                  {"role", std::string(ToString(quorum.role))},
+                  {"leader", quorum.leader.value()},
+                  {"epoch", quorum.epoch.value()},
+                  {"level", quorum.level},
+                  {"log_start", quorum.log_start.value()},
+                  {"log_end", quorum.log_end.value()},
+                  {"committed", quorum.high_watermark.value()},
+                  {"applied", quorum.applied_end.value()},
+                  {"snapshot", quorum.snapshot.end.value()},
+                  {"replicas", PageJson::array()}};
   for (const bool votes : {true, false}) {
     for (const ReplicaStatus& replica : votes ? quorum.voters : quorum.observers) {
-      status["replicas"].push_back(Json{{"id", replica.key.id.value()},
-                                        {"votes", votes},
-                                        {"address", replica.endpoints.empty() ? "" : replica.endpoints[0].Address()},
-                                        {"log_end", replica.log_end.value()}});
+      status["replicas"].push_back(
+          PageJson{{"id", replica.key.id.value()},
+                   {"votes", votes},
+                   {"address", replica.endpoints.empty() ? "" : replica.endpoints[0].Address()},
+                   {"log_end", replica.log_end.value()}});
     }
   }
-  for (const HealthProblem& problem : quorum.problems) {
-    status["problems"].push_back(Json{{"kind", problem.kind},
-                                      {"message", ReadableText(problem.message)},
-                                      {"remedy", problem.remedy},
-                                      {"severity", std::string(ToString(problem.severity))}});
+  return WithProblems(std::move(status), quorum.problems);
+}
+
+std::string PageData(const QuorumHost& subject, const std::string& cluster_name) {
+  const HostDescription host = subject.Describe();
+  PageJson status{{"cluster", cluster_name},     {"member", host.id.value()},
+                  {"level", host.level},         {"groups", host.groups},
+                  {"open", host.open},           {"leaders", host.leaders},
+                  {"asleep", host.asleep},       {"memory_bytes", host.memory_bytes},
+                  {"log_bytes", host.log_bytes}, {"log_disk_bytes", host.log_disk_bytes},
+                  {"peers", PageJson::array()}};
+  for (const PeerHostStatus& peer : host.peers) {
+    status["peers"].push_back(PageJson{{"id", peer.id.value()},
+                                       {"address", peer.endpoint.Address()},
+                                       {"up", peer.up},
+                                       {"draining", peer.draining},
+                                       {"sick", peer.sick},
+                                       {"leaders", peer.leaders}});
   }
-  return status.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return WithProblems(std::move(status), subject.Health().problems);
+}
+
+std::vector<HealthProblem> ProblemsFor(const QuorumNode& node, Blocks /*probe*/) { return node.Describe().problems; }
+
+// No group ends a host's liveness, so that probe needn't wait for thousands of them.
+std::vector<HealthProblem> ProblemsFor(const QuorumHost& host, Blocks probe) {
+  return probe == Blocks::kLiveness ? host.Describe().problems : host.Health().problems;
 }
 
 // Describe waits for neither the disk nor the state machine. If it hangs all the same, the member does nothing at all,
 // and a probe that times out is right.
-http::Response RouteForMember(const QuorumNode& node, const std::string& cluster_name, const std::string& path) {
+template <typename NodeOrHost>
+http::Response RouteForMember(const NodeOrHost& node, const std::string& cluster_name, const std::string& path) {
   const auto probe = [&node](Blocks which) {
-    const std::string causes = WhatBlocks(node.Describe().problems, which);
+    const std::string causes = WhatBlocks(ProblemsFor(node, which), which);
     return http::HealthResponse(causes.empty() ? absl::OkStatus() : absl::UnavailableError(causes));
   };
   if (path == "/health/live") return probe(Blocks::kLiveness);
@@ -68,7 +104,7 @@ http::Response RouteForMember(const QuorumNode& node, const std::string& cluster
   if (path == "/metrics") return http::MetricsResponse(node.CollectMetrics());
   if (path == "/") return {.content_type = "text/html; charset=utf-8", .body = kMemberPage};
   if (path != "/status.json") return http::UnknownPathResponse();
-  return {.content_type = "application/json", .body = MemberJson(node.Describe(), cluster_name)};
+  return {.content_type = "application/json", .body = PageData(node, cluster_name)};
 }
 
 struct MemberStatusServer final : MemberService {
@@ -86,8 +122,8 @@ MemberService::Factory StatusServer(std::string address, std::optional<TlsOption
     if (const absl::Status bad = bind.ok() && tls != nullptr ? tls->CheckServer() : bind.status(); !bad.ok()) {
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("StatusServer: ", bad.message()));
     }
-    const auto route = [node = parts.node, name = parts.cluster_name](const http::Request& request) {
-      return RouteForMember(*node, name, request.path);
+    const auto route = [node = parts.node, host = parts.host, name = parts.cluster_name](const http::Request& request) {
+      return host != nullptr ? RouteForMember(*host, name, request.path) : RouteForMember(*node, name, request.path);
     };
     absl::StatusOr<std::unique_ptr<http::Listener>> listener =
         http::Listener::Start({.bind = *bind, .tls = tls, .log_sink = parts.log_sink}, route, parts.executors);

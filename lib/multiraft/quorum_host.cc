@@ -2,6 +2,7 @@
 #include "quorate/quorum_host.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -15,9 +16,12 @@
 #include "base/thread_pool.h"
 #include "base/threads.h"
 #include "multiraft/host.h"
+#include "multiraft/queued_log_sink.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/guarded.h"
+#include "service/certificate_watch.h"
+#include "service/member_security.h"
 #include "service/safe_start.h"
 
 namespace quorate {
@@ -50,7 +54,8 @@ class HostThreads final : public ExecutorFactory {
     if (name == "quorate-timer" || name == "quorate-host" || name == "quorate-send") return raft_->MakeSerial(name);
     // "quorate-relief" fails overdue calls, so it must not wait for a thread behind the state machines that are stuck.
     if (name == "quorate-apply" || name == "quorate-watch") return apply_->MakeSerial(name);
-    const bool is_own = name == "quorate-log" || name == "quorate-prepare" || name == "quorate-beat";
+    const bool is_own =
+        name == "quorate-log" || name == "quorate-prepare" || name == "quorate-beat" || name == "quorate-receive";
     return (is_own ? own_ : disk_.get())->MakeSerial(name);
   }
 
@@ -102,8 +107,18 @@ absl::Status CheckHostOptions(const QuorumHostOptions& options, Host::Parts* par
   if (options.apply_threads < 1 || options.apply_threads > 256) {
     problems.push_back(absl::StrCat("apply_threads is ", options.apply_threads, ", allowed are 1 to 256"));
   }
+  if (options.receive_threads < 1 || options.receive_threads > 64) {
+    problems.push_back(absl::StrCat("receive_threads is ", options.receive_threads, ", allowed are 1 to 64"));
+  }
   if (options.memory_bytes < (16u << 20) || options.memory_bytes > (size_t{1} << 40)) {
     problems.push_back(absl::StrCat("memory_bytes is ", options.memory_bytes, ", allowed are 16 MiB to 1 TiB"));
+  }
+  if (options.snapshots_max < 1 || options.snapshots_max > 256) {
+    problems.push_back(absl::StrCat("snapshots_max is ", options.snapshots_max, ", allowed are 1 to 256"));
+  }
+  if (const uint64_t rate = options.snapshot_bytes_per_second;
+      rate != 0 && (rate < (32u << 10) || rate > (uint64_t{1} << 40))) {
+    problems.push_back(absl::StrCat("snapshot_bytes_per_second is ", rate, ", allowed are 0, and 32 KiB to 1 TiB"));
   }
   if (options.host_timeout < absl::Milliseconds(50) || options.host_timeout > absl::Hours(1)) {
     problems.push_back(
@@ -119,17 +134,44 @@ absl::Status CheckHostOptions(const QuorumHostOptions& options, Host::Parts* par
   return absl::OkStatus();
 }
 
+using LogQueues = std::map<const LogSink*, std::shared_ptr<QueuedLogSink>>;
+
+// Puts each of the application's sinks behind one queue.
+LogQueues QueueLogs(QuorumHostOptions* options) {
+  LogQueues queues;
+  for (std::shared_ptr<LogSink>* sink : {&options->log_sink, &options->storage.log_sink, &options->listener.log_sink}) {
+    if (*sink == nullptr) continue;
+    std::shared_ptr<QueuedLogSink>& queue = queues[sink->get()];
+    if (queue == nullptr) queue = std::make_shared<QueuedLogSink>(*sink);
+    *sink = queue;
+  }
+  return queues;
+}
+
 class ThreadedHost final : public QuorumHost {
  public:
-  ThreadedHost(std::shared_ptr<Host> host, TcpListener* listener) : host_(std::move(host)), listener_(listener) {}
+  ThreadedHost(std::shared_ptr<Host> host, TcpListener* listener, LogQueues logs)
+      : host_(std::move(host)), listener_(listener), logs_(std::move(logs)) {}
 
   ~ThreadedHost() override {
+    StopServices();
     if (calling_ != host_.get()) {
       Close(*host_, *listener_).IgnoreError();
       return;
     }
     host_->catalog().StopWatching();
     DestroyElsewhere([host = host_, listener = listener_] { Close(*host, *listener).IgnoreError(); });
+  }
+
+  // `dialled` is the name at which other hosts reach this one, or empty if there are none.
+  absl::Status StartServices(MemberService::Parts parts, const MemberService::Factory& http,
+                             const std::string& dialled) {
+    parts.host = this;
+    absl::Status status;
+    if (parts.tls.has_value()) status = Keep(service::WatchCertificate(parts, dialled));
+    if (!status.ok() || http == nullptr) return status;
+    return quorum::Guarded(
+        "the option http failed", [&] { return Keep(http(parts)); }, Reason::kInvalidArgument);
   }
 
   absl::Status CreateGroups(absl::Span<const ClusterId> groups, std::vector<Voter> voters,
@@ -176,15 +218,22 @@ class ThreadedHost final : public QuorumHost {
 
   [[nodiscard]] HostDescription Describe() const override { return host_->Describe(); }
   [[nodiscard]] uint16_t port() const override { return listener_->port(); }
+  [[nodiscard]] HostHealth Health() const override { return host_->survey().Health(Describe()); }
+  [[nodiscard]] Metrics CollectMetrics() const override { return host_->survey().CollectMetrics(Describe()); }
+  void RaiseHealthProblem(const HealthProblem& problem) override { host_->problems().Raise(problem); }
+  void ClearHealthProblem(absl::string_view kind) override { host_->problems().Clear(kind); }
 
   absl::Status Shutdown(absl::Duration deadline) override {
     if (calling_ == host_.get()) {
       return MakeError(Reason::kRefused, Outcome::kNotApplied,
                        "Shutdown was called by a callback of the host, and would wait for that to return");
     }
+    host_->survey().NoteStopping();
     absl::Status status =
         deadline > absl::ZeroDuration() ? DrainFor(deadline, /*needs_successor=*/true) : absl::OkStatus();
     status.Update(Close(*host_, *listener_));
+    StopServices();
+    for (const auto& [sink, queue] : logs_) queue->Flush();
     return status;
   }
 
@@ -206,6 +255,19 @@ class ThreadedHost final : public QuorumHost {
     listener.Stop(absl::ZeroDuration());
     host.Stop();
     return ReasonOf(flushed) == Reason::kShuttingDown ? absl::OkStatus() : flushed;
+  }
+
+  absl::Status Keep(absl::StatusOr<std::unique_ptr<MemberService>> service) {
+    if (!service.ok() || *service == nullptr) return service.status();
+    const MutexLock lock(services_mutex_);
+    services_.push_back(*std::move(service));
+    return absl::OkStatus();
+  }
+
+  void StopServices() {
+    const MutexLock lock(services_mutex_);
+    for (const std::unique_ptr<MemberService>& service : services_) service->Drain(absl::ZeroDuration());
+    services_.clear();
   }
 
   absl::Status Sync() {
@@ -232,6 +294,9 @@ class ThreadedHost final : public QuorumHost {
   static inline thread_local const Host* calling_ = nullptr;
   const std::shared_ptr<Host> host_;
   TcpListener* const listener_;  // the host keeps it
+  const LogQueues logs_;
+  Mutex services_mutex_;
+  std::vector<std::unique_ptr<MemberService>> services_ QUORATE_GUARDED_BY(services_mutex_);
 };
 
 absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions options) {
@@ -241,6 +306,7 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
   if (status.ok()) status = around->threads.Start(options);
   if (!status.ok()) return status;
 
+  LogQueues logs = QueueLogs(&options);
   if (options.log_sink == nullptr) options.log_sink = NullLogSink();
   FileStorageOptions& storage = options.storage;
   if (storage.log_sink == nullptr) storage.log_sink = options.log_sink;
@@ -250,8 +316,16 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
   TcpListenerOptions port = std::move(options.listener);
   if (port.log_sink == nullptr) port.log_sink = options.log_sink;
   if (options.tls.has_value()) port.tls = std::move(options.tls);
-  service::CompleteBind(std::ranges::find(parts.members, ReplicaKey{options.id}, &Voter::key)->endpoints.front(),
-                        &port.bind);
+  service::ShareKeys(&port);
+  const Endpoint own = std::ranges::find(parts.members, ReplicaKey{options.id}, &Voter::key)->endpoints.front();
+  service::CompleteBind(own, &port.bind);
+  const std::string dialled = parts.members.size() > 1 ? own.host : "";
+  const MemberService::Factory http = std::move(options.http);
+  const MemberService::Parts for_services{
+      .cluster_name = options.cluster_name,
+      .tls = port.tls,
+      .log_sink = options.log_sink,
+      .executors = port.executors == nullptr ? ThreadExecutorFactory() : port.executors};
 
   absl::StatusOr<std::unique_ptr<TcpListener>> made = TcpListener::Create(std::move(port));
   if (!made.ok()) return made.status();
@@ -267,9 +341,10 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
   parts.options = std::move(options);
   absl::StatusOr<std::shared_ptr<Host>> host = Host::Open(std::move(parts));
   if (!host.ok()) return host.status();
-  std::unique_ptr<QuorumHost> threaded = std::make_unique<ThreadedHost>(*std::move(host), listener);
+  auto threaded = std::make_unique<ThreadedHost>(*std::move(host), listener, std::move(logs));
   if (absl::Status started = listener->Start(); !started.ok()) return started;
-  return threaded;
+  if (absl::Status started = threaded->StartServices(for_services, http, dialled); !started.ok()) return started;
+  return std::unique_ptr<QuorumHost>(std::move(threaded));
 }
 
 }  // namespace

@@ -1,13 +1,16 @@
 #include "service/certificate_watch.h"
 
+#include <functional>
 #include <string>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
 #include "net/member_check.h"
 #include "net/tls_context.h"
+#include "quorate/quorum_host.h"
 #include "quorate/system.h"
 
 namespace quorate::service {
@@ -18,12 +21,28 @@ constexpr char kCertificateRefused[] = "certificate_refused";
 constexpr char kCertificateExpiring[] = "certificate_expiring";
 constexpr char kCertificateRemedy[] = "Replace the files; the member loads them within seconds, or says why it can't";
 
+// Empty for an observer or a sole voter, which no other voter dials.
+std::string DialledHost(const QuorumNode& node, const QuorumOptions& options) {
+  std::vector<Voter> voters;
+  for (const ReplicaStatus& voter : node.Describe().voters) voters.push_back({voter.key, voter.endpoints});
+  if (voters.empty()) voters = options.initial_voters;
+  std::vector<Endpoint> own = options.advertised_endpoints;
+  for (const Voter& voter : voters) {
+    if (voter.key.id != options.self.id) continue;
+    if (voters.size() == 1) return "";
+    if (own.empty()) own = voter.endpoints;
+  }
+  return own.empty() || !options.may_vote ? "" : own.front().host;
+}
+
+// `Owner` is QuorumNode or QuorumHost.
+template <typename Owner>
 class CertificateWatch final : public MemberService {
  public:
-  CertificateWatch(const Parts& parts, const QuorumOptions& quorum)
-      : node_(*parts.node),
+  CertificateWatch(const Parts& parts, Owner* owner, std::function<std::string()> dialled_host)
+      : owner_(*owner),
         tls_(net::TlsContext::Of(parts.tls)),
-        options_(quorum),
+        dialled_host_(std::move(dialled_host)),
         authorize_(parts.authorize),
         thread_(parts.executors->MakeSerial("quorate-certs")) {
     Check(thread_.get());
@@ -37,24 +56,10 @@ class CertificateWatch final : public MemberService {
     thread->PostAt(SystemClock()->Now() + kCertificateCheckInterval, [this, thread] { Check(thread); });
   }
 
-  // Empty for an observer or a sole voter, which no other voter dials.
-  [[nodiscard]] std::string DialledHost() const {
-    std::vector<Voter> voters;
-    for (const ReplicaStatus& voter : node_.Describe().voters) voters.push_back({voter.key, voter.endpoints});
-    if (voters.empty()) voters = options_.initial_voters;
-    std::vector<Endpoint> own = options_.advertised_endpoints;
-    for (const Voter& voter : voters) {
-      if (voter.key.id != options_.self.id) continue;
-      if (voters.size() == 1) return "";
-      if (own.empty()) own = voter.endpoints;
-    }
-    return own.empty() || !options_.may_vote ? "" : own.front().host;
-  }
-
   // Judges the files and not the loaded keys, because the next start uses the files.
   void CheckRefusal() {
-    const std::string host = DialledHost();
-    if (host.empty()) return node_.ClearHealthProblem(kCertificateRefused);
+    const std::string host = dialled_host_();
+    if (host.empty()) return owner_.ClearHealthProblem(kCertificateRefused);
     const TlsOptions options = tls_->options();
     net::PeersVerdict verdict = net::JudgeAsPeers(options, /*dials=*/true, host);
     if (verdict.accepted.ok() && !was_accepted_) verdict.accepted = tls_->CheckReload(options);
@@ -69,31 +74,31 @@ class CertificateWatch final : public MemberService {
                                      "', which peers with the same authorize don't let join");
       problem.remedy = "Replace the certificate, or allow kJoin to that principal on every member";
     } else if (verdict.accepted.ok()) {
-      if (verdict.is_trusted) return node_.ClearHealthProblem(kCertificateRefused);
+      if (verdict.is_trusted) return owner_.ClearHealthProblem(kCertificateRefused);
       problem.message =
           "this member's trust store lacks the authority of its own certificate, so peers with the same "
           "trust store refuse it";
       problem.remedy = "Add that authority to the trust store of every member";
     }
-    node_.RaiseHealthProblem(problem);
+    owner_.RaiseHealthProblem(problem);
   }
 
   void CheckExpiry() {
     const absl::Time now = SystemClock()->WallNow();
     for (const net::TlsContext::Expiry& expiry : tls_->Expiries()) {
       if (!net::ExpiresSoon(expiry.not_before, expiry.not_after, now)) continue;
-      return node_.RaiseHealthProblem(
+      return owner_.RaiseHealthProblem(
           {kCertificateExpiring,
            absl::StrCat(expiry.is_trust_store ? "the CA certificate" : "the certificate", " is valid only until ",
                         absl::FormatTime("%Y-%m-%d %H:%M UTC", expiry.not_after, absl::UTCTimeZone())),
            kCertificateRemedy, expiry.not_after <= now ? HealthSeverity::kError : HealthSeverity::kWarning});
     }
-    node_.ClearHealthProblem(kCertificateExpiring);
+    owner_.ClearHealthProblem(kCertificateExpiring);
   }
 
-  QuorumNode& node_;
+  Owner& owner_;
   const std::shared_ptr<net::TlsContext> tls_;
-  const QuorumOptions options_;
+  const std::function<std::string()> dialled_host_;
   const MemberAuthorizer authorize_;
   bool was_accepted_ = false;
   const std::unique_ptr<Executor> thread_;  // last, so that a running check ends before the other fields do
@@ -104,7 +109,17 @@ class CertificateWatch final : public MemberService {
 absl::StatusOr<std::unique_ptr<MemberService>> WatchCertificate(const MemberService::Parts& parts,
                                                                 const QuorumOptions& quorum) {
   try {
-    return std::make_unique<CertificateWatch>(parts, quorum);
+    return std::make_unique<CertificateWatch<QuorumNode>>(
+        parts, parts.node, [node = parts.node, quorum] { return DialledHost(*node, quorum); });
+  } catch (const std::system_error& error) {
+    return NoThreadError(error);
+  }
+}
+
+absl::StatusOr<std::unique_ptr<MemberService>> WatchCertificate(const MemberService::Parts& parts,
+                                                                const std::string& dialled) {
+  try {
+    return std::make_unique<CertificateWatch<QuorumHost>>(parts, parts.host, [dialled] { return dialled; });
   } catch (const std::system_error& error) {
     return NoThreadError(error);
   }

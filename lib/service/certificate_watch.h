@@ -8,6 +8,7 @@
 #define QUORATE_SERVICE_CERTIFICATE_WATCH_H_
 
 #include <memory>
+#include <string>
 
 #include "quorate/member_service.h"
 
@@ -17,6 +18,9 @@ namespace quorate::service {
 // member's address and its peers until the node has read its log.
 absl::StatusOr<std::unique_ptr<MemberService>> WatchCertificate(const MemberService::Parts& parts,
                                                                 const QuorumOptions& quorum);
+// The same for `parts.host`, which its peers dial by the name `dialled`. That is empty if it has no peers.
+absl::StatusOr<std::unique_ptr<MemberService>> WatchCertificate(const MemberService::Parts& parts,
+                                                                const std::string& dialled);
 
 }  // namespace quorate::service
 

@@ -11,8 +11,7 @@ namespace quorate::service {
 absl::Status PrepareSecurity(QuorumMemberOptions* options) {
   std::optional<TlsOptions>& tls = options->listener.tls;
   if (options->tls.has_value()) tls = std::move(options->tls);
-  // All parts share the loaded keys, and so they renew them together.
-  if (tls.has_value()) tls->context = net::TlsContext::Of(tls, options->listener.log_sink);
+  ShareKeys(&options->listener);
   if (options->authorize == nullptr) {
     if (options->authorize_peer == nullptr || (!options->clients.has_value() && options->admin == nullptr)) {
       return absl::OkStatus();
@@ -39,6 +38,10 @@ absl::Status PrepareSecurity(QuorumMemberOptions* options) {
     return also == nullptr ? absl::OkStatus() : also(peer);
   };
   return absl::OkStatus();
+}
+
+void ShareKeys(TcpListenerOptions* port) {
+  if (port->tls.has_value()) port->tls->context = net::TlsContext::Of(port->tls, port->log_sink);
 }
 
 }  // namespace quorate::service

@@ -13,6 +13,10 @@ namespace quorate::service {
 // nothing, and `authorize_peer` includes it.
 absl::Status PrepareSecurity(QuorumMemberOptions* options);
 
+// Loads the keys of `port->tls`, if it is set. All parts with a copy of it then share the keys, and renew them
+// together.
+void ShareKeys(TcpListenerOptions* port);
+
 }  // namespace quorate::service
 
 #endif  // QUORATE_SERVICE_MEMBER_SECURITY_H_

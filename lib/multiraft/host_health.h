@@ -1,0 +1,55 @@
+// File: multiraft/host_health.h
+//
+// A host's problems and metrics. Each group has the problems of a member, and the host sums them up by kind. One group
+// never ends the host's readiness or liveness, because the others still serve. It only holds up a rolling restart.
+//
+// The groups are surveyed only when somebody asks, so that an idle host stays idle.
+//
+// Thread-safe.
+#ifndef QUORATE_MULTIRAFT_HOST_HEALTH_H_
+#define QUORATE_MULTIRAFT_HOST_HEALTH_H_
+
+#include <atomic>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/problem_list.h"
+#include "multiraft/group_catalog.h"
+#include "multiraft/group_port.h"
+#include "quorate/quorum_host.h"
+#include "quorum/engine_context.h"
+
+namespace quorate::multiraft {
+
+class HostSurvey {
+ public:
+  // All pointers outlive the survey.
+  struct Parts {
+    const QuorumHostOptions* options = nullptr;
+    Ports* ports = nullptr;
+    const GroupCatalog* catalog = nullptr;
+    const ProblemList* raised = nullptr;
+  };
+  explicit HostSurvey(Parts parts) : parts_(parts) { parts_.ports->metrics = &metrics_; }
+
+  void NoteStopping() { is_stopping_ = true; }
+  [[nodiscard]] std::vector<HealthProblem> OwnProblems(const HostDescription& host) const;
+  // These two wait for each group's strand.
+  HostHealth Health(const HostDescription& host);
+  Metrics CollectMetrics(const HostDescription& host);
+
+ private:
+  [[nodiscard]] std::vector<HealthProblem> Observe(const HostDescription& host) const;
+  [[nodiscard]] HostHealth SurveyGroups(const HostDescription& host) const;
+
+  const Parts parts_;
+  quorum::QuorumMetrics metrics_;
+  std::atomic<bool> is_stopping_{false};
+  Mutex mutex_;
+  HostHealth surveyed_ QUORATE_GUARDED_BY(mutex_);
+  Instant fresh_until_ QUORATE_GUARDED_BY(mutex_) = {};
+};
+
+}  // namespace quorate::multiraft
+
+#endif  // QUORATE_MULTIRAFT_HOST_HEALTH_H_
