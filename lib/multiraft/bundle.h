@@ -37,6 +37,7 @@ enum class EnvelopeKind : uint8_t {
   kGone = 2,        // the sender's replica of the group isn't open
   kInvitation = 3,  // the addressee is to join the group as an observer
   kAddress = 4,     // where the sender's host listens; of no group
+  kSearch = 16,     // the sender's replica knows no leader, and asks the addressee to announce itself if it leads
 };
 
 struct Envelope {

@@ -126,7 +126,9 @@ void GroupCatalog::Create(absl::Span<const ClusterId> groups, const Definition& 
     size_t count = live_groups_;
     for (const ClusterId& group : groups) {
       const std::optional<Definition> old = DefinitionIn(change, group);
-      refusal.Update(CheckCreation(group, old, definition));
+      // The application may have deleted a replica because its generation was too high. Only it can say so.
+      const bool rejoins = definition.origin == Origin::kObserver && !IsLive(old);
+      refusal.Update(CheckCreation(group, rejoins ? std::nullopt : old, definition));
       if (!IsLive(old)) ++count;
     }
     if (count > kGroupsPerHostMax) {

@@ -70,8 +70,9 @@ absl::StatusOr<std::optional<VoterChange>> GroupMoves::NextChange(const Move& mo
       if (!address.has_value()) return waits(Reason::kUnreachable, "host ", move.to.value(), " has never connected");
       if (observer == nullptr || observer->last_fetch < began) {
         return waits(Reason::kNotCaughtUp, "host ", move.to.value(),
-                     " doesn't fetch the group; does it run a release that knows the group's level, and open the "
-                     "groups that WatchGroups reports?");
+                     " doesn't fetch the group; does it run a release that knows the group's level, open and delete "
+                     "groups as WatchGroups says, and have no replica or tombstone of another history or a higher "
+                     "generation?");
       }
       if (voter != nullptr) return VoterChange{VoterChange::Kind::kRemove, {voter->key}};
       // An automatic change is refused for a replica that was removed, which its host is about to delete.

@@ -39,6 +39,7 @@ class AnyMember final : private PeerLinks::SideHandler {
   void SetHistory(HistoryId history) { link_.SetHistory(history); }
   void FailAll(const absl::Status& why);
   [[nodiscard]] bool has_writes() const { return !writes_.empty(); }
+  [[nodiscard]] size_t write_bytes() const { return writes_.bytes(); }
   [[nodiscard]] Instant NextDeadline() const { return std::min(caller_.NextDeadline(), writes_.NextDeadline()); }
 
  private:

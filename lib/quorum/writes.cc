@@ -71,7 +71,7 @@ absl::Status Writes::Admit(const Proposal& proposal, size_t* bytes) const {
   if (absl::Status fits = CheckProposal(proposal.records, bytes); !fits.ok()) return fits;
   const uint64_t window = writes_.empty() ? 0 : next_sequence_ - writes_.begin()->first;
   if (window < limits::kSessionWindowMax && bytes_ + *bytes <= context_.options.pending_bytes_max)
-    return absl::OkStatus();
+    return context_.tenancy == nullptr ? absl::OkStatus() : context_.tenancy->AdmitProposal(*bytes, bytes_);
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                    absl::StrCat("the queue of writes is full: ", bytes_, " bytes wait, and ", window,
                                 " writes began since the oldest (limits: pending_bytes_max = ",

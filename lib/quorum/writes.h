@@ -32,6 +32,7 @@ class Writes {
   // Call it after LeaderCaller::FailAll.
   void FailCommitted(const absl::Status& why);
   [[nodiscard]] bool empty() const { return writes_.empty(); }
+  [[nodiscard]] size_t bytes() const { return bytes_; }
   [[nodiscard]] Instant NextDeadline() const {
     return deadlines_.empty() ? Instant::Infinite() : deadlines_.begin()->first;
   }

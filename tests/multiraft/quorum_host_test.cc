@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "absl/strings/match.h"
+#include "base/problem_list.h"
 #include "multiraft/register.h"
 #include "quorate/blocking.h"
 #include "quorate/status.h"
@@ -83,7 +84,7 @@ class Application {
   std::unique_ptr<QuorumHost> host;  // destroyed before the nodes
 };
 
-// Hosts 1 to 3 found the groups. Only host 4 lists host 4.
+// Hosts 1 to 3 found the groups. A later host lists itself and those before it.
 class Hosts {
  public:
   explicit Hosts(int groups, Application::Settings settings = {}) : settings_(std::move(settings)) {
@@ -93,9 +94,12 @@ class Hosts {
 
   std::string Members(int count = 3) const {
     std::string members;
-    for (int id = 1; id <= count; ++id) absl::StrAppend(&members, id, "@127.0.0.1:", ports_[id - 1], " ");
+    for (int id = 1; id <= count; ++id) {
+      if (ports_[id - 1] != 0) absl::StrAppend(&members, id, "@127.0.0.1:", ports_[id - 1], " ");
+    }
     return members;
   }
+  void PassAddress(int from, int to) { ports_[to - 1] = std::exchange(ports_[from - 1], 0); }
   std::string PathOf(int id) const { return directory_ / absl::StrCat(id); }
   void Start(int id) { Start(id, settings_); }
   void Start(int id, Application::Settings settings) {
@@ -148,7 +152,7 @@ class Hosts {
 
  private:
   const Application::Settings settings_;
-  const std::vector<int> ports_ = testing::FreePorts(4);
+  std::vector<int> ports_ = testing::FreePorts(4);
   const testing::TempDir directory_;
 
  public:
@@ -157,7 +161,7 @@ class Hosts {
 
 TEST_CASE("Hosts spread their leaders, let idle groups sleep, and need no descriptor per group", "[multiraft]") {
   constexpr int kGroups = 150;
-  Hosts hosts(1);
+  Hosts hosts(1, {.host = {.receive_threads = 3}});
   hosts.Write(0, "a");
   const size_t descriptors = CountIn("/proc/self/fd");
   hosts.Create(1, kGroups);
@@ -193,6 +197,21 @@ TEST_CASE("A group takes writes on every host", "[multiraft]") {
     REQUIRE(written.status() == absl::OkStatus());
     CHECK(replica->node->Describe().applied_end > written->base_offset);
   }
+}
+
+TEST_CASE("A sleeping follower's write outlasts the leader's host", "[multiraft][identity]") {
+  Hosts hosts(1);
+  const int leader = hosts.Write(0, "a");
+  const int follower = leader % 3 + 1;
+  for (const int id : {1, 2, 3})
+    REQUIRE(Soon([&] { return hosts.Has(id, 0, "a") && hosts.host(id).Describe().asleep == 1; }));
+  const auto replica = hosts.running[follower]->Find(Shard(0));
+  const auto written = Await<absl::StatusOr<Proposed>>([&](auto done) {
+    replica->node->Write({.records = {"cas a b"}, .timeout = absl::Seconds(60)}, std::move(done));
+    hosts.running.erase(leader);
+  });
+  REQUIRE(written.status() == absl::OkStatus());
+  CHECK(written->results.at(0) == "1");
 }
 
 TEST_CASE("Groups keep a held level, and rise once the hold ends and every host has connected", "[multiraft]") {
@@ -278,6 +297,100 @@ TEST_CASE("A group moves to a new host and back, is deleted, and is created agai
   CHECK(ReasonOf(hosts.host(1).CreateGroup(Shard(0), *ParseMembers(hosts.Members()))) == Reason::kRefused);
   hosts.Create(0, 1, /*generation=*/1);
   CHECK(Soon([&] { return hosts.Has(1, 0, "") && hosts.Has(2, 0, "") && hosts.Has(3, 0, ""); }));
+}
+
+TEST_CASE("A new host at a dead host's address gets its groups", "[multiraft][identity]") {
+  Hosts hosts(1);
+  hosts.Write(0, "a");
+  hosts.running.erase(3);
+  hosts.PassAddress(3, 4);
+  hosts.Start(4);
+  hosts.Move(0, NodeId(3), NodeId(4));
+  REQUIRE(Soon([&] { return hosts.Has(4, 0, "a"); }));
+  hosts.running.erase(1);
+  hosts.Write(0, "b");
+}
+
+TEST_CASE("M-190: a replica whose voters have all left is removed, and bars no move", "[multiraft][identity]") {
+  Hosts hosts(1);
+  hosts.Write(0, "a");
+  REQUIRE(Soon([&] { return hosts.Has(3, 0, "a"); }));
+  hosts.running.erase(3);
+  hosts.Start(4);
+  hosts.Move(0, NodeId(3), NodeId(4));
+  for (const int id : {1, 2}) hosts.Move(0, NodeId(id), kNoNode);
+  REQUIRE(Soon([&] { return hosts.host(1).Groups().empty() && hosts.host(2).Groups().empty(); }));
+  hosts.Write(0, "b");
+  hosts.Start(3);
+  SECTION("by itself") {
+    CHECK(Soon([&] { return hosts.host(3).Groups().empty(); }));
+  }
+  SECTION("by a move") {
+    hosts.Move(0, kNoNode, NodeId(3));
+    CHECK(Soon([&] { return hosts.Has(3, 0, "b"); }));
+  }
+}
+
+TEST_CASE("A generation that was too high bars no host for good", "[multiraft][identity]") {
+  Hosts hosts(1);
+  hosts.Write(0, "a");
+  hosts.Start(4);
+  REQUIRE(hosts.host(4).CreateGroup(Shard(0), {}, /*generation=*/7).ok());
+  REQUIRE(Soon([&] { return hosts.running[4]->Find(Shard(0)) != nullptr; }));
+  REQUIRE(hosts.running[4]->Delete(Shard(0)).ok());
+  REQUIRE(hosts.host(4).CreateGroup(Shard(0), {}).ok());
+  hosts.Move(0, NodeId(1), NodeId(4));
+  CHECK(Soon([&] { return hosts.Has(4, 0, "a"); }));
+}
+
+TEST_CASE("Writes that wait for a leader count against the host's memory", "[multiraft][identity]") {
+  constexpr int kGroups = 12;
+  std::atomic<int> refused{0};
+  Hosts hosts(kGroups, {.host = {.memory_bytes = 16u << 20}});
+  for (int group = 0; group < kGroups; ++group) hosts.Write(group, "a");
+  hosts.running.clear();
+  hosts.Start(1);
+  for (int group = 0; group < kGroups; ++group) {
+    REQUIRE(Soon([&] { return hosts.running[1]->Find(Shard(group)) != nullptr; }));
+    hosts.running[1]
+        ->Find(Shard(group))
+        ->node->Write({.records = {std::string(2u << 20, 'x')}, .timeout = absl::Minutes(2)},
+                      [&](const absl::StatusOr<Proposed>& result) {
+                        refused += ReasonOf(result.status()) == Reason::kOverloaded ? 1 : 0;
+                      });
+  }
+  CHECK(Soon([&] { return refused > 0; }));
+}
+
+TEST_CASE("A host reports the groups that lack a voter, and stays ready while most serve", "[multiraft][health]") {
+  Hosts hosts(3);
+  const auto passes = [&](int id, Blocks probe) { return WhatBlocks(hosts.host(id).Health().problems, probe).empty(); };
+  const auto all_in_sync = [&] {
+    return std::ranges::all_of(hosts.running, [&](const auto& each) { return passes(each.first, Blocks::kNextStop); });
+  };
+  const auto groups_with = [&](int id, const char* kind) { return hosts.host(id).Health().groups[kind]; };
+  const std::vector<ClusterId> first{Shard(0)};
+  REQUIRE(Soon([&] { return all_in_sync() && hosts.running[3]->Find(Shard(0)) != nullptr; }));
+
+  hosts.running[3]->Close(Shard(0));
+  CHECK(Soon([&] { return groups_with(3, "not_open") == first; }));
+  CHECK(Soon(
+      [&] { return groups_with(1, "voter_unreachable") == first || groups_with(2, "voter_unreachable") == first; }));
+  CHECK(Soon([&] { return passes(3, Blocks::kReadiness) && !passes(3, Blocks::kNextStop); }));
+  REQUIRE(hosts.running[3]->Delete(Shard(0)).ok());
+  hosts.Move(0, NodeId(3), kNoNode);
+  CHECK(Soon([&] { return groups_with(1, "too_few_voters") == first; }));
+  hosts.Move(0, kNoNode, NodeId(3));
+  CHECK(Soon(all_in_sync));
+
+  hosts.running.erase(3);
+  CHECK(Soon([&] { return groups_with(1, "voter_unreachable").size() == 3 && passes(1, Blocks::kReadiness); }));
+  hosts.running.erase(2);
+  CHECK(Soon([&] { return groups_with(1, "no_leader").size() == 3 && !passes(1, Blocks::kReadiness); }));
+  CHECK(passes(1, Blocks::kLiveness));
+  std::filesystem::remove_all(hosts.PathOf(3));
+  for (const int id : {2, 3}) hosts.Start(id);
+  CHECK(Soon([&] { return hosts.host(3).Groups().size() == 3 && all_in_sync(); }));
 }
 
 TEST_CASE("A group that has lost its majority is recovered on one host, and grows again", "[multiraft]") {

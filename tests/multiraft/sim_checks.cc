@@ -35,25 +35,15 @@ void AwaitEach(World& world, absl::string_view what, absl::Duration limit, absl:
   if (!world.RunUntil(all_hold, limit)) world.Fail(absl::StrCat("group ", group, " ", what, world.Report(group)));
 }
 
-void WriteToEach(World& world) {
-  enum class State { kIdle, kWriting, kWritten };
-  const auto states = std::make_shared<std::vector<State>>(world.groups.size(), State::kIdle);
-  AwaitEach(world, "takes no write", kRecovery, [&](int group) {
-    if ((*states)[group] != State::kIdle) return (*states)[group] == State::kWritten;
-    (*states)[group] = State::kWriting;
-    world.Write(group, [states, group](bool ok) { (*states)[group] = ok ? State::kWritten : State::kIdle; });
-    return false;
-  });
-}
-
-// An interrupted move leaves an observer, and a replica may have missed its own removal. The operator deletes them.
+// An interrupted move leaves an observer, which the operator deletes. A former voter must learn of its removal (M-190).
 void DeleteStrays(World& world) {
   for (int group = 0; group < world.group_count(); ++group) {
     const std::optional<View> leader = world.LeaderOf(group);
     if (!leader.has_value() || !world.IsHealthy(group)) continue;
     for (int host = 0; host < world.host_count(); ++host) {
       const auto is_here = [host](const ReplicaStatus& voter) { return voter.key.id == NodeId(host); };
-      if (world.NodeOf(host, group) != nullptr && std::ranges::none_of(leader->description.voters, is_here)) {
+      const QuorumNode* const node = world.NodeOf(host, group);
+      if (node != nullptr && !node->Describe().is_voter && std::ranges::none_of(leader->description.voters, is_here)) {
         world.Delete(host, group);
       }
     }
@@ -99,6 +89,8 @@ void CheckIdle(World& world) {
     if (!world.RunUntil(is_small, absl::Seconds(5))) {  // a pass of the cleaner may be under way
       world.Fail(absl::StrCat("host ", host, " uses ", own.log_disk_bytes, " bytes of disk for ", own.log_bytes));
     }
+    const std::string alarm = WhatBlocks(world.hosts[host].host->survey().Health(own).problems, Blocks::kNextStop);
+    if (!alarm.empty()) world.Fail(absl::StrCat("idle host ", host, " isn't in sync: ", alarm));
     if (own.memory_bytes > 0) world.Fail(absl::StrCat("idle host ", host, " holds ", own.memory_bytes, " bytes"));
   }
 }
@@ -127,6 +119,25 @@ void CheckHistories(World& world) {
 }
 
 }  // namespace
+
+void WriteToEach(World& world) {
+  enum class State { kIdle, kWriting, kWritten };
+  const auto states = std::make_shared<std::vector<State>>(world.groups.size(), State::kIdle);
+  AwaitEach(world, "takes no write", kRecovery, [&](int group) {
+    if ((*states)[group] != State::kIdle) return (*states)[group] == State::kWritten;
+    (*states)[group] = State::kWriting;
+    world.Write(group, [states, group](bool ok) { (*states)[group] = ok ? State::kWritten : State::kIdle; });
+    return false;
+  });
+}
+
+void CheckCure(World& world) {
+  Heal(world);
+  AwaitEach(world, "doesn't recover", kRecovery, [&](int group) { return world.IsHealthy(group); });
+  WriteToEach(world);
+  AwaitEach(world, "doesn't catch up", kRecovery, [&](int group) { return Sleeps(world, group); });
+  if (world.failure.empty()) CheckHistories(world);
+}
 
 void CheckRecovery(World& world) {
   Heal(world);
