@@ -16,6 +16,13 @@ namespace {
 constexpr absl::Duration kBurstGap = absl::Microseconds(30);
 constexpr int64_t kBeatsPerTimeoutMin = 10;
 constexpr absl::Duration kBeatPeriodMax = absl::Milliseconds(100);
+// The slowest link's wait counts up to this multiple of the usual link's. It always counts with this fraction, so that
+// no follower times out behind one large record.
+constexpr int64_t kLagSpread = 8;
+constexpr absl::Duration kPromptWait = absl::Seconds(1);
+constexpr size_t kLeastRoomBytes = 64u << 10;
+constexpr int kReadsPerHost = 16;
+constexpr int kReadsPerSickHost = 4;
 
 }  // namespace
 
@@ -81,11 +88,14 @@ void HostLinks::NoteAddress(NodeId host, const Endpoint& address) {
 
 NodeId HostLinks::HostAt(const Endpoint& address) const {
   const MutexLock lock(mutex_);
+  NodeId found = kNoNode;
   for (const auto& [host, link] : links_) {
-    if (SameAddress(link.address, address) || SameAddress(link.other_address.value_or(link.address), address))
-      return host;
+    // A dead host keeps its address here, although a new one may have taken it.
+    if (link.session == kDown) continue;
+    if (SameAddress(link.address, address)) return host;
+    if (link.other_address.has_value() && SameAddress(*link.other_address, address)) found = host;
   }
-  return kNoNode;
+  return found;
 }
 
 std::optional<Endpoint> HostLinks::AddressOf(NodeId host) const {
@@ -101,6 +111,10 @@ std::vector<PeerHostStatus> HostLinks::Describe() const {
   const MutexLock lock(mutex_);
   for (const auto& [host, link] : links_) {
     peers.push_back({host, link.address, link.session != kDown, link.heard.draining, link.heard.leaders, link.level});
+    if (link.silent_beats >= beats_per_timeout_) continue;
+    peers.back().sick = link.pulse.vitals.is_sick();
+    peers.back().recovering = link.pulse.vitals.condition == Condition::kRecovering;
+    peers.back().oldest_work = link.pulse.vitals.oldest_work;
   }
   return peers;
 }
@@ -116,7 +130,10 @@ absl::Status HostLinks::OnPeerIntroduced(const ReplicaKey& peer, int16_t quorate
 int16_t HostLinks::LevelOfAll() const {
   int16_t level = kQuorumLevelMax;
   const MutexLock lock(mutex_);
-  for (const auto& [host, link] : links_) level = std::min(level, link.level);
+  for (const auto& [host, link] : links_) {
+    // A host that no list and no group names any more, and that is down, has been retired.
+    if (link.holds > 0 || link.session != kDown) level = std::min(level, link.level);
+  }
   return level;
 }
 
@@ -138,10 +155,13 @@ bool HostLinks::BeginSession(Link& link) {
 bool HostLinks::Judge(NodeId host, Link& link) {
   const bool hears = link.silent_beats < beats_per_timeout_;
   const bool is_heard = link.heard.hears == parts_.identity.incarnation;
-  const bool is_up = is_running_ && link.connected && hears && is_heard;
+  const bool withdraws = vitals_.condition == Condition::kWithdrawn;
+  const bool is_withdrawn = link.pulse.vitals.condition == Condition::kWithdrawn;
+  const bool is_up = is_running_ && link.connected && hears && is_heard && !withdraws && !is_withdrawn;
   if (is_up == (link.session != kDown)) return false;
   if (is_running_) {
-    const char* const cause = !link.connected ? "no connection" : hears ? "it doesn't hear this host" : "it is silent";
+    const char* cause = !link.connected ? "no connection" : hears ? "it doesn't hear this host" : "it is silent";
+    if (withdraws || is_withdrawn) cause = withdraws ? "this host is sick" : "it is sick";
     parts_.log_sink->Write(is_up ? LogLevel::kInfo : LogLevel::kWarning, "multiraft",
                            is_up ? absl::StrCat("event=host_up host=", host.value())
                                  : absl::StrCat("event=host_down host=", host.value(), " cause=\"", cause, "\""));
@@ -171,7 +191,7 @@ void HostLinks::SetConnected(NodeId host, bool connected) {
   if (changed) parts_.receiver->OnSessionChanged();
 }
 
-void HostLinks::Beat(uint32_t leaders, bool draining) {
+void HostLinks::Beat(uint32_t leaders, bool draining, const Vitals& vitals) {
   std::vector<NodeId> hosts;
   bool changed = false;
   {
@@ -179,13 +199,15 @@ void HostLinks::Beat(uint32_t leaders, bool draining) {
     if (!is_running_) return;
     leaders_ = leaders;
     draining_ = draining;
+    vitals_ = vitals;
     const bool is_listening = deliveries_ended_ >= std::exchange(begun_at_beat_, deliveries_begun_.load());
     for (auto at = links_.begin(); at != links_.end();) {
       auto& [host, link] = *at;
       if (is_listening) link.silent_beats = std::min(link.silent_beats + 1, kBeatsUntilForgotten);
       changed |= Judge(host, link);
-      // Losses are announced once per heartbeat, because each makes all groups repeat themselves.
-      if (link.has_lost && link.session != kDown) changed |= BeginSession(link);
+      // Losses are announced once per heartbeat, because each makes all groups repeat themselves. That needs room.
+      const bool has_room = link.queue.waiting_bytes() <= parts_.waiting_bytes_max / 4 * 3;
+      if (link.has_lost && has_room && link.session != kDown) changed |= BeginSession(link);
       if (link.holds == 0 && link.silent_beats == kBeatsUntilForgotten && !link.is_flushing) {
         parts_.transport->ForgetPeer(host);
         at = links_.erase(at);
@@ -199,34 +221,142 @@ void HostLinks::Beat(uint32_t leaders, bool draining) {
         link.queue = {};
         link.queue.Add(PackAddress(own_address_));
       }
-      ++link.timed_beats;
-      if (link.session == kDown || link.heard.received >= link.timed) {
-        link.last_timed_beats = link.session == kDown ? 0 : link.timed_beats;
-        link.timed_beats = 0;
-        link.timed = link.sent + 1;
-      }
+      Measure(link);
+      if (link.duplicate_beats > 0) --link.duplicate_beats;
       link.owes_bundle = link.connected;
       hosts.push_back(host);
       ++at;
     }
   }
-  for (const NodeId host : hosts) Flush(host);
+  SendPulses();
+  for (const NodeId host : hosts) Flush(host, /*once=*/true);
   if (changed) parts_.receiver->OnSessionChanged();
   parts_.receiver->OnSendRoom();
+}
+
+// ---- Pulses ----
+
+void HostLinks::Measure(Link& link) const {
+  const bool is_up = link.session != kDown;
+  if (!is_up || std::max(link.heard.received, link.pulse.received) >= link.timed) link.timed = link.sent + 1;
+  link.wait.Beat(is_up ? link.timed : 0);
+  const absl::Duration period = beat_period();
+  link.arrivals.Beat(period);
+  link.oldest_write.Beat(period, link.pulse.vitals.oldest_write);
+  link.oldest_work.Beat(period, link.pulse.vitals.oldest_work);
+}
+
+absl::Duration HostLinks::WaitOn(const Link& link) const {
+  return (link.wait.beats() + link.held_beats) * beat_period();
+}
+
+void HostLinks::SendPulses() {
+  const bool is_full = parts_.receiver->IsFull();
+  std::vector<Message> pulses;
+  {
+    const MutexLock lock(mutex_);
+    if (!is_running_) return;
+    said_full_ = is_full;
+    const auto rate_of = [](const Link& link) {
+      return link.session == kDown ? 0 : std::max(link.arrivals.rate(), link.pulse.arrival_rate);
+    };
+    uint64_t highest = 0;
+    uint64_t second = 0;
+    for (const auto& [host, link] : links_) {
+      second = std::max(second, std::min(highest, rate_of(link)));
+      highest = std::max(highest, rate_of(link));
+    }
+    for (const auto& [host, link] : links_) {
+      if (!link.connected || link.life.is_zero()) continue;
+      pulses.push_back(WrapPulse(parts_.identity, host, link.life,
+                                 {++pulses_, link.heard.sequence, is_full, vitals_, WaitOn(link), link.arrivals.rate(),
+                                  rate_of(link) == highest ? second : highest}));
+    }
+  }
+  for (Message& pulse : pulses) parts_.transport->Send(std::move(pulse));
+}
+
+void HostLinks::OnPulse(const Message& message, const Pulse& pulse) {
+  RelockableLock lock(mutex_);
+  const NodeId host = message.from.id;
+  const auto found = links_.find(host);
+  if (found == links_.end() || message.request_incarnation != parts_.identity.incarnation) return;
+  Link& link = found->second;
+  if (link.life != message.from_incarnation || pulse.number <= link.pulse.number) return;
+  link.pulse = pulse;
+  // Only a bundle shows that a silent link carries bundles again.
+  if (link.silent_beats < beats_per_timeout_) link.silent_beats = 0;
+  const bool changed = Judge(host, link);
+  link.queue.Acknowledge(pulse.received);
+  const bool has_bundle = link.queue.has_bundle();
+  lock.Unlock();
+  if (has_bundle) parts_.sender->Post([this, host] { Flush(host); });
+  if (changed) parts_.receiver->OnSessionChanged();
+  parts_.receiver->OnSendRoom();
+}
+
+std::vector<Witness> HostLinks::Witnesses() const {
+  std::vector<Witness> witnesses;
+  const MutexLock lock(mutex_);
+  for (const auto& [host, link] : links_) {
+    const Pulse& pulse = link.pulse;
+    if (link.session == kDown || pulse.number == 0) continue;
+    const absl::Duration out = WaitOn(link);
+    witnesses.push_back({{pulse.vitals.condition, link.oldest_write.peak(), link.oldest_work.peak()},
+                         std::max(out, pulse.link_wait),
+                         out >= pulse.link_wait ? pulse.arrival_rate : link.arrivals.rate(),
+                         pulse.rate_elsewhere});
+  }
+  return witnesses;
+}
+
+bool HostLinks::HeedsPulses(NodeId host) const {
+  const MutexLock lock(mutex_);
+  const auto link = links_.find(host);
+  return link != links_.end() && link->second.pulse.number > 0;
+}
+
+// ---- Room ----
+
+// A link that is down has room, so that nothing waits for it.
+HostLinks::Room HostLinks::RoomAt(NodeId host) const {
+  const Room plenty{std::max(kLeastRoomBytes, parts_.waiting_bytes_max / 8 / kReadsPerHost), kReadsPerHost};
+  const MutexLock lock(mutex_);
+  const auto found = links_.find(host);
+  if (found == links_.end() || found->second.session == kDown) return plenty;
+  const Link& link = found->second;
+  if (link.pulse.is_full || link.queue.waiting_bytes() > parts_.waiting_bytes_max / 2 / links_.size()) return {};
+  if (!link.pulse.vitals.is_sick()) return plenty;
+  // A sick host gets what it takes in half a second, so that votes still reach it.
+  const size_t under_way = link.queue.waiting_bytes() + link.queue.unacknowledged_bytes();
+  if (under_way > kLeastRoomBytes + link.pulse.arrival_rate / 2) return {};
+  return {kLeastRoomBytes, kReadsPerSickHost};
+}
+
+void HostLinks::NoteHeld(NodeId host, int64_t beats) {
+  const MutexLock lock(mutex_);
+  if (const auto link = links_.find(host); link != links_.end()) link->second.held_beats = beats;
 }
 
 // ---- Receiving ----
 
 void HostLinks::OnMessage(Message message) {
+  if (const std::optional<Pulse> pulse = PulseIn(message)) return OnPulse(message, *pulse);
   const std::optional<Bundle> bundle = BundleIn(message);
   if (!bundle.has_value()) return;
   ++deliveries_begun_;
   {
     const SendScope sends;
-    if (Accept(*bundle)) Deliver(bundle->from, ByteReader(bundle->envelopes), SessionWith(bundle->from) != kDown);
+    if (Accept(*bundle)) {
+      const auto deliver = [&, is_up = SessionWith(bundle->from) != kDown](ReceiveCrew::Share share) {
+        Deliver(bundle->from, ByteReader(bundle->envelopes), is_up, share);
+      };
+      parts_.crew == nullptr ? deliver({}) : parts_.crew->Run(bundle->envelopes.size(), deliver);
+    }
     SendScope::Defer([this, host = bundle->from] { Flush(host); });
   }
   ++deliveries_ended_;
+  if (parts_.receiver->IsFull() != said_full_) SendPulses();
 }
 
 // M-60. Only a whole bundle brings a link up.
@@ -236,6 +366,7 @@ void HostLinks::OnPeerMessagePart(const PeerMessagePart& part) {
   if (found == links_.end()) return;
   Link& link = found->second;
   if (link.session == kDown || link.life != part.from_incarnation) return;
+  link.arrivals.AddPart(part.bytes);
   if (link.arriving.Grew(parts_.clock->Now(), part.bytes)) link.silent_beats = 0;
 }
 
@@ -253,6 +384,7 @@ bool HostLinks::Accept(const Bundle& bundle) {
   bool changed = false;
   if (std::exchange(link.life, bundle.process) != bundle.process) {
     link.heard = {.sequence = header.sequence - 1, .losses = header.losses};
+    link.pulse = {};
     changed = Judge(host, link);
     link.owes_bundle = true;
   }
@@ -261,6 +393,7 @@ bool HostLinks::Accept(const Bundle& bundle) {
   link.has_lost |= header.sequence != before.sequence + 1;
   link.owes_bundle |= std::exchange(link.silent_beats, 0) >= beats_per_timeout_;
   link.arriving.Ended();
+  link.arrivals.AddWhole(BundleHeader::kBytes + bundle.envelopes.size());
   link.unacknowledged_bytes += BundleHeader::kBytes + bundle.envelopes.size();
   link.owes_bundle |= link.unacknowledged_bytes >= SendQueue::kWindowBytes / 4;
   // A peer with a shorter timeout beats faster, and needs faster responses.
@@ -272,7 +405,7 @@ bool HostLinks::Accept(const Bundle& bundle) {
   }
   const size_t waiting = link.queue.waiting_bytes();
   if (header.hears == parts_.identity.incarnation) link.queue.Acknowledge(header.received);
-  const bool has_room = link.queue.waiting_bytes() < waiting;
+  const bool has_room = link.queue.waiting_bytes() < waiting || link.pulse.vitals.is_sick();
   lock.Unlock();
   if (changed) parts_.receiver->OnSessionChanged();
   if (has_room) parts_.receiver->OnSendRoom();
@@ -282,17 +415,25 @@ bool HostLinks::Accept(const Bundle& bundle) {
 // A restarted host is a rival too, until its former process has fallen silent.
 void HostLinks::NoteRival(NodeId host, Link& link, IncarnationId rival) {
   if (std::exchange(link.rival, rival) != rival) link.rival_bundles = 0;
+  if (link.rival_bundles >= 2 * int64_t{beats_per_timeout_}) link.duplicate_beats = 3 * beats_per_timeout_;
   if (++link.rival_bundles != 2 * int64_t{beats_per_timeout_}) return;
   parts_.log_sink->Write(LogLevel::kError, "multiraft",
                          absl::StrCat("event=duplicate_host host=", host.value(), " kept=", link.address.Address(),
                                       " next=\"stop the other process that has this id\""));
 }
 
-void HostLinks::Deliver(NodeId from, ByteReader envelopes, bool is_up) {
+NodeId HostLinks::FindDuplicate() const {
+  const MutexLock lock(mutex_);
+  const auto found = std::ranges::find_if(links_, [](const auto& each) { return each.second.duplicate_beats > 0; });
+  return found == links_.end() ? kNoNode : found->first;
+}
+
+void HostLinks::Deliver(NodeId from, ByteReader envelopes, bool is_up, ReceiveCrew::Share share) {
   bool has_lost = false;
   while (envelopes.ok() && !envelopes.AtEnd()) {
     absl::string_view contents;
     const std::optional<Envelope> envelope = TakeEnvelope(&envelopes, from, &contents);
+    if (envelope.has_value() && !share.Has(envelope->sender.cluster_id)) continue;
     if (!envelope.has_value() || envelope->kind != EnvelopeKind::kAddress) {
       has_lost |= !envelope.has_value() || !is_up || !parts_.receiver->OnEnvelope(*envelope, contents);
     } else if (const std::optional<Endpoint> address = UnpackAddress(contents)) {
@@ -325,7 +466,7 @@ void HostLinks::Send(NodeId host, Parcel parcel) {
 }
 
 // One thread at a time sends on a link, so that the bundles leave in the order of their numbers.
-void HostLinks::Flush(NodeId host) {
+void HostLinks::Flush(NodeId host, bool once) {
   RelockableLock lock(mutex_);
   const auto found = links_.find(host);
   if (found == links_.end()) return;
@@ -342,6 +483,10 @@ void HostLinks::Flush(NodeId host) {
     parts_.transport->Send(WrapBundle(parts_.identity, host, std::move(bundle)));
     lock.Lock();
     link.sent_at = parts_.clock->Now();
+    if (once && (link.owes_bundle || link.queue.has_bundle())) {
+      parts_.sender->Post([this, host] { Flush(host); });
+      break;
+    }
   }
   link.is_flushing = false;
 }
@@ -353,11 +498,25 @@ size_t HostLinks::waiting_bytes() const {
   return bytes;
 }
 
-int64_t HostLinks::lag() const {
-  int64_t lag = 0;
+size_t HostLinks::prompt_waiting_bytes() const {
+  size_t bytes = 0;
   const MutexLock lock(mutex_);
-  for (const auto& [host, link] : links_) lag = std::max({lag, link.timed_beats, link.last_timed_beats});
-  return lag;
+  for (const auto& [host, link] : links_) {
+    if (link.wait.beats() * beat_period() < kPromptWait) bytes += link.queue.waiting_bytes();
+  }
+  return bytes;
+}
+
+int64_t HostLinks::lag() const {
+  std::vector<int64_t> waits;
+  const MutexLock lock(mutex_);
+  for (const auto& [host, link] : links_) {
+    if (link.session == kDown || link.pulse.vitals.is_sick()) continue;
+    waits.push_back(std::max(link.wait.beats(), link.pulse.link_wait / beat_period()));
+  }
+  std::ranges::sort(waits);
+  if (waits.empty()) return 0;
+  return 1 + std::clamp(kLagSpread * waits[(waits.size() - 1) / 2], waits.back() / kLagSpread, waits.back());
 }
 
 uint64_t HostLinks::messages_sent() const {

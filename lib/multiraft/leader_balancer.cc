@@ -16,9 +16,9 @@ constexpr int kRestingRoundsMax = 32;
 
 }  // namespace
 
-void LeaderBalancer::Round() {
+void LeaderBalancer::Round(absl::Duration oldest_work) {
   if (std::exchange(links_version_, ports_.links->version()) != ports_.links->version()) rest_ = resting_for_ = 0;
-  if (resting_for_-- > 0 || ports_.draining) return;
+  if (resting_for_-- > 0 || ports_.draining || ports_.yields) return;
   std::vector<PeerHostStatus> peers = ports_.links->Describe();
   std::ranges::stable_sort(peers, {}, &PeerHostStatus::leaders);
   std::vector<std::shared_ptr<GroupPort>> groups;
@@ -27,6 +27,7 @@ void LeaderBalancer::Round() {
   for (const PeerHostStatus& peer : peers) {
     const int64_t difference = own - peer.leaders;
     if (!peer.up || peer.draining || difference < 2 || difference <= own / kToleratedPart) continue;
+    if (peer.sick || peer.recovering || Sickness::IsMuchLonger(peer.oldest_work, oldest_work)) continue;
     if (groups.empty()) groups = ports_.All();
     const int64_t goal = own - std::clamp<int64_t>(difference / 3, 1, kTransfersPerRound);
     const int64_t before = own;
@@ -48,7 +49,7 @@ void LeaderBalancer::HandOverAll() {
     bool is_offered = !group->leads();
     for (size_t left = peers.size(); left > 0 && !is_offered; --left) {
       const PeerHostStatus& peer = peers[next_++ % peers.size()];
-      if (peer.up && !peer.draining)
+      if (peer.up && !peer.draining && !peer.sick)
         group->WithEngine([&](quorum::Engine& engine) { is_offered = engine.OfferLeadership(peer.id); });
     }
   }

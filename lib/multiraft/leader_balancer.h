@@ -19,8 +19,9 @@ class LeaderBalancer {
   explicit LeaderBalancer(Ports* ports) : ports_(*ports) {}
 
   // Call it at intervals of several heartbeats, so that the counts show the last round's transfers.
-  void Round();
-  // For a draining host. A group tries that by itself too, but rests long after finding no successor.
+  // `oldest_work` is this host's.
+  void Round(absl::Duration oldest_work);
+  // For a draining or sick host. A group tries that by itself too, but rests long after finding no successor.
   void HandOverAll();
 
  private:

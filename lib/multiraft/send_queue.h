@@ -33,6 +33,7 @@ class SendQueue {
   std::string Take(uint64_t sequence);
   void Acknowledge(uint64_t sequence);
   [[nodiscard]] size_t waiting_bytes() const { return waiting_bytes_; }
+  [[nodiscard]] size_t unacknowledged_bytes() const { return unacknowledged_bytes_; }
 
  private:
   // Small messages may exceed the window up to this, which is well below limits::kPeerSendQueueBytesMax.

@@ -24,7 +24,7 @@ void LogDriver::Store(raft::Effects& effects) {
 
 void LogDriver::ReadForFollowers(const raft::Effects& effects) {
   for (const raft::ReadLog& read : effects.read_log) {
-    context_.ReadForPeer([this, read](Tenancy::Turn turn) { ReadForFollower(read, std::move(turn)); });
+    context_.ReadForPeer(read.peer, [this, read](Tenancy::Turn turn) { ReadForFollower(read, std::move(turn)); });
   }
 }
 
@@ -81,7 +81,7 @@ void LogDriver::AppendToLog(std::vector<Batch> batches, uint64_t generation) {
   // M-14: the Raft core counts these batches as stored only after the log reports that they are durable.
   const Instant began = context_.Now();
   auto done = [this, generation, bytes, began](absl::StatusOr<Offset> durable_end) {
-    context_.metrics.append_duration.Observe(began, context_.Now());
+    context_.Measure([began, now = context_.Now()](QuorumMetrics& each) { each.append_duration.Observe(began, now); });
     const InlineScope scope(context_.applies_inline);
     context_.RunUnlessStopped([this, generation, bytes, durable_end = std::move(durable_end)]() mutable {
       bytes_in_flight_ -= bytes;

@@ -223,7 +223,7 @@ void LogHealer::ServePiece(const Message& message, const RepairRequest& request,
   if (request.position == 0) snapshots_.CheckServed(id);
   const raft::SnapshotTurn turn = context_.core->BookSnapshotPiece(context_.Now(), kRepairBytesMax);
   context_.RunLater(turn.at - context_.Now(), [this, message, request, id, turn] {
-    snapshots_.ReadChunk(id, request.position, turn.bytes_max,
+    snapshots_.ReadChunk(message.from.id, id, request.position, turn.bytes_max,
                          [this, message, request](const absl::StatusOr<raft::SnapshotChunk>& chunk) {
                            context_.RunUnlessStopped([this, message, request, chunk] {
                              Answer(message, {.request = request, .chunk = chunk.value_or(raft::SnapshotChunk())});

@@ -92,6 +92,9 @@ void Leading::SendBeginEpoch(Leader& role) {
     const bool rests = replica.begin_acknowledged && !fetches;
     const absl::Duration period = rests ? state_.timing.BeginEpochPeriod() : state_.timing.Resend();
     if (replica.begin_sent.has_value() && state_.now - *replica.begin_sent < period) continue;
+    // M-172: the first one is still on its way, and thousands of repeats would queue behind it.
+    const bool is_unanswered = replica.begin_sent.has_value() && replica.begin_id != 0 && !replica.begin_acknowledged;
+    if (is_unanswered && state_.config.push_room && state_.config.push_room(voter.id) == 0) continue;
     replica.begin_sent = state_.now;
     if (replica.begin_id == 0) replica.begin_id = state_.outbox.NewRequestId();
     state_.outbox.Ask(voter, replica.begin_id,
@@ -257,18 +260,25 @@ void Leading::PushAll(Leader& role) {
 
 void Leading::PushTo(Leader& role, const ReplicaKey& key, Progress& replica) {
   while (replica.send_position() < state_.log.end_offset()) {
-    const size_t room = std::min(replica.SendRoom(), QUORATE_BUGGIFY("small-push") ? 1 : kPushBytesMax);
+    size_t room = std::min(replica.SendRoom(), QUORATE_BUGGIFY("small-push") ? 1 : kPushBytesMax);
     if (room == 0 || replica.pending_read != 0) break;
+    if (state_.config.push_room) room = std::min(room, state_.config.push_room(key.id));
+    if (room == 0) {
+      role.push_needed = true;  // M-172: the driver comes back when there is room
+      break;
+    }
     std::vector<Batch> batches = state_.log.tail().Read(replica.send_position(), room);
     if (batches.empty()) {
       replica.pending_read = ++state_.last_work_id;
-      state_.effects.read_log.push_back({replica.pending_read, replica.send_position(), room});
+      state_.effects.read_log.push_back({replica.pending_read, replica.send_position(), room, key.id});
       break;
     }
     SendBatches(role, key, replica, std::move(batches));
   }
   const bool committed = replica.told_high_watermark < state_.high_watermark && !role.watermark_pace.waits();
-  const bool news = committed || replica.told_read_round < role.read_round;
+  // M-172: a replica that knows that it lacks committed records needn't hear of each further commit.
+  const bool is_held = state_.config.push_room && replica.told_high_watermark > replica.send_position();
+  const bool news = (committed && !is_held) || replica.told_read_round < role.read_round;
   if (news || replica.owes_answer) SendPush(key, replica, PushMessage(role, replica));
 }
 

@@ -115,9 +115,15 @@ void Sleep::AnnounceEpoch() {
   }
 }
 
+// M-174. A voter that is missing on a living host keeps its leader awake, because a BeginEpoch may bring it back.
+bool Sleep::IsOnDeadHost(NodeId voter) const {
+  return state_.peers.unreachable().contains(voter) && state_.config.is_host_down && state_.config.is_host_down(voter);
+}
+
 bool Sleep::SettleFollowers(Leader& role) {
   const VoterSet& voters = state_.voters_in_force();
   size_t sleeping = state_.is_voter() ? 1 : 0;
+  size_t down = 0;
   for (auto& [key, replica] : role.replicas.replicas()) {
     const bool is_caught_up = replica.durable_end() == state_.log.end_offset() &&
                               replica.told_high_watermark == state_.high_watermark &&
@@ -125,9 +131,10 @@ bool Sleep::SettleFollowers(Leader& role) {
     replica.asleep = replica.may_sleep && is_caught_up && replica.open() && replica.hears() && !replica.fenced() &&
                      voters.Contains(key) && !state_.peers.unreachable().contains(key.id);
     if (replica.asleep) ++sleeping;
+    if (IsOnDeadHost(key.id) && voters.Contains(key)) ++down;
   }
-  return sleeping == voters.size() && !role.change.has_value() && role.relief_at.is_infinite() &&
-         role.snapshot_send_at.is_infinite() && role.watermark_pace.due().is_infinite();
+  return sleeping + down == voters.size() && sleeping > down && !role.change.has_value() &&
+         role.relief_at.is_infinite() && role.snapshot_send_at.is_infinite() && role.watermark_pace.due().is_infinite();
 }
 
 // An observer stays awake, because its leader monitors no link to it.

@@ -48,6 +48,7 @@ class Sleep {
 
  private:
   Progress* VoterOn(NodeId node, Leader& role);
+  bool IsOnDeadHost(NodeId voter) const;
   bool SettleFollowers(Leader& role);
   bool MaySleep(const Follower& role) const;
   void AnnounceEpoch();

@@ -189,7 +189,9 @@ void Snapshots::ReadSnapshots(Leader& role) {
     const uint32_t bytes_max =
         std::min({request.bytes_max, limits::kSnapshotChunkBytesMax, snapshot_budget_.PieceBytesMax()});
     snapshot_budget_.Spend(state_.now, std::min<uint64_t>(bytes_max, info->bytes - request.position));
-    state_.effects.read_snapshot.push_back({++state_.last_work_id, request.snapshot, request.position, bytes_max});
+    state_.effects.read_snapshot.push_back(
+        {++state_.last_work_id, request.snapshot, request.position, bytes_max, next->from.id});
+    state_.effects.read_snapshot.back().bytes_left = info->bytes - request.position;
     role.snapshot_reads.Begin(state_.last_work_id);
   }
 }

@@ -87,12 +87,23 @@ void Cut(World& world, int host, absl::Duration span) {
   world.After(span, [set] { set(false); });
 }
 
+void NarrowLinks(World& world, int host, absl::Duration span) {
+  const auto set = [&world, host, ways = 1 + Pick(world, 3)](int64_t rate) {
+    for (int other = 0; other < world.host_count(); ++other) {
+      if ((ways & 1) != 0) world.network->Narrow(host, other, rate);
+      if ((ways & 2) != 0) world.network->Narrow(other, host, rate);
+    }
+  };
+  set(int64_t{1500} << Pick(world, 5));
+  world.After(span, [set] { set(0); });
+}
+
 void InjectOne(World& world) {
   const int host = Pick(world, world.host_count());
   const int group = Pick(world, world.group_count());
   const absl::Duration span = world.Draw(world.random.Below(3) == 0 ? absl::Seconds(12) : absl::Seconds(2));
   SimHost& sim = world.hosts[host];
-  const int kind = Pick(world, 20);
+  const int kind = Pick(world, 22);
   world.Say(absl::StrCat("fault ", kind, " at host ", host, " or group ", group, " for ", absl::FormatDuration(span)));
   switch (kind) {
     case 0:
@@ -144,6 +155,11 @@ void InjectOne(World& world) {
       return world.After(span, [&sim] {
         if (sim.host != nullptr) sim.host->SetDraining(false);
       });
+    case 19:
+      sim.machine->SlowDisk(absl::Milliseconds(100) + world.Draw(absl::Seconds(1)));
+      return world.After(span, [&sim] { sim.machine->SlowDisk(absl::Milliseconds(2)); });
+    case 20:
+      return NarrowLinks(world, host, span);
     default:
       if (world.Runs(host)) world.StopInOrder(host, span, [] {});
   }

@@ -37,10 +37,10 @@ class SimLog final : public LogSink {
 
 }  // namespace
 
-World::World(uint64_t seed, bool verbose) : random(seed), scheduler(seed), verbose_(verbose) {
+World::World(uint64_t seed, bool verbose, Shape shape) : random(seed), scheduler(seed), verbose_(verbose) {
   const auto one_in = [this](uint64_t n) { return random.Below(n) == 0; };
   const auto permille = [&](uint64_t most) { return static_cast<uint32_t>(one_in(3) ? random.Below(most) : 0); };
-  hosts.resize(3 + random.Below(3));
+  hosts.resize(shape.hosts > 0 ? shape.hosts : 3 + random.Below(3));
   simulator::NetworkConditions conditions;
   conditions.delay = absl::Microseconds(50) + Draw(absl::Milliseconds(2));
   conditions.tail_permille = permille(20);
@@ -66,6 +66,10 @@ World::World(uint64_t seed, bool verbose) : random(seed), scheduler(seed), verbo
   group_options_.snapshots.log_bytes = 1000u << random.Below(6);
   group_options_.scrub_interval = one_in(2) ? absl::Seconds(20) : absl::ZeroDuration();
   if (one_in(3)) group_options_.fetch_credit_bytes = 1024;
+  if (shape.has_usual_groups) {
+    group_options_.fetch_credit_bytes = QuorumOptions().fetch_credit_bytes;
+    group_options_.snapshots.log_bytes *= 100;
+  }
 
   for (int host = 0; host < host_count(); ++host) {
     simulator::Latencies latencies;
@@ -75,7 +79,7 @@ World::World(uint64_t seed, bool verbose) : random(seed), scheduler(seed), verbo
     NewDisk(host);
     After(Draw(kSupervision), [this, host] { Supervise(host); });
   }
-  groups.resize(2 + random.Below(7));
+  groups.resize(shape.groups > 0 ? shape.groups : 2 + random.Below(7));
   for (int group = 0; group < group_count(); ++group) {
     groups[group].id = ClusterId(Uuid(7, 1000 + static_cast<uint64_t>(group)));
     AddStory(group);
@@ -324,12 +328,12 @@ void World::RunClient(int group) {
   });
 }
 
-void World::Write(int group, absl::AnyInvocable<void(bool) &&> done) {
+void World::Write(int group, absl::AnyInvocable<void(bool) &&> done, size_t padding) {
   if (const std::optional<View> leader = LeaderOf(group)) groups[group].leader_hint = leader->host;
-  Call(group, absl::StrCat("write ", ++last_value_), std::move(done));
+  Call(group, absl::StrCat("write ", ++last_value_), std::move(done), padding);
 }
 
-void World::Call(int group, std::string input, absl::AnyInvocable<void(bool) &&> done) {
+void World::Call(int group, std::string input, absl::AnyInvocable<void(bool) &&> done, size_t padding) {
   SimGroup& target = groups[group];
   const auto any_host = [this] { return static_cast<int>(random.Below(hosts.size())); };
   const int host = input == "read" ? any_host() : target.leader_hint;
@@ -360,7 +364,7 @@ void World::Call(int group, std::string input, absl::AnyInvocable<void(bool) &&>
                             [state = replica->second.state.get(), finish = std::move(finish)](
                                 const absl::StatusOr<Offset>& read) mutable { finish(read.status(), state->value); });
   }
-  node.Propose({.records = {absl::StrCat(input, " ", std::string(random.Below(padding_max_), '.'))}},
+  node.Propose({.records = {absl::StrCat(input, " ", std::string(padding + random.Below(padding_max_), '.'))}},
                [finish = std::move(finish)](const absl::StatusOr<Proposed>& done) mutable {
                  finish(done.status(), done.ok() ? done->results.front() : "");
                });

@@ -66,11 +66,18 @@ struct View {
   QuorumDescription description;
 };
 
+// What a run doesn't leave to its seed. A number that is 0 is drawn.
+struct Shape {
+  size_t hosts = 0;
+  size_t groups = 0;
+  bool has_usual_groups = false;  // with the default credit, and fewer snapshots
+};
+
 class World {
  public:
   static constexpr absl::string_view kPath = "/host";
 
-  World(uint64_t seed, bool verbose);
+  World(uint64_t seed, bool verbose, Shape shape = {});
   ~World();
 
   void RunFor(absl::Duration span);
@@ -89,7 +96,7 @@ class World {
   void Delete(int host, int group);
   void AddStory(int group);
   // Writes once, and calls `done` with whether that succeeded.
-  void Write(int group, absl::AnyInvocable<void(bool) &&> done);
+  void Write(int group, absl::AnyInvocable<void(bool) &&> done, size_t padding = 0);
 
   [[nodiscard]] bool Runs(int host) const;
   // The node of the group's present generation; null if there is none.
@@ -120,7 +127,7 @@ class World {
   void CheckVote(int host, int group, uint32_t generation);
   void OnGroupEvent(int host, const GroupEvent& event);
   void RunClient(int group);
-  void Call(int group, std::string input, absl::AnyInvocable<void(bool) &&> done);
+  void Call(int group, std::string input, absl::AnyInvocable<void(bool) &&> done, size_t padding = 0);
 
   const bool verbose_;
   QuorumOptions group_options_;
@@ -134,6 +141,24 @@ class World {
 void RunFaults(World& world, absl::Duration span);
 // Ends all faults, and checks that the groups recover, sleep and wake (sim_checks.cc).
 void CheckRecovery(World& world);
+// A shorter form: the groups recover, take writes, and are linearizable.
+void CheckCure(World& world);
+void WriteToEach(World& world);
+
+enum class Ailment {
+  kHungDisk,
+  kSlowDisk,
+  kNarrowOutbound,
+  kNarrowInbound,
+  kNarrowBothWays,
+  kAllDisksSlow,
+  kLargeRecord,
+  kDeadHost,
+  kCount
+};
+// Instead of RunFaults, in a new world of that shape (sim_sickness.cc).
+Shape ShapeFor(Ailment ailment);
+void RunAilment(World& world, Ailment ailment);
 
 }  // namespace quorate::multiraft::sim
 

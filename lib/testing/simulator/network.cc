@@ -317,7 +317,8 @@ void SimNetwork::Transmit(int from, int to, Message message) {
     return;
   }
   const bool twice = random_.Below(1000) < conditions_.duplicate_permille;
-  const Instant when = conditions_.bytes_per_second > 0 ? Enqueue(from, to, message) : DrawArrival(way);
+  const bool is_narrow = conditions_.bytes_per_second > 0 || way.bytes_per_second > 0;
+  const Instant when = is_narrow ? Enqueue(from, to, message) : DrawArrival(way);
   std::shared_ptr<const Message> original;
   if (twice) original = std::make_shared<Message>(message);
   if (random_.Below(1000) < conditions_.tamper_permille) {
@@ -346,13 +347,16 @@ Instant SimNetwork::Enqueue(int from, int to, const Message& message) {
   Queue& queue = message.IsResponse() ? way.responses : way.requests;
   queue.free_at = std::max({queue.free_at, scheduler_->now(), way.clogged_until});
   const absl::Duration delay = DrawDelay();
+  const int64_t rate = way.bytes_per_second > 0 ? way.bytes_per_second : conditions_.bytes_per_second;
   const auto carry = [&](size_t bytes) {
-    queue.free_at = queue.free_at + absl::Seconds(bytes) / conditions_.bytes_per_second;
+    queue.free_at = queue.free_at + absl::Seconds(bytes) / rate;
     queue.last_arrival = std::max(queue.free_at + delay, queue.last_arrival + absl::Microseconds(1));
     return queue.last_arrival;
   };
   const PeerMessagePart part{message.from.id, message.from_incarnation, message.IsResponse(), kPacketBytes};
   size_t left = WireBytesOf(message);
+  const auto* const bundle = std::get_if<ProbeRequest>(&message.body);
+  if (bundle != nullptr && way.bytes_per_second > 0) left += bundle->repair.size();
   for (; left > kPacketBytes; left -= kPacketBytes) {
     scheduler_->At(carry(kPacketBytes), EventKind::kMessage, to,
                    [this, from, to, part] { DeliverPart(from, to, part); });

@@ -79,6 +79,8 @@ class SimNetwork {
   // `message` reaches `node` now, as if somebody had sent it.
   void Inject(int node, const Message& message);
   void Clog(int from, int to, Instant until) { link(from, to).clogged_until = until; }
+  // NetworkConditions::bytes_per_second for one link, which then also weighs the bundles of hosts; 0 ends that.
+  void Narrow(int from, int to, int64_t bytes_per_second) { link(from, to).bytes_per_second = bytes_per_second; }
   // All connections of a node break, and nothing else.
   void BreakConnections(int node);
   // Whoever connects to the address of one reaches the other (F-N10).
@@ -123,6 +125,7 @@ class SimNetwork {
     Instant last_arrival = Instant::FromNanos(0);
     Queue requests = {};
     Queue responses = {};
+    int64_t bytes_per_second = 0;
   };
 
   Link& link(int from, int to) { return links_[static_cast<size_t>(from) * nodes_ + to]; }

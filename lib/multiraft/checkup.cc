@@ -1,0 +1,66 @@
+#include "multiraft/checkup.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace quorate::multiraft {
+
+Vitals Checkup::Beat(int64_t upkeep_beats) {
+  TimeWrites();
+  TimeApplyThreads();
+  sickness_.Beat({.write = write_wait_.beats() * beat_,
+                  .task = std::max(upkeep_beats, apply_wait_.beats()) * beat_,
+                  .last_write = last_write_beats_ * beat_},
+                 parts_.links->Witnesses(), [this] { return LeadsReplaceably(); });
+  const Vitals& vitals = sickness_.vitals();
+  oldest_work_ms_ = absl::ToInt64Milliseconds(vitals.oldest_work);
+  parts_.ports->overloaded = sickness_.is_overloaded();
+  disk_hangs_ = sickness_.disk_hangs();
+  if (is_sick_.exchange(vitals.is_sick()) != vitals.is_sick()) {
+    vitals.is_sick() ? parts_.problems->Raise(sickness_.Problem()) : parts_.problems->Clear(Sickness::kProblem);
+  }
+  ReportDuplicate();
+  return vitals;
+}
+
+void Checkup::ReportDuplicate() {
+  constexpr char kKind[] = "duplicate_host";
+  const NodeId host = parts_.links->FindDuplicate();
+  if (std::exchange(duplicate_, host) == host) return;
+  if (host == kNoNode) return parts_.problems->Clear(kKind);
+  parts_.problems->Raise({.kind = kKind,
+                          .message = absl::StrCat("two processes claim to be host ", host.value()),
+                          .remedy = "Stop the one that started later.",
+                          .severity = HealthSeverity::kWarning});
+}
+
+void Checkup::TimeWrites() {
+  const uint64_t running = parts_.log->running_write();
+  const uint64_t newest = running != 0 ? running : parts_.log->last_write();
+  const uint64_t begun = newest - std::exchange(timed_write_, newest);
+  // A write has begun and ended between two heartbeats.
+  if (begun > (running != 0 ? 1u : 0u)) last_write_beats_ = 0;
+  write_wait_.Beat(running);
+  last_write_beats_ = std::max(last_write_beats_, write_wait_.beats());
+}
+
+// An empty task queues with the state machines. One that is stuck doesn't delay it, and is left to its own group.
+void Checkup::TimeApplyThreads() {
+  if (is_probing_) return apply_wait_.Beat(probes_);
+  const uint64_t sent = parts_.links->messages_sent();
+  if (std::exchange(messages_sent_, sent) == sent) return apply_wait_.Beat(0);  // an idle host wakes no thread
+  apply_wait_.Beat(++probes_);
+  is_probing_ = true;
+  apply_.Post([this] { is_probing_ = false; });
+}
+
+bool Checkup::LeadsReplaceably() const {
+  return std::ranges::any_of(parts_.ports->All(), [](const std::shared_ptr<GroupPort>& port) {
+    return port->leads() && port->has_two_peers();
+  });
+}
+
+}  // namespace quorate::multiraft

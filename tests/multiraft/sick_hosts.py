@@ -1,0 +1,269 @@
+#!/usr/bin/env python3
+"""Makes one of three real hosts sick under load, and checks that every group takes writes again.
+
+It prints how long the groups took to leave, and their rate beside the sick host and then beside a dead one. Hosts that
+are all slow, and a large record on narrow links, must cause no election.
+"""
+
+import argparse
+import socket
+import sys
+import tempfile
+import threading
+import time
+from collections import namedtuple
+from contextlib import suppress
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "bench/compare/groups"))
+from hosts import IDS, Hosts, Unfinished  # noqa: E402
+
+SICK = 3
+FOREVER_MS = 10**9
+Report = namedtuple("Report", "leaders commits messages elections hosts_down")
+
+
+def spawn(work, *arguments):
+    threading.Thread(target=work, args=arguments, daemon=True).start()
+
+
+class Relay:
+    """Carries one host's connections to another, at `rate` bytes a second in each direction."""
+
+    def __init__(self, port):
+        self.rate = None
+        self.server = socket.create_server(("127.0.0.1", 0))
+        spawn(self.serve, port)
+
+    def serve(self, port):
+        with suppress(OSError):
+            while True:
+                near = self.server.accept()[0]
+                try:
+                    far = socket.create_connection(("127.0.0.1", port))
+                except OSError:
+                    near.close()
+                    continue
+                spawn(self.pump, near, far)
+                spawn(self.pump, far, near)
+
+    def pump(self, source, sink):
+        due = 0.0
+        with suppress(OSError):
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(self.rate // 50 if self.rate else 1 << 18):
+                if self.rate:
+                    due = max(due, time.monotonic() - 0.02) + len(data) / self.rate
+                    time.sleep(max(0, due - time.monotonic()))
+                sink.sendall(data)
+        with suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
+
+
+class Ward:
+    def __init__(self, arguments, directory):
+        self.arguments = arguments
+        self.hosts = Hosts([], directory, arguments.groups)
+        self.relays = []
+
+    def start(self, relayed=(), sink_ms=0):
+        """The links of the hosts in `relayed` can be narrowed."""
+        voters = self.hosts.members
+        self.hosts.program = [self.arguments.program, voters, str(sink_ms)]
+        for id in IDS:
+            members = []
+            for other, member in zip(IDS, voters.split(","), strict=True):
+                port = int(member.split(":")[1])
+                if other != id and (id in relayed or other in relayed):
+                    self.relays.append(Relay(port))
+                    port = self.relays[-1].server.getsockname()[1]
+                members.append(f"{other}@127.0.0.1:{port}")
+            self.hosts.members = ",".join(members)
+            self.hosts.start(id, create=True)
+        self.until("the leaders don't settle", self.is_settled)
+
+    def stop(self):
+        self.hosts.kill_all()
+        for relay in self.relays:
+            relay.server.shutdown(socket.SHUT_RDWR)
+
+    def until(self, failure, condition):
+        began = time.monotonic()
+        while not condition():
+            if time.monotonic() > began + self.arguments.patience:
+                raise Unfinished(f"{failure}: {self.reports()}")
+            time.sleep(0.1)
+        return time.monotonic() - began
+
+    def ask(self, command, answer):
+        return self.hosts.ask(command, answer, time.monotonic() + self.arguments.patience)
+
+    def reports(self):
+        return {id: Report(*numbers) for id, numbers in self.ask("report", "reported").items()}
+
+    def total(self):
+        return Report(*map(sum, zip(*self.reports().values(), strict=True)))
+
+    def is_settled(self):
+        before = self.total().elections
+        time.sleep(1)
+        leaders = [report.leaders for report in self.reports().values()]
+        is_even = max(leaders) - min(leaders) <= max(1, max(leaders) // 16)
+        return sum(leaders) == self.hosts.groups and is_even and self.total().elections == before
+
+    def have_left(self):
+        leaders = {id: report.leaders for id, report in self.reports().items()}
+        return leaders[SICK] == 0 and sum(leaders.values()) == self.hosts.groups
+
+    def tell_all(self, *command):
+        for id in IDS:
+            self.hosts.send(id, *command)
+
+    def narrow(self, rate):
+        for relay in self.relays:
+            relay.rate = rate
+
+    def load(self):
+        self.tell_all("load", self.arguments.callers, 1000)
+        self.await_writes()
+
+    def await_writes(self):
+        written = set()
+
+        def are_all_written():
+            written.update(*self.ask("written", "written").values())
+            return len(written) == self.hosts.groups
+
+        self.ask("written", "written")
+        self.until("some groups take no write", are_all_written)
+
+    def rates(self):
+        """Commits and messages a second."""
+        before, began = self.total(), time.monotonic()
+        time.sleep(self.arguments.seconds)
+        after, took = self.total(), time.monotonic() - began
+        return (after.commits - before.commits) / took, (after.messages - before.messages) / took
+
+    def compare_with_death(self):
+        self.await_writes()
+        commits, messages = self.rates()
+        self.hosts.kill(SICK)
+        self.await_writes()
+        dead_commits, dead_messages = self.rates()
+        return (
+            f"{commits:.0f} commits/s, {commits / max(dead_commits, 1):.0%} of {dead_commits:.0f} beside a dead host; "
+            f"{messages:.0f} and {dead_messages:.0f} messages/s"
+        )
+
+    def await_leaving(self):
+        took = self.until("the groups don't leave", self.have_left)
+        return f"all groups left in {took:.1f} s; {self.compare_with_death()}"
+
+    def check_calm(self, before):
+        after = self.total()
+        if (after.elections, after.hosts_down) != (before.elections, before.hosts_down):
+            raise Unfinished(f"the hosts didn't keep their leaders: {before} became {after}")
+
+
+def one_slow(ward, part, milliseconds):
+    ward.start()
+    ward.load()
+    ward.hosts.send(SICK, part, milliseconds)
+    return ward.await_leaving()
+
+
+def narrow_link(ward):
+    ward.start(relayed=[SICK])
+    ward.load()
+    ward.narrow(20_000)
+    return ward.await_leaving()
+
+
+def blocked_sink(ward):
+    """Another host restarts, so that there is something to log."""
+    ward.start()
+    ward.load()
+    before, _ = ward.rates()
+    ward.hosts.send(SICK, "sink", FOREVER_MS)
+    ward.hosts.kill(1)
+    ward.await_writes()
+    ward.hosts.start(1, create=True)
+    ward.load()
+    ward.until("the leaders don't settle", ward.is_settled)
+    ward.await_writes()
+    return f"the host serves on; {ward.rates()[0]:.0f} commits/s, and {before:.0f} before"
+
+
+def slow_sinks(ward):
+    ward.start(sink_ms=5)
+    ward.tell_all("sink", 0)
+    ward.load()
+    if down := ward.total().hosts_down:
+        raise Unfinished(f"{down} times host_down")
+    return "no host_down while the groups were created"
+
+
+def large_record(ward):
+    ward.start(relayed=IDS)
+    ward.narrow(5_000_000)
+    before = ward.total()
+    ward.hosts.send(SICK, "record", 7 << 20)
+    took = ward.until("the record isn't committed", lambda: ward.total().commits > 0)
+    ward.load()
+    ward.check_calm(before)
+    return f"7 MiB at 40 Mbit/s committed in {took:.1f} s, with no election"
+
+
+def all_slow(ward, part, milliseconds):
+    ward.start()
+    before = ward.total()
+    ward.tell_all(part, milliseconds)
+    ward.tell_all("load", 4 * ward.hosts.groups, 1000)
+    ward.rates()
+    commits, _ = ward.rates()
+    ward.await_writes()
+    ward.check_calm(before)
+    return f"{commits:.0f} commits/s, with no election"
+
+
+WAYS = {
+    "hung_disk": lambda ward: one_slow(ward, "disk", FOREVER_MS),
+    "slow_disk": lambda ward: one_slow(ward, "disk", 800),
+    "slow_apply": lambda ward: one_slow(ward, "apply", 12),  # needs about 1,000 groups to fill the threads
+    "narrow_link": narrow_link,
+    "blocked_sink": blocked_sink,
+    "slow_sinks": slow_sinks,
+    "large_record": large_record,
+    "all_disks_slow": lambda ward: all_slow(ward, "disk", 800),
+    "all_overloaded": lambda ward: all_slow(ward, "disk", 0),
+}
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program", help="tests/multiraft/sick_host")
+    parser.add_argument("--groups", type=int, default=1000)
+    parser.add_argument("--callers", type=int, default=8, help="on each host")
+    parser.add_argument("--seconds", type=float, default=5, help="for measuring a rate")
+    parser.add_argument("--patience", type=float, default=60, help="seconds until a wait fails")
+    parser.add_argument("--ways", nargs="+", choices=WAYS, default=list(WAYS))
+    arguments = parser.parse_args()
+    has_failed = False
+    for way in arguments.ways:
+        with tempfile.TemporaryDirectory() as directory:
+            ward = Ward(arguments, Path(directory))
+            try:
+                print(f"{way}: {WAYS[way](ward)}", flush=True)
+            except Unfinished as cause:
+                has_failed = True
+                print(f"{way} FAILS: {cause}", flush=True)
+                for log in sorted(Path(directory).glob("*.log")):
+                    print(log.name, *log.read_text().splitlines()[:5], sep="\n  ")
+            finally:
+                ward.stop()
+    sys.exit(has_failed)
+
+
+if __name__ == "__main__":
+    main()

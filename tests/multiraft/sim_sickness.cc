@@ -1,0 +1,186 @@
+// A run with one lasting ailment and no other fault, so that it can check how soon and how well the groups cope.
+#include <algorithm>
+#include <memory>
+#include <vector>
+
+#include "multiraft/sim_world.h"
+
+namespace quorate::multiraft::sim {
+namespace {
+
+constexpr absl::Duration kLeaveWithin = absl::Seconds(5);
+constexpr absl::Duration kMeasured = absl::Seconds(4);
+constexpr size_t kLoadBytes = 12'000;
+
+struct SteadyLoad {
+  bool runs = true;
+  std::vector<int64_t> commits;  // by group
+};
+
+void KeepWriting(World& world, int group, const std::shared_ptr<SteadyLoad>& load) {
+  if (!load->runs) return;
+  world.After(absl::Milliseconds(250), [&world, group, load] { KeepWriting(world, group, load); });
+  world.Write(
+      group, [group, load](bool ok) { load->commits[group] += ok ? 1 : 0; }, kLoadBytes);
+}
+
+class Ward {
+ public:
+  explicit Ward(World& world) : world_(world) {}
+
+  void Run(Ailment ailment) {
+    if (!Settle()) return world_.Fail("the groups don't begin");
+    patient_ = world_.LeaderOf(0)->host;
+    if (ailment == Ailment::kDeadHost) return CheckSleepBesideDeadHost();
+    if (ailment == Ailment::kLargeRecord) return CheckLargeRecord();
+    load_->commits.resize(world_.groups.size());
+    for (int group = 0; group < world_.group_count(); ++group) KeepWriting(world_, group, load_);
+    world_.RunFor(world_.Draw(absl::Seconds(1)));
+    ailment == Ailment::kAllDisksSlow ? CheckAllSlow() : CheckOneSick(ailment);
+    load_->runs = false;
+  }
+
+ private:
+  struct Figures {
+    int64_t least_commits = 0;  // of any group
+    uint64_t messages = 0;      // of the healthy hosts
+  };
+
+  bool AllGroups(absl::FunctionRef<bool(int)> holds) const {
+    for (int group = 0; group < world_.group_count(); ++group) {
+      if (!holds(group)) return false;
+    }
+    return true;
+  }
+
+  bool Settle() {
+    world_.clients_run = false;
+    world_.options.balance_leaders = true;
+    world_.options.memory_bytes = 3u << 20;
+    world_.options.log_bytes = QuorumHostOptions().log_bytes;
+    world_.options.storage.segment_bytes = 256u << 10;
+    world_.network->Heal();
+    for (SimHost& sim : world_.hosts) sim.machine->Heal();
+    const auto is_calm = [this] {
+      const int64_t before = Epochs();
+      world_.RunFor(absl::Seconds(2));
+      return Epochs() == before && AllGroups([this](int group) { return world_.IsHealthy(group); });
+    };
+    return world_.RunUntil(is_calm, absl::Seconds(60)) && world_.failure.empty();
+  }
+
+  int64_t Epochs() const {
+    int64_t sum = 0;
+    for (int group = 0; group < world_.group_count(); ++group) {
+      if (const std::optional<View> leader = world_.LeaderOf(group)) sum += leader->description.epoch.value();
+    }
+    return sum;
+  }
+
+  uint64_t HealthyMessages() const {
+    uint64_t sent = 0;
+    for (int host = 0; host < world_.host_count(); ++host) {
+      if (host != patient_) sent += world_.hosts[host].host->Describe().messages_sent;
+    }
+    return sent;
+  }
+
+  Figures Measure(absl::Duration span) {
+    const uint64_t before = HealthyMessages();
+    std::ranges::fill(load_->commits, 0);
+    world_.RunFor(span);
+    return {std::ranges::min(load_->commits), HealthyMessages() - before};
+  }
+
+  void Infect(Ailment ailment) {
+    simulator::Machine& machine = *world_.hosts[patient_].machine;
+    if (ailment == Ailment::kHungDisk) return machine.StallDiskUntil(world_.scheduler.now() + absl::Hours(1));
+    if (ailment == Ailment::kSlowDisk) return machine.SlowDisk(absl::Milliseconds(800) + world_.Draw(absl::Seconds(1)));
+    const auto rate = static_cast<int64_t>(3000 + world_.random.Below(8000));
+    for (int other = 0; other < world_.host_count(); ++other) {
+      if (ailment != Ailment::kNarrowInbound) world_.network->Narrow(patient_, other, rate);
+      if (ailment != Ailment::kNarrowOutbound) world_.network->Narrow(other, patient_, rate);
+    }
+  }
+
+  void CheckOneSick(Ailment ailment) {
+    const Figures healthy = Measure(kMeasured / 2);
+    world_.Say(absl::StrCat("host ", patient_, " gets ailment ", static_cast<int>(ailment)));
+    Infect(ailment);
+    world_.RunFor(kLeaveWithin);
+    const auto has_left = [this](int group) {
+      const std::optional<View> leader = world_.LeaderOf(group);
+      return leader.has_value() && leader->host != patient_;
+    };
+    if (!AllGroups(has_left)) return world_.Fail(absl::StrCat("not all groups have left sick host ", patient_));
+    world_.RunFor(absl::Seconds(2));
+    const Figures beside = Measure(kMeasured);
+    if (beside.least_commits < 2 * healthy.least_commits * 8 / 10) {
+      world_.Fail(
+          absl::StrCat("a group commits ", beside.least_commits, " writes instead of ", 2 * healthy.least_commits));
+    }
+    if (beside.messages > 2 * 2 * healthy.messages) {
+      world_.Fail(
+          absl::StrCat("the healthy hosts send ", beside.messages, " messages instead of ", 2 * healthy.messages));
+    }
+    if (world_.hosts[patient_].host->leaders() > 0) world_.Fail("the sick host leads again");
+    if (ailment == Ailment::kSlowDisk) CheckThatItStillVotes();
+  }
+
+  void CheckThatItStillVotes() {
+    load_->runs = false;
+    const int victim = (patient_ + 1) % world_.host_count();
+    world_.Kill(victim, testing::Survival::kAll, true, absl::InfiniteDuration());
+    WriteToEach(world_);
+    world_.hosts[victim].down_until = Instant();
+  }
+
+  void CheckAllSlow() {
+    const int64_t before = Epochs();
+    const absl::Duration latency = absl::Milliseconds(200) + world_.Draw(absl::Milliseconds(600));
+    for (SimHost& sim : world_.hosts) sim.machine->SlowDisk(latency);
+    if (Measure(3 * kMeasured).least_commits == 0) world_.Fail("a group commits nothing on slow disks");
+    if (Epochs() != before) world_.Fail("hosts that are all slow change their leaders");
+  }
+
+  void CheckLargeRecord() {
+    const int64_t before = Epochs();
+    const auto rate = static_cast<int64_t>(40'000 + world_.random.Below(200'000));
+    for (int from = 0; from < world_.host_count(); ++from) {
+      for (int to = 0; to < world_.host_count(); ++to) world_.network->Narrow(from, to, rate);
+    }
+    const Offset end = world_.LeaderOf(0)->description.log_end;
+    world_.Write(
+        0, [](bool) {}, 600'000);
+    world_.RunFor(absl::Seconds(20));
+    if (Epochs() != before) return world_.Fail("a large record causes elections");
+    if (world_.LeaderOf(0)->description.high_watermark <= end) world_.Fail("a large record isn't committed");
+  }
+
+  void CheckSleepBesideDeadHost() {
+    world_.Kill(patient_, testing::Survival::kAll, world_.random.Below(2) == 0, absl::Seconds(50));
+    world_.RunFor(absl::Seconds(40));
+    const auto sleeps = [this](int group) {
+      const std::optional<View> leader = world_.LeaderOf(group);
+      return leader.has_value() && leader->description.asleep;
+    };
+    if (!AllGroups(sleeps)) world_.Fail("a leader stays awake beside a dead host");
+  }
+
+  World& world_;
+  int patient_ = 0;
+  const std::shared_ptr<SteadyLoad> load_ = std::make_shared<SteadyLoad>();
+};
+
+}  // namespace
+
+// Simulated links don't share a host's capacity, so a narrow one shows only if it carries groups.
+Shape ShapeFor(Ailment ailment) {
+  const bool is_any_size =
+      ailment == Ailment::kHungDisk || ailment == Ailment::kDeadHost || ailment == Ailment::kAllDisksSlow;
+  return {.hosts = is_any_size ? 0u : 3u, .groups = 6, .has_usual_groups = true};
+}
+
+void RunAilment(World& world, Ailment ailment) { Ward(world).Run(ailment); }
+
+}  // namespace quorate::multiraft::sim
