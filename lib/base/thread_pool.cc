@@ -1,6 +1,12 @@
 #include "base/thread_pool.h"
 
+#include <fcntl.h>
+#include <pthread.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <array>
+#include <ctime>
 #include <deque>
 #include <list>
 #include <map>
@@ -9,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "base/threads.h"
 #include "quorate/system.h"
@@ -16,8 +23,28 @@
 namespace quorate {
 namespace {
 
-// A thread counts as blocked if two looks, this far apart, find it in the same turn.
+// A thread counts as blocked if two looks, this far apart, find it asleep in the same turn.
 constexpr absl::Duration kLookInterval = absl::Milliseconds(20);
+constexpr absl::Duration kComputingMax = absl::Seconds(3);
+
+absl::Duration CpuTimeOf(std::thread& thread) {
+  clockid_t clock = 0;
+  timespec time{};
+  if (pthread_getcpuclockid(thread.native_handle(), &clock) == 0) clock_gettime(clock, &time);
+  return absl::DurationFromTimespec(time);
+}
+
+// CPU time can't tell a thread that sleeps from one that waits for a core of a busy machine. False without /proc.
+bool IsRunnable(pid_t thread) {
+  const int file = open(absl::StrCat("/proc/self/task/", thread, "/stat").c_str(), O_RDONLY | O_CLOEXEC);
+  if (file < 0) return false;
+  std::array<char, 64> text{};  // "ID (NAME) STATE ..."
+  const ssize_t size = read(file, text.data(), text.size());
+  close(file);
+  const absl::string_view line(text.data(), static_cast<size_t>(std::max<ssize_t>(size, 0)));
+  const size_t name_end = line.rfind(')');
+  return name_end != absl::string_view::npos && line.substr(name_end, 3) == ") R";
+}
 
 class ThreadPool final : public ExecutorFactory {
  public:
@@ -66,9 +93,15 @@ class ThreadPool final : public ExecutorFactory {
     Task task;
   };
   struct Worker {
-    enum class State : uint8_t { kIdle, kBusy, kSeenBusy, kBlocked };
+    enum class State : uint8_t { kIdle, kBusy, kSeenBusy };
     std::thread thread;
     State state = State::kIdle;
+    pid_t id = 0;
+    // While many sleep, it outlasts a turn, so that executors that each sleep briefly keep their threads.
+    bool is_blocked = false;
+    bool slept = false;  // at the last look
+    absl::Duration cpu_at_look = {};
+    absl::Duration cpu_at_turn = {};
   };
 
   void Post(Serial* serial, Task task) {
@@ -148,7 +181,10 @@ class ThreadPool final : public ExecutorFactory {
   void Work(std::list<Worker>::iterator self) {
     std::vector<Task> tasks;
     RelockableLock lock(mutex_);
-    while (!stopping_ && (!ready_.empty() || workers_.size() <= threads_ + blocked_)) {
+    self->id = gettid();
+    while (true) {
+      if (ready_.empty() || !self->slept || blocked_ < threads_) SetBlocked(*self, false);
+      if (stopping_ || (!self->is_blocked && workers_.size() > threads_ + blocked_)) break;
       if (ready_.empty()) {
         ++idle_;
         work_.Wait(mutex_);
@@ -166,7 +202,7 @@ class ThreadPool final : public ExecutorFactory {
       for (Task& task : tasks) std::exchange(task, nullptr)();
       tasks.clear();
       lock.Lock();
-      if (std::exchange(self->state, Worker::State::kIdle) == Worker::State::kBlocked) --blocked_;
+      self->state = Worker::State::kIdle;
       serial->scheduled = !serial->tasks.empty();
       if (serial->scheduled) {
         ready_.push_back(serial);
@@ -174,6 +210,7 @@ class ThreadPool final : public ExecutorFactory {
         done_.NotifyAll();
       }
     }
+    if (!ready_.empty() && FindThread()) work_.NotifyOne();
     JoinEnded();
     ended_.splice(ended_.end(), workers_, self);
     done_.NotifyAll();
@@ -194,16 +231,27 @@ class ThreadPool final : public ExecutorFactory {
     }
   }
 
+  void SetBlocked(Worker& worker, bool is_blocked) QUORATE_REQUIRES(mutex_) {
+    if (std::exchange(worker.is_blocked, is_blocked) != is_blocked) is_blocked ? ++blocked_ : --blocked_;
+  }
+
+  void Judge(Worker& worker) QUORATE_REQUIRES(mutex_) {
+    const absl::Duration cpu = CpuTimeOf(worker.thread);
+    const absl::Duration used = cpu - std::exchange(worker.cpu_at_look, cpu);
+    const bool is_same_turn = std::exchange(worker.state, Worker::State::kSeenBusy) == Worker::State::kSeenBusy;
+    if (!is_same_turn) worker.cpu_at_turn = cpu;
+    if (worker.is_blocked && used == absl::ZeroDuration()) return;
+    const bool has_slept = std::exchange(worker.slept, !IsRunnable(worker.id));
+    const bool sleeps = worker.slept && used < kLookInterval / 2 && (worker.is_blocked || (is_same_turn && has_slept));
+    SetBlocked(worker, sleeps || cpu - worker.cpu_at_turn >= kComputingMax);
+  }
+
   void Look(Instant now) QUORATE_REQUIRES(mutex_) {
     bool is_busy = !ready_.empty();
     for (Worker& worker : workers_) {
-      if (worker.state == Worker::State::kSeenBusy) {
-        worker.state = Worker::State::kBlocked;
-        ++blocked_;
-      } else if (worker.state == Worker::State::kBusy) {
-        worker.state = Worker::State::kSeenBusy;
-        is_busy = true;
-      }
+      if (worker.state == Worker::State::kIdle) continue;
+      Judge(worker);
+      is_busy |= !worker.is_blocked;
     }
     if (!ready_.empty()) Hire().IgnoreError();  // the next look tries again
     look_at_ = is_busy ? now + kLookInterval : Instant::Infinite();

@@ -85,6 +85,16 @@ void BlockMap::Trim(Offset start) {
   }
 }
 
+Offset BlockMap::EndOfOldest(uint64_t bytes) const {
+  if (parts_.size() < 2) return kNoOffset;
+  size_t count = 1;
+  for (uint64_t sum = parts_.front().bytes; count < parts_.size() / 2; ++count) {
+    sum += parts_[count].bytes;
+    if (sum > bytes) break;
+  }
+  return parts_[count].base;
+}
+
 void BlockMap::Locate(BatchSource* source) const {
   const Place& place = source->indexed.place;
   const auto after = std::ranges::upper_bound(parts_, place.block, {}, &Part::base);

@@ -52,8 +52,9 @@ class BlockMap {
 
   [[nodiscard]] Offset end() const { return end_; }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
-  // The base of the middle segment: the older half of the log lies below it. kNoOffset if there is only one segment.
-  [[nodiscard]] Offset middle() const { return parts_.size() < 2 ? kNoOffset : parts_[parts_.size() / 2].base; }
+  // The end of the oldest segments that fit into `bytes`: at least one, and at most half of them. kNoOffset if there is
+  // only one segment.
+  [[nodiscard]] Offset EndOfOldest(uint64_t bytes) const;
 
  private:
   struct Part {

@@ -6,6 +6,7 @@ namespace quorate::multiraft {
 namespace {
 
 constexpr Offset kBeyondAll{INT64_MAX};
+constexpr uint64_t kBatchInDigestBytes = kEntryHeaderBytes + 24;  // see EncodeLostBatch
 
 void Remember(const Entry& entry, const Place& place, GroupIndex::Latest* latest) {
   latest->body.assign(entry.body.data(), entry.body.size());
@@ -96,5 +97,7 @@ uint64_t GroupIndex::bytes() const {
   const uint64_t bounds = bounds_block_ == kNoOffset ? 0 : kEntryHeaderBytes + sizeof(LogPosition);
   return batch_bytes_ + bytes_of(definition_) + bytes_of(vote_) + bounds;
 }
+
+uint64_t GroupIndex::digest_bytes() const { return bytes() - batch_bytes_ + batches_.size() * kBatchInDigestBytes; }
 
 }  // namespace quorate::multiraft

@@ -60,6 +60,8 @@ class GroupIndex {
   [[nodiscard]] std::optional<LogPosition> BoundaryAt(Offset offset) const;
   // The size of the live entries.
   [[nodiscard]] uint64_t bytes() const;
+  // What a digest repeats of them.
+  [[nodiscard]] uint64_t digest_bytes() const;
 
  private:
   void Put(const BatchFacts& facts, const Place& place);

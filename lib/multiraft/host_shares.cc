@@ -1,8 +1,6 @@
 #include "multiraft/host_shares.h"
 
 #include <algorithm>
-#include <memory>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
@@ -19,48 +17,9 @@ absl::Status MemoryShares::Admit(size_t bytes, size_t held) const {
                                 " of them this group (limit: memory_bytes = ", bytes_, ")"));
 }
 
-void ReadTurns::Await(Go go) {
-  {
-    const MutexLock lock(mutex_);
-    if (is_stopped_) return;
-    waiting_.push_back(std::move(go));
-  }
-  Offer();
-}
-
-void ReadTurns::Offer() {
-  const MutexLock lock(mutex_);
-  if (waiting_.empty() || turns_ == kTurnsMax || std::exchange(is_posted_, true)) return;
-  executor_->Post([this] { BeginTurns(); });
-}
-
-void ReadTurns::BeginTurns() {
-  const bool has_room = links_.waiting_bytes() < waiting_bytes_max_;
-  RelockableLock lock(mutex_);
-  is_posted_ = false;
-  for (int left = has_room ? kTurnsMax - turns_ : 0; left > 0 && !waiting_.empty(); --left) {
-    Go go = std::move(waiting_.front());
-    waiting_.pop_front();
-    ++turns_;
-    lock.Unlock();
-    std::exchange(go, nullptr)(quorum::Tenancy::Turn(this, [](ReadTurns* turns) { turns->EndTurn(); }));
-    lock.Lock();
-  }
-}
-
-void ReadTurns::EndTurn() {
-  {
-    const MutexLock lock(mutex_);
-    --turns_;
-  }
-  Offer();
-}
-
-void ReadTurns::Stop() {
-  std::deque<Go> dropped;
-  const MutexLock lock(mutex_);
-  is_stopped_ = true;
-  dropped.swap(waiting_);
+Turns::Rules RulesForReads(const HostLinks* links, size_t waiting_bytes_max) {
+  constexpr uint64_t kReadsMax = 16;
+  return {[=] { return links->prompt_waiting_bytes() < waiting_bytes_max ? kReadsMax : 0; }};
 }
 
 }  // namespace quorate::multiraft

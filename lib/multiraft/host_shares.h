@@ -9,13 +9,10 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "base/mutex.h"
 #include "multiraft/host_links.h"
-#include "quorum/tenancy.h"
+#include "multiraft/turns.h"
 
 namespace quorate::multiraft {
 
@@ -41,35 +38,7 @@ class MemoryShares {
 
 // Lets only a few groups at a time read their logs or snapshots for a peer, and none while the links are backed up. A
 // host with a new disk asks all its groups at once.
-class ReadTurns {
- public:
-  using Go = absl::AnyInvocable<void(quorum::Tenancy::Turn) &&>;
-
-  // `executor` begins the turns, and must stop before this object is destroyed.
-  ReadTurns(const HostLinks* links, size_t waiting_bytes_max, Executor* executor)
-      : links_(*links), waiting_bytes_max_(waiting_bytes_max), executor_(executor) {}
-
-  void Await(Go go);
-  // Call it when the links may have room again.
-  void Offer();
-  // Drops those that wait, and all later ones.
-  void Stop();
-
- private:
-  static constexpr int kTurnsMax = 16;
-
-  void BeginTurns();
-  void EndTurn();
-
-  const HostLinks& links_;
-  const size_t waiting_bytes_max_;
-  Executor* const executor_;
-  Mutex mutex_;
-  std::deque<Go> waiting_ QUORATE_GUARDED_BY(mutex_);
-  int turns_ QUORATE_GUARDED_BY(mutex_) = 0;
-  bool is_posted_ QUORATE_GUARDED_BY(mutex_) = false;
-  bool is_stopped_ QUORATE_GUARDED_BY(mutex_) = false;
-};
+Turns::Rules RulesForReads(const HostLinks* links, size_t waiting_bytes_max);
 
 }  // namespace quorate::multiraft
 

@@ -24,7 +24,7 @@ absl::Status SharedLog::Open() {
     groups_.clear();
     sizes.clear();
     digest_ = {};
-    live_bytes_ = 0;
+    sizes_.live = sizes_.packed = 0;
     store.repair()->OpenOnlyIfWhole(Offset(INT64_MAX));
     const auto visit = [&](const Batch& block) {
       sizes.push_back(static_cast<uint32_t>(block.size()));
@@ -45,6 +45,7 @@ absl::Status SharedLog::Open() {
                          absl::StrCat(store.place(), " has entries of group ", id.ToString(), ", but no definition"));
   }
   blocks_.Add(sizes, store.segments());
+  CountFiles();
   Change(*this).WriteDigest();
   return absl::OkStatus();
 }
@@ -69,8 +70,12 @@ absl::Status SharedLog::Replay(const Batch& block) {
 
 bool SharedLog::Apply(StoredGroup& group, const Entry& entry, const Place& place) {
   const uint64_t before = group.index.bytes();
+  const uint64_t digest_before = group.index.digest_bytes();
   const bool applied = group.index.Apply(entry, place);
-  live_bytes_ += group.index.bytes() - before;
+  const uint64_t growth = group.index.bytes() - before;
+  sizes_.live += growth;
+  sizes_.packed += growth + group.index.digest_bytes() - digest_before;
+  if (place.bytes > sizes_.largest_entry) sizes_.largest_entry = place.bytes;
   return applied;
 }
 
@@ -114,6 +119,8 @@ void SharedLog::Change::Copy(StoredGroup& group, EntryType type, absl::string_vi
                     static_cast<uint32_t>(body.size())};
   AppendEntry(entry, &log_.gathered_);
   log_.Apply(group, entry, place);
+  // A large batch counts toward the sizes at once.
+  if (type == EntryType::kBatch && body.size() > kBlockBytesWanted) log_.SealGathered();
 }
 
 void SharedLog::Change::WhenDurable(Done done) {
@@ -132,6 +139,8 @@ void SharedLog::Seal(std::string entries) {
   // It can't fail, because GroupLog refuses a batch that doesn't fit into a block.
   sealed_.push_back(SealBlock(next_block(), parts_.cluster_hash, std::move(entries)).value_or(Batch()));
   backlog_.fetch_add(sealed_.back().size(), std::memory_order_relaxed);
+  sizes_.logged += sealed_.back().size();
+  CountFiles();
 }
 
 void SharedLog::SealGathered() {
@@ -163,6 +172,7 @@ void SharedLog::StartWrite() {
   if (!dead_.ok()) return;
   SealGathered();
   is_writing_ = !sealed_.empty() || !waiters_.empty();
+  running_write_.store(is_writing_ ? ++last_write_ : 0, std::memory_order_relaxed);
   if (!is_writing_) return;
   in_flight_ = sealed_.size();
   if (in_flight_ > 0) ++writes_;
@@ -182,6 +192,7 @@ void SharedLog::OnWritten(const absl::Status& written) {
       backlog_.fetch_sub(sizes.back(), std::memory_order_relaxed);
     }
     blocks_.Add(sizes, parts_.store->segments());
+    CountFiles();
     for (; !waiters_.empty() && waiters_.front().until <= blocks_.end(); waiters_.pop_front()) {
       completed.push_back(std::move(waiters_.front().done));
     }
@@ -198,6 +209,7 @@ void SharedLog::Trim(Offset start, Done done) {
     return std::move(done)(absl::AbortedError("the log has ended"));
   }
   blocks_.Trim(start);
+  CountFiles();
   parts_.store->TrimPrefix({Epoch(), start}, [this, done = std::move(done)](const absl::Status& trimmed) mutable {
     if (!trimmed.ok()) Fail(trimmed);
     std::move(done)(trimmed);

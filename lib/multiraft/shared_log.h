@@ -57,6 +57,14 @@ class SharedLog {
     uint64_t live_bytes = 0;
     uint64_t writes = 0;
   };
+  // In bytes, for readers without the lock.
+  struct Sizes {
+    std::atomic<uint64_t> live{0};
+    std::atomic<uint64_t> packed{0};  // the live entries with their digests: what a copy of them takes
+    std::atomic<uint64_t> files{0};   // the blocks on disk, and those on their way
+    std::atomic<uint64_t> logged{0};  // all blocks since the start
+    std::atomic<uint64_t> largest_entry{0};
+  };
 
   // Exclusive access to the groups. Consecutive entries of one group reach the disk together or not at all,
   // unless they are batches. The end of a Change starts the write.
@@ -73,7 +81,7 @@ class SharedLog {
     [[nodiscard]] const absl::Status& status() const { return log_.dead_; }
     [[nodiscard]] Groups& groups() { return log_.groups_; }
     [[nodiscard]] const BlockMap& blocks() const { return log_.blocks_; }
-    [[nodiscard]] Usage usage() const { return {log_.blocks_.bytes(), log_.live_bytes_, log_.writes_}; }
+    [[nodiscard]] Usage usage() const { return {log_.blocks_.bytes(), log_.sizes_.live, log_.writes_}; }
     [[nodiscard]] BatchSource SourceOf(Offset base, const IndexedBatch& indexed) const;
 
     void Write(StoredGroup& group, EntryType type, absl::string_view body);
@@ -97,8 +105,12 @@ class SharedLog {
   void Trim(Offset start, Done done);
   // Waits for the write under way, and fails the remaining callbacks.
   void Close();
+  [[nodiscard]] const Sizes& sizes() const { return sizes_; }
   // The bytes that wait for the disk.
   [[nodiscard]] uint64_t backlog() const { return backlog_.load(std::memory_order_relaxed); }
+  // A number for the write under way, until its callbacks have run; 0: there is none.
+  [[nodiscard]] uint64_t running_write() const { return running_write_.load(std::memory_order_relaxed); }
+  [[nodiscard]] uint64_t last_write() const { return last_write_.load(std::memory_order_relaxed); }
 
  private:
   struct Waiter {
@@ -110,6 +122,7 @@ class SharedLog {
   bool Apply(StoredGroup& group, const Entry& entry, const Place& place);
   [[nodiscard]] Offset next_block() const { return blocks_.end() + std::ssize(sealed_); }
   void Seal(std::string entries);
+  void CountFiles() { sizes_.files = blocks_.bytes() + backlog(); }
   void SealGathered();
   void SealDigest();
   void Flush();
@@ -118,7 +131,10 @@ class SharedLog {
   void Fail(const absl::Status& cause);
 
   Parts parts_;
+  Sizes sizes_;
   std::atomic<uint64_t> backlog_{0};
+  std::atomic<uint64_t> running_write_{0};
+  std::atomic<uint64_t> last_write_{0};  // empty ones count too
 
   Mutex mutex_;  // guards all below, and parts_.store
   absl::Status dead_;
@@ -132,7 +148,6 @@ class SharedLog {
   bool is_flush_due_ = false;
   bool is_digest_due_ = false;
   std::deque<Waiter> waiters_;
-  uint64_t live_bytes_ = 0;
   uint64_t writes_ = 0;
 };
 

@@ -247,6 +247,7 @@ absl::StatusOr<Offset> Calls::ProposeOnStrand(std::vector<std::string> records, 
 }
 
 absl::Status Calls::CheckRoom(uint64_t bytes, bool frees_space) const {
+  if (context_.tenancy != nullptr) return context_.tenancy->resources().AdmitToDisk(bytes, frees_space);
   return context_.disk_room.Admit(log_.logged_bytes() + proposals_.queued_bytes() + bytes, frees_space);
 }
 
@@ -297,7 +298,7 @@ bool Calls::MayAppend() const {
 }
 
 bool Calls::IsBatchDue() const {
-  if (!proposals_.has_queued() || !MayAppend()) return false;
+  if (!proposals_.has_queued() || !MayAppend() || !context_.turns.MayAppend()) return false;
   // Normally, proposals wait until the previous append is synced, or until they fill a batch. A new leader makes one
   // exception: it appends its first proposals without waiting for the sync of its LeaderChange record. The proposals
   // thus reach the log before the followers begin to fetch. Each follower then receives the LeaderChange record and the

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
@@ -12,16 +13,32 @@ namespace {
 constexpr char kCheckpointFailing[] = "checkpoint_failing";
 // A minute by default, which lets a follower restart and resume its download.
 constexpr int kIdleFetchTimeouts = 100;
+constexpr int kIdleFetchTimeoutsOnHost = 6;
 // A follower repeats its wish within a fetch timeout, for as long as it verifies the copy.
 constexpr int kQuietFetchTimeouts = 2;
 
 }  // namespace
 
-absl::Duration CheckpointOffer::IdleMax() const { return kIdleFetchTimeouts * context_.options.timeouts.fetch; }
+absl::Duration CheckpointOffer::IdleMax() const {
+  return (context_.tenancy == nullptr ? kIdleFetchTimeouts : kIdleFetchTimeoutsOnHost) *
+         context_.options.timeouts.fetch;
+}
 
 void CheckpointOffer::Want() {
   wanted_ = true;
   needed_at_ = context_.Now();
+}
+
+void CheckpointOffer::WantForRepair() {
+  serves_repair_ = true;
+  Want();
+}
+
+bool CheckpointOffer::IsAwaitedByFollower() const {
+  const Offset from = pinned_from_.value_or(offered_.id.end);
+  return std::ranges::any_of(context_.core->Progress(), [&](const raft::ReplicaProgress& replica) {
+    return replica.durable_end < from && replica.last_fetch.value_or(Instant()) >= began_at_;
+  });
 }
 
 void CheckpointOffer::Advance(bool may_capture) {
@@ -34,10 +51,49 @@ void CheckpointOffer::Advance(bool may_capture) {
       Drop("the log has grown too much meanwhile");
     }
   }
+  if (context_.tenancy != nullptr && is_offered() && !serves_repair_) {
+    if (context_.core->role() != ReplicaRole::kLeader) Drop("this member doesn't lead any more");
+    if (is_delivered_ && !IsAwaitedByFollower()) Drop("the members have it");
+  }
+  MakeIfWanted(may_capture);
+  if (!making_ && !is_offered()) context_.turns.End(Work::kCheckpoint);
+}
+
+void CheckpointOffer::MakeIfWanted(bool may_capture) {
   // A peer repeats its request until it gets an offer, so no wish has to be remembered.
   if (!std::exchange(wanted_, false) || making_ || is_offered()) return;
   if (context_.disk_room.refuses_checkpoints()) return ReportFailure(context_.disk_room.Text());
-  if (may_capture && feed_.applied_end() > Offset(0) && context_.Now() >= retry_at_) Make();
+  if (!may_capture || feed_.applied_end() == Offset(0) || context_.Now() < retry_at_) return;
+  if (context_.tenancy != nullptr && feed_.apply_stalled()) return;
+  const auto renew_wish = [this] {
+    const bool serves = serves_repair_ || context_.core->role() == ReplicaRole::kLeader;
+    wanted_ = serves && context_.Now() - needed_at_ < context_.options.timeouts.fetch;
+  };
+  if (context_.turns.Take(Work::kCheckpoint, renew_wish)) Make();
+}
+
+// A follower that is offered nothing asks again at once, and thousands may wait for minutes. So the answer waits for
+// the copy. The follower's keep-alive is answered, which shows it that this leader lives.
+void CheckpointOffer::HoldEmptyOffers(raft::Effects& effects) {
+  if (!making_ && !context_.turns.Awaits(Work::kCheckpoint) && !wanted_) {
+    for (Message& message : std::exchange(held_, {})) {
+      auto& answer = std::get<FetchResponse>(message.body);
+      if (context_.core->role() != ReplicaRole::kLeader || answer.epoch != context_.core->epoch()) continue;
+      answer.snapshot = offered_.id;
+      effects.send.push_back(std::move(message));
+    }
+    return;
+  }
+  for (auto at = effects.send.begin(); at != effects.send.end();) {
+    const auto* const answer = std::get_if<FetchResponse>(&at->body);
+    const auto has_same_peer = [&](const Message& held) { return held.to.id == at->to.id; };
+    if (answer == nullptr || std::erase_if(held_, has_same_peer) > 0 || answer->snapshot != LogPosition()) {
+      ++at;
+    } else {
+      held_.push_back(std::move(*at));
+      at = effects.send.erase(at);
+    }
+  }
 }
 
 void CheckpointOffer::GiveWay() {
@@ -95,20 +151,20 @@ void CheckpointOffer::OnWritten(const absl::StatusOr<SnapshotInfo>& written) {
   is_delivered_ = false;
   context_.problems.Clear(kCheckpointFailing);
   pinned_from_ = written->id.end;
-  needed_at_ = context_.Now();
+  needed_at_ = read_at_ = context_.Now();
+  if (context_.tenancy != nullptr) context_.tenancy->resources().NoteCopy(Work::kCheckpoint, copy_bytes_);
   context_.core->OfferSnapshot(offered_);
   if (!watches_idleness_) DropIfIdle();
 }
 
 void CheckpointOffer::DropIfIdle() {
   const Offset from = pinned_from_.value_or(offered_.id.end);
-  bool is_awaited = !is_delivered_;
+  const bool is_awaited = !is_delivered_ || IsAwaitedByFollower();
   for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
     const Instant seen = replica.last_fetch.value_or(Instant());
     // A follower that has installed the checkpoint still needs the log that the next snapshot would trim.
     const bool catches_up = replica.durable_end >= from && replica.durable_end < context_.core->snapshot().end;
     if (catches_up) needed_at_ = std::max(needed_at_, seen);
-    if (replica.durable_end < from && seen >= began_at_) is_awaited = true;
   }
   const absl::Duration idle = context_.Now() - needed_at_;
   const absl::Duration fetch = context_.options.timeouts.fetch;
@@ -120,6 +176,10 @@ void CheckpointOffer::DropIfIdle() {
     return Drop("no member needs it");
   }
   if (!is_awaited && idle >= kQuietFetchTimeouts * fetch) Withdraw("the members have it");
+  if (context_.tenancy != nullptr && is_offered() && context_.Now() - read_at_ >= fetch &&
+      context_.tenancy->resources().IsAwaited(Work::kCheckpoint)) {
+    Withdraw("nobody reads it, and other groups wait");
+  }
   watches_idleness_ = true;
   context_.RunLater(fetch, [this] { DropIfIdle(); });
 }
@@ -142,13 +202,20 @@ void CheckpointOffer::Withdraw(absl::string_view why) {
   const LogPosition id = std::exchange(offered_, {}).id;
   context_.core->OfferSnapshot({});
   context_.checkpoints->Remove(id);
+  serves_repair_ = false;
+  // The next group's copy may need this one's space.
+  if (std::shared_ptr<Share> turn = context_.turns.HandOver(Work::kCheckpoint))
+    context_.checkpoints->Post([turn = std::move(turn)] {});
   context_.Log(LogLevel::kInfo, "snapshot",
                absl::StrCat("event=checkpoint_dropped end=", id.end.value(), " cause=\"", why, "\""));
 }
 
 void CheckpointOffer::ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max,
                                 SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done) {
-  if (id == offered_.id) needed_at_ = context_.Now();
+  if (id == offered_.id) {
+    needed_at_ = read_at_ = context_.Now();
+    if (context_.tenancy != nullptr) context_.tenancy->resources().NoteCopy(Work::kCheckpoint, copy_bytes_);
+  }
   context_.checkpoints->ReadChunk(
       id, position, bytes_max,
       [this, file = offered_, id, position, done = std::move(done)](absl::StatusOr<raft::SnapshotChunk> chunk) mutable {

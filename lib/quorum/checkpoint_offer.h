@@ -7,12 +7,16 @@
 // A peer that never catches up must not make the log grow for ever. The offer therefore also ends when the log has
 // grown by a multiple of the copy's size. That multiple doubles each time, as in SnapshotSchedule.
 //
+// The groups of a host take turns, and a turn lasts as long as its copy. So a group removes the copy as soon as its
+// followers have it, or when they don't read it while other groups wait.
+//
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_CHECKPOINT_OFFER_H_
 #define QUORATE_QUORUM_CHECKPOINT_OFFER_H_
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/lasting_condition.h"
@@ -29,8 +33,12 @@ class CheckpointOffer {
 
   // A peer needs the state now.
   void Want();
+  // The same for a peer whose progress this node can't see.
+  void WantForRepair();
   // Call it after each event. `may_capture`: the state machine's state can be captured now.
   void Advance(bool may_capture);
+  // For a host's group. Call it before the effects' messages are sent.
+  void HoldEmptyOffers(raft::Effects& effects);
   // The disk is full, and the copy and its log may be the cause.
   void GiveWay();
   // NotFound unless `id` is offered and can be read.
@@ -47,6 +55,8 @@ class CheckpointOffer {
  private:
   [[nodiscard]] bool is_offered() const { return offered_.id.end > Offset(0); }
   [[nodiscard]] absl::Duration IdleMax() const;
+  [[nodiscard]] bool IsAwaitedByFollower() const;
+  void MakeIfWanted(bool may_capture);
   void Make();
   void OnCaptured(absl::StatusOr<CapturedState>& captured);
   void OnWritten(const absl::StatusOr<SnapshotInfo>& written);
@@ -60,13 +70,16 @@ class CheckpointOffer {
   CommitFeed& feed_;
 
   SnapshotInfo offered_;
+  std::vector<Message> held_;  // at most one for each follower
   bool wanted_ = false;
   bool making_ = false;
+  bool serves_repair_ = false;
   bool is_delivered_ = false;  // the latest read was of its last byte
   bool checking_ = false;
   bool watches_idleness_ = false;
   Instant needed_at_;
   Instant began_at_;
+  Instant read_at_;
   Instant retry_at_;
   int failures_ = 0;   // in a row
   int given_way_ = 0;  // since the members last needed nothing

@@ -12,21 +12,37 @@
 namespace quorate::quorum {
 namespace {
 
-constexpr int kChunksInFlight = 4;
 constexpr size_t kChunkBytes = 1u << 20;
+constexpr size_t kSnapshotReaderBytes = 256u << 10;  // what an open snapshot reads ahead
 
 }  // namespace
 
+// A leader's records were admitted to its host's memory as proposals. A follower's come unasked, so on a host that is
+// short of memory they wait in the log for their turn.
+bool CommitFeed::IsRationed() const {
+  return context_.tenancy != nullptr && context_.tenancy->is_short_of_memory() &&
+         context_.core->role() != ReplicaRole::kLeader;
+}
+
+void CommitFeed::EndReplay() {
+  replays_ = false;
+  context_.turns.End(Work::kReplay);
+}
+
 void CommitFeed::FeedSink() {
+  if (replays_ && !reading_committed_ && chunks_in_flight_ == 0) EndReplay();
   while (context_.fault.ok() && chunks_in_flight_ < kChunksInFlight && !reading_committed_ && !loading_ &&
          handed_out_ < context_.core->high_watermark() && context_.core->high_watermark() != high_watermark_in_batch_) {
     std::vector<Batch> batches = context_.core->ReadTail(handed_out_, kChunkBytes);
-    if (batches.empty()) {
-      ReadCommittedFromLog();
-      return;
+    if (batches.empty() || IsRationed()) {
+      // A host's group reads one chunk at a time, so that a stuck one keeps little of the memory.
+      const bool may_read = context_.tenancy == nullptr || chunks_in_flight_ == 0;
+      if (may_read && context_.turns.Take(Work::kReplay)) ReadCommittedFromLog();
+      break;
     }
     HandOut(std::move(batches), context_.core->high_watermark());
   }
+  if (!replays_) EndReplay();
 }
 
 void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
@@ -42,16 +58,19 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
   }
   CommittedChunk chunk;
   chunk.batches = std::move(batches);
-  for (const Batch& batch : chunk.batches) {
-    snapshot_schedule_.Committed(batch.size());
-    handed_out_bytes_ += batch.size();
-  }
+  size_t bytes = 0;
+  for (const Batch& batch : chunk.batches) bytes += batch.size();
+  snapshot_schedule_.Committed(bytes);
+  handed_out_bytes_ += bytes;
+  bytes_in_flight_ += bytes;
+  chunk_bytes_[static_cast<size_t>(chunks_in_flight_)] = bytes;
+  if (replays_ && chunks_in_flight_ == 0) context_.turns.Resize(Work::kReplay, bytes);
   auto batch = chunk.batches.begin();
   std::vector<ProposalWaiterPtr> waiters = calls_.proposals().CommitBelow(chunk.end());
   chunk.proposals.reserve(waiters.size());
   const Instant now = context_.Now();
   for (ProposalWaiterPtr& waiter : waiters) {
-    context_.metrics.commit_duration.Observe(waiter->proposed_at, now);
+    context_.Measure([&](QuorumMetrics& each) { each.commit_duration.Observe(waiter->proposed_at, now); });
     while (batch->end_offset() <= waiter->base_offset) ++batch;
     if (batch->epoch() == waiter->epoch) {
       chunk.proposals.push_back(std::move(waiter));
@@ -68,7 +87,7 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
 
 // Reads committed batches that are no longer in memory, as happens after a restart or with a slow state machine.
 void CommitFeed::ReadCommittedFromLog() {
-  reading_committed_ = true;
+  reading_committed_ = replays_ = true;
   // Save the high watermark before the read starts. The state machine gets only batches below that offset, because
   // later batches may be truncated and replaced during the read.
   const Offset committed = context_.core->high_watermark();
@@ -77,6 +96,7 @@ void CommitFeed::ReadCommittedFromLog() {
       // Ignore the result, even an error, if a snapshot has replaced the log during the read (M-22).
       if (generation != feed_generation_) return;
       if (ReasonOf(batches.status()) == Reason::kCorruption && context_.heal(handed_out_)) {
+        EndReplay();
         return context_.RunLater(context_.options.timeouts.request / 8, [this, generation] {
           if (generation == feed_generation_) reading_committed_ = false;
         });
@@ -85,7 +105,8 @@ void CommitFeed::ReadCommittedFromLog() {
       batches.ok() ? HandOut(*std::move(batches), committed) : context_.halt(batches.status());
     });
   };
-  context_.dependencies.log->Read(handed_out_, kChunkBytes, std::move(read));
+  const size_t bytes_max = context_.tenancy == nullptr ? kChunkBytes : context_.tenancy->resources().ReplayBytesMax();
+  context_.dependencies.log->Read(handed_out_, bytes_max, std::move(read));
 }
 
 void CommitFeed::Rewind() {
@@ -97,6 +118,9 @@ void CommitFeed::Rewind() {
 }
 
 void CommitFeed::Applied(Offset end) {
+  bytes_in_flight_ -= std::exchange(chunk_bytes_.front(), 0);
+  std::rotate(chunk_bytes_.begin(), chunk_bytes_.begin() + 1, chunk_bytes_.end());
+  if (replays_) EndReplay();
   if (rewound_chunks_ > 0) {
     --rewound_chunks_;
     --chunks_in_flight_;
@@ -120,13 +144,17 @@ void CommitFeed::Reached(Offset end) {
 
 // ---- A stuck state machine (F-H02) -------------------------------------------------------------------
 
+bool CommitFeed::SinkWorks() const {
+  return chunks_in_flight_ > 0 || (loading_ && !context_.turns.Awaits(Work::kLoad));
+}
+
 absl::Duration CommitFeed::ApplyAge() const {
-  return Applying() ? context_.Now() - apply_moved_at_ : absl::ZeroDuration();
+  return SinkWorks() ? context_.Now() - apply_moved_at_ : absl::ZeroDuration();
 }
 
 Instant CommitFeed::ApplyStallDeadline() const {
   const absl::Duration timeout = context_.options.timeouts.apply_stall;
-  const bool counts = Applying() && !apply_stalled_ && timeout > absl::ZeroDuration();
+  const bool counts = SinkWorks() && !apply_stalled_ && timeout > absl::ZeroDuration();
   return counts ? apply_moved_at_ + timeout : Instant::Infinite();
 }
 
@@ -166,8 +194,13 @@ void CommitFeed::Install(LogPosition snapshot) {
 // Loads the newest snapshot into the state machine. If a newer snapshot arrives during the load, that snapshot waits
 // until the load has finished.
 void CommitFeed::LoadNewest() {
-  apply_moved_at_ = context_.Now();
   loading_ = true;
+  if (context_.turns.Take(Work::kLoad, [this] { OpenNewest(); })) OpenNewest();
+}
+
+void CommitFeed::OpenNewest() {
+  context_.turns.Resize(Work::kLoad, kSnapshotReaderBytes);
+  apply_moved_at_ = context_.Now();
   const LogPosition id = *std::exchange(load_, std::nullopt);
   context_.snapshots->OpenRecords(id, [this, id](absl::StatusOr<std::unique_ptr<SnapshotFileReader>> records) {
     context_.RunUnlessStopped([this, id, records = std::move(records)]() mutable {
@@ -203,6 +236,7 @@ void CommitFeed::Loaded(LogPosition position) {
   if (context_.dependencies.observer != nullptr)
     context_.dependencies.observer->OnApplied(position.end, /*loaded=*/true);
   loading_ = false;
+  context_.turns.End(Work::kLoad);
   if (loads_checkpoint_) context_.snapshots->Shrink(position);
   if (load_.has_value()) LoadNewest();
 }

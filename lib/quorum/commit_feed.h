@@ -9,6 +9,7 @@
 #define QUORATE_QUORUM_COMMIT_FEED_H_
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -44,15 +45,23 @@ class CommitFeed {
   [[nodiscard]] std::string FeedText() const;
   [[nodiscard]] bool Applying() const { return chunks_in_flight_ > 0 || loading_; }
   [[nodiscard]] Offset applied_end() const { return applied_end_; }
+  [[nodiscard]] Offset handed_out() const { return handed_out_; }
+  [[nodiscard]] size_t bytes_in_flight() const { return bytes_in_flight_; }
   [[nodiscard]] uint64_t handed_out_bytes() const { return handed_out_bytes_; }
   [[nodiscard]] bool loading() const { return loading_; }
   [[nodiscard]] bool apply_stalled() const { return apply_stalled_; }
 
  private:
+  static constexpr int kChunksInFlight = 4;
+
+  [[nodiscard]] bool SinkWorks() const;
+  [[nodiscard]] bool IsRationed() const;
+  void EndReplay();
   // Passes on the batches that end at or below `committed`, which is the high watermark at the time of the read.
   void HandOut(std::vector<Batch> batches, Offset committed);
   void ReadCommittedFromLog();
   void LoadNewest();
+  void OpenNewest();
 
   EngineContext& context_;
   SnapshotSchedule& snapshot_schedule_;
@@ -67,6 +76,9 @@ class CommitFeed {
   Offset applied_end_;
   Offset reached_;
   int chunks_in_flight_ = 0;
+  std::array<size_t, kChunksInFlight> chunk_bytes_ = {};  // of those, oldest first
+  size_t bytes_in_flight_ = 0;
+  bool replays_ = false;        // the turn of Work::kReplay is in use
   int rewound_chunks_ = 0;      // those in flight that are from before Rewind
   Instant apply_moved_at_;      // when the sink last started or finished a piece of work
   bool apply_stalled_ = false;  // the value that was last reported to the core and the sink

@@ -145,7 +145,11 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.backup = context_.starting_state.backup;
   config.has_surviving_state = context_.starting_state.position.end > Offset(0);
   config.links_are_monitored = context_.tenancy != nullptr;
-  if (config.links_are_monitored) config.time_lost = [tenancy = context_.tenancy] { return tenancy->time_lost(); };
+  if (Tenancy* const tenancy = context_.tenancy) {
+    config.time_lost = [tenancy] { return tenancy->time_lost(); };
+    config.push_room = [tenancy](NodeId peer) { return tenancy->PushRoom(peer); };
+    config.is_host_down = [tenancy](NodeId peer) { return tenancy->IsHostDown(peer); };
+  }
   return config;
 }
 
@@ -320,14 +324,14 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
     return known;
   }
   if (context_.dependencies.state_machine != nullptr) snapshot_driver_.AwaitReplay(context_.core->log_end().end);
-  if (snapshot.has_value()) {
-    // Nothing is applied before it is loaded.
-    snapshot_schedule_.NoteSize(snapshot->info.bytes);
-    feed_.Install(snapshot->info.id);
-  }
   // Both in one task: what the transport says meanwhile waits behind it. The core doesn't hear before its start, and
   // a connection that it never heard of is one whose break means nothing to it.
   absl::Status started = link_.Start(identity);
+  if (snapshot.has_value()) {
+    // Nothing is applied before it is loaded. A host gives the turn for that only once the transport runs.
+    snapshot_schedule_.NoteSize(snapshot->info.bytes);
+    feed_.Install(snapshot->info.id);
+  }
   context_.damage.clear();
   scrubber_.Schedule();
   disk_watch_.Start();
@@ -382,6 +386,12 @@ void Engine::SetDrained(bool drained) {
   });
 }
 
+void Engine::StepDown() {
+  context_.strand.Run([this] {
+    if (context_.runs()) context_.core->Resign(Now(), /*shutting_down=*/false);
+  });
+}
+
 bool Engine::OfferLeadership(NodeId to) {
   bool offered = false;
   context_.strand.RunAndWait([&] {
@@ -397,16 +407,17 @@ bool Engine::OfferLeadership(NodeId to) {
   return offered;
 }
 
-void Engine::ShortenLog(std::shared_ptr<void> until_done) {
-  context_.RunUnlessStopped([this, until_done = std::move(until_done)] {
-    if (!context_.fault.ok() || context_.stopping) return;
-    const Offset start = context_.core->log_start().end;
-    if (feed_.applied_end() > context_.core->snapshot().end) {
-      snapshot_schedule_.Request(Now(), [until_done](const absl::StatusOr<LogPosition>&) {});
-    } else if (context_.core->snapshot().end > start) {
-      snapshot_driver_.Cover(start);  // an idle node takes no second snapshot, which would trim the log to this one
-    }
+void Engine::AnnounceTo(const ReplicaKey& replica) {
+  context_.strand.Run([this, replica] {
+    if (context_.runs()) context_.core->AnnounceTo(replica);
   });
+}
+
+bool Engine::ShortenLog(std::shared_ptr<void> until_done, bool is_urgent) {
+  bool is_able = false;
+  context_.strand.RunAndWait(
+      [&] { is_able = context_.runs() && snapshot_driver_.ShortenLog(std::move(until_done), is_urgent); });
+  return is_able;
 }
 
 void Engine::SuspectLeader(NodeId leader) {
@@ -501,11 +512,15 @@ void Engine::ReportToHost() {
   raft::Core& core = *context_.core;
   // The page cache serves followers that lag. So the tail keeps only what the state machine still needs.
   const size_t tail =
-      core.TrimTail(context_.tenancy->is_short_of_memory() ? core.high_watermark() : feed_.applied_end());
+      core.TrimTail(context_.tenancy->is_short_of_memory() ? core.high_watermark() : feed_.handed_out());
   Tenancy::Report report{.leads = core.role() == ReplicaRole::kLeader,
                          .asleep = core.asleep(),
-                         .bytes = tail + calls_.proposals().queued_bytes(),
+                         .bytes = tail + calls_.proposals().queued_bytes() + feed_.bytes_in_flight(),
                          .level = level_gate_.level()};
+  report.seeks_leader = core.leader().id == kNoNode;
+  report.commits = report.leads && core.high_watermark() < core.log_end().end;
+  if (report.commits) core.DelayCommitNotices(context_.tenancy->is_crowded());
+  if (!report.leads) report.bytes += any_member_.write_bytes();  // a leader counts them as proposals
   if (!core.is_voter() && core.committed_voters() == nullptr) {
     const ReplicaKey& self = context_.options.self;
     report.removed = raft::VoterSet(core.VotersAsOf(core.log_end().end)).WasRemoved(self);
@@ -547,6 +562,7 @@ raft::Effects Engine::TakeEffects() {
 
 void Engine::PerformEffects(raft::Effects&& effects) {
   log_.Store(effects);
+  snapshot_driver_.HoldEmptyOffers(effects);
   peers_.Send(effects);
   log_.ReadForFollowers(effects);
   snapshot_driver_.PerformSnapshotEffects(effects);
@@ -595,7 +611,7 @@ void Engine::UpdateLeadership() {
                               " high_watermark=", context_.core->high_watermark().value()));
   }
   if (now.leader != kNoNode && std::exchange(counted_epoch_, now.epoch) != now.epoch) {
-    context_.metrics.leader_changes.Add();
+    context_.Measure([](QuorumMetrics& each) { each.leader_changes.Add(); });
   }
   if (now.leader != kNoNode) calls_.reads().RetryNow();
   leadership_ = now;
@@ -605,7 +621,7 @@ void Engine::UpdateLeadership() {
 void Engine::ArmTimer() {
   Instant next = context_.core->NextDeadline();
   if (context_.tenancy != nullptr && next < timer_armed_for_) next = context_.tenancy->Stretch(Now(), next);
-  next = std::min({next, calls_.NextDeadline(), snapshot_schedule_.NextDeadline(snapshot_driver_.MayCapture()),
+  next = std::min({next, calls_.NextDeadline(), snapshot_schedule_.NextDeadline(snapshot_driver_.MayBegin()),
                    feed_.ApplyStallDeadline(), any_member_.NextDeadline()});
   if (context_.stopping && !context_.stopped) next = std::min(next, resigned_ ? shutdown_deadline_ : drain_deadline_);
   // An armed timer that is early enough stays: it costs one needless look, re-arming costs a lock each event.
@@ -639,6 +655,8 @@ void Engine::Halt(absl::Status cause) {
   calls_.FailCalls(refusal, "this node stopped itself");
   any_member_.FailAll(refusal);
   snapshot_schedule_.FailAll(refusal);
+  context_.turns.EndAll();
+  snapshot_driver_.EndShortening();
   if (context_.snapshots != nullptr) context_.snapshots->CancelWrite();
   if (context_.checkpoints != nullptr) context_.checkpoints->CancelWrite();
   context_.sink->Halted(context_.fault);
@@ -701,6 +719,8 @@ void Engine::FinishShutdown(const absl::Status& result) {
   calls_.FailCalls(refusal, "this node was shut down");
   any_member_.FailAll(refusal);
   snapshot_schedule_.FailAll(refusal);
+  context_.turns.EndAll();
+  snapshot_driver_.EndShortening();
   if (context_.snapshots != nullptr) {
     context_.snapshots->CancelWrite();
     context_.snapshots->StopReading();

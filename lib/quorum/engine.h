@@ -28,6 +28,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "base/prefetch.h"
 #include "quorate/quorum_node.h"
 #include "quorum/any_member.h"
 #include "quorum/calls.h"
@@ -107,14 +108,22 @@ class Engine final {
   // Before Start. `tenancy` outlives the engine.
   void MoveInto(Tenancy* tenancy) {
     context_.tenancy = tenancy;
+    context_.snapshots->ShareDisk(&tenancy->resources());
+    context_.strand.PrepareRunnersWith([this] {
+      if (context_.core != nullptr) context_.core->Prefetch();
+      PrefetchWhole(this);
+    });
     tenancy->Attach(this);
   }
   // A drained node has priority 0, whatever the application has set.
   void SetDrained(bool drained);
+  void StepDown();  // at once, if it leads
   // Begins a transfer, and returns true, if this node leads and `to` is a voter that would lead as well.
   bool OfferLeadership(NodeId to);
-  // Takes one step toward a shorter log: a snapshot, or a trim to the newest one.
-  void ShortenLog(std::shared_ptr<void> until_done);
+  // As Core::AnnounceTo.
+  void AnnounceTo(const ReplicaKey& replica);
+  // SnapshotDriver::ShortenLog.
+  bool ShortenLog(std::shared_ptr<void> until_done, bool is_urgent);
 
   // ---- On the strand ---------------------------------------------------------------------------------
   [[nodiscard]] Instant Now() const { return context_.Now(); }

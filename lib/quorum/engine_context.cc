@@ -97,10 +97,18 @@ absl::StatusOr<SnapshotHead> EngineContext::HeadOf(const CapturedState& captured
   return head;
 }
 
-void EngineContext::ReadForPeer(absl::AnyInvocable<void(Tenancy::Turn) &&> read) {
+void EngineContext::ReadForPeer(NodeId peer, absl::AnyInvocable<void(Tenancy::Turn) &&> read) {
   if (tenancy == nullptr) return std::move(read)(nullptr);
-  tenancy->AwaitTurn([this, read = std::move(read)](Tenancy::Turn turn) mutable {
+  tenancy->AwaitTurn(peer, [this, read = std::move(read)](Tenancy::Turn turn) mutable {
     RunUnlessStopped([read = std::move(read), turn = std::move(turn)]() mutable { std::move(read)(std::move(turn)); });
+  });
+}
+
+void EngineContext::AwaitShare(Work work, ShareTaker take) {
+  tenancy->AwaitShare(work, [this, take = std::move(take)](std::shared_ptr<Share> share) mutable {
+    RunUnlessStopped([this, take = std::move(take), share = std::move(share)]() mutable {
+      if (fault.ok()) std::move(take)(std::move(share));
+    });
   });
 }
 

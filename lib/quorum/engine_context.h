@@ -27,6 +27,7 @@
 #include "quorate/status.h"
 #include "quorum/database_note.h"
 #include "quorum/disk_room.h"
+#include "quorum/host_turns.h"
 #include "quorum/members.h"
 #include "quorum/pending.h"
 #include "quorum/recover.h"
@@ -161,7 +162,9 @@ struct EngineContext {
   void RunLater(absl::Duration delay, Task task);  // likewise
   // Runs `read`, which fetches data for a peer, when the host has room to send more. It holds the turn until it is
   // done.
-  void ReadForPeer(absl::AnyInvocable<void(Tenancy::Turn) &&> read);
+  void ReadForPeer(NodeId peer, absl::AnyInvocable<void(Tenancy::Turn) &&> read);
+  // Tenancy::AwaitShare. `take` runs on the strand, unless the engine has stopped or halted.
+  void AwaitShare(Work work, ShareTaker take);
   // Returns a callback for any thread, which runs `done` on the strand unless the engine has stopped.
   CaptureDone OnStrand(absl::AnyInvocable<void(absl::StatusOr<CapturedState>&)> done);
   // Checks the captured position against the log, and returns the head of its snapshot.
@@ -178,10 +181,17 @@ struct EngineContext {
   std::unique_ptr<SnapshotWorker> checkpoints;  // for CheckpointOffer; null without a DiskStateMachine
   StartingState starting_state;
   DiskRoom disk_room;
+  HostTurns turns{*this};
   Tenancy* tenancy = nullptr;   // null unless a QuorumHost runs this node; set before the start
   bool applies_inline = false;  // see inline_executor.h; likewise
 
   QuorumMetrics metrics;
+  // Runs `note` on this member's metrics, and on those that its host keeps for all groups.
+  template <typename Note>
+  void Measure(Note note) {
+    note(metrics);
+    if (tenancy != nullptr) note(tenancy->metrics_of_host());
+  }
   ProblemList problems{dependencies.clock, dependencies.log_sink};  // for any thread
   absl::Status fault;
   std::string damage;  // in the log, or whatever keeps the core from starting; it awaits repair

@@ -81,6 +81,7 @@ void PeerLinks::OnMessage(Message message) {
   context_.strand.Enter([this, message = std::move(message)] {
     if (!context_.runs() || !Admits(message)) return;
     if (side_ != nullptr && IsSideMessage(message)) return side_->OnSideMessage(message);
+    if (context_.tenancy != nullptr && !intake_.Admits(message)) return;
     context_.core->Receive(context_.Now(), message);
   });
 }
@@ -122,6 +123,7 @@ void PeerLinks::LogPeer(absl::string_view event, NodeId peer, absl::string_view 
 }
 
 void PeerLinks::Send(raft::Effects& effects) {
+  if (context_.tenancy != nullptr) intake_.QueueDownload(effects);
   for (const raft::PeerAddress& peer : effects.peers) {
     if (peer.endpoint.has_value()) {
       context_.dependencies.transport->SetPeer(peer.id, *peer.endpoint);

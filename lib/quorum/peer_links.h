@@ -22,6 +22,7 @@
 #include "quorate/transport.h"
 #include "quorate/types.h"
 #include "quorum/engine_context.h"
+#include "quorum/host_intake.h"
 
 namespace quorate::quorum {
 
@@ -123,6 +124,7 @@ class PeerLinks final : public PeerHandler {
   void LogPeer(absl::string_view event, NodeId peer, absl::string_view lasts) const;
 
   EngineContext& context_;
+  HostIntake intake_{context_};
   SideHandler* side_ = nullptr;
 
   std::set<NodeId> connected_;  // peers that we have a connection to

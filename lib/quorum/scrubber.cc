@@ -14,11 +14,16 @@ constexpr int kStepsPerMebibyte = 4;
 }  // namespace
 
 void Scrubber::Schedule() {
+  context_.turns.End(Work::kScrub);
   if (context_.options.scrub_interval == absl::ZeroDuration() || !context_.fault.ok()) return;
   context_.RunLater(context_.options.scrub_interval, [this] {
-    until_ = context_.core->log_end().end;
-    ScrubLog(Offset(0));
+    if (context_.turns.Take(Work::kScrub, [this] { Begin(); })) Begin();
   });
+}
+
+void Scrubber::Begin() {
+  until_ = context_.core->log_end().end;
+  ScrubLog(Offset(0));
 }
 
 void Scrubber::ScrubLog(Offset from) {

@@ -25,6 +25,7 @@ class Scrubber {
   void Schedule();
 
  private:
+  void Begin();
   void ScrubLog(Offset from);
   void OnStep(const absl::StatusOr<ScrubStep>& step);
   void ScrubSnapshot(LogPosition id);

@@ -48,6 +48,21 @@ bool SnapshotDriver::MayCapture() const {
   return feed_.applied_end() >= replay_end_ || has_nothing_new || requested_for_repair_;
 }
 
+bool SnapshotDriver::MayBegin() const {
+  return MayCapture() &&
+         (context_.tenancy == nullptr || !(feed_.apply_stalled() || context_.turns.Awaits(Work::kSnapshot)));
+}
+
+// Returns true if a snapshot is to begin now. A stuck state machine leaves its turn to the host's other groups.
+bool SnapshotDriver::TakeTurn() {
+  if (feed_.apply_stalled()) EndShortening();
+  if (snapshot_schedule_.running() && !feed_.apply_stalled()) return false;
+  const bool is_due = snapshot_schedule_.IsDue(context_.Now()) && MayBegin();
+  if (has_used_turn_ || !is_due) context_.turns.End(Work::kSnapshot);
+  has_used_turn_ = is_due && context_.turns.Take(Work::kSnapshot);
+  return has_used_turn_;
+}
+
 bool SnapshotDriver::IsStateOutsideLog() const {
   return context_.starting_state.precedes_log && context_.runs() && context_.core->log_start().end == Offset(0);
 }
@@ -70,7 +85,7 @@ void SnapshotDriver::AdvanceSnapshots() {
                               ? *asked_at + kServingFetches * context_.options.timeouts.fetch
                               : Instant();
   snapshot_schedule_.ServingUntil(context_.Now(), std::max(serving, context_.sink->busy_until()));
-  if (!snapshot_schedule_.IsDue(context_.Now()) || !MayCapture()) return;
+  if (!TakeTurn()) return;
   snapshot_schedule_.Begin();
   capture_end_ = Offset(INT64_MAX);
   context_.sink->Capture(context_.OnStrand([this](absl::StatusOr<CapturedState>& captured) { OnCaptured(captured); }));
@@ -126,6 +141,7 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   if (start.end < previous_.end) context_.snapshots->RemoveOlderThan(previous_);
   context_.sink->SnapshotTaken(written->id);
   snapshot_schedule_.NoteSize(written->bytes);
+  if (context_.tenancy != nullptr) context_.tenancy->resources().NoteCopy(Work::kSnapshot, written->bytes);
   snapshot_schedule_.Succeed(context_.Now(), written->id);
 }
 
@@ -151,15 +167,41 @@ LogPosition SnapshotDriver::NextLogStart() const {
   return offer_.Pins(start) ? present : start;
 }
 
+bool SnapshotDriver::FollowerNeedsOldLog() const {
+  const raft::Core& core = *context_.core;
+  return std::ranges::any_of(core.Progress(), [&](const raft::ReplicaProgress& replica) {
+    return replica.durable_end >= core.log_start().end && replica.durable_end < core.snapshot().end &&
+           replica.last_fetch > context_.Now() + -context_.options.timeouts.fetch;
+  });
+}
+
+bool SnapshotDriver::ShortenLog(std::shared_ptr<void> until_done, bool is_urgent) {
+  if (!context_.fault.ok() || context_.stopping || feed_.apply_stalled()) return false;
+  const bool is_able = !snapshot_schedule_.IsUnable(context_.Now());
+  if (shortening_ != nullptr || !MayCapture()) return is_able;
+  shortening_ = std::move(until_done);
+  if (is_able && feed_.applied_end() > context_.core->snapshot().end) {
+    snapshot_schedule_.Request(context_.Now(), [this, is_urgent](const absl::StatusOr<LogPosition>& taken) {
+      taken.ok() ? TrimForHost(is_urgent) : EndShortening();
+    });
+  } else {
+    TrimForHost(is_urgent);
+  }
+  return is_able;
+}
+
+void SnapshotDriver::TrimForHost(bool is_urgent) {
+  const raft::Core& core = *context_.core;
+  const bool is_needed = offer_.Pins(core.snapshot()) || (!is_urgent && FollowerNeedsOldLog());
+  core.snapshot().end > core.log_start().end && !is_needed ? Cover(core.log_start().end) : EndShortening();
+}
+
 void SnapshotDriver::MakeRoom() {
   const DiskRoom& room = context_.disk_room;
   const raft::Core& core = *context_.core;
   if (room.is_full()) offer_.GiveWay();
   // A follower that loses its place in the log needs a checkpoint, which this node may have to refuse.
-  const bool follower_lags = std::ranges::any_of(core.Progress(), [&](const raft::ReplicaProgress& replica) {
-    return replica.durable_end >= core.log_start().end && replica.durable_end < core.snapshot().end &&
-           replica.last_fetch > context_.Now() + -context_.options.timeouts.fetch;
-  });
+  const bool follower_lags = FollowerNeedsOldLog();
   spares_followers_until_ = follower_lags && room.is_short()
                                 ? std::min(spares_followers_until_, context_.Now() + kSparesFollowersMax)
                                 : Instant::Infinite();
@@ -195,7 +237,8 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
     return;
   }
   for (const raft::ReadSnapshotChunk& read : effects.read_snapshot) {
-    ReadChunk(read.snapshot, read.position, read.bytes_max,
+    ReadChunk(read.peer, read.snapshot, read.position,
+              static_cast<uint32_t>(std::min<uint64_t>(read.bytes_max, read.bytes_left)),
               [this, id = read.id, file = read.snapshot](absl::StatusOr<raft::SnapshotChunk> chunk) {
                 context_.RunUnlessStopped([this, id, file, chunk = std::move(chunk)]() mutable {
                   if (absl::IsNotFound(chunk.status()) || ReasonOf(chunk.status()) == Reason::kCorruption) {
@@ -210,6 +253,8 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   if (effects.write_snapshot.has_value()) {
     const uint64_t id = effects.write_snapshot->id;
     const LogPosition file = effects.write_snapshot->info.id;
+    if (context_.tenancy != nullptr)
+      context_.tenancy->resources().NoteCopy(Work::kDownload, effects.write_snapshot->info.bytes);
     LogProgress(effects.write_snapshot->info, effects.write_snapshot->position);
     context_.snapshots->WriteChunk(*std::move(effects.write_snapshot), [this, id, file](absl::Status written) {
       context_.RunUnlessStopped([this, id, file, written = std::move(written)] {
@@ -228,7 +273,7 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
     });
   }
   if (effects.check_snapshot.has_value()) CheckServed(*effects.check_snapshot);
-  if (effects.snapshot_wanted) WantForPeer();
+  if (effects.snapshot_wanted && context_.checkpoints != nullptr) offer_.Want();
   if (effects.install_snapshot.has_value()) {
     QUORATE_MARK("C-29");
     feed_.Install(effects.install_snapshot->info.id);
@@ -240,12 +285,21 @@ LogPosition SnapshotDriver::served() const {
 }
 
 void SnapshotDriver::WantForPeer() {
-  if (context_.checkpoints != nullptr) offer_.Want();
+  if (context_.checkpoints != nullptr) offer_.WantForRepair();
 }
 
-void SnapshotDriver::ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max,
+void SnapshotDriver::ReadChunk(NodeId peer, LogPosition id, uint64_t position, uint32_t bytes_max,
                                SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done) {
-  context_.ReadForPeer([this, id, position, bytes_max, done = std::move(done)](Tenancy::Turn turn) mutable {
+  if (context_.tenancy == nullptr) return ReadBookedChunk(peer, id, position, bytes_max, std::move(done));
+  const raft::SnapshotTurn turn = context_.tenancy->resources().BookPiece(bytes_max);
+  context_.RunLater(turn.at - context_.Now(), [this, peer, id, position, turn, done = std::move(done)]() mutable {
+    ReadBookedChunk(peer, id, position, turn.bytes_max, std::move(done));
+  });
+}
+
+void SnapshotDriver::ReadBookedChunk(NodeId peer, LogPosition id, uint64_t position, uint32_t bytes_max,
+                                     SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done) {
+  context_.ReadForPeer(peer, [this, id, position, bytes_max, done = std::move(done)](Tenancy::Turn turn) mutable {
     auto read = [turn = std::move(turn), done = std::move(done)](absl::StatusOr<raft::SnapshotChunk> chunk) mutable {
       std::move(done)(std::move(chunk));
     };
@@ -353,6 +407,7 @@ void SnapshotDriver::Cover(Offset offset) {
   CheckSnapshot(id, absl::ZeroDuration(), [this, id](bool intact) {
     covering_ = false;
     if (intact && id == context_.core->snapshot() && !feed_.loading()) TrimTo({.id = id});
+    EndShortening();
   });
 }
 

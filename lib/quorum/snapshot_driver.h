@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <utility>
@@ -35,7 +36,8 @@ class SnapshotDriver {
   void AdoptLog(LogSizes sizes) { log_sizes_ = std::move(sizes); }
   // The snapshot before the newest. Until this process has taken one, the log's start stands in for it.
   [[nodiscard]] LogPosition previous() const { return std::max(previous_, context_.core->log_start()); }
-  [[nodiscard]] bool MayCapture() const;
+  // Whether a snapshot that is due would begin, or ask its host for a turn.
+  [[nodiscard]] bool MayBegin() const;
   // No snapshot is captured until the state machine has applied the log up to `end`.
   void AwaitReplay(Offset end) { replay_end_ = end; }
   // The state machine has existing data, and a peer could still replay the log without them.
@@ -43,12 +45,19 @@ class SnapshotDriver {
   void AdvanceSnapshots();
   // Takes the next step towards the shortest log, if the disk is short of room. Call it after each measurement.
   void MakeRoom();
+  // For a host: takes a snapshot, and trims the log to it. Unless that `is_urgent`, a follower that lags keeps the log
+  // since the snapshot before. Returns false if the state machine can't take snapshots at present.
+  bool ShortenLog(std::shared_ptr<void> until_done, bool is_urgent);
+  void EndShortening() { shortening_.reset(); }
+  void HoldEmptyOffers(raft::Effects& effects) {
+    if (context_.tenancy != nullptr && context_.checkpoints != nullptr) offer_.HoldEmptyOffers(effects);
+  }
   void PerformSnapshotEffects(raft::Effects& effects);
 
   // Peers get this node's newest snapshot or, with a DiskStateMachine, a checkpoint. {0, 0}: none is ready.
   [[nodiscard]] LogPosition served() const;
   void WantForPeer();
-  void ReadChunk(LogPosition id, uint64_t position, uint32_t bytes_max,
+  void ReadChunk(NodeId peer, LogPosition id, uint64_t position, uint32_t bytes_max,
                  SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done);
   void CheckServed(LogPosition id);
   // The problem lasts until this node applies more, by whatever way.
@@ -65,6 +74,12 @@ class SnapshotDriver {
 
  private:
   [[nodiscard]] bool MayTakeSnapshot() const;
+  [[nodiscard]] bool MayCapture() const;
+  [[nodiscard]] bool FollowerNeedsOldLog() const;
+  bool TakeTurn();
+  void ReadBookedChunk(NodeId peer, LogPosition id, uint64_t position, uint32_t bytes_max,
+                       SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done);
+  void TrimForHost(bool is_urgent);
   [[nodiscard]] bool HasStateToCapture() const;
   void OnCaptured(absl::StatusOr<CapturedState>& captured);
   void OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written);
@@ -95,6 +110,8 @@ class SnapshotDriver {
   bool requested_for_repair_ = false;
   int failed_for_repair_ = 0;  // in a row
   bool covering_ = false;
+  bool has_used_turn_ = false;
+  std::shared_ptr<void> shortening_;
   LastingCondition failing_snapshots_;
   LastingCondition refused_snapshots_;
   LastingCondition overtaken_downloads_;

@@ -63,6 +63,8 @@ class SnapshotSchedule {
   void Request(Instant now, SnapshotDone done);
 
   [[nodiscard]] bool IsDue(Instant now) const;
+  // It takes none at all, or waits after a failure.
+  [[nodiscard]] bool IsUnable(Instant now) const { return !disabled_.ok() || now < retry_at_; }
   [[nodiscard]] bool running() const { return running_; }
   // Whether a caller waits for the running one.
   [[nodiscard]] bool is_requested() const { return !current_.empty(); }

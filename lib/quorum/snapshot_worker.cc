@@ -18,6 +18,8 @@ namespace {
 constexpr absl::Duration kDescriptorBackoff = absl::Milliseconds(100);
 // A download from the leader counts as running for this long after each of its steps.
 constexpr absl::Duration kDownloadPauseMax = absl::Seconds(2);
+// A host hears of a snapshot's bytes in steps of this size, because records may be tiny.
+constexpr size_t kCountedBytes = 4096;
 
 absl::Status GivenUp(absl::string_view why) {
   return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, absl::StrCat("the snapshot was given up: ", why));
@@ -91,7 +93,7 @@ void SnapshotWorker::WriteSlice(std::unique_ptr<WriteJob> job) {
 
 absl::StatusOr<bool> SnapshotWorker::WriteSome(WriteJob& job) {
   const size_t enough = QUORATE_BUGGIFY("tiny-snapshot-slice") ? 1 : kSliceBytes;
-  for (size_t bytes = 0; bytes < enough;) {
+  for (size_t bytes = 0, counted = 0; bytes < enough;) {
     std::optional<std::string> record;
     absl::Status got = Guarded(
         "the state machine's snapshot failed",
@@ -105,6 +107,10 @@ absl::StatusOr<bool> SnapshotWorker::WriteSome(WriteJob& job) {
     if (!got.ok()) return got;
     if (!record.has_value()) return true;
     bytes += record->size() + 1;  // empty records end a slice, too
+    if (counted == 0 || bytes - counted >= kCountedBytes) {
+      if (absl::Status room = TakeDisk(bytes - counted); !room.ok()) return room;
+      counted = bytes;
+    }
     if (absl::Status added = job.file->Add(*record); !added.ok()) return added;
   }
   return false;
@@ -178,6 +184,7 @@ void SnapshotWorker::VerifySlice(std::unique_ptr<VerifyJob> job) {
     return std::move(job->done)(info);
   }
   const absl::Duration pause = job->pause;
+  if (pause == absl::ZeroDuration()) TakeDisk(0).IgnoreError();  // shows the host that this snapshot isn't stuck
   Task next = [this, job = std::move(job)]() mutable { VerifySlice(std::move(job)); };
   if (pause == absl::ZeroDuration()) return executor_->Post(std::move(next));
   executor_->PostAt(clock_->Now() + pause, std::move(next));
@@ -290,6 +297,7 @@ void SnapshotWorker::WriteCopy(uint64_t position, raft::SnapshotChunk chunk, Don
       if (known->second != info) return std::move(done)(GivenUp("this node has another one of that name"));
     } else {
       if (clock_->Now() < downloads_until_) return std::move(done)(GivenUp("the leader's is being downloaded"));
+      if (absl::Status room = TakeDisk(chunk.data.size()); !room.ok()) return std::move(done)(room);
       receives_copy_ = true;
       const absl::StatusOr<uint64_t> here = receiver_.Take(store_.get(), info, position, chunk.data.view());
       if (!here.ok()) AbandonNow();
@@ -320,6 +328,7 @@ void SnapshotWorker::CloseIdleReaders() {
 
 void SnapshotWorker::WriteChunk(raft::WriteSnapshotChunk chunk, Done<absl::Status> done) {
   executor_->Post([this, chunk = std::move(chunk), done = std::move(done)]() mutable {
+    if (absl::Status room = TakeDisk(chunk.data.size()); !room.ok()) return std::move(done)(room);
     if (chunk.begin) receiver_.Close();
     if (absl::Status opened = OpenReceived(chunk.info, chunk.position); !opened.ok()) return std::move(done)(opened);
     if (in_place_ != nullptr && in_place_->is_receiving_in_place()) {

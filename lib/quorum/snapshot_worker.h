@@ -33,6 +33,7 @@
 #include "quorate/state_machine.h"
 #include "quorate/storage.h"
 #include "quorum/checkpoint_store.h"
+#include "quorum/host_resources.h"
 #include "quorum/snapshot_file.h"
 #include "quorum/snapshot_receiver.h"
 
@@ -50,6 +51,8 @@ class SnapshotWorker {
 
   // First of all, for a DiskStateMachine.
   void KeepCheckpointsInPlace(CheckpointStore::Options options);
+  // Likewise, for a group of a QuorumHost: snapshots leave room for the log.
+  void ShareDisk(HostResources* host) { host_ = host; }
   // Before anything else: what is there, and the one that was verified.
   [[nodiscard]] SnapshotStore* store() { return store_.get(); }
   void Adopt(const std::vector<LogPosition>& files, const std::optional<SnapshotInfo>& verified);
@@ -126,6 +129,7 @@ class SnapshotWorker {
   };
 
   // On the snapshot thread.
+  absl::Status TakeDisk(uint64_t bytes) { return host_ == nullptr ? absl::OkStatus() : host_->TakeDisk(bytes); }
   void WriteSlice(std::unique_ptr<WriteJob> job);
   absl::StatusOr<bool> WriteSome(WriteJob& job);  // true: that was all
   void FinishWrite(std::unique_ptr<WriteJob> job);
@@ -162,6 +166,7 @@ class SnapshotWorker {
   std::atomic<uint64_t> wanted_write_{0};  // a write of another generation gives up
   std::unique_ptr<SnapshotStore> store_;
   CheckpointStore* in_place_ = nullptr;  // the same, or null
+  HostResources* host_ = nullptr;
 
   // The snapshot thread's.
   std::map<LogPosition, uint64_t> files_;  // finished ones, and the numbers of their publications

@@ -15,10 +15,13 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "quorate/environment.h"
+#include "quorate/types.h"
+#include "quorum/host_resources.h"
 
 namespace quorate::quorum {
 
 class Engine;
+struct QuorumMetrics;
 
 class Tenancy {
  public:
@@ -27,8 +30,10 @@ class Tenancy {
     bool asleep = false;
     bool removed = false;    // the group has committed this replica's removal
     bool displaced = false;  // it is removed, and another disk of this host votes instead
-    size_t bytes = 0;        // of the log's tail and the queued proposals
+    size_t bytes = 0;        // of the log's tail, the queued proposals and the records being applied
     int16_t level = 0;
+    bool seeks_leader = false;
+    bool commits = false;  // it leads, and has uncommitted records
   };
   // The right to read data for a peer. It ends with its last copy.
   using Turn = std::shared_ptr<void>;
@@ -43,10 +48,19 @@ class Tenancy {
   [[nodiscard]] virtual absl::Duration time_lost() const = 0;  // for CoreConfig
   // Postpones a deadline of the core by the time that will probably be lost until then.
   [[nodiscard]] virtual Instant Stretch(Instant now, Instant deadline) const = 0;
+  // Whether many of the host's groups are committing at once.
+  [[nodiscard]] virtual bool is_crowded() const = 0;
+  virtual QuorumMetrics& metrics_of_host() = 0;
   // The highest level that all hosts know. The group may move to any of them.
   [[nodiscard]] virtual int16_t LevelOfHosts() const = 0;
   // `go` runs on any thread, but not after the engine has stopped its transport.
-  virtual void AwaitTurn(absl::AnyInvocable<void(Turn) &&> go) = 0;
+  virtual void AwaitTurn(NodeId peer, absl::AnyInvocable<void(Turn) &&> go) = 0;
+  // For CoreConfig.
+  virtual size_t PushRoom(NodeId peer) = 0;
+  [[nodiscard]] virtual bool IsHostDown(NodeId peer) const = 0;
+  // As AwaitTurn, for a part of one of the host's budgets.
+  virtual void AwaitShare(Work work, ShareTaker take) = 0;
+  [[nodiscard]] virtual HostResources& resources() = 0;  // any thread may call it
 };
 
 }  // namespace quorate::quorum

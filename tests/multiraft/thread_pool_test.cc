@@ -1,6 +1,8 @@
 #include "base/thread_pool.h"
 
+#include <algorithm>
 #include <atomic>
+#include <ctime>
 #include <future>
 #include <memory>
 #include <numeric>
@@ -53,6 +55,30 @@ TEST_CASE("More blocked executors than a pool has threads don't hold up another 
   executors.emplace_back(pool->MakeSerial(""))->Post([&] { ran = true; });
   CHECK(testing::WaitUntil([&] { return ran.load(); }, absl::Seconds(30)));
   release.set_value();
+}
+
+TEST_CASE("A pool doesn't replace threads that compute", "[multiraft]") {
+  const auto cpu_time = [] {
+    timespec time{};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return absl::DurationFromTimespec(time);
+  };
+  const auto pool = NewThreadPool("test", 2).value();
+  std::atomic<int> computing{0};
+  std::vector<int> seen(10);
+  {
+    std::vector<std::unique_ptr<Executor>> executors;
+    for (int& at_once : seen) {
+      executors.emplace_back(pool->MakeSerial(""))->Post([&] {
+        at_once = ++computing;
+        for (const absl::Duration end = cpu_time() + absl::Milliseconds(70); cpu_time() < end;) {
+        }
+        --computing;
+      });
+    }
+  }
+  // On a loaded machine, a page fault can put one to sleep.
+  CHECK(*std::ranges::max_element(seen) <= 3);
 }
 
 }  // namespace
