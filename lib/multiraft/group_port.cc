@@ -5,6 +5,8 @@
 #include <variant>
 
 #include "absl/container/inlined_vector.h"
+#include "base/simulation.h"
+#include "multiraft/host_budget.h"
 #include "quorate/status.h"
 #include "quorum/engine.h"
 #include "transport/admission.h"
@@ -106,6 +108,8 @@ void GroupPort::Stop() {
     ports_.memory->AddGroups(-1);
     ports_.memory->Add(-static_cast<int64_t>(last.bytes));
     if (last.leads) --ports_.leaders;
+    if (last.commits) --ports_.committing;
+    if (last.seeks_leader) --ports_.leaderless;
     for (const Peer& peer : peers) {
       if (peer.id > kNoNode) ReplicaOn(peer.id);
     }
@@ -133,6 +137,11 @@ void GroupPort::SetPeer(NodeId peer, const Endpoint& address) {
 void GroupPort::ForgetPeer(NodeId peer) {
   const MutexLock lock(mutex_);
   if (std::erase_if(peers_, [peer](const Peer& each) { return each.id == peer; }) > 0) ports_.links->Release(peer);
+}
+
+bool GroupPort::has_two_peers() {
+  const MutexLock lock(mutex_);
+  return std::ranges::count_if(peers_, [](const Peer& peer) { return peer.id > kNoNode; }) >= 2;
 }
 
 void GroupPort::Send(Message message) {
@@ -210,6 +219,20 @@ void GroupPort::Receive(const Envelope& envelope, Message message) {
 
 void GroupPort::Invite(NodeId host) { ports_.links->Send(host, {{EnvelopeKind::kInvitation, generation_, identity_}}); }
 
+bool GroupPort::seeks_leader() {
+  const MutexLock lock(mutex_);
+  return reported_.seeks_leader;
+}
+
+void GroupPort::Search(NodeId host) { ports_.links->Send(host, {{EnvelopeKind::kSearch, generation_, identity_}}); }
+
+void GroupPort::OnSearch(const ReplicaKey& asker) {
+  if (!leads()) return;
+  strand_.Enter([this, asker] {
+    if (handler_ != nullptr) engine_->AnnounceTo(asker);
+  });
+}
+
 void GroupPort::WithEngine(absl::FunctionRef<void(quorum::Engine&)> call) {
   strand_.RunAndWait([&] {
     if (handler_ != nullptr) call(*engine_);
@@ -229,20 +252,74 @@ void GroupPort::Update(const Report& report) {
     ports_.memory->Add(static_cast<int64_t>(report.bytes) - static_cast<int64_t>(before.bytes));
   }
   if (report.leads != before.leads) ports_.leaders += report.leads ? 1 : -1;
+  if (report.commits != before.commits) ports_.committing += report.commits ? 1 : -1;
+  if (report.seeks_leader != before.seeks_leader) ports_.leaderless += report.seeks_leader ? 1 : -1;
   if (report.removed && !before.removed) ports_.on_removed(group_, identity_.self.directory, report.displaced);
 }
 
+bool GroupPort::is_crowded() const {
+  constexpr int64_t kCrowd = 16;
+  return ports_.committing.load(std::memory_order_relaxed) >= kCrowd || QUORATE_BUGGIFY("crowded-host");
+}
+
 absl::Status GroupPort::AdmitProposal(size_t bytes, size_t pending) {
+  if (pending > 0 && ports_.overloaded.load(std::memory_order_relaxed)) {
+    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                     "the host's disk, links or threads are far behind, so each group takes one proposal at a time");
+  }
   const MutexLock lock(mutex_);
   return ports_.memory->Admit(bytes, std::max(pending, reported_.bytes));
 }
 
-void GroupPort::AwaitTurn(absl::AnyInvocable<void(Turn) &&> go) {
-  ports_.turns->Await([self = shared_from_this(), go = std::move(go)](Turn turn) mutable {
+size_t GroupPort::PushRoom(NodeId peer) {
+  {
+    const MutexLock lock(mutex_);
+    const auto held = std::ranges::find(held_, peer, &HeldPush::host);
+    const bool was_held = held != held_.end();
+    if (was_held && !held->is_woken) return 0;
+    if (was_held) held_.erase(held);
+    if (const size_t room = ports_.room->ForPush(peer, was_held); room > 0) return room;
+    held_.push_back({peer});
+  }
+  ports_.room->AwaitPush(peer, [self = shared_from_this(), peer] { self->OnRoom(peer); });
+  return 0;
+}
+
+void GroupPort::OnRoom(NodeId host) {
+  {
+    const MutexLock lock(mutex_);
+    std::ranges::find(held_, host, &HeldPush::host)->is_woken = true;
+  }
+  strand_.Enter([this] {
+    if (handler_ != nullptr) engine_->RunOnStrand([] {});
+  });
+}
+
+// The peer's room comes first, so that a read for a sick host takes none of the turns that all hosts share.
+void GroupPort::AwaitTurn(NodeId peer, absl::AnyInvocable<void(Turn) &&> go) {
+  ports_.room->AwaitRead(peer, [self = shared_from_this(), go = std::move(go)](Turn room) mutable {
+    self->AwaitReadTurn(std::move(room), std::move(go));
+  });
+}
+
+void GroupPort::AwaitReadTurn(Turn room, absl::AnyInvocable<void(Turn) &&> go) {
+  ports_.turns->Await([self = shared_from_this(), room = std::move(room), go = std::move(go)](Turn read) mutable {
+    Turn turn = std::make_shared<std::pair<Turn, Turn>>(std::move(room), std::move(read));
     self->strand_.Run([port = self.get(), go = std::move(go), turn = std::move(turn)]() mutable {
       if (port->handler_ != nullptr) std::move(go)(std::move(turn));
     });
   });
 }
+
+void GroupPort::AwaitShare(quorum::Work work, quorum::ShareTaker take) {
+  using Held = std::shared_ptr<quorum::Share>;
+  ports_.budget->Await(work, [self = shared_from_this(), take = std::move(take)](Held share) mutable {
+    self->strand_.Run([port = self.get(), take = std::move(take), share = std::move(share)]() mutable {
+      if (port->handler_ != nullptr) std::move(take)(std::move(share));
+    });
+  });
+}
+
+quorum::HostResources& GroupPort::resources() { return *ports_.budget; }
 
 }  // namespace quorate::multiraft

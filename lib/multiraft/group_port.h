@@ -23,11 +23,13 @@
 #include "multiraft/host_links.h"
 #include "multiraft/host_shares.h"
 #include "multiraft/pace.h"
+#include "multiraft/peer_room.h"
 #include "quorum/tenancy.h"
 
 namespace quorate::multiraft {
 
 class GroupPort;
+class HostBudget;
 
 // The open groups of a host, and what they have in common.
 class Ports {
@@ -42,14 +44,20 @@ class Ports {
   // Set before the first Add.
   HostLinks* links = nullptr;
   MemoryShares* memory = nullptr;
-  ReadTurns* turns = nullptr;
+  HostBudget* budget = nullptr;
+  Turns* turns = nullptr;  // to read for a peer
+  PeerRoom* room = nullptr;
   const Pace* pace = nullptr;
   Executor* relief = nullptr;
+  quorum::QuorumMetrics* metrics = nullptr;
   std::function<void(ClusterId, DirectoryId, bool is_displaced)> on_removed;
 
   std::atomic<int64_t> leaders{0};
+  std::atomic<int64_t> committing{0};
+  std::atomic<int64_t> leaderless{0};
   std::atomic<bool> draining{false};
-  std::atomic<bool> yields{false};  // it is draining, and another host could lead
+  std::atomic<bool> overloaded{false};
+  std::atomic<bool> yields{false};  // it is draining or sick, and another host could lead
 
  private:
   mutable Mutex mutex_;
@@ -70,10 +78,15 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] bool leads() const { return leads_.load(std::memory_order_relaxed); }
   [[nodiscard]] int16_t level() const { return level_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool asleep() const { return asleep_.load(std::memory_order_relaxed); }
+  [[nodiscard]] bool has_two_peers();  // so that the group may elect without this replica
   void Receive(const Envelope& envelope, Message message);
   void OnGone(NodeId host);
   void OnSessionChanged();
   void Invite(NodeId host);
+  [[nodiscard]] bool seeks_leader();
+  // M-190: asks `host` to announce itself if it leads the group.
+  void Search(NodeId host);
+  void OnSearch(const ReplicaKey& asker);
   // Returns after `call`, which is skipped if the engine has stopped.
   void WithEngine(absl::FunctionRef<void(quorum::Engine&)> call);
 
@@ -86,8 +99,16 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] Instant Stretch(Instant now, Instant deadline) const override {
     return ports_.pace->Stretch(now, deadline);
   }
+  [[nodiscard]] bool is_crowded() const override;
+  quorum::QuorumMetrics& metrics_of_host() override { return *ports_.metrics; }
   [[nodiscard]] int16_t LevelOfHosts() const override { return ports_.links->LevelOfAll(); }
-  void AwaitTurn(absl::AnyInvocable<void(Turn) &&> go) override;
+  void AwaitTurn(NodeId peer, absl::AnyInvocable<void(Turn) &&> go) override;
+  size_t PushRoom(NodeId peer) override;
+  [[nodiscard]] bool IsHostDown(NodeId peer) const override {
+    return ports_.links->SessionWith(peer) == HostLinks::kDown;
+  }
+  void AwaitShare(quorum::Work work, quorum::ShareTaker take) override;
+  [[nodiscard]] quorum::HostResources& resources() override;
 
  private:
   class Face;
@@ -102,12 +123,18 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
     IncarnationId introduced = {};
     uint64_t gone_in = HostLinks::kDown;  // the session in which its host said that it is gone
   };
+  struct HeldPush {
+    NodeId host;
+    bool is_woken = false;
+  };
 
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler);
   void SetPeer(NodeId peer, const Endpoint& address);
   void ForgetPeer(NodeId peer);
   void Send(Message message);
   void Stop();
+  void OnRoom(NodeId host);
+  void AwaitReadTurn(Turn room, absl::AnyInvocable<void(Turn) &&> go);
 
   // On the strand.
   Replica& ReplicaOn(NodeId host);
@@ -123,6 +150,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
 
   Mutex mutex_;
   std::vector<Peer> peers_ QUORATE_GUARDED_BY(mutex_);
+  std::vector<HeldPush> held_ QUORATE_GUARDED_BY(mutex_);
   Report reported_ QUORATE_GUARDED_BY(mutex_);
   bool is_open_ QUORATE_GUARDED_BY(mutex_) = false;
 

@@ -23,7 +23,6 @@ namespace {
 
 constexpr absl::string_view kLogFolder = "log";
 constexpr size_t kGroupsPerSlice = 128;
-constexpr int64_t kShorteningMax = 64;
 constexpr uint64_t kBeatsPerBalancing = 4;
 constexpr uint64_t kBeatsPerSlowBalancing = 32 * kBeatsPerBalancing;
 constexpr size_t kContactsMax = 5;
@@ -106,6 +105,7 @@ absl::StatusOr<std::shared_ptr<Host>> Host::Open(Parts parts) {
   auto host = std::make_shared<Host>(std::move(parts), *std::move(directory));
   absl::Status status = host->log_.Open();
   if (status.ok()) status = host->catalog_.Open();
+  if (status.ok()) host->budget_.Start();
   if (status.ok()) status = host->links_.Start();
   if (!status.ok()) return status;
   host->beat_.Post([raw = host.get()] { raw->Beat(0); });
@@ -118,7 +118,6 @@ Host::Host(Parts parts, std::unique_ptr<DataDirectory> directory)
       incarnation_(RandomUuid(parts_.random)),
       log_({FileLogOf(*directory_), parts_.cluster.value().low(), clock_, &sender_, options_.log_sink,
             [this](const absl::Status& cause) { OnDiskFailed(cause); }}),
-      cleaner_(&log_, options_.storage.segment_bytes, &disk_, clock_, options_.log_sink.get()),
       catalog_({&log_, options_.id, options_.storage, parts_.random, &disk_, &watcher_}),
       links_({std::move(parts_.transport),
               {parts_.cluster, {options_.id, directory_->identity().directory_id}, incarnation_, kQuorumLevelMax},
@@ -128,10 +127,13 @@ Host::Host(Parts parts, std::unique_ptr<DataDirectory> directory)
               clock_,
               &sender_,
               options_.log_sink.get(),
-              this}) {
+              this,
+              &crew_}) {
   ports_.links = &links_;
   ports_.memory = &memory_;
+  ports_.budget = &budget_;
   ports_.turns = &turns_;
+  ports_.room = &room_;
   ports_.pace = &pace_;
   ports_.relief = &sender_;
   ports_.on_removed = [this](ClusterId group, DirectoryId replica, bool is_displaced) {
@@ -150,13 +152,16 @@ void Host::OnDiskFailed(const absl::Status& cause) {
 
 void Host::StopGroups(Done flushed) {
   std::call_once(groups_stopped_, [this] {
+    survey_.NoteStopping();
     catalog_.StopWatching();
     ports_.Close(HostStopped());
     beat_.Stop();
     work_.Stop();
     // The links end first, so that the other hosts see one break instead of a goodbye from each group.
     links_.Stop();
+    room_.Stop();
     turns_.Stop();
+    budget_.StopTurns();
     const SendScope one_write;
     for (const std::shared_ptr<GroupPort>& port : ports_.All()) {
       port->WithEngine(
@@ -170,12 +175,14 @@ void Host::StopGroups(Done flushed) {
 void Host::Stop() {
   std::call_once(stopped_, [this] {
     StopGroups([](const absl::Status&) {});
+    budget_.Stop();
     disk_.Stop();
     sender_.Stop();
     log_.Close();
     moves_.FailAll(HostStopped());
     watcher_.Stop();
     completions_.Stop();
+    checkup_.Stop();
   });
 }
 
@@ -281,15 +288,25 @@ void Host::SetDraining(bool draining) {
 
 // If no other host can lead, a group would wait long before a voter without priority campaigns.
 void Host::YieldIfDraining() {
-  const bool yields = ports_.draining && has_successor();
+  const bool yields = checkup_.is_sick() || (ports_.draining && has_successor());
   if (ports_.yields.exchange(yields) == yields) return;
   ForEachGroup([this](GroupPort& port) {
     port.WithEngine([this](quorum::Engine& engine) { engine.SetDrained(ports_.yields); });
   });
 }
 
+// The leaders of a withdrawn host can commit nothing, so their callers shouldn't wait for them.
+void Host::OnCondition(Condition condition) {
+  work_.Post([this] { YieldIfDraining(); });
+  if (condition != Condition::kWithdrawn) return;
+  ForEachGroup([](GroupPort& port) {
+    if (port.leads() && port.has_two_peers()) port.WithEngine([](quorum::Engine& engine) { engine.StepDown(); });
+  });
+}
+
 bool Host::has_successor() const {
-  return std::ranges::any_of(links_.Describe(), [](const PeerHostStatus& peer) { return peer.up && !peer.draining; });
+  return std::ranges::any_of(links_.Describe(),
+                             [](const PeerHostStatus& peer) { return peer.up && !peer.draining && !peer.sick; });
 }
 
 HostDescription Host::Describe() {
@@ -301,6 +318,9 @@ HostDescription Host::Describe() {
     out.asleep += port->asleep() ? 1 : 0;
   }
   out.memory_bytes = static_cast<size_t>(std::max<int64_t>(memory_.used(), 0));
+  out.sick = checkup_.is_sick();
+  out.oldest_work = checkup_.oldest_work();
+  budget_.Describe(&out);
   out.messages_sent = links_.messages_sent();
   const SharedLog::Change change(log_);
   const SharedLog::Usage usage = change.usage();
@@ -308,28 +328,35 @@ HostDescription Host::Describe() {
   out.log_disk_bytes = usage.disk_bytes;
   out.log_syncs = usage.writes;
   if (ReasonOf(change.status()) != Reason::kShuttingDown) out.fault = change.status();
+  out.id = options_.id;
+  out.problems = survey_.OwnProblems(out);
   return out;
 }
 
 // ---- What arrives ----
 
 bool Host::OnEnvelope(const Envelope& envelope, absl::string_view contents) {
-  if (envelope.kind == EnvelopeKind::kInvitation) {
-    Join(envelope, Definition::Origin::kObserver);
-    return true;
-  }
   std::shared_ptr<GroupPort> port = ports_.Find(envelope.sender.cluster_id);
   if (port != nullptr && port->generation() != envelope.generation) port = nullptr;
+  if (envelope.kind == EnvelopeKind::kInvitation) {
+    port != nullptr ? port->Search(envelope.sender.self.id) : Join(envelope, Definition::Origin::kObserver);
+  }
+  if (envelope.kind == EnvelopeKind::kSearch && port != nullptr) port->OnSearch(envelope.sender.self);
   if (envelope.kind == EnvelopeKind::kGone && port != nullptr) port->OnGone(envelope.sender.self.id);
   if (envelope.kind != EnvelopeKind::kMessage) return true;
   absl::StatusOr<Message> message = UnpackMessage(envelope, contents);
   if (!message.ok()) return false;
-  // Each leader bounds what it sends to a hung disk, but thousands of them together don't.
+  // A host of release 0.4 doesn't hear that this one is full. Any other only sends what it had queued by then.
   const auto* push = std::get_if<FetchResponse>(&message->body);
-  if (push != nullptr && !push->batches.empty() && log_.backlog() > options_.memory_bytes / 2) return false;
+  if (push != nullptr && !push->batches.empty() && log_.backlog() > options_.memory_bytes / 2 &&
+      (log_.backlog() > options_.memory_bytes || !links_.HeedsPulses(envelope.sender.self.id))) {
+    return false;
+  }
   port != nullptr ? port->Receive(envelope, *std::move(message)) : AnswerForAbsent(envelope, *message);
   return true;
 }
+
+bool Host::IsFull() const { return log_.backlog() > options_.memory_bytes / 4 || checkup_.disk_hangs(); }
 
 void Host::Join(const Envelope& envelope, Definition::Origin origin) {
   const NodeId inviter = envelope.sender.self.id;
@@ -382,8 +409,12 @@ void Host::ForEachGroup(absl::AnyInvocable<void(GroupPort&)> visit) {
 
 // The heartbeats have a thread of their own, so that no amount of other work delays them.
 void Host::Beat(uint64_t number) {
-  links_.Beat(static_cast<uint32_t>(ports_.leaders), ports_.draining);
+  room_.Beat();
+  const Vitals vitals = checkup_.Beat(upkeep_waits_);
+  // A full host gives its leaders away as a draining one does. It keeps its priority, because all hosts may be full.
+  links_.Beat(static_cast<uint32_t>(ports_.leaders), ports_.draining || budget_.is_full(), vitals);
   pace_.Beat(clock_->Now(), std::max(links_.lag(), upkeep_waits_.load()));
+  if (std::exchange(condition_, vitals.condition) != vitals.condition) OnCondition(vitals.condition);
   beat_.PostAt(clock_->Now() + links_.beat_period(), [this, number] { Beat(number + 1); });
   if ((number % kBeatsPerBalancing != 0 && upkeep_waits_ == 0) || upkeep_waits_++ > 0) return;
   // Transfers add to a lag, and the counts mislead while thousands of groups elect.
@@ -391,11 +422,10 @@ void Host::Beat(uint64_t number) {
   work_.Post([this, balances] {
     upkeep_waits_ = 0;
     YieldIfDraining();
-    if (ports_.yields) balancer_.HandOverAll();
-    if (balances) balancer_.Round();
-    cleaner_.CheckSoon();
-    ShortenLogs();
+    if (ports_.yields || budget_.is_full()) balancer_.HandOverAll();
+    if (balances) balancer_.Round(checkup_.oldest_work());
     OfferLevel();
+    search_.Round(clock_->Now());
   });
 }
 
@@ -407,27 +437,6 @@ void Host::OfferLevel() {
     if (port.leads() && port.level() < level)
       port.WithEngine([](quorum::Engine& engine) { engine.RunOnStrand([] {}); });
   });
-}
-
-// The groups with more than half of the average take turns.
-void Host::ShortenLogs() {
-  std::vector<ClusterId> chosen;
-  {
-    SharedLog::Change change(log_);
-    const SharedLog::Groups& groups = change.groups();
-    if (change.usage().live_bytes <= options_.log_bytes) return;
-    const int64_t room = kShorteningMax - shortening_.use_count();
-    auto at = groups.upper_bound(next_to_shorten_);
-    for (size_t left = groups.size(); left > 0 && std::ssize(chosen) < room; --left, ++at) {
-      if (at == groups.end()) at = groups.begin();
-      if (at->second.index.bytes() > options_.log_bytes / 2 / groups.size()) chosen.push_back(at->first);
-      next_to_shorten_ = at->first;
-    }
-  }
-  for (const ClusterId& group : chosen) {
-    const std::shared_ptr<GroupPort> port = ports_.Find(group);
-    if (port != nullptr) port->WithEngine([this](quorum::Engine& engine) { engine.ShortenLog(shortening_); });
-  }
 }
 
 }  // namespace quorate::multiraft

@@ -13,14 +13,18 @@
 #include <mutex>
 #include <vector>
 
+#include "base/problem_list.h"
+#include "multiraft/checkup.h"
 #include "multiraft/group_catalog.h"
 #include "multiraft/group_moves.h"
 #include "multiraft/group_port.h"
+#include "multiraft/host_budget.h"
+#include "multiraft/host_health.h"
 #include "multiraft/host_links.h"
 #include "multiraft/host_shares.h"
 #include "multiraft/lane.h"
 #include "multiraft/leader_balancer.h"
-#include "multiraft/log_cleaner.h"
+#include "multiraft/leader_search.h"
 #include "multiraft/shared_log.h"
 #include "quorate/quorum_host.h"
 
@@ -51,8 +55,10 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   void SetDraining(bool draining);
   [[nodiscard]] HostDescription Describe();
   [[nodiscard]] GroupCatalog& catalog() { return catalog_; }
+  [[nodiscard]] HostSurvey& survey() { return survey_; }
+  [[nodiscard]] ProblemList& problems() { return problems_; }
   [[nodiscard]] int64_t leaders() const { return ports_.leaders; }
-  [[nodiscard]] bool has_successor() const;  // a host that is up and isn't draining
+  [[nodiscard]] bool has_successor() const;  // a host that is up, and neither draining nor sick
 
   // Ends all groups and the links. Their last entries still go to the log.
   void StopGroups(Done flushed);
@@ -63,13 +69,17 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   // HostLinks::Receiver.
   bool OnEnvelope(const Envelope& envelope, absl::string_view contents) override;
   void OnSessionChanged() override;
-  void OnSendRoom() override { turns_.Offer(); }
+  void OnSendRoom() override {
+    room_.Offer();
+    turns_.Offer();
+  }
+  [[nodiscard]] bool IsFull() const override;
 
   void AnswerForAbsent(const Envelope& envelope, const Message& message);
   void Join(const Envelope& envelope, Definition::Origin origin);
   void Beat(uint64_t number);
   void YieldIfDraining();
-  void ShortenLogs();
+  void OnCondition(Condition condition);
   void OfferLevel();
   void OnDiskFailed(const absl::Status& cause);
   absl::Status CompleteOptions(const Definition& definition, QuorumOptions* options) const;
@@ -81,6 +91,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   Clock* const clock_ = options_.storage.clock;
   const std::unique_ptr<DataDirectory> directory_;
   const IncarnationId incarnation_;
+  ProblemList problems_{clock_, options_.log_sink};
 
   Lane beat_{options_.storage.executors, "quorate-beat"};
   Lane work_{options_.storage.executors, "quorate-host"};
@@ -90,21 +101,25 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   Lane completions_{options_.storage.executors, "quorate-watch"};
 
   SharedLog log_;
-  LogCleaner cleaner_;
   GroupCatalog catalog_;
+  ReceiveCrew crew_{options_.storage.executors, options_.receive_threads};
   HostLinks links_;
+  PeerRoom room_{&links_, &sender_};
   MemoryShares memory_{options_.memory_bytes};
-  ReadTurns turns_{&links_, options_.memory_bytes / 16, &sender_};
+  Turns turns_{&sender_, RulesForReads(&links_, options_.memory_bytes / 16)};
   Pace pace_{links_.beat_period()};
   Ports ports_;
+  HostBudget budget_{{&options_, &log_, &ports_, &memory_, &problems_, &disk_}};
+  Checkup checkup_{{&log_, &links_, &ports_, &problems_, options_.storage.executors, options_.host_timeout}};
   LeaderBalancer balancer_{&ports_};
   GroupMoves moves_{&ports_, &work_, clock_};
+  LeaderSearch search_{&ports_};
+  HostSurvey survey_{{&options_, &ports_, &catalog_, &problems_}};
 
   std::atomic<bool> is_round_due_{false};
-  std::atomic<int64_t> upkeep_waits_{0};                             // for so many heartbeats; 0: none is posted
-  const std::shared_ptr<int> shortening_ = std::make_shared<int>();  // each group that is at it has a copy
-  ClusterId next_to_shorten_;                                        // `work_` has it
-  int16_t offered_level_ = 0;                                        // likewise
+  std::atomic<int64_t> upkeep_waits_{0};    // for so many heartbeats; 0: none is posted
+  int16_t offered_level_ = 0;               // `work_` has it
+  Condition condition_ = Condition::kWell;  // `beat_` has it
   std::once_flag groups_stopped_;
   std::once_flag stopped_;
 };

@@ -18,6 +18,12 @@ constexpr absl::Duration kWithdrawal = absl::Seconds(3);
 constexpr int kEpisodesMax = 4;
 constexpr absl::Duration kEpisodesExpiry = absl::Hours(1);
 
+// Under a common overload, the backlog gathers by chance, now at one host's disk and now at another's link. A peer that
+// has any is only a witness against a far longer wait.
+bool IsAsStrained(const Witness& peer, absl::Duration wait) {
+  return peer.vitals.oldest_work >= kHarmlessWait && wait < kSlowerFactor * kSlowerFactor * peer.vitals.oldest_work;
+}
+
 // One slow link may be the fault of its other end.
 absl::Duration WaitOnMostLinks(absl::Span<const Witness> peers) {
   std::vector<absl::Duration> waits;
@@ -43,12 +49,15 @@ Sickness::Part Sickness::FindSlowPart(Waits own, absl::Span<const Witness> peers
   };
   // A busy processor delays tasks and bundles alike, so these must exceed all of a peer's waits.
   const auto exceeds = [&](absl::Duration wait, const Witness& peer) {
-    return wait >= unit_ && IsMuchLonger(wait, peer.vitals.oldest_work);
+    return wait >= unit_ && IsMuchLonger(wait, peer.vitals.oldest_work) && !IsAsStrained(peer, wait);
   };
   const auto has_wider_link = [&](const Witness& peer) {
     return exceeds(peer.link_wait, peer) && peer.link_rate < std::max(kTrickleRate, peer.rate_elsewhere / 2);
   };
-  if (most([&](const Witness& peer) { return IsMuchLonger(own.write, peer.vitals.oldest_write); })) return Part::kDisk;
+  const auto has_faster_disk = [&](const Witness& peer) {
+    return IsMuchLonger(own.write, peer.vitals.oldest_write) && !IsAsStrained(peer, own.write);
+  };
+  if (most(has_faster_disk)) return Part::kDisk;
   if (most([&](const Witness& peer) { return exceeds(own.task, peer); })) return Part::kThreads;
   if (most(has_wider_link)) return Part::kLink;
   return most([&](const Witness& peer) { return exceeds(peer.link_wait, peer); }) ? Part::kBusyLink : Part::kNone;

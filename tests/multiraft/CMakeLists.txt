@@ -1,10 +1,11 @@
 quorate_test(multiraft SOURCES format_test.cc pace_test.cc shared_log_test.cc quorum_host_test.cc thread_pool_test.cc
-  host_links_test.cc
-  DEPENDS quorate::multiraft quorate::testing)
+  host_links_test.cc turns_test.cc sickness_test.cc host_status_test.cc receive_crew_test.cc
+  DEPENDS quorate::multiraft quorate::status quorate::testing)
 
 # The objects with hooks and seeded bugs come before the libraries, so the linker never uses their normal versions.
 quorate_simulated(quorate_multiraft_simulated PARTS_OF multiraft DEPENDS quorate::multiraft)
-add_executable(quorate-host-sim sim_checks.cc sim_faults.cc sim_main.cc sim_world.cc
+add_executable(quorate-host-sim sim_checks.cc sim_faults.cc sim_main.cc sim_sickness.cc sim_world.cc
+  budget_scenes.cc budget_world.cc
   ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc
   $<TARGET_OBJECTS:quorate_simulated> $<TARGET_OBJECTS:quorate_multiraft_simulated>)
 target_compile_definitions(quorate-host-sim PRIVATE QUORATE_SIMULATION)
@@ -19,6 +20,20 @@ set_tests_properties(host_simulator PROPERTIES LABELS simulator)
 set_tests_properties(host_simulator_mutants PROPERTIES LABELS "simulator;mutants")
 set_tests_properties(host_simulator_long PROPERTIES LABELS "simulator;long")
 quorate_timeout("host_simulator;host_simulator_long;host_simulator_mutants" 600)
+
+add_test(NAME host_simulator_sick COMMAND quorate-host-sim --sick --first 1 --last 16)
+set_tests_properties(host_simulator_sick PROPERTIES LABELS simulator)
+add_test(NAME host_simulator_budgets COMMAND quorate-host-sim --budgets --first 1 --last 18)
+set_tests_properties(host_simulator_budgets PROPERTIES LABELS simulator)
+quorate_timeout(host_simulator_budgets 600)
+
+add_executable(sick_host sick_host.cc)
+target_link_libraries(sick_host PRIVATE quorate::multiraft quorate_build_flags)
+quorate_optimize_lightly(sick_host)
+add_test(NAME sick_hosts COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/sick_hosts.py $<TARGET_FILE:sick_host>
+  --groups 30 --callers 2 --seconds 0.2 --patience 120 --ways hung_disk narrow_link blocked_sink)
+set_tests_properties(sick_hosts PROPERTIES LABELS long)
+quorate_timeout("host_simulator_sick;sick_hosts" 600)
 
 # One round of each kind. The hosts are the benchmark's.
 if(QUORATE_BUILD_BENCH AND QUORATE_GRPC)

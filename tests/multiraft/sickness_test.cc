@@ -38,6 +38,7 @@ TEST_CASE("M-171: a slow host is sick only beside two faster ones", "[multiraft]
   host.waits = {.write = absl::Seconds(3), .task = absl::Seconds(3)};
   SECTION("one peer") { host.peers.pop_back(); }
   SECTION("a slow peer") { host.peers[0].vitals = {Condition::kWell, absl::Seconds(1), absl::Seconds(1)}; }
+  SECTION("a peer with a backlog elsewhere") { host.peers[0].vitals.oldest_work = absl::Milliseconds(500); }
   SECTION("a sick peer") { host.peers[0].vitals.condition = Condition::kSick; }
   CHECK(host.Live(100) == Condition::kWell);
   host.peers = std::vector<Witness>(2);

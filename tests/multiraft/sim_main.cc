@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "multiraft/budget_world.h"
 #include "multiraft/sim_world.h"
 #include "support/flags.h"
 #include "testing/simulator/hooks.h"
@@ -33,6 +34,24 @@ Verdict RunSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<st
   return {world.failure, world.scheduler.trace().value()};
 }
 
+Verdict RunSickSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<std::string, int64_t>* counts) {
+  const simulator::RunHooks hooks(seed, /*buggify=*/false, bug);
+  const auto ailment = static_cast<Ailment>(seed % static_cast<uint64_t>(Ailment::kCount));
+  World world(seed, verbose, ShapeFor(ailment));
+  RunAilment(world, ailment);
+  CheckCure(world);
+  for (const auto& [what, count] : world.counts) (*counts)[what] += count;
+  return {world.failure, world.scheduler.trace().value()};
+}
+
+Verdict RunBudgetSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<std::string, int64_t>* counts) {
+  const simulator::RunHooks hooks(seed, /*buggify=*/false, bug);
+  BudgetWorld world(seed, verbose);
+  const std::string scene = RunBudgetScene(world, seed);
+  ++(*counts)[scene];
+  return {world.failure.empty() ? "" : absl::StrCat("(", scene, ") ", world.failure), world.scheduler.trace().value()};
+}
+
 int FindSeededBugs() {
   const std::vector<std::pair<const char*, const char*>> mutants = {
       {"Q-01", "a broken link doesn't wake a sleeping group"},
@@ -56,12 +75,12 @@ int FindSeededBugs() {
   return survivors;
 }
 
-int RunSeeds(uint64_t first, uint64_t last, bool twice, bool verbose) {
+int RunSeeds(decltype(&RunSeed) run, uint64_t first, uint64_t last, bool twice, bool verbose) {
   std::map<std::string, int64_t> counts;
   int failures = 0;
   for (uint64_t seed = first; seed <= last; ++seed) {
-    Verdict verdict = RunSeed(seed, "", verbose, &counts);
-    if (twice && RunSeed(seed, "", false, &counts).trace != verdict.trace) verdict.failure += " (two runs differ)";
+    Verdict verdict = run(seed, "", verbose, &counts);
+    if (twice && run(seed, "", false, &counts).trace != verdict.trace) verdict.failure += " (two runs differ)";
     if (verdict.failure.empty()) continue;
     ++failures;
     std::printf("%s\n", absl::StrCat("seed ", seed, " fails ", verdict.failure).c_str());
@@ -81,13 +100,19 @@ int main(int argc, char** argv) {
   bool twice = false;
   bool verbose = false;
   bool mutants = false;
+  bool sick = false;
+  bool budgets = false;
   quorate::testing::FlagParser parser("Runs the groups of several QuorumHosts through faults, in virtual time");
   parser.Add("--first", &first, "the first seed");
   parser.Add("--last", &last, "the last seed; default: the first");
   parser.Add("--twice", &twice, "checks that a seed repeats exactly");
   parser.Add("--verbose", &verbose, "prints the faults and the hosts' logs");
+  parser.Add("--sick", &sick, "runs one lasting ailment instead of random faults, and checks how the groups cope");
+  parser.Add("--budgets", &budgets, "runs a scene with small disks and budgets instead, and checks each bound");
   parser.Add("--mutants", &mutants, "checks that each seeded bug is found");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   namespace sim = quorate::multiraft::sim;
-  return (mutants ? sim::FindSeededBugs() : sim::RunSeeds(first, std::max(first, last), twice, verbose)) == 0 ? 0 : 1;
+  const auto run = budgets ? sim::RunBudgetSeed : sick ? sim::RunSickSeed : sim::RunSeed;
+  return (mutants ? sim::FindSeededBugs() : sim::RunSeeds(run, first, std::max(first, last), twice, verbose)) == 0 ? 0
+                                                                                                                   : 1;
 }
