@@ -26,6 +26,8 @@
 
 namespace quorate {
 
+class QuorumHost;
+
 // A request on which QuorumMemberOptions::authorize decides.
 struct MemberAccess {
   enum class Operation : uint8_t {
@@ -70,6 +72,7 @@ class MemberService {
     ExecutorFactory* executors = nullptr;
     // A ClusterMember sets only this. Its node has a status page of its own, so StatusServer just names the address.
     std::function<void(const std::string& address, const std::optional<TlsOptions>& https)> serve_status = {};
+    QuorumHost* host = nullptr;  // takes the place of `node` for QuorumHostOptions::http; it has been started
   };
   using Factory = std::function<absl::StatusOr<std::unique_ptr<MemberService>>(const Parts& parts)>;
 
@@ -82,7 +85,8 @@ class MemberService {
 MemberService::Factory AdminCommands();
 
 // Serves the probes, the metrics and a status page over HTTP at `address`, such as "127.0.0.1:8080", or ":8080" for all
-// interfaces. It changes nothing, and answers everybody whom `https` admits. Link quorate::status.
+// interfaces. It changes nothing, and answers everybody whom `https` admits. It also serves a QuorumHost.
+// Link quorate::status.
 MemberService::Factory StatusServer(std::string address, std::optional<TlsOptions> https = std::nullopt);
 
 }  // namespace quorate
