@@ -37,6 +37,7 @@ void CheckpointOffer::WantForRepair() {
 bool CheckpointOffer::IsAwaitedByFollower() const {
   const Offset from = pinned_from_.value_or(offered_.id.end);
   return std::ranges::any_of(context_.core->Progress(), [&](const raft::ReplicaProgress& replica) {
+    if (context_.tenancy != nullptr && replica.busy) return false;  // as a replica without room is
     return replica.durable_end < from && replica.last_fetch.value_or(Instant()) >= began_at_;
   });
 }

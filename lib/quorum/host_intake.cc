@@ -10,6 +10,12 @@ namespace quorate::quorum {
 // M-180: the quorum's own records pass, so that a full host still helps to elect leaders and to move groups.
 bool HostIntake::Admits(const Message& message) {
   const auto* const push = std::get_if<FetchResponse>(&message.body);
+  if (push != nullptr && push->batches.empty() && !context_.turns.Awaits(Work::kFetch)) {
+    // A full host begins no download, and a checkpoint for it would only hold one of its leader's turns.
+    const bool declines = push->snapshot.has_value() && !downloads_ &&
+                          !context_.tenancy->resources().AdmitToDisk(0, /*frees_space=*/false).ok();
+    context_.core->SetDiskRoom(context_.Now(), /*is_full=*/false, declines ? 0 : UINT32_MAX);
+  }
   const auto is_data = [](const Batch& batch) { return batch.kind() != BatchKind::kControl; };
   if (push == nullptr || std::ranges::none_of(push->batches, is_data)) return true;
   if (!context_.fault.ok() || context_.tenancy->resources().MayLog()) return true;

@@ -239,7 +239,8 @@ std::optional<FetchResponse> Leading::CheckPosition(const Message& message, cons
     response.diverging =
         state_.log.lineage().FindDivergence({request.last_fetched_epoch, request.fetch_offset}, theirs);
     if (response.diverging.has_value()) return response;
-    response.snapshot = snapshots_.ForFollower();
+    const bool has_no_room = state_.config.links_are_monitored && request.busy && request.credit_bytes == 0;
+    response.snapshot = has_no_room ? snapshots_.Available() : snapshots_.ForFollower();
     return response;
   }
   if (request.fetch_offset == Offset(0)) return std::nullopt;  // an empty log is a prefix of every log

@@ -27,7 +27,7 @@ FetchRequest LeaderLink::FetchFrom(uint64_t session) const {
           .read_round = 0,
           .priority = candidacy_.Priority(),
           .repair = state_.lost_records.Lacks({state_.log.end().epoch, state_.log.durable_end()}),
-          .busy = candidacy_.IsBusy()};
+          .busy = candidacy_.IsBusy() || (state_.config.links_are_monitored && state_.disk_credit_bytes == 0)};
 }
 
 void LeaderLink::SendFetch(Follower& role) {

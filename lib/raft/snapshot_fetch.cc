@@ -31,6 +31,8 @@ void SnapshotFetch::PostponeResend() {
 void SnapshotFetch::OnSnapshotOffered(Follower& role, LogPosition id) {
   const bool sane = id.end > Offset(0) && id.epoch >= Epoch(0) && id.epoch <= state_.epoch;
   if (sane && committed_.RefusesSnapshot(id)) return;
+  // M-180: a host's replica opens a new session when it has room.
+  if (state_.config.links_are_monitored && state_.disk_credit_bytes == 0 && !(sane && download_.has_value())) return;
   // The records that it stands for are here already: the same offer twice, or one from before we caught up (M-23).
   if (!sane || state_.log.Covers(id)) {
     role.session->reopen_at = state_.now + state_.timing.RetryBackoff();

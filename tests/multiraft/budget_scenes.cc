@@ -199,10 +199,34 @@ void OneSmallDisk(BudgetWorld& world) {
   MoveAndDelete(world);
 }
 
+// A full host falls behind the others' logs, and can't download their checkpoints.
+void FullFollower(BudgetWorld& world) {
+  world.state = StateKind::kDatabase;
+  world.Begin();
+  world.WriteToAll(1, 10);
+  BudgetHost& full = world.hosts[0];
+  full.SetDiskSize(full.files->TotalBytes() + (300u << 10));
+  world.RunFor(absl::Seconds(3));
+  for (int round = 0; round < 3 && world.failure.empty(); ++round) {
+    for (int group = 0; group < world.groups; ++group) world.Write(group, 1, 10);
+    world.Await("writes beside a full host", absl::Seconds(10), [&] { return world.writers == 0; });
+    for (int host = 1; host < kFirstHosts; ++host) {
+      for (auto& [group, replica] : world.hosts[host].replicas)
+        replica.node->TakeSnapshot([](const absl::StatusOr<LogPosition>&) {});
+    }
+    world.RunFor(absl::Seconds(4));
+  }
+  world.Start(kFirstHosts);
+  const Instant began = world.scheduler.now();
+  for (int group = 0; group < 5; ++group) MoveToSpare(world, group);
+  if (world.scheduler.now() - began > absl::Seconds(15)) world.Fail("moves wait behind a full host's checkpoints");
+  full.SetDiskSize(1u << 30);
+}
+
 }  // namespace
 
 std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
-  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 9> kScenes = {{
+  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 10> kScenes = {{
       {"one small disk", OneSmallDisk},
       {"bulk load", BulkLoad},
       {"replay", Replay},
@@ -212,6 +236,7 @@ std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
       {"logs fill all disks", LogsFillAllDisks},
       {"databases fill all disks", DatabasesFillAllDisks},
       {"slow state machines", SlowStateMachines},
+      {"full follower", FullFollower},
   }};
   const auto& [name, scene] = kScenes[seed % kScenes.size()];
   scene(world);
