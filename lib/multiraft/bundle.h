@@ -38,6 +38,7 @@ enum class EnvelopeKind : uint8_t {
   kInvitation = 3,  // the addressee is to join the group as an observer
   kAddress = 4,     // where the sender's host listens; of no group
   kSearch = 16,     // the sender's replica knows no leader, and asks the addressee to announce itself if it leads
+  kMovedAway = 17,  // a move has committed the removal of the addressee's replica, whose directory the envelope has
 };
 
 struct Envelope {

@@ -116,6 +116,10 @@ void GroupMoves::OnChanged(uint64_t id, const VoterChange& change, const absl::S
   Move& move = moves_.at(id);
   move.has_changed |= result.ok() || OutcomeOf(result) == Outcome::kUnknown;
   const bool is_last = change.kind == VoterChange::Kind::kRemove && change.voter.key.id == move.from;
+  // M-180: a full host can't read the removal, which lies behind records that it has no room for.
+  if (const std::shared_ptr<GroupPort> port = ports_.Find(move.group); port != nullptr && result.ok() && is_last) {
+    ports_.links->Send(move.from, {{EnvelopeKind::kMovedAway, port->generation(), {move.group, change.voter.key}}});
+  }
   // A leader that has removed itself can't look again.
   if (result.ok()) return is_last ? Finish(id, result) : Step(id);
   ReasonOf(result) == Reason::kInvalidArgument ? Finish(id, result) : Retry(id, result);

@@ -343,6 +343,9 @@ bool Host::OnEnvelope(const Envelope& envelope, absl::string_view contents) {
   }
   if (envelope.kind == EnvelopeKind::kSearch && port != nullptr) port->OnSearch(envelope.sender.self);
   if (envelope.kind == EnvelopeKind::kGone && port != nullptr) port->OnGone(envelope.sender.self.id);
+  if (envelope.kind == EnvelopeKind::kMovedAway && port != nullptr && budget_.is_full()) {
+    catalog_.Announce({GroupEvent::Kind::kRemoved, port->group()}, envelope.sender.self.directory);
+  }
   if (envelope.kind != EnvelopeKind::kMessage) return true;
   absl::StatusOr<Message> message = UnpackMessage(envelope, contents);
   if (!message.ok()) return false;

@@ -142,7 +142,7 @@ void MoveToSpare(BudgetWorld& world, int group) {
     }
     return result->has_value() && (*result)->ok();
   });
-  world.Delete(0, group);
+  world.Await("kRemoved on a full host", absl::Seconds(20), [&] { return !world.hosts[0].replicas.contains(group); });
 }
 
 void MoveAndDelete(BudgetWorld& world) {
