@@ -17,6 +17,8 @@ namespace {
 // A survey is reused for a multiple of the time that it took, so that frequent probes can't keep a core busy.
 constexpr int kSurveyReuse = 9;
 constexpr absl::Duration kSurveyAgeMax = absl::Seconds(2);
+constexpr absl::Duration kSickWaitMax = absl::Seconds(3);
+constexpr absl::Duration kAnyWaitMax = absl::Seconds(10);
 
 // A member's remedies name the commands of a single quorum.
 constexpr std::pair<absl::string_view, const char*> kRemediesOnHost[] = {
@@ -56,6 +58,17 @@ std::vector<HealthProblem> ProblemsOfGroup(GroupPort* port, const HostDescriptio
   return problems;
 }
 
+// Returns why calls here time out although the replicas know their leaders, or null.
+const char* FindStall(const HostDescription& host, absl::Duration host_timeout) {
+  const absl::Duration wait_max = std::max(host_timeout, host.sick ? kSickWaitMax : kAnyWaitMax);
+  if (host.oldest_work >= wait_max) return "its disk, links or threads are far behind";
+  // Hosts that are all full still serve reads and deletions.
+  const auto has_room = [](const PeerHostStatus& peer) { return peer.up && !peer.draining; };
+  if (host.disk_free_bytes < host.disk_reserve_bytes / 2 && std::ranges::count_if(host.peers, has_room) >= 2)
+    return "it has no room for their records";
+  return nullptr;
+}
+
 }  // namespace
 
 std::vector<HealthProblem> HostSurvey::Observe(const HostDescription& host) const {
@@ -68,6 +81,11 @@ std::vector<HealthProblem> HostSurvey::Observe(const HostDescription& host) cons
              Blocks::kReadiness}};
   }
   std::vector<HealthProblem> problems;
+  if (const char* const cause = FindStall(host, parts_.options->host_timeout)) {
+    problems.push_back({"host_stalled", absl::StrCat("this host can't keep up with its groups: ", cause),
+                        "Read and write at other hosts, and check this one's disk, network and load",
+                        HealthSeverity::kError, Blocks::kReadiness});
+  }
   // A host on a new disk has no group that could miss its leader.
   if (host.groups == 0 && !host.peers.empty() && std::ranges::none_of(host.peers, &PeerHostStatus::up)) {
     problems.push_back({"isolated", "this host has no group, and reaches no other host",

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "base/problem_list.h"
 #include "multiraft/budget_world.h"
 
 namespace quorate::multiraft::sim {
@@ -207,6 +208,8 @@ void FullFollower(BudgetWorld& world) {
   BudgetHost& full = world.hosts[0];
   full.SetDiskSize(full.files->TotalBytes() + (300u << 10));
   world.RunFor(absl::Seconds(3));
+  if (world.failure.empty() && WhatBlocks(full.host->Describe().problems, Blocks::kReadiness).empty())
+    world.Fail("a host that takes no records is ready");
   for (int round = 0; round < 3 && world.failure.empty(); ++round) {
     for (int group = 0; group < world.groups; ++group) world.Write(group, 1, 10);
     world.Await("writes beside a full host", absl::Seconds(10), [&] { return world.writers == 0; });

@@ -3,6 +3,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/problem_list.h"
 #include "multiraft/sim_world.h"
 
 namespace quorate::multiraft::sim {
@@ -124,6 +125,10 @@ class Ward {
           absl::StrCat("the healthy hosts send ", beside.messages, " messages instead of ", 2 * healthy.messages));
     }
     if (world_.hosts[patient_].host->leaders() > 0) world_.Fail("the sick host leads again");
+    for (int host = 0; host < world_.host_count() && ailment == Ailment::kHungDisk; ++host) {
+      if (WhatBlocks(world_.hosts[host].host->Describe().problems, Blocks::kReadiness).empty() == (host == patient_))
+        world_.Fail(absl::StrCat("the readiness of host ", host, " is wrong beside a hung disk"));
+    }
     if (ailment == Ailment::kSlowDisk) CheckThatItStillVotes();
   }
 
