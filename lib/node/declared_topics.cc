@@ -21,6 +21,7 @@ constexpr size_t kDeclaredTopicsMax = limits::kFeaturesMax - 16;
 constexpr size_t kDeclaredNameBytesMax = limits::kTopicNameBytesMax - metadata::kTopicFeaturePrefix.size();
 // One batch of records creates a topic with its partitions and configs.
 constexpr auto kDeclaredPartitionsMax = static_cast<int32_t>(limits::kRecordsPerOperationMax) - 100;
+constexpr int kOtherRecordsPerTopic = 2;  // its own, and the term of a deleted namesake
 constexpr absl::Duration kDeclarationTimeout = absl::Seconds(10);
 constexpr absl::Duration kDeclarationPause = absl::Milliseconds(500);
 
@@ -113,8 +114,12 @@ bool DeclaredTopics::CreateMissing(Node& node, Instant now) {
     if (is_asking_ || now < ask_again_at_) return true;
     is_asking_ = true;
     ask_again_at_ = now + kDeclarationPause;
+    // The controller refuses a request as a whole if it takes too many records. The rest follows in later rounds.
+    int64_t records = 0;
     for (const NewTopic& topic : wanted_) {
-      if (unseen_.contains(topic.name)) missing.push_back(topic);
+      if (!unseen_.contains(topic.name)) continue;
+      records += topic.partitions + std::ssize(topic.configs) + kOtherRecordsPerTopic;
+      if (missing.empty() || records <= kDeclaredPartitionsMax) missing.push_back(topic);
     }
   }
   node.CreateTopics(std::move(missing), /*validate_only=*/false, kDeclarationTimeout,

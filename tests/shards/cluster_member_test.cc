@@ -125,6 +125,13 @@ TEST_CASE("Each topic's calls reach its own data plane, and a deleted topic stay
   CHECK(Soon([&] { return jobs.owned == 3 && logs.owned == 2; }));
 }
 
+TEST_CASE("Declared topics may together exceed one request", "[cluster_member]") {
+  TallyPlane plane;
+  const Mailer mailer;
+  const MemberPtr member = ReadyMember(mailer.Member(1, {plane.Serves("a", 5000), plane.Serves("b", 5000)}));
+  CHECK(member->node()->image()->topic_count() == 2);
+}
+
 TEST_CASE("A cluster is founded by all its members, and a topic awaits its replicas", "[cluster_member]") {
   TallyPlane plane;
   const Mailer mailer(3);
