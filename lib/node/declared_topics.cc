@@ -154,6 +154,11 @@ std::vector<HealthProblem> DeclaredTopics::Problems(const MetadataImage& image) 
       problems.back().blocks = Blocks::kReadiness;
     } else if (!topic.has_value()) {
       problems.push_back(http::DeclarationProblem(http::kTopicMissing, subject + "was deleted"));
+    } else if (image.KindOf(topic->id) != KindIn({wanted.configs.begin(), wanted.configs.end()})) {
+      // A Kafka client may have auto-created the name. No change of configs turns it into the declared topic.
+      problems.push_back(http::DeclarationProblem(
+          http::kTopicMissing, subject + "exists as a topic of another kind; delete that, or declare another name"));
+      problems.back().blocks = Blocks::kReadiness;
     } else if (const std::vector<std::string> found = DifferencesFrom(wanted, *topic, image); !found.empty()) {
       problems.push_back(
           http::DeclarationProblem(http::kTopicDiffers, absl::StrCat(subject, "has ", absl::StrJoin(found, ", "))));

@@ -132,6 +132,17 @@ TEST_CASE("Declared topics may together exceed one request", "[cluster_member]")
   CHECK(member->node()->image()->topic_count() == 2);
 }
 
+TEST_CASE("An instance isn't ready while a topic of another kind has the declared name", "[cluster_member]") {
+  TallyPlane logs, jobs;
+  const Mailer mailer;
+  DeclaredTopic replicated = logs.Serves("jobs", 1);
+  replicated.kind = TopicKind::kReplicated;
+  const MemberPtr member = ReadyMember(mailer.Member(1, {replicated}));
+  const MemberPtr worker = OpenedMember(mailer.Worker({jobs.Serves("jobs", 1)}));
+  REQUIRE(Soon([&] { return ProblemsText(*worker).find("another kind") != std::string::npos; }));
+  CHECK_FALSE(worker->WaitUntilReady(absl::ZeroDuration()).ok());
+}
+
 TEST_CASE("A cluster is founded by all its members, and a topic awaits its replicas", "[cluster_member]") {
   TallyPlane plane;
   const Mailer mailer(3);
