@@ -101,17 +101,21 @@ def beside_kafka(program: str, example: str, libraries: str) -> None:
                              "--bootstrap-server", f"127.0.0.1:{nodes.broker_ports[3]}")
 
         nodes.cluster_id = "partitioned-workers"
+        for node in IDS:
+            nodes.settings[node] = {"num.partitions": 5 if node == 3 else 1}
         nodes.format(*IDS)
         nodes.programs[3] = example
         nodes.start(*IDS)
         await_owners(nodes, 3)
         wait_until("a Kafka topic is created",
-                   lambda: attempt(nodes, "topics", "--create", "--if-not-exists", "--topic", "orders").returncode == 0)
+                   lambda: attempt(nodes, "topics", "--create", "--if-not-exists", "--topic", "probe").returncode == 0)
         described = java("TopicCommand", "--describe", "--topic", "jobs")
         require(described.count("Leader: 3\t") == PARTITIONS, f"kafka-topics doesn't show the owner: {described}")
         sent = java("ProducerPerformance", "--topic", "orders", "--num-records", "3", "--record-size", "1",
                     "--throughput", "-1", "--command-property", "enable.idempotence=true")
-        require("orders:0:3" in nodes.tool("get-offsets", "--topic", "orders"), f"the producer has failed: {sent}")
+        offsets = nodes.tool("get-offsets", "--topic", "orders")
+        require("orders:1:" not in offsets, "the topic was auto-created with the settings of the application's node")
+        require("orders:0:3" in offsets, f"the producer has failed: {sent}")
 
 
 if __name__ == "__main__":

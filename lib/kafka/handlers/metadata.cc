@@ -17,6 +17,7 @@
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
 #include "kafka/ruling.h"
+#include "metadata/hosting.h"
 #include "wire/errors.h"
 
 namespace quorate::kafka {
@@ -89,11 +90,25 @@ bool IsForAllTopics(const MetadataRequest& request, int16_t version) {
   return !request.topics.has_value() || (version < kVersionWithNullForAll && request.topics->empty());
 }
 
+// Java's admin client needs all nodes, and asks for them without naming a topic. Producers and consumers must keep to
+// the brokers with Kafka topics, because only those have the operator's settings for creating topics.
+bool KeepsToRecordHosts(const MetadataImage& image, const Call& call, const MetadataRequest& request) {
+  return call.software == Software::kJava && request.topics.has_value() && !request.topics->empty() &&
+         metadata::CountHosts(image, TopicKind::kRecords) > 0;
+}
+
+bool HostsNoRecords(const MetadataImage& image, NodeId node) {
+  const BrokerInfo* const broker = image.FindBroker(node);
+  return broker != nullptr && !metadata::CanHost(*broker, TopicKind::kRecords);
+}
+
 MetadataResponse MakeResponse(const Backend& backend, const MetadataImage& image, const Call& call,
                               const MetadataRequest& request) {
   const ListenerView view(image, call);
   MetadataResponse response;
+  const bool only_record_hosts = KeepsToRecordHosts(image, call, request);
   for (const ListenerView::Broker& broker : view.reachable()) {
+    if (only_record_hosts && HostsNoRecords(image, broker.info->id)) continue;
     MetadataResponse::Broker& shown = response.brokers.emplace_back();
     shown.node_id = broker.info->id.value();
     shown.host = broker.address->host;
@@ -102,6 +117,8 @@ MetadataResponse MakeResponse(const Backend& backend, const MetadataImage& image
   }
   response.cluster_id = ClusterText(backend);
   response.controller_id = view.ControllerId(backend.self);
+  if (only_record_hosts && HostsNoRecords(image, NodeId(response.controller_id)))
+    response.controller_id = response.brokers.empty() ? -1 : response.brokers.front().node_id;
   if (request.include_cluster_authorized_operations) response.cluster_authorized_operations = kAllClusterOperations;
 
   if (IsForAllTopics(request, call.version())) {
@@ -255,6 +272,8 @@ void ServeMetadata(const Backend& backend, ApiTable* table) {
         if (backend.redirects_clients() && LeadsReplaceably(backend, *image, request))
           return std::move(reply).Close(kRedirected);
         std::vector<std::string> missing = TopicsToCreate(backend, *image, request);
+        // The client asks one of the listed brokers next.
+        if (HostsNoRecords(*image, backend.self) && KeepsToRecordHosts(*image, call, request)) missing.clear();
         std::erase_if(missing, [&](const std::string& name) { return !Allows(call.context.topic_filter, name); });
         RefusedTopics excess = TakeExcess(backend, *image, &missing);
         if (missing.empty())
