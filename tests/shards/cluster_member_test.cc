@@ -159,7 +159,8 @@ TEST_CASE("A cluster is founded by all its members, and a topic awaits its repli
 
   ClusterMemberOptions stranger = mailer.Worker({topic});
   stranger.cluster_name = "another";
-  CHECK(ReasonOf(ClusterMember::Open(std::move(stranger)).status()) == Reason::kWrongCluster);
+  const absl::Status foreign = ClusterMember::Open(std::move(stranger)).status();
+  CHECK(ReasonOf(foreign) == Reason::kWrongCluster);
 }
 
 TEST_CASE("Workers' ids survive a snapshot, and a worker halts when its cluster is founded again", "[cluster_member]") {
@@ -229,7 +230,8 @@ TEST_CASE("ClusterMember::Open names each wrong option", "[cluster_member]") {
   OpenedMember(mailer.Member(1));
   options = mailer.Member(1);
   options.cluster_name = "another";
-  CHECK(ReasonOf(ClusterMember::Open(std::move(options)).status()) == Reason::kWrongCluster);
+  const absl::Status foreign = ClusterMember::Open(std::move(options)).status();
+  CHECK(ReasonOf(foreign) == Reason::kWrongCluster);
 }
 
 }  // namespace
