@@ -159,7 +159,7 @@ TEST_CASE("Beside release 0.4 no term is listed, and the rise of the level inher
   CHECK(c.At({c.jobs, 0}).leader_epoch == (is_deleted ? 4 : 3));
   CHECK(c.IsBlocked(0));
   CHECK((is_deleted ? c.Settle(2, wire::kExpireTerm, {{c.jobs, -1}, 0})
-                   : c.Settle(2, wire::kReleaseTerm, {{c.jobs, 0}, 2})));
+                    : c.Settle(2, wire::kReleaseTerm, {{c.jobs, 0}, 2})));
   CHECK_FALSE(c.IsBlocked(0));
 }
 
