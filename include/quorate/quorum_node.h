@@ -100,7 +100,7 @@ struct QuorumOptions {
   std::function<absl::StatusOr<std::string>()> digest = {};
   // Proposals fail with kDiskFull while the log's disk has less free (docs/manual/state-on-disk.md). Unset: 64 MiB, and
   // less on a disk below 1,280 MiB. 0: no reserve. It needs QuorumDependencies::files and ::snapshots, which a
-  // QuorumMember sets. A QuorumHost's groups have none.
+  // QuorumMember sets. A QuorumHost's groups share their host's reserve instead.
   std::optional<uint64_t> disk_reserve_bytes = {};
 };
 
