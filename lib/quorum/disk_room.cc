@@ -14,7 +14,7 @@ uint64_t ReserveOn(FileSystem* files, const std::string& path, std::optional<uin
   return std::min(total / 8, std::clamp<uint64_t>(total / 20, 8u << 20, 64u << 20));
 }
 
-void DiskRoom::Measured(uint64_t free, uint64_t reserve, uint64_t logged) {
+void DiskRoom::Measured(uint64_t free, uint64_t reserve, uint64_t logged, uint64_t meanwhile) {
   free_ = free;
   reserve_ = reserve;
   logged_ = logged;
@@ -24,6 +24,8 @@ void DiskRoom::Measured(uint64_t free, uint64_t reserve, uint64_t logged) {
     exhausted_at_.reset();
   } else if (!exhausted_at_.has_value()) {
     exhausted_at_ = logged;
+    // A burst during the measurement must not use up the last records that can free space, unless it fills the disk.
+    noticed_at_ = logged + std::min(meanwhile, free / 2);
   }
 }
 
@@ -46,7 +48,7 @@ absl::Status DiskRoom::Admit(uint64_t logged, bool frees_space) const {
   // A burst can outrun the measurements. Each of its bytes goes to the log, and probably to the state.
   const uint64_t left = free_ - std::min(free_, 2 * (logged - logged_));
   bool fits = !is_full_ && left >= reserve_ / 4 * 3;
-  if (frees_space) fits = exhausted_at_.has_value() ? logged - *exhausted_at_ <= LastBytes() / 2 : left >= reserve_ / 4;
+  if (frees_space) fits = exhausted_at_.has_value() ? logged - noticed_at_ <= LastBytes() / 2 : left >= reserve_ / 4;
   if (fits) return absl::OkStatus();
   return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
                    absl::StrCat("the leader has no room for the proposal: ", Text(), ". Free space there"));

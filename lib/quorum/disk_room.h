@@ -26,8 +26,9 @@ uint64_t ReserveOn(FileSystem* files, const std::string& path, std::optional<uin
 
 class DiskRoom {
  public:
-  // `logged` counts all bytes that this process has handed to its log. Here it is the count before the measurement.
-  void Measured(uint64_t free, uint64_t reserve, uint64_t logged);
+  // `logged` counts all bytes that this process has handed to its log. Here it is the count before the measurement,
+  // and `meanwhile` is what has been added since.
+  void Measured(uint64_t free, uint64_t reserve, uint64_t logged, uint64_t meanwhile = 0);
 
   // Omits the last step. A broker with frozen metadata would keep partitions that it can't serve, while a halt frees
   // them.
@@ -58,6 +59,7 @@ class DiskRoom {
   bool is_full_ = false;
   bool keeps_taking_records_ = false;
   std::optional<uint64_t> exhausted_at_;  // the count when less than half the reserve was left
+  uint64_t noticed_at_ = 0;               // the count when that became known
 };
 
 }  // namespace quorate::quorum

@@ -47,7 +47,7 @@ void DiskWatch::OnMeasured(uint64_t free, uint64_t reserve, uint64_t logged) {
   if (!context_.fault.ok()) return;
   DiskRoom& room = context_.disk_room;
   const bool was_short = room.is_short();
-  room.Measured(free, reserve, logged);
+  room.Measured(free, reserve, logged, log_.logged_bytes() - logged);
   measure_at_ = room.outdated_at();
   if (!std::exchange(is_paused_, false) && !was_short && !room.is_short()) return;
   context_.core->SetDiskRoom(context_.Now(), room.is_full(), room.FetchCredit());
