@@ -1,6 +1,8 @@
 #include "support/flags.h"
 
 #include <CLI/CLI.hpp>
+#include <cmath>
+#include <cstdlib>
 #include <type_traits>
 
 namespace quorate::testing {
@@ -8,7 +10,11 @@ namespace quorate::testing {
 Flag Flag::Required() { return Flag(option_->required()); }
 Flag Flag::WithCommas() { return Flag(option_->delimiter(',')); }
 Flag Flag::Range(int least, int most) { return Flag(option_->check(CLI::Range(least, most))); }
-Flag Flag::Range(double least, double most) { return Flag(option_->check(CLI::Range(least, most))); }
+Flag Flag::Range(double least, double most) {
+  // NaN passes every range of CLI11.
+  Check([](const std::string& value) { return std::isnan(std::strtod(value.c_str(), nullptr)) ? "not a number" : ""; });
+  return Flag(option_->check(CLI::Range(least, most)));
+}
 Flag Flag::Positive() { return Flag(option_->check(CLI::PositiveNumber)); }
 Flag Flag::ExistingFile() { return Flag(option_->check(CLI::ExistingFile)); }
 Flag Flag::OneOf(const std::vector<std::string>& words) { return Flag(option_->check(CLI::IsMember(words))); }
