@@ -68,13 +68,13 @@ else()
 endif()
 
 set(suite short_suite_broker)
-set(threaded_node_stems host metadata_applier publisher_hub real_node test_cluster)
+set(threaded_node_stems cluster_member host metadata_applier open_node publisher_hub real_node test_cluster)
 short_test(kafka test_kafka ONLY ${kafka_stems})
 short_test(http test_kafka ONLY ${http_stems} ${oauth_stems})
 if(QUORATE_SANITIZE MATCHES "thread")
   short_test(journal test_journal ONLY move_threads)
   short_test(broker test_broker ONLY replicas_threads)
-  short_test(node test_node ONLY ${threaded_node_stems} ownership replication)
+  short_test(node test_node ONLY ${threaded_node_stems} failure ownership replication)
 else()
   short_test(journal test_journal EXCEPT crash move_crash)
   short_test(journal_crashes test_journal ONLY crash)
@@ -84,7 +84,7 @@ else()
   short_test(broker test_broker)
   # The excluded case needs three nodes to respond within 100 ms. On a busy machine, a sanitizer build is too slow.
   short_test(node test_node WITHOUT_CASE "Of three nodes one may go*"
-    ONLY ${threaded_node_stems} broker_probes broker_watch consumer failing_disk groups log_dirs log_recovery node power_cut
+    ONLY ${threaded_node_stems} broker_probes broker_watch consumer failing_disk failure groups log_dirs log_recovery node power_cut
          producer)
 endif()
 
