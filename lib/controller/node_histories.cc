@@ -21,17 +21,29 @@ constexpr absl::Duration kSuccessionWindow = absl::Seconds(60);
 // How long it is kept free for the partitions of the next node that leaves.
 constexpr absl::Duration kNextDepartureWait = absl::Seconds(30);
 constexpr absl::Duration kCrashMemory = absl::Minutes(10);
-// After n crashes a node gains nothing for 2^n seconds. Its allowance then doubles four times in each such period.
-constexpr int32_t kCountedCrashesMax = 6;
+// After n crashes a node gains nothing for 2^n seconds. Its allowance then doubles four times in each such period,
+// or sooner.
+constexpr int32_t kCountedCrashesMax = 10;
 constexpr int kDoublingsPerWait = 4;
+constexpr absl::Duration kDoublingPeriodMax = absl::Seconds(16);
 constexpr int kProbationDoublings = 8;
+// Further crashes count only if the node has outlived its wait, as one does that dies of its first partition. Otherwise
+// the wait is long enough, and a longer one would only delay the mended node.
+constexpr int32_t kEarlyCrashesMax = 6;
+
+int32_t CrashesAfterAnother(const NodeHistoryRecord* former) {
+  if (former == nullptr) return 1;
+  const int32_t limit = former->allowance > 0 ? kCountedCrashesMax : kEarlyCrashesMax;
+  return former->crashes < limit ? former->crashes + 1 : former->crashes;
+}
+
+absl::Duration WaitAfterCrashes(int32_t crashes) { return absl::Seconds(1 << std::min(crashes, kCountedCrashesMax)); }
 
 NodeHistoryRecord HistoryOfDeparture(const MetadataImage& image, const BrokerInfo& broker, bool is_orderly) {
   const auto& histories = metadata::PlacementOf(image).histories();
   NodeHistoryRecord history{broker.id, is_orderly ? HistoryState::kLeft : HistoryState::kCrashed, ServiceOf(broker)};
   if (!is_orderly) {
-    const NodeHistoryRecord* const former = histories.Find(broker.id);
-    history.crashes = std::min(former == nullptr ? 0 : former->crashes, kCountedCrashesMax - 1) + 1;
+    history.crashes = CrashesAfterAnother(histories.Find(broker.id));
     return history;
   }
   // The departure continues an update that began in the node's lifetime, or begins one.
@@ -99,9 +111,9 @@ void RecordArrival(const MetadataImage& image, const BrokerInfo& broker, Draft& 
 }
 
 NodeHistoryRecord AfterProbationOf(absl::Duration survived, NodeHistoryRecord history) {
-  const absl::Duration wait = absl::Seconds(1 << std::min(history.crashes, kCountedCrashesMax));
+  const absl::Duration wait = WaitAfterCrashes(history.crashes);
   if (survived < wait) return history;
-  const int64_t doublings = (survived - wait) / (wait / kDoublingsPerWait);
+  const int64_t doublings = (survived - wait) / std::min(wait / kDoublingsPerWait, kDoublingPeriodMax);
   if (doublings >= kProbationDoublings) {
     history.state = HistoryState::kRecovered;
   } else {
@@ -110,9 +122,10 @@ NodeHistoryRecord AfterProbationOf(absl::Duration survived, NodeHistoryRecord hi
   return history;
 }
 
-absl::Duration LifetimeOf(HistoryState state) {
-  if (state == HistoryState::kLeft) return kSuccessionWindow;
-  return state == HistoryState::kSucceeding ? kNextDepartureWait : kCrashMemory;
+absl::Duration LifetimeOf(const NodeHistoryRecord& history) {
+  if (history.state == HistoryState::kLeft) return kSuccessionWindow;
+  if (history.state == HistoryState::kOnProbation) return WaitAfterCrashes(history.crashes) + kCrashMemory;
+  return history.state == HistoryState::kSucceeding ? kNextDepartureWait : kCrashMemory;
 }
 
 }  // namespace
@@ -153,7 +166,7 @@ void NodeHistories::Note(const NodeHistoryRecord& record) {
 void NodeHistories::OnTime(Instant now, const Sessions& sessions, Draft& draft) {
   metadata::PlacementOf(draft.image()).histories().ForEach([&](NodeId node, const NodeHistoryRecord& history) {
     const Instant since = timers_.try_emplace(node, now).first->second;
-    if (now - since >= LifetimeOf(history.state)) {
+    if (now - since >= LifetimeOf(history)) {
       draft.Add(NodeHistoryRecord{node});
     } else if (history.state == HistoryState::kOnProbation) {
       // A node that has crashed again looks alive until its session ends. Only its heartbeats prove anything.

@@ -237,6 +237,27 @@ TEST_CASE("A node in a crash loop gets nothing, and its share slowly once it sta
   CHECK(fleet.Shares() == OwnerCounts{4, 4, 4});
 }
 
+TEST_CASE("A node that dies of its first partition is tried ever more rarely", "[placer]") {
+  const bool is_worker = GENERATE(false, true);
+  const FleetNode node = is_worker ? FleetNode{.features = {"quorate.worker"}} : FleetNode();
+  Fleet fleet(1);
+  fleet.Topic("jobs", 8);
+  int id = 2;
+  fleet.Add(id, node);
+  for (const int wait : {2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 1024}) {
+    CAPTURE(is_worker, wait);
+    fleet.Crash(id);
+    if (is_worker) ++id;
+    fleet.Add(id, node);
+    fleet.Run(wait - 1);
+    REQUIRE(fleet.Leads(id) == 0);
+    fleet.Run(3);
+    REQUIRE(fleet.Leads(id) > 0);
+  }
+  fleet.Run(32);
+  CHECK(fleet.Shares() == OwnerCounts{4, 4});
+}
+
 TEST_CASE("A worker that restarts before its crash is noticed doesn't inherit the partitions", "[placer]") {
   Fleet fleet(3);
   fleet.Topic("jobs", 12);
