@@ -33,7 +33,7 @@ cluster_simulator_test(_shares_only 3..5,2949 6..14 --shares-only --moves)
 cluster_simulator_test(_sole_replica 835,2378 "" --shares-only)
 cluster_simulator_test(_moves 1 2,3 --moves --twice)
 cluster_simulator_test(_far 1..12 13..50 --far --twice)
-cluster_simulator_test(_workers 3..22 23..100,150,406 --workers)
+cluster_simulator_test(_workers 3..22 23..100,150,406,1005 --workers)
 cluster_simulator_test(_workers_determinism 1,2 3..10 --workers --twice)
 
 if(NOT QUORATE_SANITIZE)

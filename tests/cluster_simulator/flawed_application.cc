@@ -8,8 +8,22 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "cluster_simulator/plan.h"
+#include "metadata/hosting.h"
 
 namespace quorate::cluster_simulator {
+namespace {
+
+bool HasOtherHost(const Shard& shard, const MetadataImage& image) {
+  bool found = false;
+  image.ForEachBroker([&](const BrokerInfo& broker) {
+    found = broker.id != shard.info().leader && broker.active() &&
+            metadata::CanHost(broker, TopicKind::kOwnership, shard.topic());
+    return !found;
+  });
+  return found;
+}
+
+}  // namespace
 
 FlawedApplication::FlawedApplication(const Parts& parts)
     : parts_(parts),
@@ -115,6 +129,10 @@ void FlawedApplication::Work(ClusterMember& member) {
     }
     if (owned.release != nullptr && owned.drained_at <= parts_.scheduler->Now()) Release(owned);
     if (owned.serves && !owned.is_in_call) Misbehave(Flaw::Place::kAtWork, owned);
+    // A resigned shard lasts until another node can take over. Without one, a mended application asks for a new shard.
+    const bool has_resigned = !owned.serves && owned.shard->is_current();
+    if (has_resigned && parts_.conduct->flaws.empty() && !HasOtherHost(*owned.shard, *member.node()->image()))
+      owned.shard->Fail(absl::UnavailableError("no other node has taken over")).IgnoreError();
   }
   CheckLookup(member);
 }
