@@ -5,25 +5,45 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "multiraft/hung_groups.h"
 
 namespace quorate::multiraft {
 
 Vitals Checkup::Beat(int64_t upkeep_beats) {
   TimeWrites();
   TimeApplyThreads();
+  const std::vector<Witness> peers = parts_.links->Witnesses();
   sickness_.Beat({.write = write_wait_.beats() * beat_,
                   .task = std::max(upkeep_beats, apply_wait_.beats()) * beat_,
-                  .last_write = last_write_beats_ * beat_},
-                 parts_.links->Witnesses(), [this] { return LeadsReplaceably(); });
-  const Vitals& vitals = sickness_.vitals();
+                  .last_write = last_write_beats_ * beat_,
+                  .common_hang = TimeCommonHang()},
+                 peers, [this] { return LeadsReplaceably(); });
+  Vitals vitals = sickness_.vitals();
+  congestion_.Beat(vitals, peers);
+  if (congestion_.wants_no_leaders()) vitals.condition = std::max(vitals.condition, Condition::kRecovering);
   oldest_work_ms_ = absl::ToInt64Milliseconds(vitals.oldest_work);
   parts_.ports->overloaded = sickness_.is_overloaded();
   disk_hangs_ = sickness_.disk_hangs();
   if (is_sick_.exchange(vitals.is_sick()) != vitals.is_sick()) {
     vitals.is_sick() ? parts_.problems->Raise(sickness_.Problem()) : parts_.problems->Clear(Sickness::kProblem);
   }
+  ReportCongestion();
   ReportDuplicate();
   return vitals;
+}
+
+void Checkup::ReportCongestion() {
+  const std::vector<NodeId> hosts = congestion_.Hosts();
+  {
+    const MutexLock lock(mutex_);
+    if (std::exchange(congested_, hosts) == hosts) return;
+  }
+  hosts.empty() ? parts_.problems->Clear(Congestion::kProblem) : parts_.problems->Raise(congestion_.Problem());
+}
+
+std::vector<NodeId> Checkup::CongestedPeers() const {
+  const MutexLock lock(mutex_);
+  return congested_;
 }
 
 void Checkup::ReportDuplicate() {
@@ -47,7 +67,7 @@ void Checkup::TimeWrites() {
   last_write_beats_ = std::max(last_write_beats_, write_wait_.beats());
 }
 
-// An empty task queues with the state machines. One that is stuck doesn't delay it, and is left to its own group.
+// An empty task queues with the state machines. Those that hang don't delay it.
 void Checkup::TimeApplyThreads() {
   if (is_probing_) return apply_wait_.Beat(probes_);
   const uint64_t sent = parts_.links->messages_sent();
@@ -55,6 +75,19 @@ void Checkup::TimeApplyThreads() {
   apply_wait_.Beat(++probes_);
   is_probing_ = true;
   apply_.Post([this] { is_probing_ = false; });
+}
+
+void Checkup::TimeStateMachines(Instant now) {
+  const absl::Duration age = AgeOfCommonHang(*parts_.ports, now);
+  const MutexLock lock(mutex_);
+  common_hang_ = age;
+}
+
+// The heartbeats bound the age, so that a frozen process doesn't count its pause.
+absl::Duration Checkup::TimeCommonHang() {
+  const MutexLock lock(mutex_);
+  hang_wait_.Beat(common_hang_ > absl::ZeroDuration() ? 1 : 0);
+  return std::min(common_hang_, 2 * kShortestHang + hang_wait_.beats() * beat_);
 }
 
 bool Checkup::LeadsReplaceably() const {

@@ -8,8 +8,11 @@
 
 #include <atomic>
 #include <cstdint>
+#include <vector>
 
+#include "base/mutex.h"
 #include "base/problem_list.h"
+#include "multiraft/congestion.h"
 #include "multiraft/group_port.h"
 #include "multiraft/host_links.h"
 #include "multiraft/lane.h"
@@ -34,14 +37,19 @@ class Checkup {
 
   // `upkeep_beats` is how long the host's own task has waited.
   Vitals Beat(int64_t upkeep_beats);
+  // It waits for groups, so the thread that calls Beat must not call it.
+  void TimeStateMachines(Instant now);
   // Waits for a thread of the state machines.
   void Stop() { apply_.Stop(); }
 
   [[nodiscard]] bool is_sick() const { return is_sick_; }
   [[nodiscard]] bool disk_hangs() const { return disk_hangs_; }
   [[nodiscard]] absl::Duration oldest_work() const { return absl::Milliseconds(oldest_work_ms_.load()); }
+  [[nodiscard]] std::vector<NodeId> CongestedPeers() const;
 
  private:
+  absl::Duration TimeCommonHang();
+  void ReportCongestion();
   void TimeWrites();
   void TimeApplyThreads();
   void ReportDuplicate();
@@ -50,6 +58,8 @@ class Checkup {
   const Parts parts_;
   const absl::Duration beat_ = parts_.links->beat_period();
   Sickness sickness_{beat_, parts_.host_timeout};
+  Congestion congestion_{beat_, sickness_.unit()};
+  WaitMeter hang_wait_;
   WaitMeter write_wait_;
   uint64_t timed_write_ = 0;
   int64_t last_write_beats_ = 0;
@@ -57,6 +67,10 @@ class Checkup {
   uint64_t messages_sent_ = 0;
   uint64_t probes_ = 0;
   NodeId duplicate_ = kNoNode;
+
+  mutable Mutex mutex_;
+  std::vector<NodeId> congested_ QUORATE_GUARDED_BY(mutex_);
+  absl::Duration common_hang_ QUORATE_GUARDED_BY(mutex_);
 
   std::atomic<bool> is_probing_{false};
   std::atomic<bool> is_sick_{false};

@@ -338,8 +338,10 @@ HostDescription Host::Describe() {
 bool Host::OnEnvelope(const Envelope& envelope, absl::string_view contents) {
   std::shared_ptr<GroupPort> port = ports_.Find(envelope.sender.cluster_id);
   if (port != nullptr && port->generation() != envelope.generation) port = nullptr;
-  if (envelope.kind == EnvelopeKind::kInvitation) {
-    port != nullptr ? port->Search(envelope.sender.self.id) : Join(envelope, Definition::Origin::kObserver);
+  if (envelope.kind == EnvelopeKind::kInvitation) OnInvitation(envelope, port);
+  if ((envelope.kind == EnvelopeKind::kApplied || envelope.kind == EnvelopeKind::kSeatCheck) && port != nullptr) {
+    if (const std::optional<ReplicaNote> note = UnpackReplicaNote(contents))
+      work_.Post([this, envelope, note = *note, port] { OnReplicaNote(envelope, note, *port); });
   }
   if (envelope.kind == EnvelopeKind::kSearch && port != nullptr) port->OnSearch(envelope.sender.self);
   if (envelope.kind == EnvelopeKind::kGone && port != nullptr) port->OnGone(envelope.sender.self.id);
@@ -360,6 +362,28 @@ bool Host::OnEnvelope(const Envelope& envelope, absl::string_view contents) {
 }
 
 bool Host::IsFull() const { return log_.backlog() > options_.memory_bytes / 4 || checkup_.disk_hangs(); }
+
+void Host::OnInvitation(const Envelope& envelope, const std::shared_ptr<GroupPort>& port) {
+  const NodeId inviter = envelope.sender.self.id;
+  if (port == nullptr) {
+    // The empty note precedes the new replica's first fetch, so the inviter knows that this host answers.
+    links_.Send(inviter,
+                PackReplicaNote(
+                    {EnvelopeKind::kApplied, envelope.generation, {envelope.sender.cluster_id, {options_.id}}}, {}));
+    return Join(envelope, Definition::Origin::kObserver);
+  }
+  port->Search(inviter);
+  work_.Post([port, inviter] {
+    const std::optional<QuorumDescription> own = port->Describe();
+    if (own.has_value() && own->fault.ok()) port->SendNote(inviter, EnvelopeKind::kApplied, *own);
+  });
+}
+
+void Host::OnReplicaNote(const Envelope& envelope, const ReplicaNote& note, GroupPort& port) {
+  if (envelope.kind == EnvelopeKind::kApplied) return moves_.OnApplied(envelope.sender, note.applied_end);
+  const std::optional<QuorumDescription> own = port.Describe();
+  if (own.has_value() && HasLostSeat(*own, envelope.sender.self.id, note)) port.TellRemoved(envelope.sender.self);
+}
 
 void Host::Join(const Envelope& envelope, Definition::Origin origin) {
   const NodeId inviter = envelope.sender.self.id;
@@ -426,9 +450,11 @@ void Host::Beat(uint64_t number) {
     upkeep_waits_ = 0;
     YieldIfDraining();
     if (ports_.yields || budget_.is_full()) balancer_.HandOverAll();
+    balancer_.Bypass(checkup_.CongestedPeers());
+    checkup_.TimeStateMachines(clock_->Now());
     if (balances) balancer_.Round(checkup_.oldest_work());
     OfferLevel();
-    search_.Round(clock_->Now());
+    search_.Round(clock_->Now(), budget_.is_full());
   });
 }
 

@@ -31,8 +31,7 @@ constexpr std::pair<absl::string_view, const char*> kRemediesOnHost[] = {
 };
 
 std::vector<HealthProblem> ProblemsOfGroup(GroupPort* port, const HostDescription& host, size_t voters_min) {
-  std::optional<QuorumDescription> group;
-  if (port != nullptr) port->WithEngine([&](quorum::Engine& engine) { group = engine.Describe(); });
+  std::optional<QuorumDescription> group = port != nullptr ? port->Describe() : std::nullopt;
   const auto ends = [](const HealthProblem& problem) { return problem.kind == kStoppingProblem; };
   if (!group.has_value() || !group->fault.ok() || std::ranges::any_of(group->problems, ends)) {
     return {{"not_open", "its replica on this host isn't open, or has halted",
@@ -61,7 +60,7 @@ std::vector<HealthProblem> ProblemsOfGroup(GroupPort* port, const HostDescriptio
 // Returns why calls here time out although the replicas know their leaders, or null.
 const char* FindStall(const HostDescription& host, absl::Duration host_timeout) {
   const absl::Duration wait_max = std::max(host_timeout, host.sick ? kSickWaitMax : kAnyWaitMax);
-  if (host.oldest_work >= wait_max) return "its disk, links or threads are far behind";
+  if (host.oldest_work >= wait_max) return "its disk, links, threads or state machines are far behind";
   // Hosts that are all full still serve reads and deletions.
   const auto has_room = [](const PeerHostStatus& peer) { return peer.up && !peer.draining; };
   if (host.disk_free_bytes < host.disk_reserve_bytes / 2 && std::ranges::count_if(host.peers, has_room) >= 2)

@@ -120,6 +120,7 @@ class HostLinks final : private PeerHandler {
     Pulse pulse = {};
     PeakMeter oldest_write = {};
     PeakMeter oldest_work = {};
+    PeakMeter common_hang = {};
     ArrivalMeter arrivals = {};
     int silent_beats = kBeatsUntilForgotten;
     raft::ArrivingMessage arriving = {};

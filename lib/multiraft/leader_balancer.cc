@@ -33,7 +33,7 @@ void LeaderBalancer::Round(absl::Duration oldest_work) {
     const int64_t before = own;
     for (size_t left = groups.size(); left > 0 && own > goal; --left) {
       GroupPort& group = *groups[next_++ % groups.size()];
-      if (group.leads())
+      if (group.leads() && !ports_.moving.contains(group.group()))
         group.WithEngine([&](quorum::Engine& engine) { own -= engine.OfferLeadership(peer.id) ? 1 : 0; });
     }
     is_futile |= own == before;
@@ -45,13 +45,26 @@ void LeaderBalancer::Round(absl::Duration oldest_work) {
 void LeaderBalancer::HandOverAll() {
   if (ports_.leaders == 0) return;
   const std::vector<PeerHostStatus> peers = ports_.links->Describe();
+  for (const std::shared_ptr<GroupPort>& group : ports_.All()) HandOver(*group, peers);
+}
+
+void LeaderBalancer::Bypass(const std::vector<NodeId>& hosts) {
+  if (hosts.empty() || ports_.leaders == 0) return;
+  std::vector<PeerHostStatus> peers = ports_.links->Describe();
+  // A recovering host may have a congested link too, and would hand the groups back.
+  std::erase_if(peers,
+                [&](const PeerHostStatus& peer) { return peer.recovering || std::ranges::count(hosts, peer.id) > 0; });
   for (const std::shared_ptr<GroupPort>& group : ports_.All()) {
-    bool is_offered = !group->leads();
-    for (size_t left = peers.size(); left > 0 && !is_offered; --left) {
-      const PeerHostStatus& peer = peers[next_++ % peers.size()];
-      if (peer.up && !peer.draining && !peer.sick)
-        group->WithEngine([&](quorum::Engine& engine) { is_offered = engine.OfferLeadership(peer.id); });
-    }
+    if (std::ranges::any_of(hosts, [&](NodeId host) { return group->has_peer(host); })) HandOver(*group, peers);
+  }
+}
+
+void LeaderBalancer::HandOver(GroupPort& group, const std::vector<PeerHostStatus>& peers) {
+  bool is_offered = !group.leads();
+  for (size_t left = peers.size(); left > 0 && !is_offered; --left) {
+    const PeerHostStatus& peer = peers[next_++ % peers.size()];
+    if (peer.up && !peer.draining && !peer.sick)
+      group.WithEngine([&](quorum::Engine& engine) { is_offered = engine.OfferLeadership(peer.id); });
   }
 }
 

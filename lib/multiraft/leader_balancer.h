@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "multiraft/group_port.h"
 
@@ -23,8 +24,12 @@ class LeaderBalancer {
   void Round(absl::Duration oldest_work);
   // For a draining or sick host. A group tries that by itself too, but rests long after finding no successor.
   void HandOverAll();
+  // M-176: hands the groups that have a replica on one of these hosts to other hosts.
+  void Bypass(const std::vector<NodeId>& hosts);
 
  private:
+  void HandOver(GroupPort& group, const std::vector<PeerHostStatus>& peers);
+
   Ports& ports_;
   size_t next_ = 0;  // the groups take turns
   // The placement of the groups may allow no better balance. Rounds that achieve nothing therefore become rare.

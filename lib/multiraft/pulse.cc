@@ -12,6 +12,10 @@ namespace {
 
 constexpr uint8_t kPulseVersion = 1;
 
+void AppendAge(absl::Duration age, std::string* bytes) {
+  AppendLittleEndian(static_cast<uint32_t>(std::min<int64_t>(absl::ToInt64Milliseconds(age), UINT32_MAX)), bytes);
+}
+
 }  // namespace
 
 Message WrapPulse(const TransportIdentity& from, NodeId to, IncarnationId process, const Pulse& pulse) {
@@ -22,10 +26,11 @@ Message WrapPulse(const TransportIdentity& from, NodeId to, IncarnationId proces
   AppendLittleEndian(static_cast<uint8_t>(pulse.is_full), &bytes);
   AppendLittleEndian(static_cast<uint8_t>(pulse.vitals.condition), &bytes);
   for (const absl::Duration age : {pulse.vitals.oldest_write, pulse.vitals.oldest_work, pulse.link_wait}) {
-    AppendLittleEndian(static_cast<uint32_t>(std::min<int64_t>(absl::ToInt64Milliseconds(age), UINT32_MAX)), &bytes);
+    AppendAge(age, &bytes);
   }
   AppendLittleEndian(pulse.arrival_rate, &bytes);
   AppendLittleEndian(pulse.rate_elsewhere, &bytes);
+  AppendAge(pulse.vitals.common_hang, &bytes);
   ProbeResponse probe;
   probe.repair = Bytes::FromString(std::move(bytes));
   return {.cluster_id = from.cluster_id,
@@ -52,6 +57,7 @@ std::optional<Pulse> PulseIn(const Message& message) {
   }
   pulse.arrival_rate = in.Take<uint64_t>();
   pulse.rate_elsewhere = in.Take<uint64_t>();
+  if (!in.AtEnd()) pulse.vitals.common_hang = absl::Milliseconds(in.Take<uint32_t>());
   return in.ok() ? std::make_optional(pulse) : std::nullopt;
 }
 

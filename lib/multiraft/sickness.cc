@@ -15,13 +15,11 @@ constexpr uint64_t kTrickleRate = 16u << 10;
 constexpr int kBusyLinkPatiences = 20;
 // Enough for the pulse to arrive, and for a group's second candidate, which waits up to 1.5 s.
 constexpr absl::Duration kWithdrawal = absl::Seconds(3);
-constexpr int kEpisodesMax = 4;
-constexpr absl::Duration kEpisodesExpiry = absl::Hours(1);
 
 // Under a common overload, the backlog gathers by chance, now at one host's disk and now at another's link. A peer that
 // has any is only a witness against a far longer wait.
-bool IsAsStrained(const Witness& peer, absl::Duration wait) {
-  return peer.vitals.oldest_work >= kHarmlessWait && wait < kSlowerFactor * kSlowerFactor * peer.vitals.oldest_work;
+bool IsAsStrained(const Vitals& peer, absl::Duration wait) {
+  return peer.oldest_work >= kHarmlessWait && wait < kSlowerFactor * kSlowerFactor * peer.oldest_work;
 }
 
 // One slow link may be the fault of its other end.
@@ -34,11 +32,17 @@ absl::Duration WaitOnMostLinks(absl::Span<const Witness> peers) {
 
 }  // namespace
 
+bool Witness::has_narrow_link() const { return link_rate < std::max(kTrickleRate, rate_elsewhere / 2); }
+
 Sickness::Sickness(absl::Duration beat, absl::Duration host_timeout)
     : beat_(beat), unit_(std::max(host_timeout, absl::Seconds(1))) {}
 
 bool Sickness::IsMuchLonger(absl::Duration wait, absl::Duration other) {
   return wait >= std::max(kHarmlessWait, kSlowerFactor * other);
+}
+
+bool Sickness::StandsOut(absl::Duration wait, const Vitals& host) {
+  return IsMuchLonger(wait, host.oldest_work) && !IsAsStrained(host, wait);
 }
 
 Sickness::Part Sickness::FindSlowPart(Waits own, absl::Span<const Witness> peers) const {
@@ -49,16 +53,20 @@ Sickness::Part Sickness::FindSlowPart(Waits own, absl::Span<const Witness> peers
   };
   // A busy processor delays tasks and bundles alike, so these must exceed all of a peer's waits.
   const auto exceeds = [&](absl::Duration wait, const Witness& peer) {
-    return wait >= unit_ && IsMuchLonger(wait, peer.vitals.oldest_work) && !IsAsStrained(peer, wait);
+    return wait >= unit_ && StandsOut(wait, peer.vitals);
   };
   const auto has_wider_link = [&](const Witness& peer) {
-    return exceeds(peer.link_wait, peer) && peer.link_rate < std::max(kTrickleRate, peer.rate_elsewhere / 2);
+    return exceeds(peer.link_wait, peer) && peer.has_narrow_link();
   };
   const auto has_faster_disk = [&](const Witness& peer) {
-    return IsMuchLonger(own.write, peer.vitals.oldest_write) && !IsAsStrained(peer, own.write);
+    return IsMuchLonger(own.write, peer.vitals.oldest_write) && !IsAsStrained(peer.vitals, own.write);
+  };
+  const auto applies_faster = [&](const Witness& peer) {
+    return exceeds(own.common_hang, peer) && IsMuchLonger(own.common_hang, peer.vitals.common_hang);
   };
   if (most(has_faster_disk)) return Part::kDisk;
   if (most([&](const Witness& peer) { return exceeds(own.task, peer); })) return Part::kThreads;
+  if (most(applies_faster)) return Part::kStateMachines;
   if (most(has_wider_link)) return Part::kLink;
   return most([&](const Witness& peer) { return exceeds(peer.link_wait, peer); }) ? Part::kBusyLink : Part::kNone;
 }
@@ -74,6 +82,9 @@ absl::Duration Sickness::Patience(absl::Span<const Witness> peers) const {
 void Sickness::Beat(Waits own, absl::Span<const Witness> peers, absl::FunctionRef<bool()> leads) {
   vitals_.oldest_write = own.write;
   vitals_.oldest_work = std::max({own.write, own.task, WaitOnMostLinks(peers)});
+  vitals_.common_hang = own.common_hang;
+  // Records that hang their groups on every host must neither throttle the other groups nor end all hosts' readiness.
+  if (vitals_.is_sick()) vitals_.oldest_work = std::max(vitals_.oldest_work, own.common_hang);
   in_condition_ += beat_;
   overload_ += vitals_.oldest_work >= unit_ ? beat_ : -beat_ / 4;
   overload_ = std::clamp(overload_, absl::ZeroDuration(), 6 * unit_);
@@ -83,7 +94,7 @@ void Sickness::Beat(Waits own, absl::Span<const Witness> peers, absl::FunctionRe
     balance_ = std::max(balance_ - beat_, absl::ZeroDuration());
     // An idle disk has no unfinished write, however slow it is.
     const bool is_unproven = cause_ == Part::kDisk && own.last_write >= kHarmlessWait;
-    const absl::Duration rest = unit_ * 5 / 2 * (1 << (2 * (is_unproven ? kEpisodesMax : episodes_)));
+    const absl::Duration rest = Rest(unit_, is_unproven ? kEpisodesMax : episodes_);
     if (vitals_.condition == Condition::kRecovering && in_condition_ >= rest) Enter(Condition::kWell);
     if (vitals_.condition == Condition::kWell && in_condition_ >= kEpisodesExpiry) episodes_ = 0;
     return;
@@ -121,6 +132,9 @@ HealthProblem Sickness::Problem() const {
   } else if (cause_ == Part::kThreads) {
     part = "threads are";
     remedy = "Check this host's processors, and what its state machines and callbacks wait for.";
+  } else if (cause_ == Part::kStateMachines) {
+    part = "state machines are";
+    remedy = "Check what this host's state machines and callbacks wait for, such as a database's disk.";
   }
   return {.kind = kProblem,
           .message = absl::StrCat("this host's ", part, " much slower than its peers', so it lets them lead"),

@@ -32,15 +32,21 @@ struct Witness {
   absl::Duration link_wait = {};
   uint64_t link_rate = 0;
   uint64_t rate_elsewhere = 0;  // as in Pulse
+  NodeId host = kNoNode;
+  // Whether the link, if it is full, is known to carry less than others can.
+  [[nodiscard]] bool has_narrow_link() const;
 };
 
 class Sickness {
  public:
   static constexpr char kProblem[] = "host_sick";
+  static constexpr int kEpisodesMax = 4;
+  static constexpr absl::Duration kEpisodesExpiry = absl::Hours(1);
   struct Waits {
     absl::Duration write = {};
     absl::Duration task = {};
     absl::Duration last_write = {};  // the longest since the last quick one
+    absl::Duration common_hang = {};
   };
 
   Sickness(absl::Duration beat, absl::Duration host_timeout);
@@ -48,6 +54,7 @@ class Sickness {
   // `leads` says whether this host leads a group that could elect without it. It is called rarely.
   void Beat(Waits own, absl::Span<const Witness> peers, absl::FunctionRef<bool()> leads);
   [[nodiscard]] const Vitals& vitals() const { return vitals_; }
+  [[nodiscard]] absl::Duration unit() const { return unit_; }
   [[nodiscard]] bool disk_hangs() const { return vitals_.is_sick() && vitals_.oldest_write >= 2 * unit_; }
   // M-175: whatever its peers do, its queues stay so long that more proposals would only time out in them.
   [[nodiscard]] bool is_overloaded() const { return overload_ >= 3 * unit_ && vitals_.oldest_work >= unit_ / 2; }
@@ -55,12 +62,16 @@ class Sickness {
 
   // Whether a host with that wait is much slower than one with the other.
   static bool IsMuchLonger(absl::Duration wait, absl::Duration other);
+  // Whether the wait is much longer than all of that host's.
+  static bool StandsOut(absl::Duration wait, const Vitals& host);
+  static absl::Duration Rest(absl::Duration unit, int episodes) { return unit * 5 / 2 * (1 << (2 * episodes)); }
 
  private:
   enum class Part : uint8_t {
     kNone,
     kDisk,
     kThreads,
+    kStateMachines,
     kLink,
     kBusyLink,  // the peers' links may be just as narrow, and only less used
   };

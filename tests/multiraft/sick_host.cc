@@ -7,13 +7,17 @@
 //   load CALLERS BYTES 0     keeps so many writes under way
 //   record BYTES 0 0         writes one record
 //   disk|sink|apply MS 0 0   delays each sync, log line or Apply
-//   report 0 0 0             prints "reported LEADERS COMMITS MESSAGES ELECTIONS HOSTS_DOWN"
+//   busy GROUPS 0 0          the load writes only to the first groups
+//   put 0 0 0                calls Write on every group, whoever leads it, and prints "put FAILURES"
+//   report 0 0 0             prints "reported LEADERS COMMITS MESSAGES ELECTIONS HOSTS_DOWN ASLEEP BLOCKS"
 //   written 0 0 0            prints "written GROUP..." for the commits since the last such line
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <cstdio>
 #include <deque>
 #include <iostream>
@@ -30,6 +34,7 @@ namespace {
 
 std::atomic<int> disk_ms, sink_ms, apply_ms, callers, record_bytes, under_way;
 std::atomic<int64_t> commits, elections, hosts_down;
+std::atomic<size_t> busy_groups{SIZE_MAX};
 
 // It ends early if the delay is lowered.
 void Delay(const std::atomic<int>& ms) {
@@ -85,12 +90,25 @@ struct LoadedShard final : quorate::StateMachine {
   for (size_t next = 0;; usleep(10'000)) {
     int due = callers - under_way;
     for (size_t left = shards.size(); left > 0 && due > 0; --left) {
-      LoadedShard& shard = shards[next++ % shards.size()];
+      LoadedShard& shard = shards[next++ % std::min(shards.size(), busy_groups.load())];
       if (!shard.leads) continue;
       shard.Write(record_bytes);
       --due;
     }
   }
+}
+
+int CountFailedWrites(std::deque<LoadedShard>& shards) {
+  std::atomic<int> failed{0};
+  std::atomic<size_t> left{shards.size()};
+  for (LoadedShard& shard : shards) {
+    shard.node->Write({.records = {"x"}}, [&](const auto& written) {
+      if (!written.ok()) ++failed;
+      --left;
+    });
+  }
+  while (left > 0) usleep(10'000);
+  return failed;
 }
 
 void Obey(quorate::QuorumHost& host, std::deque<LoadedShard>& shards, const std::string& command, int first,
@@ -102,10 +120,15 @@ void Obey(quorate::QuorumHost& host, std::deque<LoadedShard>& shards, const std:
     for (LoadedShard& shard : shards) {
       if (shard.leads) return shard.Write(first);
     }
+  } else if (command == "busy") {
+    busy_groups = static_cast<size_t>(first);
+  } else if (command == "put") {
+    std::cout << absl::StrCat("put ", CountFailedWrites(shards)) << std::endl;
   } else if (command == "report") {
     const quorate::HostDescription own = host.Describe();
     std::cout << "reported " << own.leaders << " " << commits << " " << own.messages_sent << " " << elections << " "
-              << hosts_down << std::endl;
+              << hosts_down << " " << own.asleep << " "
+              << (own.problems.empty() ? 0 : static_cast<int>(own.problems.front().blocks)) << std::endl;
   } else if (command == "written") {
     std::cout << "written";
     for (size_t i = 0; i < shards.size(); ++i) {

@@ -21,11 +21,17 @@ from hosts import IDS, Hosts, Unfinished  # noqa: E402
 
 SICK = 3
 FOREVER_MS = 10**9
-Report = namedtuple("Report", "leaders commits messages elections hosts_down")
+Report = namedtuple("Report", "leaders commits messages elections hosts_down asleep blocks")
+BLOCKS_READINESS = 2
+LEAVE_SECONDS, RATE_SHARE = 5, 0.8  # the targets
 
 
 def spawn(work, *arguments):
     threading.Thread(target=work, args=arguments, daemon=True).start()
+
+
+def verdict(is_met):
+    return "meets" if is_met else "MISSES"
 
 
 class Relay:
@@ -67,15 +73,15 @@ class Ward:
         self.hosts = Hosts([], directory, arguments.groups)
         self.relays = []
 
-    def start(self, relayed=(), sink_ms=0):
-        """The links of the hosts in `relayed` can be narrowed."""
+    def start(self, relayed=lambda ends: False, sink_ms=0):
+        """A link can be narrowed if `relayed` holds for the set of its two hosts."""
         voters = self.hosts.members
         self.hosts.program = [self.arguments.program, voters, str(sink_ms)]
         for id in IDS:
             members = []
             for other, member in zip(IDS, voters.split(","), strict=True):
                 port = int(member.split(":")[1])
-                if other != id and (id in relayed or other in relayed):
+                if other != id and relayed({id, other}):
                     self.relays.append(Relay(port))
                     port = self.relays[-1].server.getsockname()[1]
                 members.append(f"{other}@127.0.0.1:{port}")
@@ -117,7 +123,7 @@ class Ward:
         return leaders[SICK] == 0 and sum(leaders.values()) == self.hosts.groups
 
     def tell_all(self, *command):
-        for id in IDS:
+        for id in self.hosts.processes:
             self.hosts.send(id, *command)
 
     def narrow(self, rate):
@@ -148,17 +154,20 @@ class Ward:
     def compare_with_death(self):
         self.await_writes()
         commits, messages = self.rates()
+        led = self.reports()[SICK].leaders
         self.hosts.kill(SICK)
         self.await_writes()
         dead_commits, dead_messages = self.rates()
+        share = commits / max(dead_commits, 1)
         return (
-            f"{commits:.0f} commits/s, {commits / max(dead_commits, 1):.0%} of {dead_commits:.0f} beside a dead host; "
-            f"{messages:.0f} and {dead_messages:.0f} messages/s"
+            f"{commits:.0f} commits/s, {share:.0%} of {dead_commits:.0f} beside a dead host "
+            f"({verdict(share >= RATE_SHARE)} {RATE_SHARE:.0%}); "
+            f"{messages:.0f} and {dead_messages:.0f} messages/s; {led} leaders came back"
         )
 
     def await_leaving(self):
         took = self.until("the groups don't leave", self.have_left)
-        return f"all groups left in {took:.1f} s; {self.compare_with_death()}"
+        return f"all groups left in {took:.1f} s ({verdict(took <= LEAVE_SECONDS)} {LEAVE_SECONDS} s)"
 
     def check_calm(self, before):
         after = self.total()
@@ -170,14 +179,47 @@ def one_slow(ward, part, milliseconds):
     ward.start()
     ward.load()
     ward.hosts.send(SICK, part, milliseconds)
-    return ward.await_leaving()
+    return f"{ward.await_leaving()}; {ward.compare_with_death()}"
+
+
+def hung_apply(ward):
+    """Too few groups are busy to use up the host's threads."""
+    ward.start()
+    ward.load()
+    ward.tell_all("busy", 100)
+    ward.rates()
+    ward.hosts.send(SICK, "apply", FOREVER_MS)
+    left = ward.await_leaving()
+    ward.until("the host stays ready", lambda: ward.reports()[SICK].blocks == BLOCKS_READINESS)
+    ward.tell_all("busy", ward.hosts.groups)
+    return f"{left}; {ward.compare_with_death()}"
 
 
 def narrow_link(ward):
-    ward.start(relayed=[SICK])
+    ward.start(relayed=lambda ends: SICK in ends)
     ward.load()
     ward.narrow(20_000)
-    return ward.await_leaving()
+    return f"{ward.await_leaving()}; {ward.compare_with_death()}"
+
+
+def one_narrow_link(ward):
+    ward.start(relayed=lambda ends: ends == {1, SICK})
+    ward.load()
+    ward.narrow(20_000)
+    named = ward.until("the probes pass", lambda: all(ward.reports()[id].blocks for id in (1, SICK)))
+    left = named + ward.until("the groups don't leave", lambda: ward.reports()[2].leaders == ward.hosts.groups)
+    served = left + ward.until("Write fails", lambda: not any(failed for (failed,) in ward.ask("put", "put").values()))
+    return f"both ends failed a probe in {named:.1f} s, led none in {left:.1f} s; all replicas wrote in {served:.1f} s"
+
+
+def dead_host(ward):
+    ward.start()
+    ward.load()
+    ward.hosts.kill(SICK)
+    ward.await_writes()
+    ward.tell_all("load", 0)
+    took = ward.until("some replicas stay awake", lambda: ward.total().asleep == 2 * ward.hosts.groups)
+    return f"all replicas slept {took:.1f} s after the load"
 
 
 def blocked_sink(ward):
@@ -196,16 +238,17 @@ def blocked_sink(ward):
 
 
 def slow_sinks(ward):
+    ward.hosts.groups *= 3
     ward.start(sink_ms=5)
     ward.tell_all("sink", 0)
     ward.load()
     if down := ward.total().hosts_down:
         raise Unfinished(f"{down} times host_down")
-    return "no host_down while the groups were created"
+    return f"no host_down while {ward.hosts.groups} groups were created"
 
 
 def large_record(ward):
-    ward.start(relayed=IDS)
+    ward.start(relayed=lambda ends: True)
     ward.narrow(5_000_000)
     before = ward.total()
     ward.hosts.send(SICK, "record", 7 << 20)
@@ -231,7 +274,10 @@ WAYS = {
     "hung_disk": lambda ward: one_slow(ward, "disk", FOREVER_MS),
     "slow_disk": lambda ward: one_slow(ward, "disk", 800),
     "slow_apply": lambda ward: one_slow(ward, "apply", 12),  # needs about 1,000 groups to fill the threads
+    "hung_apply": hung_apply,
     "narrow_link": narrow_link,
+    "one_narrow_link": one_narrow_link,
+    "dead_host": dead_host,
     "blocked_sink": blocked_sink,
     "slow_sinks": slow_sinks,
     "large_record": large_record,

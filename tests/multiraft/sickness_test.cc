@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "multiraft/congestion.h"
 #include "multiraft/queued_log_sink.h"
 #include "support/catch.h"
 
@@ -87,6 +88,29 @@ TEST_CASE("M-171: a slow disk doesn't get well by being idle", "[multiraft][sick
   CHECK(host.condition() == Condition::kRecovering);
   host.waits = {};
   CHECK(host.Live(1) == Condition::kWell);
+}
+
+TEST_CASE("M-176: a slow link is congested only between well hosts, which rest longer each time", "[multiraft][sick]") {
+  Congestion congestion(absl::Milliseconds(100), absl::Seconds(1));
+  const Witness slow{.link_wait = absl::Seconds(5), .host = NodeId(2)};
+  const auto is_congested_after = [&](int seconds, const Witness& far, const Vitals& near = {}) {
+    for (int beat = 0; beat < seconds * 10; ++beat) congestion.Beat(near, {far, Witness{.host = NodeId(3)}});
+    return congestion.Hosts() == std::vector<NodeId>{NodeId(2)};
+  };
+  Witness peer = slow;
+  Vitals own;
+  SECTION("the peer is sick") { peer.vitals.condition = Condition::kSick; }
+  SECTION("the peer is slow elsewhere") { peer.vitals.oldest_work = absl::Seconds(1); }
+  SECTION("this host is slow elsewhere") { own.oldest_work = absl::Seconds(1); }
+  SECTION("the link is the busiest") { peer.link_rate = 5'000'000; }
+  CHECK_FALSE(is_congested_after(25, peer, own));
+  for (const int rest : {10, 40, 160, 640, 640}) {
+    CHECK_FALSE(congestion.wants_no_leaders());
+    CHECK(is_congested_after(3, slow));
+    CHECK_FALSE(is_congested_after(rest, {.host = NodeId(2)}));
+    CHECK(congestion.wants_no_leaders());
+    is_congested_after(3, {.host = NodeId(2)});
+  }
 }
 
 TEST_CASE("M-175: a host is overloaded by lasting waits, and not by one stall", "[multiraft][sick]") {

@@ -1,8 +1,10 @@
 // A run with one lasting ailment and no other fault, so that it can check how soon and how well the groups cope.
 #include <algorithm>
 #include <memory>
+#include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "base/problem_list.h"
 #include "multiraft/sim_world.h"
 
@@ -34,10 +36,20 @@ class Ward {
     patient_ = world_.LeaderOf(0)->host;
     if (ailment == Ailment::kDeadHost) return CheckSleepBesideDeadHost();
     if (ailment == Ailment::kLargeRecord) return CheckLargeRecord();
-    load_->commits.resize(world_.groups.size());
-    for (int group = 0; group < world_.group_count(); ++group) KeepWriting(world_, group, load_);
+    if (ailment == Ailment::kHarmlessHang) return CheckHarmlessHangs();
+    const int busy =
+        ailment == Ailment::kMostGroupsHang ? 2 + DrawBelow(world_.group_count() - 1) : world_.group_count();
+    load_->commits.resize(busy);
+    for (int group = 0; group < busy; ++group) KeepWriting(world_, group, load_);
     world_.RunFor(world_.Draw(absl::Seconds(1)));
-    ailment == Ailment::kAllDisksSlow ? CheckAllSlow() : CheckOneSick(ailment);
+    if (ailment == Ailment::kAllDisksSlow) {
+      CheckAllSlow();
+    } else if (ailment == Ailment::kOneNarrowLink) {
+      CheckOneNarrowLink();
+    } else {
+      CheckOneSick(ailment);
+    }
+    EndHangs();
     load_->runs = false;
   }
 
@@ -46,6 +58,22 @@ class Ward {
     int64_t least_commits = 0;  // of any group
     uint64_t messages = 0;      // of the healthy hosts
   };
+
+  int DrawBelow(int end) { return static_cast<int>(world_.random.Below(static_cast<uint64_t>(end))); }
+
+  std::string WhatFails(int host, Blocks probe) const {
+    return WhatBlocks(world_.hosts[host].host->Describe().problems, probe);
+  }
+
+  void Hang(int host, int groups) {
+    for (int group = 0; group < groups; ++group) world_.hosts[host].appliers.at(group).Pause();
+  }
+
+  void EndHangs() {
+    for (SimHost& sim : world_.hosts) {
+      for (auto& [group, applier] : sim.appliers) applier.Resume();
+    }
+  }
 
   bool AllGroups(absl::FunctionRef<bool(int)> holds) const {
     for (int group = 0; group < world_.group_count(); ++group) {
@@ -97,6 +125,10 @@ class Ward {
     simulator::Machine& machine = *world_.hosts[patient_].machine;
     if (ailment == Ailment::kHungDisk) return machine.StallDiskUntil(world_.scheduler.now() + absl::Hours(1));
     if (ailment == Ailment::kSlowDisk) return machine.SlowDisk(absl::Milliseconds(800) + world_.Draw(absl::Seconds(1)));
+    if (ailment == Ailment::kMostGroupsHang) {
+      const auto busy = static_cast<int>(load_->commits.size());
+      return Hang(patient_, busy - DrawBelow((busy + 1) / 2));
+    }
     const auto rate = static_cast<int64_t>(3000 + world_.random.Below(8000));
     for (int other = 0; other < world_.host_count(); ++other) {
       if (ailment != Ailment::kNarrowInbound) world_.network->Narrow(patient_, other, rate);
@@ -125,9 +157,10 @@ class Ward {
           absl::StrCat("the healthy hosts send ", beside.messages, " messages instead of ", 2 * healthy.messages));
     }
     if (world_.hosts[patient_].host->leaders() > 0) world_.Fail("the sick host leads again");
-    for (int host = 0; host < world_.host_count() && ailment == Ailment::kHungDisk; ++host) {
-      if (WhatBlocks(world_.hosts[host].host->Describe().problems, Blocks::kReadiness).empty() == (host == patient_))
-        world_.Fail(absl::StrCat("the readiness of host ", host, " is wrong beside a hung disk"));
+    const bool hangs = ailment == Ailment::kHungDisk || ailment == Ailment::kMostGroupsHang;
+    for (int host = 0; host < world_.host_count() && hangs; ++host) {
+      if (WhatFails(host, Blocks::kReadiness).empty() == (host == patient_))
+        world_.Fail(absl::StrCat("the readiness of host ", host, " is wrong beside a hang"));
     }
     if (ailment == Ailment::kSlowDisk) CheckThatItStillVotes();
   }
@@ -138,6 +171,50 @@ class Ward {
     world_.Kill(victim, testing::Survival::kAll, true, absl::InfiniteDuration());
     WriteToEach(world_);
     world_.hosts[victim].down_until = Instant();
+  }
+
+  void CheckHarmlessHangs() {
+    Hang(patient_, 1);
+    CheckNoProblem(1, "its only busy group hangs");
+    Hang(patient_, 2);
+    CheckNoProblem(5, "two of five busy groups hang");
+    for (int host = 0; host < world_.host_count(); ++host) Hang(host, 3);
+    CheckNoProblem(3, "the same groups hang everywhere");
+  }
+
+  void CheckNoProblem(int busy, absl::string_view when) {
+    for (int step = 0; step < 24; ++step) {
+      for (int group = 0; group < busy; ++group) world_.Write(group, [](bool) {});
+      world_.RunFor(absl::Milliseconds(500));
+      if (const std::string problem = WhatFails(patient_, Blocks::kNextStop); !problem.empty())
+        world_.Fail(absl::StrCat("a host has a problem when ", when, ": ", problem));
+    }
+    EndHangs();
+    world_.RunFor(absl::Seconds(2));
+  }
+
+  void CheckOneNarrowLink() {
+    const int far = (patient_ + 1) % world_.host_count();
+    const int rate = 3000 + DrawBelow(8000);
+    world_.network->Narrow(patient_, far, rate);
+    if (DrawBelow(2) == 0) world_.network->Narrow(far, patient_, rate);
+    const auto names = [this](int host, int other) {
+      return absl::StrContains(WhatFails(host, Blocks::kNextStop), absl::StrCat("link to host ", other));
+    };
+    if (!world_.RunUntil([&] { return names(patient_, far) && names(far, patient_); }, kLeaveWithin))
+      return world_.Fail("no problem names the narrow link");
+    world_.RunFor(absl::Seconds(2));
+    const int64_t before = Epochs();
+    const auto missing = std::make_shared<int>(world_.host_count() * world_.group_count());
+    for (SimHost& sim : world_.hosts) {
+      for (auto& [group, replica] : sim.replicas) {
+        replica.node->Write({.records = {"nothing"}},
+                            [missing](const absl::StatusOr<Proposed>& done) { *missing -= done.ok() ? 1 : 0; });
+      }
+    }
+    world_.RunFor(kMeasured);
+    if (*missing > 0) world_.Fail(absl::StrCat(*missing, " replicas take no write beside a narrow link"));
+    if (Epochs() != before) world_.Fail("the leaders keep moving beside a narrow link");
   }
 
   void CheckAllSlow() {
@@ -183,7 +260,10 @@ class Ward {
 Shape ShapeFor(Ailment ailment) {
   const bool is_any_size =
       ailment == Ailment::kHungDisk || ailment == Ailment::kDeadHost || ailment == Ailment::kAllDisksSlow;
-  return {.hosts = is_any_size ? 0u : 3u, .groups = 6, .has_usual_groups = true};
+  return {.hosts = is_any_size ? 0u : 3u,
+          .groups = 6,
+          .has_usual_groups = true,
+          .has_appliers = ailment == Ailment::kMostGroupsHang || ailment == Ailment::kHarmlessHang};
 }
 
 void RunAilment(World& world, Ailment ailment) { Ward(world).Run(ailment); }

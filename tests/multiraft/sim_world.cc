@@ -37,7 +37,8 @@ class SimLog final : public LogSink {
 
 }  // namespace
 
-World::World(uint64_t seed, bool verbose, Shape shape) : random(seed), scheduler(seed), verbose_(verbose) {
+World::World(uint64_t seed, bool verbose, Shape shape)
+    : random(seed), scheduler(seed), verbose_(verbose), has_appliers_(shape.has_appliers) {
   const auto one_in = [this](uint64_t n) { return random.Below(n) == 0; };
   const auto permille = [&](uint64_t most) { return static_cast<uint32_t>(one_in(3) ? random.Below(most) : 0); };
   hosts.resize(shape.hosts > 0 ? shape.hosts : 3 + random.Below(3));
@@ -61,7 +62,7 @@ World::World(uint64_t seed, bool verbose, Shape shape) : random(seed), scheduler
   options.balance_leaders = !one_in(4);
   if (one_in(3)) options.log_bytes = 16u << 10;
   takes_snapshots_ = !one_in(5);
-  applies_inline_ = one_in(3);
+  applies_inline_ = one_in(3) && !has_appliers_;
   padding_max_ = one_in(4) ? 3000 : 100;
   group_options_.snapshots.log_bytes = 1000u << random.Below(6);
   group_options_.scrub_interval = one_in(2) ? absl::Seconds(20) : absl::ZeroDuration();
@@ -161,7 +162,8 @@ void World::Start(int host) {
   parts.options.id = NodeId(host);
   parts.options.log_sink = parts.options.storage.log_sink = std::make_shared<SimLog>(this, host);
   parts.options.storage.files = sim.files.get();
-  parts.options.storage.executors = sim.machine->executors();
+  sim.executors->others = sim.machine->executors();
+  parts.options.storage.executors = sim.executors.get();
   parts.options.storage.clock = sim.machine->clock();
   parts.transport = network->MakeTransport(host, MemberAt(host).endpoints.front());
   absl::StatusOr<std::shared_ptr<Host>> opened = Host::Open(std::move(parts));
@@ -282,6 +284,10 @@ void World::Open(int host, int group, uint32_t generation) {
     if (!is_excused() || absl::StrContains(cause.message(), "broken invariant"))
       Fail(absl::StrCat("group ", group, " halts on host ", host, ": ", cause.message()));
   };
+  if (has_appliers_) {
+    const auto applier = sim.appliers.try_emplace(group, &scheduler, host, random.Next(), simulator::Latencies()).first;
+    sim.executors->apply = applier->second.executors();
+  }
   QuorumOptions wanted = group_options_;
   wanted.cluster_id = groups[group].id;
   absl::StatusOr<std::unique_ptr<QuorumNode>> node = sim.host->OpenGroup(wanted, dependencies);

@@ -28,9 +28,20 @@ struct OpenReplica {
   std::unique_ptr<QuorumNode> node;
 };
 
+// Gives the next group's apply thread to a machine of its own, which a run can pause.
+struct SplitExecutors final : ExecutorFactory {
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+    return (name == "quorate-apply" && apply != nullptr ? apply : others)->MakeSerial(name);
+  }
+  ExecutorFactory* apply = nullptr;
+  ExecutorFactory* others = nullptr;
+};
+
 struct SimHost {
   std::unique_ptr<testing::SimFileSystem> files;
   std::unique_ptr<simulator::Machine> machine;
+  std::map<int, simulator::Machine> appliers;  // by group, with Shape::has_appliers
+  std::unique_ptr<SplitExecutors> executors = std::make_unique<SplitExecutors>();
   std::shared_ptr<Host> host;  // null while it is down
   std::map<int, OpenReplica> replicas;
   std::map<int, Instant> closed_until;
@@ -71,6 +82,7 @@ struct Shape {
   size_t hosts = 0;
   size_t groups = 0;
   bool has_usual_groups = false;  // with the default credit, and fewer snapshots
+  bool has_appliers = false;
 };
 
 class World {
@@ -130,6 +142,7 @@ class World {
   void Call(int group, std::string input, absl::AnyInvocable<void(bool) &&> done, size_t padding = 0);
 
   const bool verbose_;
+  const bool has_appliers_;
   QuorumOptions group_options_;
   bool takes_snapshots_ = true;
   bool applies_inline_ = false;
@@ -154,6 +167,9 @@ enum class Ailment {
   kAllDisksSlow,
   kLargeRecord,
   kDeadHost,
+  kMostGroupsHang,
+  kHarmlessHang,
+  kOneNarrowLink,
   kCount
 };
 // Instead of RunFaults, in a new world of that shape (sim_sickness.cc).
