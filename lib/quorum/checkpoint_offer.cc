@@ -11,6 +11,8 @@ namespace quorate::quorum {
 namespace {
 
 constexpr char kCheckpointFailing[] = "checkpoint_failing";
+constexpr char kCheckpointSlow[] = "checkpoint_slow";
+constexpr absl::Duration kCheckpointSlowAfter = absl::Minutes(1);
 // A minute by default, which lets a follower restart and resume its download.
 constexpr int kIdleFetchTimeouts = 100;
 constexpr int kIdleFetchTimeoutsOnHost = 6;
@@ -112,6 +114,15 @@ void CheckpointOffer::Make() {
   if (failures_ == 0) context_.Log(LogLevel::kInfo, "snapshot", "event=checkpoint_begun");
   pinned_from_ = feed_.applied_end();
   bytes_when_pinned_ = feed_.handed_out_bytes();
+  context_.RunLater(kCheckpointSlowAfter, [this, began_at = began_at_] {
+    if (!making_ || began_at != began_at_ || !context_.fault.ok()) return;
+    context_.problems.Raise(
+        {.kind = kCheckpointSlow,
+         .message = absl::StrCat("a checkpoint for a member has been under way for over ",
+                                 absl::FormatDuration(kCheckpointSlowAfter)),
+         .remedy = "Wait if the state is large. Otherwise find what Checkpoint waits for, or transfer the leadership.",
+         .severity = HealthSeverity::kWarning});
+  });
   context_.sink->CaptureForPeer(
       context_.OnStrand([this](absl::StatusOr<CapturedState>& captured) { OnCaptured(captured); }));
 }
@@ -130,6 +141,7 @@ void CheckpointOffer::OnCaptured(absl::StatusOr<CapturedState>& captured) {
 
 void CheckpointOffer::OnWritten(const absl::StatusOr<SnapshotInfo>& written) {
   making_ = false;
+  context_.problems.Clear(kCheckpointSlow);
   if (!context_.fault.ok()) return;
   if (!written.ok()) {
     pinned_from_.reset();
@@ -226,8 +238,13 @@ void CheckpointOffer::ReadChunk(LogPosition id, uint64_t position, uint32_t byte
               const bool is_current = id == file.id && file == offered_;
               if (is_current && !chunk.ok()) Drop(chunk.status().message());
               if (!is_current || !chunk.ok()) chunk = absl::NotFoundError("the checkpoint is gone");
-              if (chunk.ok()) is_delivered_ = position + chunk->data.size() == file.bytes;
+              if (!chunk.ok()) return std::move(done)(std::move(chunk));
+              const bool is_last = position + chunk->data.size() == file.bytes;
               std::move(done)(std::move(chunk));
+              // `done` only queues the piece for the core, which sends none of a copy that is withdrawn by then.
+              context_.RunUnlessStopped([this, file, is_last] {
+                if (file == offered_) is_delivered_ = is_last;
+              });
             });
       });
 }
