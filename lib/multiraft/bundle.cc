@@ -138,4 +138,20 @@ std::optional<Endpoint> UnpackAddress(absl::string_view contents) {
   return in.ok() && transport::CheckEndpoint(address).ok() ? std::make_optional(address) : std::nullopt;
 }
 
+Parcel PackReplicaNote(const Envelope& envelope, const ReplicaNote& note) {
+  std::string bytes;
+  AppendUuid(note.history, &bytes);
+  AppendLittleEndian<int32_t>(note.epoch.value(), &bytes);
+  AppendLittleEndian<int64_t>(note.applied_end.value(), &bytes);
+  Parcel parcel{envelope};
+  parcel.contents.head.assign(bytes.begin(), bytes.end());
+  return parcel;
+}
+
+std::optional<ReplicaNote> UnpackReplicaNote(absl::string_view contents) {
+  ByteReader in(contents);
+  const ReplicaNote note{TakeUuid<HistoryId>(&in), Epoch(in.Take<int32_t>()), Offset(in.Take<int64_t>())};
+  return in.ok() ? std::make_optional(note) : std::nullopt;
+}
+
 }  // namespace quorate::multiraft

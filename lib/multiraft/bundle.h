@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "base/little_endian.h"
+#include "quorate/history.h"
 #include "quorate/messages.h"
 #include "quorate/transport.h"
 #include "transport/peer_codec.h"
@@ -38,13 +39,22 @@ enum class EnvelopeKind : uint8_t {
   kInvitation = 3,  // the addressee is to join the group as an observer
   kAddress = 4,     // where the sender's host listens; of no group
   kSearch = 16,     // the sender's replica knows no leader, and asks the addressee to announce itself if it leads
-  kMovedAway = 17,  // a move has committed the removal of the addressee's replica, whose directory the envelope has
+  kMovedAway = 17,  // the group has committed the removal of the addressee's replica, whose directory the envelope has
+  kApplied = 18,    // answers an invitation with a ReplicaNote
+  kSeatCheck = 19,  // a voter on a full host asks its leader, with a ReplicaNote, whether it was removed
 };
 
 struct Envelope {
   EnvelopeKind kind = EnvelopeKind::kMessage;
   uint32_t generation = 0;
   TransportIdentity sender = {};  // its cluster id is the group's
+};
+
+// Where the sender's replica stands.
+struct ReplicaNote {
+  HistoryId history = {};
+  Epoch epoch = {};
+  Offset applied_end = {};
 };
 
 // An envelope on its way out.
@@ -78,6 +88,8 @@ absl::StatusOr<Parcel> PackMessage(Message message, const TransportIdentity& sen
 absl::StatusOr<Message> UnpackMessage(const Envelope& envelope, absl::string_view contents);
 Parcel PackAddress(const Endpoint& address);
 std::optional<Endpoint> UnpackAddress(absl::string_view contents);
+Parcel PackReplicaNote(const Envelope& envelope, const ReplicaNote& note);
+std::optional<ReplicaNote> UnpackReplicaNote(absl::string_view contents);
 
 }  // namespace quorate::multiraft
 

@@ -48,8 +48,27 @@ void GroupMoves::Begin(Move move) {
   }
   if (!refusal.ok()) return std::move(move.done)(refusal);
   move.began = clock_->Now();
+  ports_.moving.insert(move.group);
   moves_.emplace(++last_id_, std::move(move));
   Step(last_id_);
+}
+
+void GroupMoves::OnApplied(const TransportIdentity& replica, Offset end) {
+  for (auto& [id, move] : moves_) {
+    if (move.group != replica.cluster_id || move.to != replica.self.id) continue;
+    move.answered = replica.self;
+    move.applied_end = end;
+  }
+}
+
+// A replica acknowledges what it has stored, and its state machine may still fail to load that.
+absl::Status GroupMoves::CheckLoaded(const Move& move, const ReplicaKey& target) const {
+  // Neither this host itself nor one of an earlier release answers, or sends pulses.
+  if (!move.answered.has_value() && !ports_.links->HeedsPulses(move.to)) return absl::OkStatus();
+  if (move.answered == target && move.applied_end >= move.goal) return absl::OkStatus();
+  return MakeError(Reason::kNotCaughtUp, Outcome::kNotApplied,
+                   absl::StrCat("the state machine on host ", move.to.value(), " hasn't reached offset ",
+                                move.goal.value(), "; it is catching up, or has halted: see that host's problems"));
 }
 
 absl::StatusOr<std::optional<VoterChange>> GroupMoves::NextChange(const Move& move,
@@ -74,10 +93,12 @@ absl::StatusOr<std::optional<VoterChange>> GroupMoves::NextChange(const Move& mo
                      "groups as WatchGroups says, and have no replica or tombstone of another history or a higher "
                      "generation?");
       }
+      if (absl::Status loaded = CheckLoaded(move, observer->key); !loaded.ok()) return loaded;
       if (voter != nullptr) return VoterChange{VoterChange::Kind::kRemove, {voter->key}};
       // An automatic change is refused for a replica that was removed, which its host is about to delete.
       return VoterChange{VoterChange::Kind::kAdd, {observer->key, {*address}}, /*automatic=*/true};
     }
+    if (absl::Status loaded = CheckLoaded(move, voter->key); !loaded.ok()) return loaded;
   }
   const ReplicaStatus* const leaving = NewestOn(move.from, group.voters);
   if (leaving == nullptr) return std::nullopt;
@@ -93,10 +114,12 @@ void GroupMoves::Step(uint64_t id) {
                                 absl::StrCat("the move isn't complete: ", move.obstacle.message())));
   }
   const std::shared_ptr<GroupPort> port = ports_.Find(move.group);
-  std::optional<QuorumDescription> group;
-  if (port != nullptr) port->WithEngine([&](quorum::Engine& engine) { group = engine.Describe(); });
+  const std::optional<QuorumDescription> group = port != nullptr ? port->Describe() : std::nullopt;
   if (!group.has_value()) return Finish(id, MakeError(Reason::kNoLeader, outcome, "the group isn't open on this host"));
   if (group->role != ReplicaRole::kLeader) return Finish(id, NotLedHere(*group, outcome));
+  // A new leader's high watermark can be far too low, so the goal follows it until the leader is ready.
+  if (!move.is_goal_fixed) move.goal = group->high_watermark;
+  move.is_goal_fixed |= group->not_ready.empty();
 
   const absl::StatusOr<std::optional<VoterChange>> change = NextChange(move, *group);
   if (change.ok() && !change->has_value()) return Finish(id, absl::OkStatus());
@@ -118,7 +141,7 @@ void GroupMoves::OnChanged(uint64_t id, const VoterChange& change, const absl::S
   const bool is_last = change.kind == VoterChange::Kind::kRemove && change.voter.key.id == move.from;
   // M-180: a full host can't read the removal, which lies behind records that it has no room for.
   if (const std::shared_ptr<GroupPort> port = ports_.Find(move.group); port != nullptr && result.ok() && is_last) {
-    ports_.links->Send(move.from, {{EnvelopeKind::kMovedAway, port->generation(), {move.group, change.voter.key}}});
+    port->TellRemoved(change.voter.key);
   }
   // A leader that has removed itself can't look again.
   if (result.ok()) return is_last ? Finish(id, result) : Step(id);
@@ -134,6 +157,7 @@ void GroupMoves::Retry(uint64_t id, absl::Status obstacle) {
 }
 
 void GroupMoves::Finish(uint64_t id, absl::Status result) {
+  ports_.moving.erase(ports_.moving.find(moves_.at(id).group));
   std::move(moves_.extract(id).mapped().done)(std::move(result));
 }
 

@@ -27,12 +27,17 @@ class GroupMoves {
     Instant began = {};
     absl::Status obstacle = {};  // why the last step got no further
     bool has_changed = false;    // a voter change may have reached the log
+    Offset goal = {};            // the target must apply the log up to here
+    bool is_goal_fixed = false;
+    std::optional<ReplicaKey> answered = {};  // the target's replica, as of its host's last answer
+    Offset applied_end = {};                  // by that replica
   };
 
   // `executor` drops tasks once it has stopped.
   GroupMoves(Ports* ports, Executor* executor, Clock* clock) : ports_(*ports), executor_(executor), clock_(clock) {}
 
   void Begin(Move move);
+  void OnApplied(const TransportIdentity& replica, Offset end);
   // Call it after the executor has stopped.
   void FailAll(const absl::Status& cause);
 
@@ -40,6 +45,7 @@ class GroupMoves {
   void Step(uint64_t id);
   // The voter change that is due. An error: there is none at present. nullopt: the move is complete.
   absl::StatusOr<std::optional<VoterChange>> NextChange(const Move& move, const QuorumDescription& group) const;
+  [[nodiscard]] absl::Status CheckLoaded(const Move& move, const ReplicaKey& target) const;
   void OnChanged(uint64_t id, const VoterChange& change, const absl::Status& result);
   void Retry(uint64_t id, absl::Status obstacle);
   void Finish(uint64_t id, absl::Status result);

@@ -75,6 +75,8 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   }
   [[nodiscard]] bool IsFull() const override;
 
+  void OnInvitation(const Envelope& envelope, const std::shared_ptr<GroupPort>& port);
+  void OnReplicaNote(const Envelope& envelope, const ReplicaNote& note, GroupPort& port);
   void AnswerForAbsent(const Envelope& envelope, const Message& message);
   void Join(const Envelope& envelope, Definition::Origin origin);
   void Beat(uint64_t number);

@@ -131,7 +131,7 @@ void ReplacedDisk(BudgetWorld& world) {
   world.WriteToAll(8, 500);
 }
 
-void MoveToSpare(BudgetWorld& world, int group) {
+void AwaitMove(BudgetWorld& world, int group) {
   // It is empty while a move runs.
   const auto result = std::make_shared<std::optional<absl::Status>>(absl::UnknownError("not begun"));
   world.Await("a move from a full host", absl::Seconds(60), [&] {
@@ -143,7 +143,15 @@ void MoveToSpare(BudgetWorld& world, int group) {
     }
     return result->has_value() && (*result)->ok();
   });
+}
+
+void AwaitRemoval(BudgetWorld& world, int group) {
   world.Await("kRemoved on a full host", absl::Seconds(20), [&] { return !world.hosts[0].replicas.contains(group); });
+}
+
+void MoveToSpare(BudgetWorld& world, int group) {
+  AwaitMove(world, group);
+  AwaitRemoval(world, group);
 }
 
 void MoveAndDelete(BudgetWorld& world) {
@@ -178,7 +186,7 @@ void LogsFillAllDisks(BudgetWorld& world) {
 // The move needs a checkpoint from a full host.
 void DatabasesFillAllDisks(BudgetWorld& world) {
   world.state = StateKind::kDatabase;
-  world.state_bytes = 32u << 10;
+  world.state_bytes = 48u << 10;  // 13 deletions must leave 9/8 of the reserve, also after the log has grown
   world.Begin();
   TrimAllLogs(world);
   for (int host = 0; host < kFirstHosts; ++host) {
@@ -223,13 +231,68 @@ void FullFollower(BudgetWorld& world) {
   const Instant began = world.scheduler.now();
   for (int group = 0; group < 5; ++group) MoveToSpare(world, group);
   if (world.scheduler.now() - began > absl::Seconds(15)) world.Fail("moves wait behind a full host's checkpoints");
+  // The full host misses a move.
+  world.Kill(0);
+  AwaitMove(world, 5);
+  world.Start(0);
+  AwaitRemoval(world, 5);
   full.SetDiskSize(1u << 30);
+}
+
+// The target stores the group long before its state machine fails.
+void BrokenTarget(BudgetWorld& world) {
+  world.state = StateKind::kDatabase;
+  world.options.balance_leaders = false;
+  world.groups = 2;
+  world.Begin();
+  if (world.random.Below(2) == 0) TrimAllLogs(world);
+  const int leader = world.LeaderOf(0);
+  if (leader < 0) return world.Fail("the group has no leader");
+  BudgetHost& target = world.hosts[kFirstHosts];
+  world.latencies.apply = absl::Seconds(1);
+  target.machine = std::make_unique<testing::simulator::Machine>(&world.scheduler, kFirstHosts, world.random.Next(),
+                                                                 world.latencies);
+  target.fails_to_load = true;
+  world.Start(kFirstHosts);
+  world.hosts[leader].host->MoveGroup(
+      {BudgetWorld::IdOf(0), NodeId(0), NodeId(kFirstHosts), absl::Seconds(10), [&world](const absl::Status& moved) {
+         if (moved.ok()) world.Fail("a move to a broken state machine succeeds");
+       }});
+  world.RunFor(absl::Seconds(11));
+  world.Await("the target's halt", absl::Seconds(30), [&] { return target.halts > 0; });
+  if (!world.failure.empty()) return;
+  world.CheckBound("voters", world.hosts[leader].replicas[0].node->Describe().voters.size(), kFirstHosts);
+  world.Delete(kFirstHosts, 0);
+  target.fails_to_load = false;
+  MoveToSpare(world, 0);
+}
+
+void HungCheckpoint(BudgetWorld& world) {
+  world.state = StateKind::kDatabase;
+  world.groups = 1;
+  world.Begin();
+  TrimAllLogs(world);
+  world.holds_checkpoints = true;
+  world.NewDisk(0);
+  world.Start(0);
+  const auto is_named = [&] {
+    return std::ranges::any_of(world.hosts, [](const BudgetHost& each) {
+      return each.host != nullptr &&
+             each.host->survey().Health(each.host->Describe()).groups.contains("checkpoint_slow");
+    });
+  };
+  world.RunFor(absl::Seconds(59));
+  if (is_named()) world.Fail("checkpoint_slow comes early");
+  world.Await("checkpoint_slow", absl::Seconds(20), is_named);
+  world.holds_checkpoints = false;
+  for (Done& done : std::exchange(world.held_checkpoints, {})) std::move(done)(absl::AbortedError("given up"));
+  world.Await("the end of checkpoint_slow", absl::Seconds(5), [&] { return !is_named(); });
 }
 
 }  // namespace
 
 std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
-  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 10> kScenes = {{
+  constexpr std::array<std::pair<const char*, void (*)(BudgetWorld&)>, 12> kScenes = {{
       {"one small disk", OneSmallDisk},
       {"bulk load", BulkLoad},
       {"replay", Replay},
@@ -240,6 +303,8 @@ std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
       {"databases fill all disks", DatabasesFillAllDisks},
       {"slow state machines", SlowStateMachines},
       {"full follower", FullFollower},
+      {"broken target", BrokenTarget},
+      {"hung checkpoint", HungCheckpoint},
   }};
   const auto& [name, scene] = kScenes[seed % kScenes.size()];
   scene(world);

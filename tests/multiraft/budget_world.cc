@@ -40,6 +40,7 @@ class RecordCounter : public Base {
       : world_(world), host_(host), replica_(replica) {}
 
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
+    if (host_.fails_to_load) return absl::InternalError("the state machine is broken");
     replica_.records += records.size();
     for (const CommittedRecord& record : records) host_.applied_bytes += record.data.size();
     return absl::OkStatus();
@@ -104,6 +105,7 @@ class CounterOnDisk final : public RecordCounter<DiskStateMachine> {
   absl::Status Commit(absl::string_view note) override { return Store(absl::StrCat(Count(), note)); }
   absl::Status Sync() override { return absl::OkStatus(); }
   void Checkpoint(const std::string& directory, Done done) override {
+    if (world_.holds_checkpoints) return world_.held_checkpoints.push_back(std::move(done));
     std::erase_if(host_.checkpoints, [&](const std::string& old) { return !host_.files->Exists(old).value_or(false); });
     host_.checkpoints.push_back(directory);
     world_.CheckBound("checkpoints at once", host_.checkpoints.size(),
@@ -112,6 +114,7 @@ class CounterOnDisk final : public RecordCounter<DiskStateMachine> {
     std::move(done)(head.ok() ? Put(directory + "/table", std::string(world_.state_bytes, '.')) : head);
   }
   absl::Status Install(const std::string& directory) override {
+    if (host_.fails_to_load) return absl::InternalError("the database is broken");
     return Store(host_.files->Contents(directory + "/head"));
   }
 
@@ -162,6 +165,7 @@ BudgetWorld::BudgetWorld(uint64_t seed, bool verbose) : random(seed), scheduler(
 
 BudgetWorld::~BudgetWorld() {
   load_runs = false;
+  held_checkpoints.clear();
   for (int host = 0; host <= kFounders; ++host) Kill(host);
 }
 
@@ -236,7 +240,11 @@ void BudgetWorld::Open(int host, int group) {
     dependencies.state_machine = replica.state.get();
   }
   dependencies.on_fault = [this, host](const absl::Status& cause) {
-    if (hosts[host].host != nullptr) Fail(absl::StrCat("a group halts on host ", host, ": ", cause.message()));
+    if (hosts[host].fails_to_load) {
+      ++hosts[host].halts;
+    } else if (hosts[host].host != nullptr) {
+      Fail(absl::StrCat("a group halts on host ", host, ": ", cause.message()));
+    }
   };
   QuorumOptions wanted = group_options;
   wanted.cluster_id = IdOf(group);

@@ -37,6 +37,8 @@ struct BudgetHost {
   uint64_t applied_bytes = 0;
   uint64_t loaded_bytes = 0;
   uint64_t largest_log = 0;
+  bool fails_to_load = false;
+  int halts = 0;  // for that reason
 
   void SetDiskSize(uint64_t bytes);
 };
@@ -81,6 +83,8 @@ class BudgetWorld {
   size_t state_bytes = 100;
   int groups = 0;
 
+  bool holds_checkpoints = false;
+  std::vector<Done> held_checkpoints;
   bool load_runs = true;
   int writers = 0;
   std::map<int, uint64_t> acknowledged;

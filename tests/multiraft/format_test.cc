@@ -4,6 +4,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_replace.h"
 #include "multiraft/bundle.h"
+#include "multiraft/leader_search.h"
 #include "multiraft/log_entries.h"
 #include "support/catch.h"
 
@@ -55,6 +56,29 @@ TEST_CASE("A bundle keeps its bytes, and any cut or changed one is parsed safely
     changed[at] = static_cast<char>(~changed[at]);
     CHECK(count_understood(changed) <= 2);
   }
+}
+
+TEST_CASE("A replica's note keeps its bytes", "[multiraft]") {
+  const std::string bytes = FromHex("0100000000000000 0200000000000000 03000000 0400000000000000");
+  const Parcel parcel = PackReplicaNote({}, {HistoryId(Uuid(1, 2)), Epoch(3), Offset(4)});
+  CHECK(std::string(parcel.contents.head.begin(), parcel.contents.head.end()) == bytes);
+  CHECK(UnpackReplicaNote(bytes + "later").value_or(ReplicaNote()).applied_end.value() == 4);
+  CHECK_FALSE(UnpackReplicaNote(bytes.substr(1)).has_value());
+}
+
+TEST_CASE("Only its own leader's committed voters tell a replica that it was removed (M-180)", "[multiraft]") {
+  const ReplicaNote note{HistoryId(Uuid(1, 2)), Epoch(3)};
+  QuorumDescription own;
+  own.role = ReplicaRole::kLeader;
+  own.history = note.history;
+  own.epoch = note.epoch;
+  REQUIRE(HasLostSeat(own, NodeId(7), note));
+  SECTION("a follower") { own.role = ReplicaRole::kFollower; }
+  SECTION("a deposed leader") { own.epoch = Epoch(2); }
+  SECTION("another history") { own.history = HistoryId(Uuid(1, 3)); }
+  SECTION("an uncommitted change") { own.committed_voters.emplace(); }
+  SECTION("a seat of that host") { own.voters.emplace_back().key.id = NodeId(7); }
+  CHECK_FALSE(HasLostSeat(own, NodeId(7), note));
 }
 
 }  // namespace
