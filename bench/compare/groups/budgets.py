@@ -17,6 +17,7 @@ import shutil
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -49,7 +50,8 @@ def size_of(folder: Path) -> int:
 
 def watch(hosts: Hosts, patience: float, load_mib: int = 0) -> dict[str, float]:
     """Returns the peaks of any host, until all replicas are ready and have applied their logs."""
-    began = time.monotonic()
+    began = advanced_at = time.monotonic()
+    progress = (0, 0)
     peaks: dict[str, float] = {}
     for process in hosts.processes.values():
         with suppress(OSError):
@@ -74,27 +76,28 @@ def watch(hosts: Hosts, patience: float, load_mib: int = 0) -> dict[str, float]:
                 hosts.send(id, "stop")
         if min(ready) == hosts.groups:
             return peaks
-        if sample["seconds"] > patience:
+        if progress != (sum(ready), sum(written)):
+            progress, advanced_at = (sum(ready), sum(written)), time.monotonic()
+        if time.monotonic() - advanced_at > patience:
             raise Unfinished(f"{min(ready)} groups are ready, and the peaks are {peaks}")
-        time.sleep(0.1)
+        time.sleep(max(0.1, hosts.groups / 20_000))  # a sample visits every group
 
 
-def measure(hosts: Hosts, load_mib: int, patience: float) -> dict[str, dict[str, float]]:
+def measure(hosts: Hosts, load_mib: int, patience: float) -> Iterator[tuple[str, dict[str, float]]]:
     for id in IDS:
         hosts.start(id, create=True)
-    phases = {"creation": watch(hosts, patience)}
+    yield "creation", watch(hosts, patience)
     for id in IDS:
         hosts.send(id, "load")
     load = watch(hosts, patience, load_mib)
-    phases[f"bulk load of {load['written_mib']:,.0f} MiB"] = load
+    yield f"bulk load of {load['written_mib']:,.0f} MiB", load
     hosts.kill(1)
     hosts.start(1, create=False)
-    phases["restart"] = watch(hosts, patience)
+    yield "restart", watch(hosts, patience)
     hosts.kill(2)
     shutil.rmtree(hosts.directory / "2")
     hosts.start(2, create=False)
-    phases["new disk"] = watch(hosts, patience)
-    return phases
+    yield "new disk", watch(hosts, patience)
 
 
 def main() -> int:
@@ -103,7 +106,7 @@ def main() -> int:
     parser.add_argument("program")
     parser.add_argument("--groups", type=int, nargs="+", default=[1000, 10000])
     parser.add_argument("--mib", type=int, default=512, help="of the bulk load")
-    parser.add_argument("--patience", type=float, default=240, help="for each phase, in seconds")
+    parser.add_argument("--patience", type=float, default=240, help="the seconds that may pass without progress")
     parser.add_argument("--ignore", nargs="+", default=[], choices=names, help="bounds that a sanitizer would break")
     options = parser.parse_args()
     print(f"memory_bytes {MEMORY_MIB} MiB, log_bytes {LOG_MIB} MiB, segment_bytes {SEGMENT_MIB} MiB\n")
@@ -112,8 +115,12 @@ def main() -> int:
     for groups in options.groups:
         with tempfile.TemporaryDirectory(dir=os.environ.get("QUORATE_BENCH_FOLDER")) as folder:
             hosts = Hosts([options.program, *map(str, (MEMORY_MIB, LOG_MIB, SEGMENT_MIB))], Path(folder), groups)
+            phases = {}
             try:
-                phases = measure(hosts, options.mib, options.patience)
+                for phase, peaks in measure(hosts, options.mib, options.patience):
+                    phases[phase] = peaks
+                    cells = " | ".join(f"{peaks[name]:.0f}" for name in ["seconds", *names])
+                    print(f"| {groups:,} | {phase} | {cells} |", flush=True)
             except Unfinished as error:
                 failures.append(f"{groups} groups: a phase didn't end: {error}")
                 continue
@@ -121,7 +128,6 @@ def main() -> int:
                 hosts.kill_all()
         limits = bounds(groups, max(peaks["logs_mib"] for peaks in phases.values()))
         for phase, peaks in phases.items():
-            print(f"| {groups:,} | {phase} | {' | '.join(f'{peaks[name]:.0f}' for name in ['seconds', *names])} |")
             over = [name for name in names if peaks[name] > limits[name] and name not in options.ignore]
             failures += [f"{groups} groups, {phase}: {name} exceeds its bound" for name in over]
         print(f"| {groups:,} | *bound* | | {' | '.join(f'{limits[name]:.0f}' for name in names)} |", flush=True)

@@ -3,28 +3,32 @@
 //   budgets_host ID MEMBERS DIRECTORY GROUPS create|open MEMORY_MIB LOG_MIB SEGMENT_MIB
 #include <algorithm>
 #include <atomic>
-#include <cstdio>
 #include <cstdlib>
 #include <ctime>
 #include <deque>
 #include <iostream>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <thread>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "host_setup.h"
 #include "quorate/quorum_host.h"
 
 namespace {
 
+using quorate::bench::Fail;
+using quorate::bench::NumberIn;
+using quorate::bench::Print;
+
 constexpr size_t kBulkBytes = 32u << 10;
 constexpr size_t kStateBytes = 8u << 10;
 constexpr int kProposalsAtOnce = 512;
+// A proposal that times out is still written, but not counted, so the load of a slow machine would never end.
+constexpr absl::Duration kProposalTimeout = absl::Minutes(10);
 
 class Peak {
  public:
@@ -71,6 +75,7 @@ class Shard final : public quorate::StateMachine {
   }
   void OnLeadership(const quorate::Leadership& leadership) override { leads = leadership.is_self; }
 
+  void OnOpen() { is_open = true; }
   [[nodiscard]] bool IsReady() const {
     if (!is_open) return false;
     const quorate::QuorumDescription own = node->Describe();
@@ -107,7 +112,7 @@ struct BulkLoad {
       if (!shard.is_open || !shard.leads) continue;
       ++pending;
       const bool computes = next % 20 == 0 && next < std::min<size_t>(shards.size(), 1000);
-      shard.node->Propose({.records = {std::string(kBulkBytes, computes ? '!' : 'x')}, .timeout = absl::Minutes(1)},
+      shard.node->Propose({.records = {std::string(kBulkBytes, computes ? '!' : 'x')}, .timeout = kProposalTimeout},
                           [this](const auto& proposed) {
                             if (proposed.ok()) {
                               bytes += kBulkBytes;
@@ -125,11 +130,6 @@ struct BulkLoad {
   std::atomic<bool> is_refused{false};
   std::atomic<uint64_t> bytes{0};
 };
-
-[[noreturn]] void Fail(const absl::Status& status) {
-  std::fprintf(stderr, "%s\n", status.ToString().c_str());
-  std::_Exit(1);
-}
 
 [[noreturn]] void Serve(quorate::QuorumHost& host, std::deque<Shard>& shards) {
   BulkLoad load;
@@ -149,10 +149,8 @@ struct BulkLoad {
     }
     while (load.pending == 0 && ready < shards.size() && shards[ready].IsReady()) ++ready;
     const quorate::HostDescription own = host.Describe();
-    std::puts(absl::StrCat("sampled ", ready, " ", load.bytes.load(), " ", own.memory_bytes, " ", own.log_bytes, " ",
-                           computing.Take(), " ", snapshots.Take())
-                  .c_str());
-    std::fflush(stdout);
+    Print(absl::StrCat("sampled ", ready, " ", load.bytes.load(), " ", own.memory_bytes, " ", own.log_bytes, " ",
+                       computing.Take(), " ", snapshots.Take()));
   }
   std::_Exit(0);  // the driver has gone
 }
@@ -161,31 +159,13 @@ struct BulkLoad {
 
 int main(int argc, char** argv) {
   if (argc != 9) Fail(absl::InvalidArgumentError("budgets.py runs this program"));
-  const auto mebibytes = [&](int index) { return static_cast<size_t>(std::atoi(argv[index])) << 20; };
-  const auto host = quorate::QuorumHost::Open({.cluster_name = "budgets",
-                                               .members = argv[2],
-                                               .id = quorate::NodeId(std::atoi(argv[1])),
-                                               .storage = {.path = argv[3], .segment_bytes = mebibytes(8)},
+  const auto mebibytes = [&](int index) { return static_cast<size_t>(NumberIn(argv[index])) << 20; };
+  std::deque<Shard> shards(static_cast<size_t>(NumberIn(argv[4])));
+  const auto host = quorate::bench::StartHost(argv,
+                                              {.cluster_name = "budgets",
+                                               .storage = {.segment_bytes = mebibytes(8)},
                                                .memory_bytes = mebibytes(6),
-                                               .log_bytes = mebibytes(7)});
-  if (!host.ok()) Fail(host.status());
-  std::deque<Shard> shards;
-  std::vector<quorate::ClusterId> ids;
-  std::map<quorate::ClusterId, Shard*> by_id;
-  for (int number = 0; number < std::atoi(argv[4]); ++number) {
-    ids.push_back(*quorate::ParseClusterId(absl::StrCat("group-", number)));
-    by_id[ids.back()] = &shards.emplace_back();
-  }
-  (*host)->WatchGroups([&](const quorate::GroupEvent& event) {
-    if (event.kind != quorate::GroupEvent::Kind::kAdded) Fail(absl::InternalError("a group has removed this host"));
-    Shard& shard = *by_id.at(event.group);
-    auto node = (*host)->OpenGroup({.cluster_id = event.group}, {.state_machine = &shard, .on_fault = Fail});
-    if (!node.ok()) Fail(node.status());
-    shard.node = *std::move(node);
-    shard.is_open = true;
-  });
-  if (argv[5] == std::string("create")) {
-    if (const absl::Status made = (*host)->CreateGroups(ids, *quorate::ParseMembers(argv[2])); !made.ok()) Fail(made);
-  }
-  Serve(**host, shards);
+                                               .log_bytes = mebibytes(7)},
+                                              shards);
+  Serve(*host, shards);
 }

@@ -4,7 +4,6 @@
 #include <array>
 #include <atomic>
 #include <cmath>
-#include <cstdio>
 #include <deque>
 #include <future>
 #include <iostream>
@@ -12,22 +11,21 @@
 #include <string>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "host_setup.h"
 #include "quorate/quorum_host.h"
 #include "quorate/system.h"
 
 namespace {
 
+using quorate::bench::Fail;
+using quorate::bench::NumberIn;
+using quorate::bench::Print;
+
 constexpr size_t kRecordBytes = 100;
 constexpr double kBucketRatio = 1.05;
-
-void Print(const std::string& line) {
-  std::fputs((line + "\n").c_str(), stdout);
-  std::fflush(stdout);
-}
 
 // Counts its records, and answers with the count and a hash of them all.
 class Shard final : public quorate::StateMachine {
@@ -59,6 +57,11 @@ class Shard final : public quorate::StateMachine {
   [[nodiscard]] bool never_blocks() const override { return applies_inline_; }
 
   [[nodiscard]] std::string State() const { return absl::StrCat(count_, " ", hash_); }
+
+  void OnOpen() {
+    is_open = true;
+    WriteIfWanted();
+  }
 
   // Writes once per round, as soon as this replica leads.
   void WriteIfWanted() {
@@ -186,41 +189,15 @@ void Serve(quorate::QuorumHost& host, std::deque<Shard>& shards) {
   }
 }
 
-[[noreturn]] void Fail(const absl::Status& status) {
-  std::fprintf(stderr, "%s\n", status.ToString().c_str());
-  std::_Exit(1);
-}
-
 }  // namespace
 
 int main(int argc, char** argv) {
-  int id = 0;
-  int groups = 0;
-  if (argc < 6 || !absl::SimpleAtoi(argv[1], &id) || !absl::SimpleAtoi(argv[4], &groups)) {
+  if (argc < 6) {
     Fail(absl::InvalidArgumentError("usage: groups_host ID MEMBERS DIRECTORY GROUPS create|open [inline]"));
   }
-  const auto host = quorate::QuorumHost::Open(
-      {.cluster_name = "groups", .members = argv[2], .id = quorate::NodeId(id), .storage = {.path = argv[3]}});
-  if (!host.ok()) Fail(host.status());
   std::deque<Shard> shards;
-  std::vector<quorate::ClusterId> ids;
-  absl::flat_hash_map<quorate::ClusterId, Shard*> by_id;
-  for (int number = 0; number < groups; ++number) {
-    ids.push_back(*quorate::ParseClusterId(absl::StrCat("group-", number)));
-    by_id[ids.back()] = &shards.emplace_back(number, argc > 6);
-  }
-  (*host)->WatchGroups([&](const quorate::GroupEvent& event) {
-    if (event.kind != quorate::GroupEvent::Kind::kAdded) Fail(absl::InternalError("a group has removed this host"));
-    Shard& shard = *by_id.at(event.group);
-    auto node = (*host)->OpenGroup({.cluster_id = event.group}, {.state_machine = &shard, .on_fault = Fail});
-    if (!node.ok()) Fail(node.status());
-    shard.node = *std::move(node);
-    shard.is_open = true;
-    shard.WriteIfWanted();
-  });
-  if (argv[5] == std::string("create")) {
-    if (const absl::Status made = (*host)->CreateGroups(ids, *quorate::ParseMembers(argv[2])); !made.ok()) Fail(made);
-  }
-  Serve(**host, shards);
+  for (int number = 0; number < NumberIn(argv[4]); ++number) shards.emplace_back(number, argc > 6);
+  const auto host = quorate::bench::StartHost(argv, {.cluster_name = "groups"}, shards);
+  Serve(*host, shards);
   std::_Exit(0);  // the driver has gone
 }
