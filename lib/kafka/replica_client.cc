@@ -10,6 +10,7 @@
 #include "client/client_connection.h"
 #include "kafka/api_table.h"
 #include "quorate/status.h"
+#include "wire/messages/configs.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/group_offsets.h"
 #include "wire/messages/groups.h"
@@ -35,6 +36,7 @@ constexpr int16_t kMarkersOldest = 2;
 constexpr int16_t kTransactionsOldest = 5;
 constexpr int16_t kProduceOldest = 9;
 constexpr int16_t kOffsetsOldest = 9;
+constexpr int16_t kConfigsOldest = 1;
 
 constexpr int16_t kMembershipOldest = 3;  // the first version in which LeaveGroup lists its members
 
@@ -120,6 +122,11 @@ class ClientImpl final : public ReplicaClient {
   void TxnOffsetCommit(NodeId coordinator, std::shared_ptr<const wire::TxnOffsetCommitRequest> request,
                        absl::Duration timeout, Done<wire::TxnOffsetCommitResponse> done) override {
     Send({coordinator, Lane::kTransactions}, std::move(request), kTransactionsOldest, timeout, std::move(done));
+  }
+  void DescribeConfigs(NodeId broker, const wire::DescribeConfigsRequest& request, absl::Duration timeout,
+                       Done<wire::DescribeConfigsResponse> done) override {
+    Send({broker, Lane::kOther}, std::make_shared<const wire::DescribeConfigsRequest>(request), kConfigsOldest, timeout,
+         std::move(done));
   }
   void Watch(NodeId broker, absl::Duration after) override {
     // Use the fetch connection, because it is the only connection that calls on_broker_gone.

@@ -16,6 +16,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/time/time.h"
 #include "broker/replication/replica_channel.h"
@@ -23,6 +24,11 @@
 #include "quorate/metadata.h"
 #include "quorate/security.h"
 #include "quorate/types.h"
+
+namespace quorate::wire {
+struct DescribeConfigsRequest;
+struct DescribeConfigsResponse;
+}  // namespace quorate::wire
 
 namespace quorate::kafka {
 
@@ -47,6 +53,10 @@ class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChan
   virtual void Watch(NodeId broker, absl::Duration after) = 0;
   // Probes now whether the broker is gone, even if there was never a connection to it.
   virtual void CheckAlive(NodeId broker) = 0;
+  virtual void DescribeConfigs(NodeId /*broker*/, const wire::DescribeConfigsRequest& /*request*/,
+                               absl::Duration /*timeout*/, Done<wire::DescribeConfigsResponse> done) {
+    std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "this client describes no configs"));
+  }
   // Fails all current and later calls. No callback runs after Stop returns. Idempotent.
   virtual void Stop() = 0;
 };

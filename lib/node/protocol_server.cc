@@ -195,6 +195,7 @@ kafka::ApiTable ProtocolServer::MakeTable() const {
   backend.redirects_clients = [contact = contact_] { return contact->redirects_clients(); };
   backend.shard_messages = given_.shard_messages;
   backend.producer_ids = own_producer_ids_;
+  if (records_ == nullptr) backend.record_hosts = replica_client_.get();
   if (options.is_broker) backend.log_dirs = [] { return std::vector<kafka::LogDir>(); };
   const kafka::GuardParts guard{.authorizer = given_.access->authorizer(),
                                 .quotas = given_.access->quotas(),

@@ -5,12 +5,14 @@
 #include <future>
 #include <stdexcept>
 
+#include "client/cluster_client.h"
 #include "quorate/consumer.h"
 #include "quorate/health.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/owner_client.h"
 #include "quorate/producer.h"
 #include "shards/planes.h"
+#include "wire/messages/find_coordinator.h"
 
 namespace quorate::shards_test {
 namespace {
@@ -147,6 +149,44 @@ TEST_CASE("Each kind of topic is placed only on nodes that can host it") {
                    [&](const absl::StatusOr<RecordPosition>& result) { sent.set_value(result.status()); });
     CHECK_THAT(std::string(sent.get_future().get().message()), matchers::Contains("data plane"));
   }
+}
+
+TEST_CASE("A node without Kafka topics creates them by a broker's settings") {
+  const bool auto_creates = GENERATE(true, false);
+  Planes planes([&](NodeOptions& options) {
+    options.hosts_kafka_topics = options.id != NodeId(3);
+    if (!options.hosts_kafka_topics) return;
+    options.broker.auto_create_topics = auto_creates;
+    options.default_replication_factor = 2;  // node 3 keeps the 3 that two hosts can't meet
+    options.broker.offsets_topic_partitions = 7;
+    options.broker.transaction_log_partitions = 6;
+    options.properties["quorate.auto.create.topics.max"] = "3";
+  });
+  client::ClusterClient sender({.servers = {planes.servers().back()}});
+  const auto partitions_of = [&](absl::string_view name) {
+    return planes->node(3)->image()->FindTopic(name).value_or(TopicInfo()).partition_count;
+  };
+  for (const bool of_groups : {true, false}) {
+    wire::FindCoordinatorRequest find;
+    find.key_type = of_groups ? 0 : 1;
+    find.coordinator_keys = {"billing"};
+    const char* const topic = of_groups ? "__consumer_offsets" : "__transaction_state";
+    REQUIRE(Soon([&] {
+      return sender.Send<wire::FindCoordinatorResponse>(find, {}, client::Effect::kNone).ok() &&
+             partitions_of(topic) > 0;
+    }));
+    CHECK(partitions_of(topic) == (of_groups ? 7 : 6));
+  }
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = true;
+  request.topics.emplace();
+  for (const char* name : {"orders", "excess"}) request.topics->emplace_back().name = name;
+  REQUIRE(Soon([&] {
+    return sender.Send<wire::MetadataResponse>(request, {}, client::Effect::kNone).ok() &&
+           (!auto_creates || partitions_of("orders") > 0);
+  }));
+  CHECK((partitions_of("orders") > 0) == auto_creates);
+  CHECK(partitions_of("excess") == 0);
 }
 
 TEST_CASE("Another process finds and watches the owner of a key") {

@@ -6,10 +6,16 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
+#include "config/option_fields.h"
+#include "config/topic_settings.h"
 #include "kafka/handlers/errors.h"
 #include "kafka/handlers/listener_view.h"
+#include "kafka/replica_client.h"
+#include "metadata/hosting.h"
+#include "wire/messages/configs.h"
 
 namespace quorate::kafka {
 namespace {
@@ -20,6 +26,7 @@ constexpr int32_t kCreationWaitMaxMs = 500;
 // After this time, the client's next request creates the remaining topics.
 constexpr absl::Duration kSlicingTimeMax = absl::Seconds(5);
 constexpr size_t kSliceTopicsMax = 500;
+constexpr absl::Duration kSettingsWaitMax = absl::Seconds(2);
 
 // Sends the topics to the controller in slices, one at a time, because the controller refuses a request as a whole if
 // it takes too many metadata records. Only the controller knows its default number of partitions, so a refused slice is
@@ -95,7 +102,61 @@ class SlicedCreation : public std::enable_shared_from_this<SlicedCreation> {
   std::pair<std::string, absl::Status> first_failure_;
 };
 
+// Returns what the described broker's file sets.
+absl::StatusOr<config::Values> FileSettingsIn(const wire::DescribeConfigsResponse& response) {
+  if (response.results.empty()) return absl::UnavailableError("the response is empty");
+  const auto& result = response.results.front();
+  if (result.error_code != wire::kNone) {
+    return absl::UnavailableError(result.error_code == wire::kClusterAuthorizationFailed
+                                      ? "this node lacks DESCRIBE_CONFIGS on the cluster"
+                                      : result.error_message.value_or(""));
+  }
+  config::Values file;
+  for (const auto& described : result.configs) {
+    for (const auto& setting : described.synonyms) {
+      if (setting.source == static_cast<int8_t>(config::Source::kFile) && setting.value.has_value())
+        file.emplace(setting.name, *setting.value);
+    }
+  }
+  return file;
+}
+
 }  // namespace
+
+void WithCreationSettings(const Backend& backend, std::string topic,
+                          absl::AnyInvocable<void(const Backend* creator) &&> then) {
+  if (backend.record_hosts == nullptr) return std::move(then)(&backend);
+  NodeId host = kNoNode;
+  backend.requests->Image()->ForEachBroker([&](const BrokerInfo& broker) {
+    if (broker.active() && metadata::CanHost(broker, TopicKind::kRecords)) host = broker.id;
+    return host == kNoNode;
+  });
+  if (host == kNoNode) {
+    LogFailedCreation(backend, topic, 1, "no broker with Kafka topics is running");
+    return std::move(then)(nullptr);
+  }
+  wire::DescribeConfigsRequest request;
+  request.include_synonyms = true;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = static_cast<int8_t>(metadata::ConfigResourceType::kBroker);
+  resource.resource_name = absl::StrCat(host.value());
+  auto described = [creator = backend, host, topic = std::move(topic), then = std::move(then)](
+                       const absl::StatusOr<broker::Received<wire::DescribeConfigsResponse>>& answer) mutable {
+    const absl::StatusOr<config::Values> file = answer.ok() ? FileSettingsIn(*answer->response) : answer.status();
+    if (!file.ok()) {
+      LogFailedCreation(
+          creator, topic, 1,
+          absl::StrCat("the settings of broker ", host.value(), " are unknown: ", file.status().message()));
+      return std::move(then)(nullptr);
+    }
+    creator.properties = &*file;
+    const auto enabled = file->find("auto.create.topics.enable");
+    if (enabled != file->end() && absl::EqualsIgnoreCase(enabled->second, "false")) creator.auto_create_topics = false;
+    creator.auto_create_topics_max = static_cast<size_t>(config::BrokerNumber(*file, "quorate.auto.create.topics.max"));
+    std::move(then)(&creator);
+  };
+  backend.record_hosts->DescribeConfigs(host, request, kSettingsWaitMax, std::move(described));
+}
 
 void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
                          AfterCreation then) {

@@ -22,6 +22,12 @@ namespace quorate::kafka {
 using RefusedTopics = absl::flat_hash_map<std::string, wire::ErrorCode>;
 using AfterCreation = absl::AnyInvocable<void(const MetadataImage& image, RefusedTopics refused) &&>;
 
+// Passes on a backend with the settings for new topics, which is valid only during `then`. A node without Kafka topics
+// lacks the operator's settings, and asks a broker that has such topics. If that fails, `then` gets null, and the log
+// says why `topic` wasn't created.
+void WithCreationSettings(const Backend& backend, std::string topic,
+                          absl::AnyInvocable<void(const Backend* creator) &&> then);
+
 // Creates any number of topics that differ only in their names, and waits briefly for them to appear in this node's
 // metadata. `then` gets the newest metadata, even if the creation fails. The client retries if a topic is still
 // missing. `call` must live until `then` has run.

@@ -47,6 +47,8 @@ struct ShardMessagesResponse;
 
 namespace quorate::kafka {
 
+class ReplicaClient;
+
 // The contents of one of this node's data directories.
 struct LogDir {
   struct Partition {
@@ -105,6 +107,8 @@ struct Backend {
   // Set only on a broker without replicas and coordinators (without_records.cc).
   std::shared_ptr<broker::ProducerIdPool> producer_ids = nullptr;
   broker::ShareGroups* shares = nullptr;  // if null, this node offers no API for share groups
+  // Set only on a broker without Kafka topics, which asks another for the settings of new topics (auto_create.h).
+  ReplicaClient* record_hosts = nullptr;
 };
 
 // The logged reason for closing a connection while Backend::redirects_clients returns true. An error response isn't

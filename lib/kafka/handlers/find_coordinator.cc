@@ -182,12 +182,17 @@ void ServeFindCoordinator(const Backend& backend, ApiTable* table) {
       if (backend.redirects_clients() && Names(response, backend.self)) return std::move(reply).Close(kRedirected);
       return std::move(reply)(std::move(response));
     }
-    const auto make_topic = request.key_type == kGroup ? GroupsTopic : TransactionsTopic;
-    CreateTopicsAndThen(backend, call, make_topic(PropertiesOf(backend), *image),
-                        [&call, request = std::move(request), reply = std::move(reply)](
-                            const MetadataImage& now, const RefusedTopics& /*refused*/) mutable {
-                          std::move(reply)(MakeResponse(now, call, request));
-                        });
+    auto create = [backend, image, &call, request = std::move(request),
+                   reply = std::move(reply)](const Backend* creator) mutable {
+      if (creator == nullptr) return std::move(reply)(MakeResponse(*image, call, request));
+      const auto make_topic = request.key_type == kGroup ? GroupsTopic : TransactionsTopic;
+      CreateTopicsAndThen(backend, call, make_topic(PropertiesOf(*creator), *image),
+                          [&call, request = std::move(request), reply = std::move(reply)](
+                              const MetadataImage& now, const RefusedTopics& /*refused*/) mutable {
+                            std::move(reply)(MakeResponse(now, call, request));
+                          });
+    };
+    WithCreationSettings(backend, std::string(topic), std::move(create));
   });
 }
 

@@ -275,15 +275,23 @@ void ServeMetadata(const Backend& backend, ApiTable* table) {
         // The client asks one of the listed brokers next.
         if (HostsNoRecords(*image, backend.self) && KeepsToRecordHosts(*image, call, request)) missing.clear();
         std::erase_if(missing, [&](const std::string& name) { return !Allows(call.context.topic_filter, name); });
-        RefusedTopics excess = TakeExcess(backend, *image, &missing);
-        if (missing.empty())
-          return std::move(reply)(WithRefusals(MakeResponse(backend, *image, call, request), excess));
-        CreateTopicsAndThen(backend, call, AutoCreation(PropertiesOf(backend), std::move(missing)),
-                            [backend, &call, request = std::move(request), excess = std::move(excess),
-                             reply = std::move(reply)](const MetadataImage& now, RefusedTopics refused) mutable {
-                              excess.merge(refused);
-                              std::move(reply)(WithRefusals(MakeResponse(backend, now, call, request), excess));
-                            });
+        if (missing.empty()) return std::move(reply)(MakeResponse(backend, *image, call, request));
+        std::string example = missing.front();
+        auto create = [backend, image, &call, request = std::move(request), missing = std::move(missing),
+                       reply = std::move(reply)](const Backend* creator) mutable {
+          if (creator == nullptr || !creator->auto_create_topics)
+            return std::move(reply)(MakeResponse(backend, *image, call, request));
+          RefusedTopics excess = TakeExcess(*creator, *image, &missing);
+          if (missing.empty())
+            return std::move(reply)(WithRefusals(MakeResponse(backend, *image, call, request), excess));
+          CreateTopicsAndThen(backend, call, AutoCreation(PropertiesOf(*creator), std::move(missing)),
+                              [backend, &call, request = std::move(request), excess = std::move(excess),
+                               reply = std::move(reply)](const MetadataImage& now, RefusedTopics refused) mutable {
+                                excess.merge(refused);
+                                std::move(reply)(WithRefusals(MakeResponse(backend, now, call, request), excess));
+                              });
+        };
+        WithCreationSettings(backend, std::move(example), std::move(create));
       });
 }
 
