@@ -8,6 +8,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdio>
+#include <cstdlib>
 #include <fstream>
 #include <map>
 #include <mutex>
@@ -69,7 +70,10 @@ absl::Status Serve(quorate::ClusterMemberOptions options) {
   options.log_sink = quorate::StderrLogSink();
   auto member = quorate::ClusterMember::Open(std::move(options));
   if (!member.ok()) return member.status();
-  return (*member)->RunUntilSignalled();
+  absl::Status ended = (*member)->RunUntilSignalled();
+  if (!absl::IsDeadlineExceeded(ended)) return ended;
+  std::fprintf(stderr, "error: %s\n", std::string(ended.message()).c_str());
+  std::_Exit(1);  // the member's destructor would wait for a call that hangs
 }
 
 bool ReadFlag(const std::string& flag, const std::string& value, quorate::ClusterMemberOptions* options) {

@@ -98,7 +98,7 @@ class ClusterMember {
   // Also starts the instance, so a data plane may be called before Open returns. Blocks while the metadata log is
   // recovered, or until a worker has its id. After an error nothing runs. kInvalidArgument names every wrong option.
   static absl::StatusOr<std::unique_ptr<ClusterMember>> Open(ClusterMemberOptions options);
-  virtual ~ClusterMember() = default;  // stops at once, without a hand-over
+  virtual ~ClusterMember() = default;  // stops without a hand-over, and waits for the data planes' calls
 
   [[nodiscard]] virtual NodeId id() const = 0;
   [[nodiscard]] virtual Node* node() = 0;              // for the metadata, the metrics and admin calls
@@ -116,8 +116,11 @@ class ClusterMember {
   // Waits until the instance may get partitions, and its topics exist. The error says what it still waits for.
   virtual absl::Status WaitUntilReady(absl::Duration timeout) = 0;
   // Hands the partitions over, and stops, as Node::Shutdown does. The cluster then forgets a worker.
+  // If a data plane's call hangs beyond the deadline, kDeadlineExceeded names it. The call runs on, OnLost follows it,
+  // and the directory stays locked. The destructor waits for all that, so end the process with std::_Exit instead.
   virtual absl::Status Shutdown(absl::Duration deadline) = 0;
-  // As QuorumMember::RunUntilSignalled: waits for SIGTERM or SIGINT, and calls Shutdown. Returns the cause of a halt.
+  // As QuorumMember::RunUntilSignalled: waits for SIGTERM or SIGINT, and calls Shutdown. Returns the cause of a halt,
+  // or else Shutdown's error about a call that hangs.
   absl::Status RunUntilSignalled(absl::Duration shutdown_deadline = absl::Minutes(1));
 };
 

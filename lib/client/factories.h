@@ -14,6 +14,8 @@
 
 namespace quorate::client {
 
+class ClusterClient;
+
 // Whether `security` logs in with OAUTHBEARER, and nothing fetches its tokens yet.
 inline bool LacksTokenSource(const ClientSecurity& security) {
   return security.sasl.has_value() && security.sasl->mechanism == SaslMechanism::kOAuthBearer &&
@@ -22,6 +24,8 @@ inline bool LacksTokenSource(const ClientSecurity& security) {
 
 // `options` must have passed ClusterClient::Check.
 std::unique_ptr<AdminClient> NewAdminClient(AdminClientOptions options, GrpcFallback fallback);
+// For requests that AdminClient doesn't offer. Null if `admin` is an application's own implementation.
+ClusterClient* ClusterClientOf(AdminClient& admin);
 
 using AdminFactory = absl::StatusOr<std::unique_ptr<AdminClient>> (*)(AdminClientOptions options);
 absl::StatusOr<std::unique_ptr<OwnerClient>> NewOwnerClient(OwnerClientOptions options, AdminFactory create_admin);

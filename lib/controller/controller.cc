@@ -19,6 +19,7 @@
 #include "controller/isr.h"
 #include "controller/leader_elections.h"
 #include "controller/new_partitions.h"
+#include "controller/placement_requests.h"
 #include "controller/recovery.h"
 #include "controller/registry.h"
 #include "controller/requests.h"
@@ -293,6 +294,19 @@ absl::StatusOr<Decision<ReportLogsResponse>> Controller::ReportLogs(const Report
                                                                     const RequestContext& ctx) {
   return Make<ReportLogsResponse>(
       ctx, [&](Draft& draft) { return controller::ReportLogs(request, config_, ctx.now, reports_, draft); });
+}
+
+absl::StatusOr<Decision<wire::DescribePlacementResponse>> Controller::DescribePlacement(
+    const wire::DescribePlacementRequest& request, const RequestContext& ctx) {
+  return Make<wire::DescribePlacementResponse>(ctx, [&](Draft& draft) {
+    absl::StatusOr<wire::DescribePlacementResponse> response = controller::DescribePlacement(request, config_, draft);
+    if (!response.ok()) return response;
+    draft.image().ForEachBroker([&](const BrokerInfo& broker) {
+      if (!sessions_.LastHeard(broker.id).has_value()) response->unheard.push_back(broker.id.value());
+      return true;
+    });
+    return response;
+  });
 }
 
 absl::StatusOr<Decision<std::shared_ptr<void>>> Controller::DecideOnDraft(const RequestContext& ctx, bool validate_only,

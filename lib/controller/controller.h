@@ -66,6 +66,11 @@
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 
+namespace quorate::wire {
+struct DescribePlacementRequest;
+struct DescribePlacementResponse;
+}  // namespace quorate::wire
+
 namespace quorate::controller {
 
 struct BootstrapResponse {};
@@ -122,6 +127,8 @@ class Controller {
                                                                         const RequestContext& ctx);
   absl::StatusOr<Decision<BrokerGoneResponse>> BrokerGone(const BrokerGoneRequest& request, const RequestContext& ctx);
   absl::StatusOr<Decision<ReportLogsResponse>> ReportLogs(const ReportLogsRequest& request, const RequestContext& ctx);
+  absl::StatusOr<Decision<wire::DescribePlacementResponse>> DescribePlacement(
+      const wire::DescribePlacementRequest& request, const RequestContext& ctx);
   // Decides a request that needs nothing of the controller but its configuration. `decide` adds the records to the
   // draft, and returns the response, of any type. The request fails if it has too many records for one batch.
   using DraftDecision = absl::FunctionRef<absl::StatusOr<std::shared_ptr<void>>(const ControllerConfig&, Draft&)>;

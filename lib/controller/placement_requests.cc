@@ -7,6 +7,7 @@
 #include "controller/owners.h"
 #include "metadata/hosting.h"
 #include "metadata/placement_section.h"
+#include "metadata/waiting_partitions.h"
 
 namespace quorate::controller {
 
@@ -25,6 +26,12 @@ absl::StatusOr<wire::DescribePlacementResponse> DescribePlacement(const wire::De
     failing.broker_id = refusals.nodes.back().node.value();
     return response.failing.size() < kListedMax;
   });
+  for (const PartitionId& id : metadata::WaitingPartitions(image)) {
+    if (response.waiting.size() == kListedMax) break;
+    auto& waiting = response.waiting.emplace_back();
+    waiting.topic = std::string(image.FindTopic(id.topic)->name);
+    waiting.partition = id.partition;
+  }
   image.ForEachBroker([&](const BrokerInfo& broker) {
     if (!metadata::HasFeature(broker.features, metadata::kDeclaringFeature)) return true;
     auto& host = response.hosts.emplace_back();

@@ -11,6 +11,7 @@
 #include "base/utf8.h"
 #include "metadata/hosting.h"
 #include "metadata/placement_section.h"
+#include "metadata/waiting_partitions.h"
 #include "net/member_check.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/migration.h"
@@ -278,13 +279,24 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
   }
 }
 
+std::string ExamplesOf(const PartitionFacts::Tally& tally) {
+  return absl::StrCat(absl::StrJoin(tally.examples, ", "), std::cmp_greater(tally.count, kExamplesMax)
+                                                               ? absl::StrCat(" and more, ", tally.count, " in all")
+                                                               : "");
+}
+
+void CheckWaitingPartitions(const PartitionFacts::Tally& waiting, Problems* problems) {
+  if (waiting.count == 0) return;
+  problems->push_back(
+      {"partitions_waiting",
+       absl::StrCat("an owner has left without a hand-over, so no instance serves ", ExamplesOf(waiting)),
+       "Wait until its session (broker.session.timeout.ms) and then its lease (quorate.lease.ms) have run out"});
+}
+
 void CheckFailingPartitions(const PartitionFacts::Tally& failing, Problems* problems) {
   if (failing.count == 0) return;
   problems->push_back(
-      {"partitions_failing",
-       absl::StrCat(
-           "the application keeps failing or resigning ", absl::StrJoin(failing.examples, ", "),
-           std::cmp_greater(failing.count, kExamplesMax) ? absl::StrCat(" and more, ", failing.count, " in all") : ""),
+      {"partitions_failing", absl::StrCat("the application keeps failing or resigning ", ExamplesOf(failing)),
        absl::StrCat("Look for event=shard_failed and the application's own messages in the log of node ",
                     failing.missing.begin()->value(), ", and remove the cause. The nodes keep trying by themselves")});
 }
@@ -346,8 +358,12 @@ PartitionFacts PartitionFacts::Of(const MetadataImage& image, int32_t fallback_m
       facts.AddFailing(image.FindTopic(id.topic)->name, id.partition, refusals.nodes.back().node);
     return true;
   });
+  for (const PartitionId& id : metadata::WaitingPartitions(image))
+    facts.AddWaiting(image.FindTopic(id.topic)->name, id.partition);
   return facts;
 }
+
+void PartitionFacts::AddWaiting(absl::string_view topic, int32_t index) { Count(topic, index, {}, &waiting); }
 
 void PartitionFacts::AddFailing(absl::string_view topic, int32_t index, NodeId node) {
   Count(topic, index, {}, &failing);
@@ -423,6 +439,7 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverit
   CheckDisks(facts.disks, &problems);
   CheckPartitions(facts, &problems);
   CheckFailingPartitions(facts.partitions.failing, &problems);
+  CheckWaitingPartitions(facts.partitions.waiting, &problems);
   CheckLeaders(facts, &problems);
   CheckCertificates(facts, &problems);
   for (const HealthProblem& own : facts.shard_problems) problems.push_back({own.kind, own.message, own.remedy});

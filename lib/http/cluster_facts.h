@@ -45,6 +45,7 @@ inline constexpr ProblemKind kProblemKinds[] = {
     {"no_quorum", HealthSeverity::kError},
     {"partitions_offline", HealthSeverity::kError},
     {"partitions_failing", HealthSeverity::kError},
+    {"partitions_waiting", HealthSeverity::kError},
     {"import_pending", HealthSeverity::kError},
     {"leader_lacks_records", HealthSeverity::kError},
     {"under_min_isr", HealthSeverity::kError},
@@ -52,6 +53,7 @@ inline constexpr ProblemKind kProblemKinds[] = {
     {"disk_full", HealthSeverity::kError},
     {"brokers_down", HealthSeverity::kError},
     {"data_plane_stuck", HealthSeverity::kError},
+    {"data_plane_hangs", HealthSeverity::kWarning},
     {"shard_failed", HealthSeverity::kWarning},
     {"broker_fenced", HealthSeverity::kWarning},
     {"broker_silent", HealthSeverity::kWarning},
@@ -94,6 +96,7 @@ struct PartitionFacts {
   void Add(absl::string_view topic, int32_t index, const PartitionInfo& partition, int32_t min_isr);
   // `node` is the last one that gave the partition up.
   void AddFailing(absl::string_view topic, int32_t index, NodeId node);
+  void AddWaiting(absl::string_view topic, int32_t index);
 
   Tally offline = {};
   Tally under_min_isr = {};
@@ -105,6 +108,7 @@ struct PartitionFacts {
   std::map<NodeId, size_t> widest = {};
   Tally awaiting_import = {};  // not included in `offline`
   Tally failing = {};          // applications' partitions that their leaders keep giving up
+  Tally waiting = {};          // applications' partitions that wait for the lease or the session of a lost owner
 };
 
 struct BrokerFacts {
@@ -165,7 +169,7 @@ struct ClusterFacts {
   // The nodes' NodeStatus::quorum_problem and NodeStatus::history_conflict, where those aren't empty.
   std::vector<std::string> unready_nodes = {};
   std::vector<std::string> history_conflicts = {};
-  std::vector<HealthProblem> shard_problems = {};  // of this node's own data plane
+  std::vector<HealthProblem> shard_problems = {};  // of this node's own data plane, or the surveyed ones
   std::vector<HealthProblem> declaration_problems = {};
 };
 

@@ -10,14 +10,26 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "client/cluster_client.h"
+#include "client/factories.h"
 #include "http/cluster_facts.h"
+#include "metadata/records.h"
 #include "monitor/cluster_survey.h"
 #include "quorate/health.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "wire/messages/configs.h"
+#include "wire/messages/quorate.h"
 
 namespace quorate {
 namespace {
+
+// A running node sends a heartbeat as soon as it learns of a new controller.
+constexpr absl::Duration kFirstHeartbeatMax = absl::Seconds(1);
+constexpr absl::Duration kFirstHeartbeatPoll = absl::Milliseconds(100);
+// For all fenced nodes together, because most of them are down.
+constexpr absl::Duration kFencedSurveyMax = absl::Seconds(1);
 
 // The replicas that reassignments are adding, by topic and partition.
 using AddingReplicas = std::map<std::pair<std::string, int32_t>, std::vector<NodeId>>;
@@ -47,19 +59,69 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
   }
 }
 
-absl::Status AddFailingPartitions(AdminClient& admin, const std::vector<TopicDescription>& topics,
-                                  http::PartitionFacts* facts) {
+// A new controller gives each registration a whole session, so the metadata can name an owner that is gone.
+absl::Status AddWaitingPartitions(client::ClusterClient& sender, const std::vector<TopicDescription>& topics,
+                                  const std::set<std::string>& of_applications, http::PartitionFacts* facts) {
+  const Instant until = SystemClock()->Now() + kFirstHeartbeatMax;
+  while (true) {
+    const auto placement = sender.Send<wire::DescribePlacementResponse>(
+        wire::DescribePlacementRequest(), client::Route::Controller(), client::Effect::kNone);
+    if (!placement.ok()) return node::CheckAnswered("DescribePlacement", placement.status());
+    std::set<std::pair<std::string, int32_t>> waiting;
+    for (const TopicDescription& topic : topics) {
+      if (!of_applications.contains(topic.name)) continue;
+      for (const PartitionDescription& partition : topic.partitions) {
+        if (std::ranges::count(placement->unheard, partition.leader.value()) > 0)
+          waiting.emplace(topic.name, partition.partition);
+      }
+    }
+    if (!waiting.empty() && SystemClock()->Now() < until) {
+      absl::SleepFor(kFirstHeartbeatPoll);
+      continue;
+    }
+    for (const auto& listed : placement->waiting) {
+      if (of_applications.contains(listed.topic)) waiting.emplace(listed.topic, listed.partition);
+    }
+    for (const auto& [topic, index] : waiting) facts->AddWaiting(topic, index);
+    return absl::OkStatus();
+  }
+}
+
+// A node that a hanging call keeps fenced still responds, but SurveyBrokers and AdminClient pass it by.
+void SurveyFencedNodes(client::ClusterClient& sender, const ClusterDescription& cluster, http::ClusterFacts* facts) {
+  const auto fenced = std::ranges::count_if(cluster.brokers, &BrokerDescription::fenced);
+  for (const BrokerDescription& broker : cluster.brokers) {
+    client::Route route{.servers = broker.endpoints, .retries = false};
+    std::erase_if(route.servers, [](const Endpoint& endpoint) { return endpoint.listener == kDataPlaneListener; });
+    if (!broker.fenced || route.servers.empty()) continue;
+    wire::DescribeConfigsRequest request;
+    auto& resource = request.resources.emplace_back();
+    resource.resource_type = static_cast<int8_t>(metadata::ConfigResourceType::kBroker);
+    resource.resource_name = absl::StrCat(broker.id.value());
+    resource.configuration_keys = std::vector<std::string>{node::kHangingCallKey};
+    const auto response = sender.Send<wire::DescribeConfigsResponse>(
+        request, route, client::Effect::kNone, {}, client::Deadline::After(kFencedSurveyMax / fenced));
+    if (!response.ok() || response->results.empty()) continue;
+    for (const auto& hang : response->results.front().configs) node::AddHangingCall(hang.value.value_or(""), facts);
+  }
+}
+
+absl::Status AddApplicationFacts(AdminClient& admin, const ClusterDescription& cluster,
+                                 const std::vector<TopicDescription>& topics, http::ClusterFacts* facts) {
   std::set<std::string> of_applications;
   for (const TopicDescription& topic : topics) {
     if (KindIn({topic.configs.begin(), topic.configs.end()}) != TopicKind::kRecords) of_applications.insert(topic.name);
   }
   if (of_applications.empty()) return absl::OkStatus();
+  client::ClusterClient* const sender = client::ClusterClientOf(admin);
+  if (sender != nullptr) SurveyFencedNodes(*sender, cluster, facts);
   const absl::StatusOr<PlacementDescription> placement = admin.DescribePlacement();
   if (!placement.ok()) return node::CheckAnswered("DescribePlacement", placement.status());
   for (const auto& [name, last] : placement->failing) {
-    if (of_applications.contains(name.topic)) facts->AddFailing(name.topic, name.partition, last);
+    if (of_applications.contains(name.topic)) facts->partitions.AddFailing(name.topic, name.partition, last);
   }
-  return absl::OkStatus();
+  return sender == nullptr ? absl::OkStatus()
+                           : AddWaitingPartitions(*sender, topics, of_applications, &facts->partitions);
 }
 
 }  // namespace
@@ -95,7 +157,7 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin, HealthSeverity least)
                                                               &FeatureDescription::name) > 0;
   facts.lists_all_brokers = !cluster->stale && (is_quorate || !facts.brokers.empty());
   absl::Status answered = node::CheckAnswered("DescribeFeatures", features.status());
-  if (topics.ok() && facts.leader.ok()) answered.Update(AddFailingPartitions(admin, *topics, &facts.partitions));
+  if (topics.ok() && facts.leader.ok()) answered.Update(AddApplicationFacts(admin, *cluster, *topics, &facts));
   answered.Update(node::SurveyBrokers(admin, &facts));
   facts.now = SystemClock()->WallNow();
   std::vector<HealthProblem> problems = http::FindProblems(facts, least);

@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "auth/node_tls.h"
+#include "base/utf8.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
@@ -32,6 +33,7 @@ absl::StatusOr<int64_t> SurveyConfigs(AdminClient& admin, NodeId broker, http::C
       for (http::BrokerFacts& known : facts->brokers) known.is_controller |= known.id == broker;
     }
     if (config.key == kHeldPartitionKey) facts->held_partitions.push_back(value);
+    if (config.key == kHangingCallKey) AddHangingCall(value, facts);
     if (config.key == kQuorumProblemKey) facts->unready_nodes.push_back(value);
     if (config.key == kHistoryConflictKey) facts->history_conflicts.push_back(value);
     for (const absl::string_view kind : {http::kTopicMissing, http::kTopicDiffers}) {
@@ -111,6 +113,11 @@ void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers
 }
 
 }  // namespace
+
+void AddHangingCall(absl::string_view description, http::ClusterFacts* facts) {
+  facts->shard_problems.push_back(
+      {"data_plane_hangs", ReadableText(description), "Restart that node, or raise its data_plane_stall"});
+}
 
 absl::Status CheckAnswered(absl::string_view call, const absl::Status& result) {
   const Reason reason = ReasonOf(result);

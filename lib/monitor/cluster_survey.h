@@ -23,6 +23,9 @@ inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition"
 // Read-only configs with the texts of NodeStatus, present while those aren't empty.
 inline constexpr char kQuorumProblemKey[] = "quorate.quorum.problem";
 inline constexpr char kHistoryConflictKey[] = "quorate.history.conflict";
+// Present while a call of the data plane hangs, which it names.
+inline constexpr char kHangingCallKey[] = "quorate.hanging.call";
+void AddHangingCall(absl::string_view description, http::ClusterFacts* facts);
 // The kind of a problem of the declared topics completes this key.
 inline constexpr char kDeclarationKeyPrefix[] = "quorate.declared.";
 

@@ -26,6 +26,7 @@
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "service/run_until_signalled.h"
+#include "shards/shard_table.h"
 
 namespace quorate {
 namespace node {
@@ -201,7 +202,9 @@ absl::Status ClusterMember::RunUntilSignalled(absl::Duration shutdown_deadline) 
     return !status.running || !status.fault.ok();
   });
   absl::Status fault = node()->status().fault;
-  Shutdown(shutdown_deadline).IgnoreError();  // the leases cover a hand-over that fails
+  const absl::Status stopped = Shutdown(shutdown_deadline);
+  // The leases cover a hand-over that fails, but a call that hangs would block the destructor.
+  if (std::ranges::count(Problems(), std::string(shards::kPlaneHangs), &HealthProblem::kind) > 0) fault.Update(stopped);
   return fault;
 }
 

@@ -119,7 +119,7 @@ NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOpt
   }
 }
 
-NodeImpl::~NodeImpl() { Dismantle(absl::ZeroDuration()); }
+NodeImpl::~NodeImpl() { Dismantle(); }
 
 void NodeImpl::Abandon() {
   {
@@ -149,7 +149,7 @@ absl::Status NodeImpl::Start() {
   } catch (const std::system_error& error) {
     started = NoThreadError(error);
   }
-  if (!started.ok()) Dismantle(absl::ZeroDuration());
+  if (!started.ok()) Dismantle();
   return started;
 }
 
@@ -288,6 +288,8 @@ config::Values NodeImpl::DescribeOwnConfigs() const {
       configs.emplace(kDeclarationKeyPrefix + problem.kind, problem.message);
     }
   }
+  const std::string hang = shards_ == nullptr ? "" : shards_->DescribeHang();
+  if (!hang.empty()) configs.emplace(kHangingCallKey, hang);
   if (layer_ != nullptr) layer_->DescribeOwnConfigs(&configs);
   return configs;
 }
@@ -335,6 +337,7 @@ void NodeImpl::MakeShards() {
   parts.controller = channel_.get();
   parts.channel = data_->channel();
   parts.log_sink = dependencies_.log_sink;
+  parts.image = [this] { return slot_.Load(); };
   parts.barrier = [this](absl::Duration timeout, broker::ChannelDone<Offset> done) {
     MetadataBarrier(requests_.get(), dependencies_.clock->Now() + timeout, std::move(done));
   };
@@ -688,7 +691,7 @@ absl::Status NodeImpl::Shutdown(absl::Duration deadline) {
   status_.EndWaits();
   const Instant until = dependencies_.clock->Now() + deadline;
   const auto left = [&] { return std::max(until - dependencies_.clock->Now(), absl::ZeroDuration()); };
-  absl::Status result;
+  absl::Status& result = shutdown_result_;
   if (alive && status().fault.ok()) {
     if (broker_ != nullptr && options_.controlled_shutdown && deadline > absl::ZeroDuration()) {
       std::promise<absl::Status> relieved;
@@ -713,13 +716,19 @@ absl::Status NodeImpl::Shutdown(absl::Duration deadline) {
     const absl::Status quorum = outcome.get();
     if (result.ok()) result = quorum;
   }
-  Dismantle(std::min(left(), absl::Seconds(1)));
+  StopParts(std::min(left(), absl::Seconds(1)));
+  absl::Status returned = shards_ == nullptr ? absl::OkStatus() : shards_->AwaitPlane(until);
+  // A member's data planes outlive it. A Node waits on, because its application may destroy the plane after Shutdown.
+  if (!returned.ok() && dependencies_.member != nullptr) {
+    ShowStopped();
+    return returned;
+  }
+  Dismantle();
   is_shut_down_ = true;
-  shutdown_result_ = result;
   return result;
 }
 
-void NodeImpl::Dismantle(absl::Duration grace) {
+void NodeImpl::StopParts(absl::Duration grace) {
   if (executor_ == nullptr) return;  // done before, by Shutdown or by a Start that failed
   monitor_.Stop();
   tls_.Stop();
@@ -765,8 +774,16 @@ void NodeImpl::Dismantle(absl::Duration grace) {
     ports_.listeners.clear();
   }
   apply.reset();
+}
+
+void NodeImpl::Dismantle() {
+  StopParts(absl::ZeroDuration());
   if (shards_ != nullptr) shards_->EndPlane();
   dependencies_.directory.reset();
+  ShowStopped();
+}
+
+void NodeImpl::ShowStopped() {
   status_.Update([&](NodeStatus& status) {
     status.running = false;
     status.active_controller = false;

@@ -110,7 +110,10 @@ class NodeImpl final : public Node {
   // Runs `use`, which may wait for the strand, while the engine is sure to live. False: there is none.
   bool UseEngine(absl::FunctionRef<void(quorum::Engine&)> use) const;
   // Ends everything that runs. Idempotent.
-  void Dismantle(absl::Duration grace);
+  void Dismantle();
+  // Its first part, which leaves the data plane's last calls running, and the directory locked. Idempotent.
+  void StopParts(absl::Duration grace);
+  void ShowStopped();
 
   const NodeOptions options_;
   NodeDependencies dependencies_;

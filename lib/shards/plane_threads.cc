@@ -82,14 +82,23 @@ void PlaneThreads::Run(size_t thread) {
   }
   threads_[thread].call.reset();
   threads_[thread].is_busy = false;
+  if (lanes_.empty()) idle_.NotifyAll();
 }
 
-PlaneThreads::Overdue PlaneThreads::FindOverdue(absl::Duration limit) const {
+bool PlaneThreads::AwaitIdle() {
+  AddThreads();
+  const MutexLock lock(mutex_);
+  if (!lanes_.empty()) idle_.WaitFor(mutex_, kSlowPlaneCall);
+  return lanes_.empty();
+}
+
+PlaneThreads::Overdue PlaneThreads::FindOverdue(absl::Duration limit, bool is_stopping) const {
   Overdue overdue;
   const MutexLock lock(mutex_);
   const Instant now = clock_->Now();
   for (const Thread& thread : threads_) {
-    if (thread.call.has_value() && now - thread.began > limit + thread.call->extra_time)
+    if (thread.call.has_value() &&
+        now - thread.began > limit + (is_stopping ? absl::ZeroDuration() : thread.call->extra_time))
       overdue.calls.push_back(*thread.call);
   }
   overdue.take_all_threads = overdue.calls.size() == (was_refused_ ? threads_.size() : threads_max_);

@@ -41,8 +41,11 @@ class PlaneThreads {
   ~PlaneThreads() { End(); }
 
   void Post(const PlaneCall& call, Task task);
-  // The calls that have been running for longer than `limit`.
-  [[nodiscard]] Overdue FindOverdue(absl::Duration limit) const;
+  // The calls that have been running for longer than `limit`. Once the node stops, none has extra time.
+  [[nodiscard]] Overdue FindOverdue(absl::Duration limit, bool is_stopping = false) const;
+  // Waits a moment for the posted calls, and returns whether all have run. It adds threads, as `timers` do until they
+  // end.
+  bool AwaitIdle();
   // Blocks until the posted calls have run. Post runs later ones in place.
   void End();
 
@@ -70,6 +73,7 @@ class PlaneThreads {
   const size_t threads_max_;
 
   mutable Mutex mutex_;
+  CondVar idle_;
   std::vector<Thread> threads_ QUORATE_GUARDED_BY(mutex_);
   std::map<PartitionId, std::deque<Queued>> lanes_ QUORATE_GUARDED_BY(mutex_);  // those that wait or run
   std::deque<PartitionId> waiting_ QUORATE_GUARDED_BY(mutex_);

@@ -14,6 +14,9 @@ namespace {
 constexpr int kTouchedPerSlice = 500;
 constexpr size_t kListedProblemsMax = 10;
 constexpr char kPlaneStuck[] = "data_plane_stuck";
+constexpr char kHangRemedy[] = "Restart the application, or raise data_plane_stall";
+// A stop gives each call this long, whatever its deadline.
+constexpr absl::Duration kLastCallMax = absl::Seconds(1);
 constexpr absl::Duration kHandOverPoll = absl::Milliseconds(2);
 // The manual asks a follower for an acknowledgement about every second.
 constexpr absl::Duration kFollowerSilenceMin = absl::Seconds(2);
@@ -304,7 +307,7 @@ bool ShardTable::IsStuck() {
     if (is_stuck) {
       problems_.Raise({.kind = kPlaneStuck,
                        .message = absl::StrCat("node ", parts_.options.self.value(), " is fenced because ", cause),
-                       .remedy = "Restart the application, or raise data_plane_stall"});
+                       .remedy = kHangRemedy});
     } else {
       Post([id = call.id, cause](ShardTable& self) { self.FailPartition(id, absl::DeadlineExceededError(cause)); });
     }
@@ -317,8 +320,24 @@ bool ShardTable::IsStuck() {
   return is_stuck;
 }
 
+std::string ShardTable::DescribeHang() const {
+  const bool stops = is_stopped_;
+  const std::vector<PlaneCall> calls =
+      context_->plane_threads.FindOverdue(stops ? kLastCallMax : parts_.stall_max, stops).calls;
+  if (calls.empty()) return "";
+  const PlaneCall& call = calls.front();
+  const MetadataImagePtr image = parts_.image();
+  const std::optional<TopicInfo> topic = image->FindTopic(call.id.topic);
+  return absl::StrCat(call.what, topic.has_value() ? absl::StrCat(" for ", topic->name, "-", call.id.partition) : "",
+                      " hasn't returned on node ", parts_.options.self.value(),
+                      calls.size() > 1 ? absl::StrCat(" (and ", calls.size() - 1, " more)") : "");
+}
+
 std::vector<HealthProblem> ShardTable::Problems() const {
-  std::vector<HealthProblem> problems = problems_.List();
+  std::vector<HealthProblem> observed;
+  if (std::string hang = DescribeHang(); !hang.empty())
+    observed.push_back({kPlaneHangs, std::move(hang), kHangRemedy, HealthSeverity::kWarning});
+  std::vector<HealthProblem> problems = problems_.List(std::move(observed));
   problems.resize(std::min(problems.size(), kListedProblemsMax));
   return problems;
 }
@@ -366,6 +385,22 @@ void ShardTable::CheckShutdownWaits() {
 void ShardTable::Stop() {
   proposals_->Stop();
   if (!is_stopped_.exchange(true)) context_->table_thread.Post([self = shared_from_this()] { self->Close(); });
+}
+
+absl::Status ShardTable::AwaitPlane(Instant deadline) {
+  deadline = std::max(deadline, parts_.clock->Now() + kLastCallMax);
+  while (!context_->plane_threads.AwaitIdle()) {
+    const std::string hang = parts_.clock->Now() < deadline ? "" : DescribeHang();
+    if (!hang.empty())
+      return MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "the node has stopped, but " + hang);
+  }
+  return absl::OkStatus();
+}
+
+void ShardTable::EndPlane() {
+  if (const std::string hang = DescribeHang(); !hang.empty())
+    parts_.log_sink->Write(LogLevel::kWarning, "shards", absl::StrCat("event=shutdown_waits for=\"", hang, "\""));
+  context_->plane_threads.End();
 }
 
 void ShardTable::Close() {

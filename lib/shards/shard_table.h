@@ -37,6 +37,8 @@
 
 namespace quorate::shards {
 
+inline constexpr char kPlaneHangs[] = "data_plane_hangs";
+
 class ShardTable final : public node::LogSource, public std::enable_shared_from_this<ShardTable> {
  public:
   // `plane` must stay valid until EndPlane has returned, and the other pointers until EndTable has.
@@ -54,6 +56,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
     broker::ControllerChannel* controller = nullptr;
     broker::ReplicaChannel* channel = nullptr;
     std::shared_ptr<LogSink> log_sink;
+    std::function<MetadataImagePtr()> image;  // the newest, on any thread
     LeaseRenewer::Barrier barrier;
     ShardContext::Guard guard;
     std::function<void(absl::Status)> halt;
@@ -74,6 +77,8 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   // Whether calls that have taken too long keep the whole data plane from serving. Otherwise their shards fail. Call it
   // regularly.
   bool IsStuck();
+  // Names a call that takes too long, also after its partition has moved or the table has stopped. Empty without one.
+  [[nodiscard]] std::string DescribeHang() const;
   // The first few of the data plane's present problems.
   [[nodiscard]] std::vector<HealthProblem> Problems() const;
   void CollectMetrics(MetricsBuilder* out) const;
@@ -85,7 +90,9 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   // Ends all shards, without blocking. The other two follow in this order, and each waits for its thread.
   void Stop();
   void EndTable() { context_->table_thread.End(); }
-  void EndPlane() { context_->plane_threads.End(); }
+  void EndPlane();
+  // Between those two: waits for the last calls, and fails if one of them hangs beyond `deadline`.
+  absl::Status AwaitPlane(Instant deadline);
 
   // ---- LogSource ----
   [[nodiscard]] TopicKind kind() const override { return TopicKind::kReplicated; }

@@ -6,7 +6,9 @@
 #include <filesystem>
 #include <future>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "shards/planes.h"
 #include "support/process.h"
 #include "support/temp_dir.h"
@@ -211,6 +213,81 @@ TEST_CASE("A worker authenticates as any node does", "[cluster_member]") {
   CHECK(Soon([&] { return plane.owned == 2; }));
   anonymous.join_timeout = absl::Milliseconds(500);
   CHECK_THAT(ClusterMember::Open(std::move(anonymous)).status().ToString(), matchers::Contains("join_timeout"));
+}
+
+std::string HealthAt(ClusterMember& member, absl::string_view listener) {
+  std::vector<Endpoint> servers = member.node()->bound_endpoints();
+  std::erase_if(servers, [&](const Endpoint& endpoint) { return endpoint.listener != listener; });
+  std::string text;
+  for (const HealthProblem& problem : CheckHealth(**AdminClient::CreateTcp({.servers = servers})))
+    absl::StrAppend(&text, problem.kind, ": ", problem.message, "\n");
+  return text;
+}
+
+TEST_CASE("A call that hangs stays named, and only the destructor waits for it", "[cluster_member]") {
+  struct HangingPlane : TallyPlane {
+    void OnAcquired(const ShardPtr& /*shard*/) override {
+      ++owned;
+      while (hangs) absl::SleepFor(absl::Milliseconds(5));
+    }
+    std::atomic<bool> hangs = true;
+  } hanging;
+  TallyPlane sound;
+  const int threads = GENERATE(1, 4);
+  CAPTURE(threads);
+  Mailer mailer;
+  mailer.configure = [threads](NodeOptions& options) {
+    options.data_plane_threads = threads;
+    options.data_plane_stall = absl::Milliseconds(300);
+    options.broker_heartbeat_interval = absl::Milliseconds(200);
+  };
+  const MemberPtr controller = ReadyMember(mailer.Member(1));
+  MemberPtr stuck = OpenedMember(mailer.Member(2, {hanging.Serves("jobs", 1)}));
+  absl::Cleanup release = [&] { hanging.hangs = false; };
+  REQUIRE(Soon([&] { return hanging.owned == 1; }));
+  const MemberPtr other = ReadyMember(mailer.Worker({sound.Serves("jobs", 1)}));
+  REQUIRE(Soon([&] { return stuck->node()->image()->LeaderCount(other->id()) == 1; }));
+  const auto names_call = matchers::Contains("OnAcquired for jobs-0 hasn't returned on node 2");
+  CHECK_THAT(ProblemsText(*stuck), names_call);
+  REQUIRE(Soon([&] { return names_call.match(HealthAt(*controller, "PLAINTEXT")); }));
+
+  const absl::Status stopped = stuck->Shutdown(absl::Milliseconds(200));
+  CHECK(ReasonOf(stopped) == Reason::kDeadlineExceeded);
+  CHECK_THAT(stopped.ToString(), names_call);
+  CHECK(stuck->RunUntilSignalled(absl::ZeroDuration()) == stopped);
+  CHECK(ReasonOf(ClusterMember::Open(mailer.Member(2)).status()) == Reason::kInUse);
+  std::move(release).Invoke();
+  stuck.reset();
+  CHECK(hanging.owned == 0);
+}
+
+TEST_CASE("Health reports the partitions of a lost owner, and not those that drain", "[cluster_member]") {
+  struct DrainingPlane : TallyPlane {
+    void OnHandOver(const ShardPtr& /*shard*/, Task /*release*/) override { drains = true; }
+    std::atomic<bool> drains = false;
+  } plane;
+  Mailer mailer;
+  mailer.configure = [](NodeOptions& options) { options.broker_session_timeout = absl::Minutes(10); };
+  MemberPtr controller = ReadyMember(mailer.Member(1));
+  MemberPtr owner = ReadyMember(mailer.Member(2, {plane.Serves("jobs", 1)}));
+  REQUIRE(Soon([&] { return plane.owned == 1; }));
+  const auto waits = matchers::Contains("no instance serves jobs-0");
+  SECTION("while its lease lasts") {
+    const MemberPtr successor = ReadyMember(mailer.Member(3, {plane.Serves("jobs", 1)}));
+    const std::unique_ptr<AdminClient> admin = *AdminClient::CreateTcp({.servers = {controller->address()}});
+    RequireOk(Move(*admin, 0, 3));
+    REQUIRE(Soon([&] { return plane.drains.load(); }));
+    CHECK_THAT(HealthAt(*controller, "CONTROLLER"), !waits);
+    owner.reset();
+    RequireOk(admin->UnregisterBroker(NodeId(2)));
+    CHECK_THAT(HealthAt(*controller, "CONTROLLER"), waits);
+  }
+  SECTION("while its session lasts") {
+    RequireOk(controller->Shutdown(absl::Seconds(60)));
+    owner.reset();
+    controller = ReadyMember(mailer.Member(1));
+    CHECK_THAT(HealthAt(*controller, "CONTROLLER"), waits);
+  }
 }
 
 TEST_CASE("ClusterMember::Open names each wrong option", "[cluster_member]") {

@@ -26,6 +26,8 @@ class KafkaAdminClient final : public AdminClient {
  public:
   KafkaAdminClient(AdminClientOptions options, GrpcFallback fallback) : cluster_(std::move(options), fallback) {}
 
+  ClusterClient* cluster() { return &cluster_; }
+
   // ---- Topics and configuration ----
   Results<TopicResult> CreateTopics(std::vector<NewTopic> topics, bool validate_only) override {
     return client::CreateTopics(cluster_, topics, validate_only);
@@ -242,6 +244,11 @@ class KafkaAdminClient final : public AdminClient {
 
 std::unique_ptr<AdminClient> NewAdminClient(AdminClientOptions options, GrpcFallback fallback) {
   return std::make_unique<KafkaAdminClient>(std::move(options), fallback);
+}
+
+ClusterClient* ClusterClientOf(AdminClient& admin) {
+  auto* const own = dynamic_cast<KafkaAdminClient*>(&admin);
+  return own == nullptr ? nullptr : own->cluster();
 }
 
 }  // namespace quorate::client

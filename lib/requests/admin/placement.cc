@@ -19,7 +19,7 @@ void AddPlacement(RequestTable* table) {
       table, {.version = 0},
       {.level = kQuorateVersionClusterMembers,
        .needs = OnCluster(AclOperation::kDescribe),
-       .decide = &controller::DescribePlacement,
+       .decide = &controller::Controller::DescribePlacement,
        .audit = nullptr,
        .repeatable = true});
   AddKafkaRequest<wire::RebalanceOwnersRequest, wire::RebalanceOwnersResponse>(
