@@ -106,11 +106,8 @@ class SlicedCreation : public std::enable_shared_from_this<SlicedCreation> {
 absl::StatusOr<config::Values> FileSettingsIn(const wire::DescribeConfigsResponse& response) {
   if (response.results.empty()) return absl::UnavailableError("the response is empty");
   const auto& result = response.results.front();
-  if (result.error_code != wire::kNone) {
-    return absl::UnavailableError(result.error_code == wire::kClusterAuthorizationFailed
-                                      ? "this node lacks DESCRIBE_CONFIGS on the cluster"
-                                      : result.error_message.value_or(""));
-  }
+  if (result.error_code == wire::kClusterAuthorizationFailed) return absl::PermissionDeniedError("");
+  if (result.error_code != wire::kNone) return absl::UnavailableError(result.error_message.value_or(""));
   config::Values file;
   for (const auto& described : result.configs) {
     for (const auto& setting : described.synonyms) {
@@ -143,6 +140,8 @@ void WithCreationSettings(const Backend& backend, std::string topic,
   auto described = [creator = backend, host, topic = std::move(topic), then = std::move(then)](
                        const absl::StatusOr<broker::Received<wire::DescribeConfigsResponse>>& answer) mutable {
     const absl::StatusOr<config::Values> file = answer.ok() ? FileSettingsIn(*answer->response) : answer.status();
+    // A node needs no more than CLUSTER_ACTION to work.
+    if (absl::IsPermissionDenied(file.status())) return std::move(then)(&creator);
     if (!file.ok()) {
       LogFailedCreation(
           creator, topic, 1,
