@@ -27,7 +27,8 @@ uint64_t LogCleaner::Base() const {
 }
 
 bool LogCleaner::is_behind() const {
-  return log_.sizes().files > Base() / 4 * 7 + 2 * (options_.storage.segment_bytes + kSlackBytes) && !has_given_up_;
+  const uint64_t segment = options_.storage.segment_bytes;
+  return log_.sizes().files > Base() / 4 * 7 + segment + std::max(segment, kSlackBytes) && !has_given_up_;
 }
 
 void LogCleaner::Check() {
