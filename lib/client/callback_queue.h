@@ -15,11 +15,14 @@
 #ifndef QUORATE_CLIENT_CALLBACK_QUEUE_H_
 #define QUORATE_CLIENT_CALLBACK_QUEUE_H_
 
+#include <atomic>
+#include <cstddef>
 #include <deque>
 #include <memory>
 #include <optional>
 #include <string>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -53,9 +56,14 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
       const MutexLock lock(mutex_);
       if (due_.empty() || std::exchange(scheduled_, true)) return;
     }
-    node_->CallApplication([self = this->shared_from_this()] { self->Run(); });
+    Post();
   }
+  // For the application's own calls. A stopped node refuses them at once, so a loop of them could keep the thread that
+  // runs the callbacks, and with it the node's shutdown, from ever ending. Such a caller lets that thread finish. The
+  // wait is bounded, because the caller may hold a lock that a callback needs.
   void Add(Callback callback) {
+    if (has_outlived_node_ && !RunsHere() && node_->MayBlock())
+      std::ignore = application_.AwaitOthers(absl::Seconds(1));
     Push(std::move(callback));
     Schedule();
   }
@@ -63,6 +71,10 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
   // Runs the remaining callbacks on this thread. If another thread is running callbacks already, waits until that
   // thread has run them all.
   void Drain() {
+    {
+      const MutexLock lock(mutex_);
+      is_draining_ = true;
+    }
     Run();
     while (!application_.AwaitOthers(absl::Hours(1))) {
     }
@@ -72,13 +84,22 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
   [[nodiscard]] bool RunsHere() const { return application_.RunsHere(); }
 
  private:
+  static constexpr size_t kCallbacksPerTurn = 1024;
+
+  void Post() {
+    node_->CallApplication([self = this->shared_from_this()] { self->Run(); });
+  }
+
   void Run() {
+    bool has_yielded = false;
     const auto name = [] { return std::string("a producer or consumer callback"); };
-    const absl::Status status = application_.Run(name, [this] {
+    const absl::Status status = application_.Run(name, [&] {
       absl::Status failed;
       // A callback that destroys its producer or consumer calls Run again, on the same thread.
       const bool is_nested = IsRunner();
-      while (std::optional<Callback> callback = Next(is_nested)) {
+      for (size_t count = 1; !has_yielded; has_yielded = count++ % kCallbacksPerTurn == 0 && Yield()) {
+        std::optional<Callback> callback = Next(is_nested);
+        if (!callback.has_value()) break;
         // Catch each callback's exception separately, so that the remaining callbacks still run.
         failed.Update(quorum::Guarded("", [&] {
           std::move (*callback)();
@@ -88,6 +109,16 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
       return failed;
     });
     if (!status.ok()) node_->ReportException(status);
+    if (has_yielded) Post();
+  }
+
+  // Ends this thread's turn, so that a queue that never empties doesn't starve the node's other callbacks.
+  bool Yield() {
+    if (!node_->Now().has_value()) has_outlived_node_ = true;
+    const MutexLock lock(mutex_);
+    if (has_outlived_node_ || is_draining_) return false;
+    runner_.reset();
+    return true;
   }
 
   bool IsRunner() {
@@ -112,8 +143,10 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
 
   const std::shared_ptr<LocalNode> node_;
   quorum::HostCode application_;
+  std::atomic<bool> has_outlived_node_{false};  // a whole turn has ended after the node's stop
   Mutex mutex_;
   std::deque<Callback> due_ QUORATE_GUARDED_BY(mutex_);
+  bool is_draining_ QUORATE_GUARDED_BY(mutex_) = false;
   bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;
   std::optional<std::thread::id> runner_ QUORATE_GUARDED_BY(mutex_);  // the thread that is emptying the queue
 };

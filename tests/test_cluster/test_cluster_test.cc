@@ -249,6 +249,33 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("Calls that are refused faster than their callbacks run hold up neither other callbacks nor the stop") {
+  const std::unique_ptr<TestCluster> cluster = Make();
+  REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
+  std::atomic<int> asked{0};
+  std::atomic<int> answered{0};
+  std::atomic<bool> is_starved{false};
+  const std::unique_ptr<Producer> producer = *Producer::Create(cluster->node(1), {});
+  std::atomic<bool> over{false};
+  std::thread flood([&] {
+    const auto end = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+    for (; !over && !is_starved; is_starved = std::chrono::steady_clock::now() > end) {
+      ++asked;
+      producer->Send({.topic = "orders", .partition = -1}, [&](const absl::StatusOr<RecordPosition>&) {
+        std::this_thread::sleep_for(std::chrono::microseconds(50));
+        ++answered;
+      });
+    }
+  });
+  while (answered < 1000) std::this_thread::yield();
+  CHECK(Send(**Producer::Create(cluster->node(1), {}), {.topic = "orders"}).ok());
+  cluster->Kill(1);
+  over = true;
+  flood.join();
+  CHECK_FALSE(is_starved);
+  CHECK(answered == asked);
+}
+
 TEST_CASE("TestCluster rejects invalid fault injections, and a single-node cluster starts empty after WipeDisk") {
   const std::unique_ptr<TestCluster> cluster = Make();
   REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
