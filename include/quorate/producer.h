@@ -118,7 +118,7 @@ class Producer {
   //
   // Send blocks only when refusals pile up. Each refused record queues a callback, and this queue grows while the apply
   // thread is busy. Once thousands of callbacks are queued, each further refusal blocks the caller for up to a
-  // millisecond.
+  // millisecond, or for up to a second once the node has stopped.
   virtual void Send(const ProducerRecord& record, Done done) = 0;
 
   // Blocks until the callbacks of all earlier records have run, and returns OK even if some records failed. Returns

@@ -455,7 +455,8 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
   }
   Producer::Done marker;
   attach_token(&marker);
-  callbacks_->Add(Delivery{std::move(marker), RecordPosition()});  // also wait for callbacks that are already queued
+  callbacks_->Push(Delivery{std::move(marker), RecordPosition()});  // also wait for callbacks that are already queued
+  callbacks_->Schedule();
   token.reset();
   const std::future_status waited = future.wait_for(absl::ToChronoNanoseconds(until - SystemClock()->Now()));
   if (waited == std::future_status::ready) return absl::OkStatus();
