@@ -137,7 +137,12 @@ class Ward {
   }
 
   void CheckOneSick(Ailment ailment) {
-    const Figures healthy = Measure(kMeasured / 2);
+    const uint64_t sent_by_patient = world_.hosts[patient_].host->Describe().messages_sent;
+    Figures healthy = Measure(kMeasured / 2);
+    // The baseline is an even share of all messages, because the patient may lead every busy group, and leaders send
+    // most.
+    healthy.messages += world_.hosts[patient_].host->Describe().messages_sent - sent_by_patient;
+    healthy.messages -= healthy.messages / world_.hosts.size();
     world_.Say(absl::StrCat("host ", patient_, " gets ailment ", static_cast<int>(ailment)));
     Infect(ailment);
     world_.RunFor(kLeaveWithin);
