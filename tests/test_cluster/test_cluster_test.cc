@@ -262,7 +262,9 @@ TEST_CASE("Calls that are refused faster than their callbacks run hold up neithe
     for (; !over && !is_starved; is_starved = std::chrono::steady_clock::now() > end) {
       ++asked;
       producer->Send({.topic = "orders", .partition = -1}, [&](const absl::StatusOr<RecordPosition>&) {
-        std::this_thread::sleep_for(std::chrono::microseconds(50));
+        const auto worked = std::chrono::steady_clock::now() + std::chrono::microseconds(100);
+        while (std::chrono::steady_clock::now() < worked) {
+        }
         ++answered;
       });
     }
