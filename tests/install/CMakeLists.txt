@@ -83,6 +83,15 @@ endif()
 list(JOIN projects "|" projects)
 build_strangers(together AFTER prefix VARIABLES PROJECT=${here}/together PROJECTS=${projects} ${grpc_objects})
 
+# The tutorial's own CMakeLists.txt can't link grpc_objects.
+if(TARGET quorate AND NOT grpc_objects)
+  add_test(NAME install_tutorial
+    COMMAND Python3::Interpreter -B ${here}/tutorial.py ${prefix} ${CMAKE_CURRENT_BINARY_DIR}/tutorial)
+  set_tests_properties(install_tutorial PROPERTIES LABELS install FIXTURES_REQUIRED prefix PROCESSORS 2
+    ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER};CXXFLAGS=${flags};CMAKE_BUILD_PARALLEL_LEVEL=2")
+  quorate_timeout(install_tutorial 1200)
+endif()
+
 build_strangers(pkgconfig AFTER prefix VARIABLES MODE=pkg-config SOURCES=${here}/quorum/main.cc PACKAGE=quorate-quorum
   ${light})
 run_stranger(pkgconfig pkgconfig stranger ${light})
