@@ -37,20 +37,20 @@ class Counters {
   void OnEvent(quorate::QuorumHost& host, const quorate::GroupEvent& event) {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (event.kind == quorate::GroupEvent::Kind::kRemoved) {
-      shards_.erase(event.group);
+      replicas_.erase(event.group);
       return Complain(host.DeleteGroup(event.group));
     }
-    Shard& shard = shards_[event.group];
-    auto node = host.OpenGroup({.cluster_id = event.group}, &shard.counter);
+    Replica& replica = replicas_[event.group];
+    auto node = host.OpenGroup({.cluster_id = event.group}, &replica.counter);
     if (!node.ok()) return Complain(node.status());
-    shard.node = *std::move(node);
+    replica.node = *std::move(node);
   }
 
   void Increment() {
     const std::lock_guard<std::mutex> lock(mutex_);
-    for (auto& [group, shard] : shards_) {
-      if (!shard.counter.leads) continue;
-      shard.node->Propose({.records = {"+1"}}, [](const auto& proposed) { Complain(proposed.status()); });
+    for (auto& [group, replica] : replicas_) {
+      if (!replica.counter.leads) continue;
+      replica.node->Propose({.records = {"+1"}}, [](const auto& proposed) { Complain(proposed.status()); });
     }
   }
 
@@ -59,10 +59,10 @@ class Counters {
     size_t ready = 0;
     size_t leading = 0;
     const std::lock_guard<std::mutex> lock(mutex_);
-    for (const auto& [group, shard] : shards_) {
-      sum += shard.counter.value;
-      leading += shard.counter.leads ? 1 : 0;
-      ready += shard.node != nullptr && shard.node->Describe().not_ready.empty() ? 1 : 0;
+    for (const auto& [group, replica] : replicas_) {
+      sum += replica.counter.value;
+      leading += replica.counter.leads ? 1 : 0;
+      ready += replica.node != nullptr && replica.node->Describe().not_ready.empty() ? 1 : 0;
     }
     return absl::StrCat("ready=", ready, " leading=", leading, " sum=", sum);
   }
@@ -72,13 +72,13 @@ class Counters {
   }
 
  private:
-  struct Shard {
+  struct Replica {
     Counter counter;
     std::unique_ptr<quorate::QuorumNode> node;  // destroyed before its state machine
   };
 
   std::mutex mutex_;
-  std::map<quorate::ClusterId, Shard> shards_;
+  std::map<quorate::ClusterId, Replica> replicas_;
 };
 
 absl::Status Run(int id, const std::string& members, const std::string& directory, int groups) {
