@@ -72,7 +72,7 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 //   8: topics of an application's data plane
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
 inline constexpr int16_t kQuorateVersionMin = 0;
-inline constexpr int16_t kQuorateVersionMax = 10;
+inline constexpr int16_t kQuorateVersionMax = 11;
 // The first level whose records, messages and disk formats release 0.2 can't read.
 inline constexpr int16_t kQuorateVersionElr = 3;
 inline constexpr int16_t kQuorateVersionTransactions = 4;
@@ -83,6 +83,7 @@ inline constexpr int16_t kQuorateVersionDataPlanes = 8;
 inline constexpr int16_t kQuorateVersionShareGroups = 9;  // and the settings of groups
 // Workers, committed releases, and what the controller remembers about the placement of applications.
 inline constexpr int16_t kQuorateVersionClusterMembers = 10;
+inline constexpr int16_t kQuorateVersionRaftTopics = 11;
 
 // A quorum recovery (quorate/quorum_recovery.h) sets this feature to level 1, because the restored settings may be
 // outdated. Brokers then delete nothing by themselves, and neither should an application's own data plane. The operator
@@ -90,11 +91,14 @@ inline constexpr int16_t kQuorateVersionClusterMembers = 10;
 inline constexpr absl::string_view kUnconfirmedRecoveryFeature = "quorate.recovery.unconfirmed";
 
 // Who serves a topic: the brokers, or an application (quorate/data_plane.h). It is fixed when the topic is created.
-enum class TopicKind : uint8_t { kRecords, kOwnership, kReplicated };
-// The topic config with the kind: kafka, ownership or replicated.
+// With kRaft, each partition is a Raft group (quorate/cluster_member.h), whose leader and ISR here are only hints.
+enum class TopicKind : uint8_t { kRecords, kOwnership, kReplicated, kRaft };
+// The topic config with the kind: kafka, ownership, replicated or raft.
 inline constexpr absl::string_view kDataPlaneKey = "quorate.data.plane";
 // The topic config with the length of an owner's lease.
 inline constexpr absl::string_view kLeaseKey = "quorate.lease.ms";
+// The topic config that names the backup from which a Raft topic begins.
+inline constexpr absl::string_view kRaftRestoreKey = "quorate.raft.restore";
 // The name under which a broker's endpoints list its NodeOptions::data_plane_endpoint.
 inline constexpr absl::string_view kDataPlaneListener = "QUORATE_DATA_PLANE";
 // A read-only config of each broker with a data plane: "application", or "kafka,application" if it stores records too.

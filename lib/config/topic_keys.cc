@@ -82,12 +82,16 @@ constexpr TopicRow kTopicRows[] = {
              "Whether an out-of-sync replica may lead if no in-sync replica can. This can lose records.")
          .Note("Per-broker values are ignored."),
      "unclean.leader.election.enable"},
-    {Text(kDataPlaneKey, kField<&TopicSettings::data_plane>, "kafka, ownership, replicated",
+    {Text(kDataPlaneKey, kField<&TopicSettings::data_plane>, "kafka, ownership, replicated, raft",
           "Whether the brokers or an application's data plane serve the topic. It is fixed at the topic's creation.")
          .Note("See [your own partitions](data-plane.md)."),
      ""},
     {Long(kLeaseKey, kField<&TopicSettings::lease_ms>, Bounds{100, 600'000, 0},
           "The lease of an application's partitions; 0 means none. It can be raised, but not lowered."),
+     ""},
+    {Text(kRaftRestoreKey, kField<&TopicSettings::raft_restore>, kAnything,
+          "The backup for which a Raft topic's partitions wait before they begin. It is fixed at the topic's creation.")
+         .Note("`quorate partitions restore` sets it."),
      ""},
     {Int("max.message.bytes", kField<&TopicSettings::max_message_bytes>, AtLeast(0),
          "The largest batch, as it is sent."),

@@ -74,6 +74,7 @@ struct TopicSettings {
   std::vector<std::string> leader_throttled_replicas;
   std::vector<std::string> follower_throttled_replicas;
   std::string data_plane = "kafka";  // code reads it with KindIn (quorate/metadata.h)
+  std::string raft_restore = {};
   int64_t lease_ms = 5000;
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;

@@ -28,10 +28,12 @@ class AbsentNodes {
   [[nodiscard]] bool empty() const { return since_.empty(); }
   // The nodes whose replicas are to be replaced.
   [[nodiscard]] const ReplicaList& overdue() const { return overdue_; }
-  // Begins the next few reassignments of replicated partitions.
+  // Begins the next few reassignments of replicated partitions and Raft groups.
   void Rebuild(Draft& draft) const;
 
  private:
+  void Rebuild(TopicKind kind, int rebuilds_max, Draft& draft) const;
+
   const ControllerConfig& config_;
   std::map<NodeId, Instant> since_;
   ReplicaList overdue_;

@@ -62,6 +62,7 @@ void Demote(const BrokerInfo& suspect, const ControllerConfig& config, Instant n
     return broker != nullptr && broker->active() && !suspicions.IsSuspect(*broker, now);
   };
   image.ForEachIsrOf(suspect.id, [&](const PartitionId& id, const PartitionInfo& current) {
+    if (image.KindOf(id.topic) == TopicKind::kRaft) return true;  // its voters judge each other
     if (image.KindOf(id.topic) == TopicKind::kOwnership) {
       auto moved = BuildOwnerChange(draft.placer(), id, current, {current.isr, ElectionMode::kOnline, {}}, is_healthy);
       if (moved.has_value() && moved->leader != kNoNode) draft.Add(*std::move(moved));

@@ -200,6 +200,8 @@ absl::StatusOr<PartitionInfo> AlterOne(const AlterPartitionRequest& request,
   const std::optional<PartitionInfo> current = image.FindPartition(asked.id.topic, asked.id.partition);
   if (!current) return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no ", name, "."));
   if (absl::Status status = CheckVersion(request, asked, *current, name); !status.ok()) return status;
+  if (image.KindOf(asked.id.topic) == TopicKind::kRaft)
+    return MakeKafkaError(kInvalidRequest, absl::StrCat("The ", name, " is a Raft group, and has no ISR to change."));
   if (image.KindOf(asked.id.topic) == TopicKind::kOwnership)
     return ResignOwner(asked.id, *current, now, suspicions, refusals, draft);
   if (absl::Status status = CheckMembers(asked, *current, image, now, suspicions, name); !status.ok()) return status;

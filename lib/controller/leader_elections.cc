@@ -40,6 +40,12 @@ absl::Status NotNeeded() {
 absl::Status ElectOne(const PartitionId& id, const PartitionInfo& current, bool unclean, const LogReports& reports,
                       Draft& draft) {
   const MetadataImage& image = draft.image();
+  if (image.KindOf(id.topic) == TopicKind::kRaft) {
+    if (current.leader != kNoNode) return NotNeeded();
+    return MakeKafkaError(unclean ? wire::kEligibleLeadersNotAvailable : wire::kPreferredLeaderNotAvailable,
+                          "A Raft group elects its own leader. If most of its replicas are lost for good, run quorate "
+                          "partitions recover.");
+  }
   PartitionTarget target{current.isr, unclean ? ElectionMode::kUnclean : ElectionMode::kPreferred, std::nullopt,
                          kNoNode, reports.BestActive(image, id, current)};
   target.by_operator = true;
@@ -90,6 +96,7 @@ ElectLeadersResponse ElectAll(bool unclean, const ControllerConfig& config, cons
       const PartitionId id{topic.id, static_cast<int32_t>(partition)};
       const metadata::PartitionState& state = topics.partitions[topic.SlotOf(id.partition)];
       if (!IsNeeded(state, unclean)) continue;
+      if (!unclean && draft.image().KindOf(topic.id) == TopicKind::kRaft) continue;
       response.partitions.push_back(
           {std::string(topic.name.view()), id.partition, ElectOne(id, state.Unpack(), unclean, reports, draft)});
     }
@@ -173,7 +180,7 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, const LogR
     seen += static_cast<size_t>(state.partition_count);
     for (int32_t p = 0; p < state.partition_count; ++p) {
       const metadata::PartitionState& partition = topics.partitions[state.SlotOf(p)];
-      if (!MayLead(image, partition)) continue;
+      if (!MayLead(image, partition) || image.KindOf(topic.id) == TopicKind::kRaft) continue;
       // A partition's only replica stays in the ISR when its directory fails, but it can't lead.
       if (reports.IsOffline(image, {topic.id, p}, partition.replica(0))) continue;
       const BrokerInfo& preferred = *image.FindBroker(partition.replica(0));

@@ -114,6 +114,12 @@ absl::Status AddPartitions(const RequestedGrowth& requested, Random& random, Dra
   const int32_t present = topic->partition_count;
   const absl::StatusOr<int32_t> more = CheckCount(requested, present);
   if (!more.ok()) return more.status();
+  if (image.KindOf(topic->id) == TopicKind::kRaft) {
+    return MakeKafkaError(
+        kInvalidPartitions,
+        absl::StrCat("The topic ", requested.name, " can't get more partitions, because its keys would ",
+                     "move to Raft groups that lack their state. Copy the state into a new topic."));
+  }
   if (draft.size() + static_cast<size_t>(*more) > limits::kRecordsPerOperationMax) return TooManyRecords();
 
   const std::optional<PartitionInfo> first = image.FindPartition(topic->id, 0);

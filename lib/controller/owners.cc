@@ -8,6 +8,7 @@
 #include "controller/placer.h"
 #include "metadata/hosting.h"
 #include "metadata/placement_section.h"
+#include "metadata/raft_groups.h"
 
 namespace quorate::controller {
 namespace {
@@ -147,6 +148,7 @@ size_t BalanceOwners(const ControllerConfig& config, Draft& draft) {
 }
 
 bool KeepsPins(const MetadataImage& image, TopicKind kind) {
+  if (kind == TopicKind::kRaft) return true;
   return kind == TopicKind::kOwnership && image.quorate_version() >= kQuorateVersionClusterMembers;
 }
 
@@ -164,10 +166,17 @@ void PinReassignment(const PartitionId& id, const PartitionInfo& current, const 
   const bool evacuates = std::ranges::any_of(current.replicas, [&](NodeId node) {
     return std::ranges::count(target, node) == 0 && (image.FindBroker(node) == nullptr || IsCordoned(image, node));
   });
-  const bool only_resizes = target.size() != current.replicas.size() && target.front() == current.replicas.front();
+  const bool only_resizes =
+      image.KindOf(id.topic) == TopicKind::kRaft
+          ? target.size() != metadata::StayingReplicas(current).size()
+          : target.size() != current.replicas.size() && target.front() == current.replicas.front();
   if (former == nullptr && (evacuates || only_resizes)) return;
   draft.Add(metadata::PinRecord{id, target, former != nullptr ? former->origin : current.leader});
   if (placement.refusals().Contains(id)) draft.Add(metadata::RefusalsRecord{id});
+}
+
+void Unpin(const PartitionId& id, Draft& draft) {
+  if (metadata::PlacementOf(draft.image()).pins().Contains(id)) draft.Add(metadata::PinRecord{id});
 }
 
 }  // namespace quorate::controller

@@ -36,6 +36,7 @@ bool KeepsPins(const MetadataImage& image, TopicKind kind);
 void PinAssignments(PartitionId first, TopicKind kind, const std::vector<ReplicaList>& assignments, Draft& draft);
 // An operator has reassigned the partition from `current` to `target`.
 void PinReassignment(const PartitionId& id, const PartitionInfo& current, const ReplicaList& target, Draft& draft);
+void Unpin(const PartitionId& id, Draft& draft);
 
 }  // namespace quorate::controller
 

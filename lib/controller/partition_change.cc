@@ -7,6 +7,7 @@
 #include "controller/imports.h"
 #include "controller/owners.h"
 #include "controller/placer.h"
+#include "controller/raft_topics.h"
 #include "controller/recovery.h"
 #include "metadata/log_doubt.h"
 #include "metadata/shard_feature.h"
@@ -125,6 +126,7 @@ std::optional<metadata::PartitionChangeRecord> BuildPartitionChange(const Partit
                                                                     Acceptable acceptable,
                                                                     const PartitionRules& rules) {
   if (rules.kind == TopicKind::kOwnership) return BuildOwnerChange(*rules.placer, id, current, target, acceptable);
+  if (rules.kind == TopicKind::kRaft) return WithdrawHints(id, current, acceptable);
   if (KeepsAwaitingImport(current, target)) return std::nullopt;
   metadata::PartitionChangeRecord record{id, {}, {}, {}, {}};
   const bool has_elr = rules.level >= kQuorateVersionElr;

@@ -19,7 +19,7 @@
 //     leave fewer replicas in sync than before. A leader that is removed hands over in the same record. For an
 //     application's log, a removal needs a replica that stays to join the ISR, or to confirm it in a new leader epoch.
 //
-// Ownership topics have simpler rules (owners.h).
+// Ownership topics have simpler rules (owners.h), and Raft groups elect their own leaders (raft_topics.h).
 //
 // Pure functions.
 #ifndef QUORATE_CONTROLLER_PARTITION_CHANGE_H_

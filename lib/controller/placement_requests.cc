@@ -5,6 +5,7 @@
 
 #include "absl/strings/strip.h"
 #include "controller/owners.h"
+#include "controller/raft_balance.h"
 #include "metadata/hosting.h"
 #include "metadata/placement_section.h"
 #include "metadata/waiting_partitions.h"
@@ -51,7 +52,8 @@ absl::StatusOr<wire::RebalanceOwnersResponse> RebalanceOwners(const wire::Rebala
   wire::RebalanceOwnersResponse response;
   if (!request.forget) {
     response.moved = static_cast<int32_t>(BalanceOwners(config, draft));
-    response.more = response.moved > 0;
+    BalanceGroups(config, BalancePace::kAtOnce, draft);
+    response.more = response.moved > 0 || draft.size() > 0;
     return response;
   }
   const auto forget = [&](const auto& key, const auto& record) {

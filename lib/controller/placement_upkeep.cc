@@ -8,6 +8,7 @@
 #include "controller/configs.h"
 #include "controller/owners.h"
 #include "controller/placer.h"
+#include "controller/raft_balance.h"
 #include "metadata/hosting.h"
 #include "metadata/placement_section.h"
 
@@ -38,6 +39,13 @@ void PlacementUpkeep::Restart(const MetadataImage& image) {
   if (metadata::PlacementOf(image).topics().empty()) return;
   must_pause_ = true;
   timers_due_ = Instant();
+  WakeGroupBalance(image);
+}
+
+void PlacementUpkeep::WakeGroupBalance(const MetadataImage& image) {
+  if (metadata::PlacementOf(image).groups().empty()) return;
+  groups_may_move_ = true;
+  if (timers_due_ == Instant::Infinite()) timers_due_ = Instant();
 }
 
 void PlacementUpkeep::Note(const metadata::Record& record, const MetadataImage& image) {
@@ -49,6 +57,11 @@ void PlacementUpkeep::Note(const metadata::Record& record, const MetadataImage& 
     NoteBroker(registration->broker.id, image);
   } else if (const auto* history = std::get_if<metadata::NodeHistoryRecord>(&record)) {
     histories_.Note(*history);
+    WakeGroupBalance(image);
+  } else if (const auto* change = std::get_if<metadata::PartitionChangeRecord>(&record)) {
+    if (metadata::PlacementOf(image).groups().Contains(change->id)) WakeGroupBalance(image);
+  } else if (std::holds_alternative<metadata::FeatureLevelRecord>(record)) {
+    WakeGroupBalance(image);  // it may confirm a recovery
   } else if (const auto* setting = std::get_if<metadata::ConfigRecord>(&record)) {
     if (setting->key == kCordonKey || (setting->key == kDataPlaneKey && has_pins())) Restart(image);
   } else if (std::holds_alternative<metadata::UnregisterBrokerRecord>(record) ||
@@ -92,8 +105,15 @@ void PlacementUpkeep::RunTimers(Instant now, const Sessions& sessions, Draft& dr
   refusals_.OnTime(now, config_, draft);
   if (absent_.Update(draft.image(), now) || draft.size() > 0) pass_due_ = std::max(now, pause_end_);
   absent_.Rebuild(draft);
+  // The timers run once more after a look at the groups, so that a stream of reports causes only one look per interval.
+  const bool looks_at_groups = groups_may_move_;
+  if (looks_at_groups && draft.size() == 0 && now >= pause_end_) {
+    if (balances()) BalanceGroups(config_, BalancePace::kGradual, draft);
+    groups_may_move_ = draft.size() > 0 || draft.placer().has_suspects();
+  }
   const metadata::PlacementSection& placement = metadata::PlacementOf(draft.image());
-  const bool is_idle = placement.histories().empty() && placement.refusals().empty() && absent_.empty();
+  const bool is_idle =
+      placement.histories().empty() && placement.refusals().empty() && absent_.empty() && !looks_at_groups;
   timers_due_ = is_idle ? Instant::Infinite() : now + kPlacementTimersInterval;
 }
 

@@ -2,7 +2,7 @@
 //
 // Decides when the controller looks at the applications' partitions by itself (docs/internals/placer.md). A *pass* runs
 // in short steps after the brokers or the placer's memory have changed. It repairs each ownership partition, and then
-// evens out the owners' loads.
+// evens out the owners' loads. Raft groups move slowly, so their balance runs with the timers.
 //
 // Not thread-safe; owned by the controller.
 #ifndef QUORATE_CONTROLLER_PLACEMENT_UPKEEP_H_
@@ -45,6 +45,7 @@ class PlacementUpkeep {
   };
 
   void NoteBroker(NodeId id, const MetadataImage& image);
+  void WakeGroupBalance(const MetadataImage& image);
   void RunTimers(Instant now, const Sessions& sessions, Draft& draft);
   void Step(Instant now, Draft& draft);
   void Repair(Draft& draft);
@@ -59,6 +60,7 @@ class PlacementUpkeep {
   bool must_pause_ = false;                    // Restart was called since the last step
   Instant pause_end_ = Instant();              // no pass balances earlier
   Instant pause_limit_ = Instant::Infinite();  // of the present pause
+  bool groups_may_move_ = false;
   std::optional<Pass> pass_;
 };
 

@@ -8,6 +8,7 @@
 #include "controller/node_histories.h"
 #include "metadata/hosting.h"
 #include "metadata/image_state.h"
+#include "metadata/raft_groups.h"
 
 namespace quorate::controller {
 namespace {
@@ -47,6 +48,10 @@ void Placer::CountLoads() {
   });
   const metadata::PlacementSection& placement = metadata::PlacementOf(image_);
   placement.topics().ForEach([&](const TopicId& topic, TopicKind kind) {
+    if (kind == TopicKind::kRaft) {
+      CountGroups(topic);
+      return true;
+    }
     image_.state().topics().ForEachState(topic, [&](const metadata::PartitionState& partition) {
       const PartitionId id{topic, partition.partition()};
       for (size_t i = 0; i < partition.replica_count(); ++i) {
@@ -65,6 +70,24 @@ void Placer::CountLoads() {
     return true;
   });
   ReadHistories();
+}
+
+void Placer::CountGroups(const TopicId& id) {
+  Topic& topic = TopicOf(id);
+  image_.ForEachPartition(id, [&](const PartitionId& partition, const PartitionInfo& info) {
+    if (!metadata::PlacementOf(image_).pins().Contains(partition))
+      AddLoad(topic, info.replicas.front(), metadata::StayingReplicas(info), 1);
+    return true;
+  });
+}
+
+std::vector<Placer::GroupLoad> Placer::GroupLoads(const TopicId& topic) {
+  std::vector<GroupLoad> loads;
+  for (const auto& [node, share] : TopicOf(topic).shares) {
+    const Host& host = *share.host;
+    if (IsInService(host)) loads.push_back({node, share.groups, host.grouped.replicas, host.allowance != INT32_MAX});
+  }
+  return loads;
 }
 
 void Placer::ReadHistories() {
@@ -92,8 +115,8 @@ void Placer::ReadHistories() {
 Placer::Topic& Placer::TopicOf(const TopicId& id) { return TopicOf(image_.FindTopic(id)->name, image_.KindOf(id)); }
 
 Placer::Topic& Placer::TopicOf(absl::string_view name, TopicKind kind) {
-  if (const auto known = topics_.find(name); known != topics_.end()) return known->second;
   CountLoads();
+  if (const auto known = topics_.find(name); known != topics_.end()) return known->second;
   Topic& topic = topics_[std::string(name)];
   topic.kind = kind;
   for (auto& [id, host] : hosts_) {
@@ -102,6 +125,7 @@ Placer::Topic& Placer::TopicOf(absl::string_view name, TopicKind kind) {
   const std::optional<TopicInfo> existing = image_.FindTopic(name);
   if (!existing.has_value()) return topic;
   topic.id = existing->id;
+  if (kind == TopicKind::kRaft) return topic;  // CountGroups fills it
   image_.state().topics().ForEachState(topic.id, [&](const metadata::PartitionState& partition) {
     const PartitionId id{topic.id, partition.partition()};
     const auto leader = topic.shares.find(partition.leader());
@@ -124,6 +148,7 @@ void Placer::AddLoad(Topic& topic, NodeId leader, const ReplicaList& replicas, i
     if (share == topic.shares.end()) continue;
     Load& load = share->second.host->Of(topic.kind);
     load.replicas += sign;
+    if (topic.kind == TopicKind::kRaft) share->second.groups += sign;
     if (replica != replicas.front()) load.beside[replicas.front()] += sign;
     if (replica != leader) continue;
     load.leads += sign;
@@ -134,6 +159,12 @@ void Placer::AddLoad(Topic& topic, NodeId leader, const ReplicaList& replicas, i
 void Placer::Count(const PartitionInfo& before, const metadata::PartitionChangeRecord& change) {
   if (!change.leader.has_value() && !change.replicas.has_value()) return;
   Topic& topic = TopicOf(change.id.topic);
+  if (topic.kind == TopicKind::kRaft) {
+    const ReplicaList after = metadata::StayingReplicas(metadata::Changed(before, change));
+    AddLoad(topic, before.replicas.front(), metadata::StayingReplicas(before), -1);
+    AddLoad(topic, after.front(), after, 1);
+    return;
+  }
   AddLoad(topic, before.leader, before.replicas, -1);
   AddLoad(topic, change.leader.value_or(before.leader), change.replicas.value_or(before.replicas), 1);
 }
@@ -188,7 +219,7 @@ NodeId Placer::BestLeader(Topic& topic, const PartitionId& id, const ReplicaList
     if (!acceptable(node)) continue;
     Host& host = *share.host;
     const int distrust = owns && host.owned.leads >= host.allowance ? host.crashes : 0;
-    const int load = owns ? host.AsTaker() : host.replicated.leads;
+    const int load = owns ? host.AsTaker() : host.Of(topic.kind).leads;
     const auto position = std::ranges::find(replicas, node) - replicas.begin();
     best.Offer(node, {IsSuspect(node), host.is_cordoned, RefusalRank(id, host), share.shuns_topic(), distrust, load,
                       share.leads, position, host.Of(topic.kind).replicas, -host.broker->epoch.value()});
@@ -205,9 +236,10 @@ NodeId Placer::BestReplica(Topic& topic, const ReplicaList& others, Acceptable a
     // Replicas beside the same leader count twice, or all its partitions would fail over to the same few nodes.
     Load& load = host.Of(topic.kind);
     const int replicas = load.replicas + (others.empty() ? 0 : load.beside[others.front()]);
+    const int groups = topic.kind == TopicKind::kRaft ? load.replicas : 0;
     // Of equals, one that leads less is spared, because the next new partition will bring it a replica anyway.
-    best.Offer(node, {RackMates(node, others), !IsInService(host), share.shuns_topic(), replicas, -load.leads,
-                      -host.broker->epoch.value()});
+    best.Offer(node, {RackMates(node, others), !IsInService(host), share.shuns_topic(), share.groups, groups, replicas,
+                      -load.leads, -host.broker->epoch.value()});
   }
   return best.node();
 }
@@ -216,8 +248,14 @@ ReplicaList Placer::PlaceNew(absl::string_view name, TopicKind kind, int32_t cou
   Topic& topic = TopicOf(name, kind);
   const auto is_usable = [&](NodeId node) { return std::ranges::binary_search(usable, node); };
   const auto may_lead = [&](NodeId node) { return is_usable(node) && IsActive(image_, node); };
-  ReplicaList replicas = {BestLeader(topic, {}, {}, may_lead)};
+  // The balance evens out the replicas of Raft groups, so these are chosen before their leader.
+  const bool is_group = kind == TopicKind::kRaft;
+  ReplicaList replicas = {is_group ? BestReplica(topic, {}, may_lead) : BestLeader(topic, {}, {}, may_lead)};
   while (std::cmp_less(replicas.size(), count)) replicas.push_back(BestReplica(topic, replicas, is_usable));
+  if (is_group) {
+    const auto is_candidate = [&](NodeId node) { return may_lead(node) && std::ranges::count(replicas, node) > 0; };
+    std::swap(replicas.front(), *std::ranges::find(replicas, BestLeader(topic, {}, replicas, is_candidate)));
+  }
   AddLoad(topic, replicas.front(), replicas, 1);
   return replicas;
 }

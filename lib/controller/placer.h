@@ -47,6 +47,16 @@ class Placer {
   // The next move of an ownership partition that makes the loads more even. Count it before the next call.
   std::optional<Move> NextMove();
 
+  // A node's assigned replicas of Raft groups. Pinned ones don't count, so that the balance doesn't make up for a pin.
+  struct GroupLoad {
+    NodeId node = kNoNode;
+    int of_topic = 0;
+    int total = 0;
+    bool is_on_probation = false;
+  };
+  // Of the topic's hosts that are in service.
+  std::vector<GroupLoad> GroupLoads(const TopicId& topic);
+
   // Call it for each change that the decision makes.
   void Count(const PartitionInfo& before, const metadata::PartitionChangeRecord& change);
 
@@ -74,10 +84,14 @@ class Placer {
     int crashes = 0;
     Load owned;
     Load replicated;
+    Load grouped;       // as in GroupLoad; the first replica counts as the leader
     int immovable = 0;  // of owned.leads: pinned, or recently refused
     int vacated = 0;    // partitions that an operator has moved away
 
-    Load& Of(TopicKind kind) { return kind == TopicKind::kOwnership ? owned : replicated; }
+    Load& Of(TopicKind kind) {
+      if (kind == TopicKind::kRaft) return grouped;
+      return kind == TopicKind::kOwnership ? owned : replicated;
+    }
     // The balance doesn't make up for a pin, nor for a failing partition that wanders from node to node.
     [[nodiscard]] int AsGiver() const { return owned.leads - immovable; }
     [[nodiscard]] int AsTaker() const { return owned.leads + vacated; }
@@ -86,6 +100,7 @@ class Placer {
   struct Share {
     Host* host = nullptr;
     int leads = 0;
+    int groups = 0;   // GroupLoad::of_topic
     int refused = 0;  // partitions that it gave up, and another node serves
     std::vector<int32_t> movable;
 
@@ -98,6 +113,7 @@ class Placer {
   };
 
   void CountLoads();
+  void CountGroups(const TopicId& id);
   void ReadHistories();
   Topic& TopicOf(absl::string_view name, TopicKind kind);
   Topic& TopicOf(const TopicId& id);

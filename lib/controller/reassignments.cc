@@ -10,8 +10,10 @@
 #include "controller/errors.h"
 #include "controller/owners.h"
 #include "controller/partition_change.h"
+#include "controller/raft_topics.h"
 #include "metadata/hosting.h"
 #include "metadata/log_doubt.h"
+#include "metadata/raft_groups.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/migration.h"
@@ -69,6 +71,9 @@ absl::Status StartReassignment(const ReassignedPartition& partition, const Repli
                                const LogReports& reports, Draft& draft) {
   const PartitionInfo& current = partition.info;
   if (absl::Status bad = CheckTarget(partition, target, draft.image()); !bad.ok()) return bad;
+  if (draft.image().KindOf(partition.id.topic) == TopicKind::kRaft) {
+    if (absl::Status bad = CheckGroupSize(target.size()); !bad.ok()) return bad;
+  }
   const size_t factor = current.replicas.size() - current.removing_replicas.size();
   if (!may_change_factor && target.size() != factor) {
     return MakeKafkaError(kInvalidReplicationFactor,
@@ -111,6 +116,15 @@ absl::Status CancelReassignment(const ReassignedPartition& partition, const LogR
   if (current.adding_replicas.empty() && current.removing_replicas.empty()) {
     return MakeKafkaError(kNoReassignmentInProgress, absl::StrCat(partition.name, " isn't being reassigned."));
   }
+  ReplicaList originals = current.replicas;
+  for (const NodeId added : current.adding_replicas) std::erase(originals, added);
+  // An added replica may vote already, so the group has to move back.
+  if (draft.image().KindOf(partition.id.topic) == TopicKind::kRaft) {
+    metadata::PartitionChangeRecord record = BeginReassignment(partition.id, current, originals);
+    if (!record.changes_nothing()) draft.Add(std::move(record));
+    Unpin(partition.id, draft);
+    return absl::OkStatus();
+  }
   if (!current.adding_replicas.empty() && !OriginalsSuffice(partition.id, current, draft.image(), reports)) {
     return partition.Refuse(
         "can't be cancelled, because an added replica may have the only copy of some records; wait until an original "
@@ -120,8 +134,6 @@ absl::Status CancelReassignment(const ReassignedPartition& partition, const LogR
   const auto is_complete = [&](NodeId replica) { return metadata::HasClaim(current, replica); };
   if (std::ranges::any_of(current.adding_replicas, is_complete) &&
       draft.image().KindOf(partition.id.topic) == TopicKind::kReplicated) {
-    ReplicaList originals = current.replicas;
-    for (const NodeId added : current.adding_replicas) std::erase(originals, added);
     return StartReassignment(partition, originals, /*may_change_factor=*/true, reports, draft);
   }
   PartitionTarget target{current.isr, ElectionMode::kOnline, std::nullopt};
@@ -140,6 +152,10 @@ absl::Status AlterReassignment(const AlterReassignmentsRequest::Partition& reque
   std::optional<PartitionInfo> info = draft.image().FindPartition(topic->id, requested.partition);
   if (!info) return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no partition ", name, "."));
   const ReassignedPartition partition{{topic->id, requested.partition}, *std::move(info), std::move(name)};
+  if (draft.image().KindOf(topic->id) == TopicKind::kRaft &&
+      !metadata::IsAssignmentInForce(draft.image(), partition.id))
+    return partition.Refuse(
+        "must wait until the quorum recovery is confirmed, and its Raft group has reported its voters");
   return requested.replicas.has_value()
              ? StartReassignment(partition, *requested.replicas, may_change_factor, reports, draft)
              : CancelReassignment(partition, reports, draft);

@@ -223,14 +223,19 @@ absl::Status CheckHosting(const BrokerRegistrationRequest& request, const Metada
     return Invalid(request, is_worker ? "is a worker's, but a node with a disk has that id" : "has a worker's id");
   }
   const bool declares = metadata::HasFeature(request.features, metadata::kDeclaringFeature);
-  if (former != nullptr && metadata::HostingIn(former->features) == hosting && !declares) return absl::OkStatus();
+  const bool has_groups = metadata::RaftDiskIn(request.features).has_value();
+  if (former != nullptr && metadata::HostingIn(former->features) == hosting && !declares &&
+      metadata::CanHost(*former, TopicKind::kRaft) == has_groups)
+    return absl::OkStatus();
   absl::Status status;
   image.ForEachReplicaOf(request.broker, [&](const PartitionId& id, const PartitionInfo& /*partition*/) {
     const TopicKind kind = image.KindOf(id.topic);
     const absl::string_view name = image.FindTopic(id.topic)->name;
     // An ownership topic has no data, so the controller simply finds other owners.
-    const bool drops_log = kind == TopicKind::kReplicated && !metadata::TakesTopic(request.features, name);
-    if (metadata::CanHost(hosting, kind) && !drops_log) return true;
+    const bool is_group = kind == TopicKind::kRaft;
+    const bool drops_log =
+        (is_group || kind == TopicKind::kReplicated) && !metadata::TakesTopic(request.features, name);
+    if (metadata::CanHost(hosting, kind) && !drops_log && (has_groups || !is_group)) return true;
     const absl::string_view why = drops_log ? "serves only other topics" : metadata::WhyNotHosted(kind);
     status = Invalid(request, absl::StrCat("says that it ", why, ", but it has a replica of ", name,
                                            "; first move such replicas away"));

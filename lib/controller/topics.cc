@@ -23,10 +23,12 @@
 #include "controller/owners.h"
 #include "controller/partition_change.h"
 #include "controller/placement.h"
+#include "controller/raft_topics.h"
 #include "controller/terms.h"
 #include "metadata/hosting.h"
 #include "metadata/image_builder.h"
 #include "metadata/image_state.h"
+#include "metadata/raft_groups.h"
 #include "metadata/topics_state.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
@@ -125,6 +127,14 @@ absl::StatusOr<std::vector<ReplicaList>> Place(const AskedTopic& asked, const Co
   return PlaceTopic(draft, kind, asked.name, count, factor, random);
 }
 
+size_t RecordsPerPartition(const AskedTopic& asked) {
+  for (const auto& [key, value] : asked.configs) {
+    if (key == kDataPlaneKey && KindIn({{key, value.value_or("")}}) == TopicKind::kRaft)
+      return metadata::kRecordsPerRaftPartition;
+  }
+  return 1;
+}
+
 absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, const ControllerConfig& config,
                                                       Random& random, Taken& taken, Draft& draft) {
   const MetadataImage& image = draft.image();
@@ -144,17 +154,20 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
 
   const TopicId id = NewTopicId(image, random);
   const std::vector<ReplicaList> assigned = asked.assignments.empty() ? std::vector<ReplicaList>() : *placed;
+  const bool is_raft = kind == TopicKind::kRaft;
   std::vector<PartitionInfo> partitions;
   partitions.reserve(placed->size());
   const auto replication_factor = static_cast<int32_t>(placed->front().size());
   for (ReplicaList& replicas : *placed) {
-    absl::StatusOr<PartitionInfo> partition = NewPartition(std::move(replicas), image);
+    absl::StatusOr<PartitionInfo> partition =
+        is_raft ? NewRaftPartition(std::move(replicas), image) : NewPartition(std::move(replicas), image);
     if (!partition.ok()) return partition.status();
     if (import_epoch->has_value()) AwaitImport(**import_epoch, *partition);
     partitions.push_back(*std::move(partition));
   }
-  if (draft.size() + partitions.size() + configs->size() + 1 > limits::kRecordsPerOperationMax) return TooManyRecords();
-  if (kind != TopicKind::kRecords) {
+  const size_t records = partitions.size() * RecordsPerPartition(asked) + configs->size() + 1;
+  if (draft.size() + records > limits::kRecordsPerOperationMax) return TooManyRecords();
+  if (metadata::HasShards(kind)) {
     const int32_t first_epoch = BeginTermsOfTopic(id, asked.name, draft);
     for (PartitionInfo& partition : partitions) partition.leader_epoch = first_epoch;
   }
@@ -163,7 +176,10 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
     draft.Add(metadata::ConfigRecord{{metadata::ConfigResourceType::kTopic, asked.name}, key, value});
   }
   for (size_t p = 0; p < partitions.size(); ++p) {
-    draft.Add(metadata::PartitionRecord{{id, static_cast<int32_t>(p)}, std::move(partitions[p])});
+    const PartitionId partition{id, static_cast<int32_t>(p)};
+    const ReplicaList founders = is_raft ? partitions[p].replicas : ReplicaList();
+    draft.Add(metadata::PartitionRecord{partition, std::move(partitions[p])});
+    if (is_raft) draft.Add(NewRaftGroup(partition, founders, image));
   }
   PinAssignments({id, 0}, kind, assigned, draft);
   if (std::string key = metadata::CollisionKey(asked.name); !key.empty()) taken.emplace(std::move(key), asked.name);
@@ -176,7 +192,8 @@ bool MayBeCut(const CreateTopicsRequest& request, const ControllerConfig& config
   size_t records = 0;
   for (const AskedTopic& asked : request.topics) {
     const int32_t partitions = asked.partitions == -1 ? config.default_partitions : std::max(asked.partitions, 0);
-    records += 1 + asked.configs.size() + std::max(asked.assignments.size(), static_cast<size_t>(partitions));
+    records += 1 + asked.configs.size() +
+               std::max(asked.assignments.size(), static_cast<size_t>(partitions)) * RecordsPerPartition(asked);
   }
   return !request.validate_only && records <= limits::kRecordsPerOperationMax;
 }

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,9 @@
 #include "quorate/metadata.h"
 
 namespace quorate::metadata {
+
+// Whether an application's DataPlane serves such a topic, with terms and leases.
+inline bool HasShards(TopicKind kind) { return kind == TopicKind::kOwnership || kind == TopicKind::kReplicated; }
 
 // Registrations carry the numbers.
 enum class Hosting : uint8_t { kRecords = 0, kBoth = 1, kApplication = 2 };
@@ -64,7 +68,24 @@ inline bool TakesTopic(const std::vector<FeatureRange>& features, absl::string_v
          });
 }
 
+// A node with Raft groups registers the directory id of their log. The marks of its foundings are lost with that id.
+inline constexpr absl::string_view kRaftDiskFeaturePrefix = "raft.disk:";
+
+inline FeatureRange FeatureOfRaftDisk(const DirectoryId& directory) {
+  return {std::string(kRaftDiskFeaturePrefix) + directory.ToString(), 0, 1};
+}
+
+inline std::optional<DirectoryId> RaftDiskIn(const std::vector<FeatureRange>& features) {
+  for (const FeatureRange& feature : features) {
+    absl::string_view name = feature.name;
+    if (!absl::ConsumePrefix(&name, kRaftDiskFeaturePrefix)) continue;
+    if (const auto id = Uuid::Parse(name); id.ok()) return DirectoryId(*id);
+  }
+  return std::nullopt;
+}
+
 inline bool CanHost(const BrokerInfo& broker, TopicKind kind) {
+  if (kind == TopicKind::kRaft && !RaftDiskIn(broker.features).has_value()) return false;
   return CanHost(HostingIn(broker.features), kind) && (kind != TopicKind::kReplicated || !IsWorker(broker));
 }
 inline bool CanHost(const BrokerInfo& broker, TopicKind kind, absl::string_view topic) {
@@ -83,6 +104,7 @@ inline size_t CountHosts(const MetadataImage& image, TopicKind kind) {
 
 // Completes "the broker ..." for one that can't host `kind`.
 inline absl::string_view WhyNotHosted(TopicKind kind) {
+  if (kind == TopicKind::kRaft) return "has no state machines for Raft groups";
   return kind == TopicKind::kRecords ? "stores no Kafka records" : "has no application's data plane";
 }
 

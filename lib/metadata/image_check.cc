@@ -215,8 +215,9 @@ absl::Status CheckChange(const PartitionId& id, TopicKind kind, const PartitionI
                                          [&](NodeId replica) { return after.HasReplica(replica); });
   // An application's leader confirms a removal in an epoch of its own.
   const bool may_confirm = kind == TopicKind::kReplicated && !after.removing_replicas.empty();
-  // An owner keeps no positions of its standbys, so it needs no new epoch to forget one.
-  const bool swaps_standby = kind == TopicKind::kOwnership && elections == 0;
+  // An owner keeps no positions of its standbys, so it needs no new epoch to forget one. A Raft group has epochs of its
+  // own.
+  const bool swaps_standby = (kind == TopicKind::kOwnership || kind == TopicKind::kRaft) && elections == 0;
   if (changes == 1 && !may_confirm && !swaps_standby && elections != (moved || lost_replica ? 1 : 0)) {
     return Broken(absl::StrCat("partition ", Show(id), " has leader epoch +", elections, " where its leader ",
                                moved ? "changed" : "stayed"));

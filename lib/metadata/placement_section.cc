@@ -77,6 +77,10 @@ absl::Status PlacementSection::Apply(const NodeHistoryRecord& record, const Imag
   return absl::OkStatus();
 }
 
+absl::Status PlacementSection::Apply(const RaftGroupRecord& record, const ImageState& image, Changes*) {
+  return StoreForPartition(record, image.topics(), groups_, digest_);
+}
+
 absl::Status PlacementSection::Apply(const ConfigRecord& record, const ImageState& image, Changes*) {
   if (record.resource.type != ConfigResourceType::kTopic || record.key != kDataPlaneKey) return absl::OkStatus();
   const Slot* const slot = image.topics().topic_by_name.Find(absl::string_view(record.resource.name));
@@ -89,6 +93,7 @@ absl::Status PlacementSection::Apply(const RemoveTopicRecord& record, const Imag
   topics_.Erase(record.id);
   ErasePlacementsOf(record.id, pins_, digest_);
   ErasePlacementsOf(record.id, refusals_, digest_);
+  ErasePlacementsOf(record.id, groups_, digest_);
   return absl::OkStatus();
 }
 
@@ -97,6 +102,7 @@ std::optional<Record> PlacementSection::Cursor::Next(const ImageState& image) {
   if (const PinRecord* pin = PlacementAfter(pin_, section.pins())) return *pin;
   if (const RefusalsRecord* refusals = PlacementAfter(refusals_, section.refusals())) return *refusals;
   if (const NodeHistoryRecord* history = PlacementAfter(history_, section.histories())) return *history;
+  if (const RaftGroupRecord* group = PlacementAfter(group_, section.groups())) return *group;
   return std::nullopt;
 }
 

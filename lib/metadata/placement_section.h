@@ -19,10 +19,11 @@ namespace quorate::metadata {
 
 class PlacementSection {
  public:
-  using Applied = RecordTypes<PinRecord, RefusalsRecord, NodeHistoryRecord, ConfigRecord, RemoveTopicRecord>;
-  using Written = RecordTypes<PinRecord, RefusalsRecord, NodeHistoryRecord>;
+  using Applied =
+      RecordTypes<PinRecord, RefusalsRecord, NodeHistoryRecord, RaftGroupRecord, ConfigRecord, RemoveTopicRecord>;
+  using Written = RecordTypes<PinRecord, RefusalsRecord, NodeHistoryRecord, RaftGroupRecord>;
 
-  // No publisher acts on this section.
+  // Publishers act only on the Raft groups, and the topics section names their partitions.
   struct Changes {
     void Describe(const ImageState& /*after*/, MetadataDelta* /*delta*/) const {}
   };
@@ -36,11 +37,13 @@ class PlacementSection {
     std::optional<PartitionId> pin_;
     std::optional<PartitionId> refusals_;
     std::optional<NodeId> history_;
+    std::optional<PartitionId> group_;
   };
 
   absl::Status Apply(const PinRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const RefusalsRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const NodeHistoryRecord& record, const ImageState& image, Changes* changes);
+  absl::Status Apply(const RaftGroupRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const ConfigRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const RemoveTopicRecord& record, const ImageState& image, Changes* changes);
 
@@ -48,6 +51,7 @@ class PlacementSection {
   [[nodiscard]] const PersistentMap<PartitionId, PinRecord>& pins() const { return pins_; }
   [[nodiscard]] const PersistentMap<PartitionId, RefusalsRecord>& refusals() const { return refusals_; }
   [[nodiscard]] const PersistentMap<NodeId, NodeHistoryRecord>& histories() const { return histories_; }
+  [[nodiscard]] const PersistentMap<PartitionId, RaftGroupRecord>& groups() const { return groups_; }
   [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
 
  private:
@@ -55,6 +59,7 @@ class PlacementSection {
   PersistentMap<PartitionId, PinRecord> pins_;
   PersistentMap<PartitionId, RefusalsRecord> refusals_;
   PersistentMap<NodeId, NodeHistoryRecord> histories_;
+  PersistentMap<PartitionId, RaftGroupRecord> groups_;
   MetadataDigest digest_;
 };
 

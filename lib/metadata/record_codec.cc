@@ -523,6 +523,31 @@ absl::StatusOr<Record> FromProto(const v1::NodeHistoryRecord& from) {
   return record;
 }
 
+void ToProto(const RaftGroupRecord& record, v1::Record* out) {
+  v1::RaftGroupRecord* to = out->mutable_raft_group();
+  Put(record.id.topic.value(), to->mutable_topic_id());
+  to->set_partition(record.id.partition);
+  for (const Founder& founder : record.founders) {
+    to->add_founders(founder.node.value());
+    Put(founder.directory.value(), to->add_directories());
+  }
+  to->set_epoch(record.epoch.value());
+  PutReplicas(record.voters, to->mutable_voters());
+  to->set_recovery_epoch(record.recovery_epoch);
+}
+
+absl::StatusOr<Record> FromProto(const v1::RaftGroupRecord& from) {
+  if (from.epoch() < 0 || from.founders_size() != from.directories_size()) return Malformed("an impossible Raft group");
+  RaftGroupRecord record{
+      {TopicId(Take(from.topic_id())), from.partition()}, {}, Epoch(from.epoch()), {}, from.recovery_epoch()};
+  ReplicaList nodes;
+  if (absl::Status s = TakeReplicas(from.founders(), &nodes); !s.ok()) return s;
+  if (absl::Status s = TakeReplicas(from.voters(), &record.voters); !s.ok()) return s;
+  for (const v1::UuidValue& directory : from.directories())
+    record.founders.push_back({nodes[record.founders.size()], DirectoryId(Take(directory))});
+  return record;
+}
+
 void ToProto(const NoOpRecord&, v1::Record* out) { out->mutable_no_op(); }
 
 absl::StatusOr<Record> FromProto(const v1::Record& from) {
@@ -571,6 +596,8 @@ absl::StatusOr<Record> FromProto(const v1::Record& from) {
       return FromProto(from.refusals());
     case v1::Record::kNodeHistory:
       return FromProto(from.node_history());
+    case v1::Record::kRaftGroup:
+      return FromProto(from.raft_group());
     case v1::Record::VALUE_NOT_SET:
       break;
   }
@@ -601,7 +628,8 @@ absl::string_view RecordName(const Record& record) {
                                                  "TokenFloorRecord",
                                                  "PinRecord",
                                                  "RefusalsRecord",
-                                                 "NodeHistoryRecord"};
+                                                 "NodeHistoryRecord",
+                                                 "RaftGroupRecord"};
   static_assert(std::size(kNames) == std::variant_size_v<Record>);
   return kNames[record.index()];
 }

@@ -207,7 +207,7 @@ struct TokenFloorRecord {
 
 // The next three are the placer's memory (placement_section.h). Each replaces the one with the same first field.
 
-// An operator has assigned an ownership partition to these nodes.
+// An operator has assigned an ownership or Raft partition to these nodes.
 struct PinRecord {
   PartitionId id;
   ReplicaList nodes = {};
@@ -258,6 +258,26 @@ struct NodeHistoryRecord {
   friend bool operator==(const NodeHistoryRecord&, const NodeHistoryRecord&) = default;
 };
 
+struct Founder {
+  NodeId node = kNoNode;
+  DirectoryId directory = {};
+  friend bool operator==(const Founder&, const Founder&) = default;
+};
+
+// What is known of a partition's Raft group (raft_groups.h). It replaces the record with the same id, and always comes
+// in one batch with a record that creates or changes the partition, so that deltas name it.
+struct RaftGroupRecord {
+  PartitionId id;
+  std::vector<Founder> founders = {};  // never change
+  // Of the newest report.
+  Epoch epoch = Epoch(0);
+  ReplicaList voters = {};     // ascending; empty until the first report
+  int32_t recovery_epoch = 0;  // RecoveryRecord::leader_epoch at that time, or at the creation
+
+  [[nodiscard]] bool removes() const { return founders.empty(); }
+  friend bool operator==(const RaftGroupRecord&, const RaftGroupRecord&) = default;
+};
+
 // Moves the log without changing anything (KIP-835).
 struct NoOpRecord {
   friend bool operator==(const NoOpRecord&, const NoOpRecord&) = default;
@@ -267,7 +287,7 @@ using Record = std::variant<RegisterBrokerRecord, UnregisterBrokerRecord, Broker
                             RemoveTopicRecord, PartitionRecord, PartitionChangeRecord, FeatureLevelRecord, NoOpRecord,
                             ConfigRecord, ProducerIdsRecord, AclRecord, ClientQuotaRecord, ScramCredentialRecord,
                             RecoveryRecord, WorkerIdsRecord, TermRecord, NewTermsRecord, TokenFloorRecord, PinRecord,
-                            RefusalsRecord, NodeHistoryRecord>;
+                            RefusalsRecord, NodeHistoryRecord, RaftGroupRecord>;
 
 // "PartitionChangeRecord", for messages.
 absl::string_view RecordName(const Record& record);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/numbers.h"
 #include "metadata/digest.h"
+#include "metadata/hosting.h"
 #include "metadata/image_state.h"
 
 namespace quorate::metadata {
@@ -57,7 +58,7 @@ void ForEachLeasedTopic(const ImageState& image, absl::FunctionRef<void(const To
 }  // namespace
 
 int32_t LeaseMsIn(const ConfigMap& topic_configs) {
-  if (KindIn(topic_configs) == TopicKind::kRecords) return 0;
+  if (!HasShards(KindIn(topic_configs))) return 0;
   const auto found = topic_configs.find(kLeaseKey);
   int32_t lease_ms = 0;
   const bool is_set = found != topic_configs.end() && absl::SimpleAtoi(found->second, &lease_ms) && lease_ms >= 0;
@@ -105,7 +106,7 @@ absl::Status TermsSection::Apply(const NewTermsRecord& record, const ImageState&
 absl::Status TermsSection::Apply(const RemoveTopicRecord& record, const ImageState& image, Changes* /*changes*/) {
   const ConfigMap& configs = image.configs().OfTopic(record.id);
   const TopicState* const topic = FindTopicState(image.topics(), record.id);
-  if (topic == nullptr || KindIn(configs) == TopicKind::kRecords) return absl::OkStatus();
+  if (topic == nullptr || !HasShards(KindIn(configs))) return absl::OkStatus();
   const std::string name(topic->name.view());
   const int32_t floor = std::min(HighestLeaderEpoch(image.topics(), record.id), INT32_MAX - 1) + 1;
   if (is_in_use_) {

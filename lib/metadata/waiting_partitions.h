@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 
+#include "metadata/hosting.h"
 #include "metadata/image_state.h"
 #include "quorate/metadata.h"
 
@@ -36,7 +37,7 @@ inline std::set<PartitionId> WaitingPartitions(const MetadataImage& image) {
   });
   for (const std::string& name : covered) {
     const std::optional<TopicInfo> topic = image.FindTopic(name);
-    if (!topic.has_value() || image.KindOf(topic->id) == TopicKind::kRecords) continue;
+    if (!topic.has_value() || !HasShards(image.KindOf(topic->id))) continue;
     for (int32_t index = 0; index < topic->partition_count; ++index) add({topic->id, index});
   }
   return waiting;

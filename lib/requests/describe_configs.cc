@@ -45,6 +45,7 @@ std::vector<ConfigState> OfTopic(const std::vector<std::string>& keys, const con
     if (!IsWanted(keys, key.name)) continue;
     // Tools copy a topic's configs to Apache Kafka, which refuses these keys.
     if ((key.name == kDataPlaneKey || key.name == kLeaseKey) && KindIn(*layers.topic) == TopicKind::kRecords) continue;
+    if (key.name == (KindIn(*layers.topic) == TopicKind::kRaft ? kLeaseKey : kRaftRestoreKey)) continue;
     configs.push_back(StateOf(key, config::ValueOf(key.name, layers), config::SettingsOf(key.name, layers)));
   }
   return configs;

@@ -19,6 +19,7 @@ void AddPlacement(RequestTable* table);
 void AddQuorumChanges(RequestTable* table);
 void AddReassignments(RequestTable* table);
 void AddScramUsers(RequestTable* table);
+void AddReportGroups(RequestTable* table);
 void AddSettleTerms(RequestTable* table);
 void AddUnregisterBroker(RequestTable* table);
 
@@ -42,6 +43,7 @@ const RequestTable& RequestTable::OfNode() {
     AddReassignments(table);
     AddScramUsers(table);
     AddSettleTerms(table);
+    AddReportGroups(table);
     AddUnregisterBroker(table);
     return table;
   }();

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "controller/configs.h"
+#include "metadata/hosting.h"
 #include "metadata/image_state.h"
 #include "quorate/status.h"
 
@@ -137,7 +138,7 @@ void ShardTable::CheckTerms() {
 
 void ShardTable::ReadTopic(const TopicId& id) {
   const TopicKind kind = image_->KindOf(id);
-  if (kind == TopicKind::kRecords) {
+  if (!metadata::HasShards(kind)) {
     if (topics_.erase(id) > 0) TouchTopic(id);
     return;
   }

@@ -186,6 +186,14 @@ TEST_CASE("a rebalance orders the replicas so that the preferred leaders are spr
   }
 }
 
+TEST_CASE("A Raft group moves only to a node that declares its topic") {
+  Layout layout = WithRacks("aaa");
+  layout.partitions.push_back({{"carts", 0}, {NodeId(1)}, {NodeId(1)}, TopicKind::kRaft});
+  layout.brokers[2].declared_topics = std::vector<std::string>{"carts"};
+  REQUIRE(PlanEvacuation({NodeId(1)}, &layout).ok());
+  CHECK(layout.partitions[0].replicas == std::vector<NodeId>{NodeId(3)});
+}
+
 TEST_CASE("a rebalance copes with many partitions") {
   Layout layout = WithRacks("abcabc");
   for (int topic = 0; topic < 100; ++topic) Stripe(layout, std::to_string(topic), 60, 3, 3);

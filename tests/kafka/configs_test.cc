@@ -87,7 +87,7 @@ TEST_CASE("DescribeConfigs returns a topic's effective values and their sources"
   CHECK(retention.synonyms[1].value == "5000");
 
   const Result all = Describe(cluster, kTopic, "t");
-  CHECK(all.configs.size() == config::Keys(config::Resource::kTopic).size() - 2);  // no data plane
+  CHECK(all.configs.size() == config::Keys(config::Resource::kTopic).size() - 3);  // no data plane
   CHECK(Describe(cluster, kTopic, "t", std::vector<std::string>{"nosuch"}).configs.empty());
   CHECK(Describe(cluster, kTopic, "none").error_code == wire::kUnknownTopicOrPartition);
   CHECK(Describe(cluster, 99, "x").error_code == wire::kInvalidRequest);
@@ -164,7 +164,7 @@ TEST_CASE("CreateTopics returns the new topic's effective configuration", "[kafk
   const auto created = cluster.Ask<wire::CreateTopicsResponse>(request, 7).topics.at(0);
   CHECK(created.error_code == wire::kNone);
   REQUIRE(created.configs.has_value());
-  CHECK(created.configs->size() == config::Keys(config::Resource::kTopic).size() - 2);  // no data plane
+  CHECK(created.configs->size() == config::Keys(config::Resource::kTopic).size() - 3);  // no data plane
   for (const auto& config : *created.configs) {
     const bool own = config.name == "retention.ms";
     const bool of_file = config.name == "min.insync.replicas";

@@ -90,7 +90,7 @@ TEST_CASE("DescribeConfigs sorts keys by name, and omits unknown keys and unset 
     CHECK(std::is_sorted(resource.configs.begin(), resource.configs.end(),
                          [](const auto& a, const auto& b) { return a.key < b.key; }));
   }
-  CHECK(all.resources[0].configs.size() == config::Keys(config::Resource::kTopic).size() - 2);  // no data plane
+  CHECK(all.resources[0].configs.size() == config::Keys(config::Resource::kTopic).size() - 3);  // no data plane
   CHECK(all.resources[1].configs.size() == config::Keys(config::Resource::kBroker).size());
   REQUIRE(all.resources[2].configs.size() == 1);
   CHECK(all.resources[2].configs[0].key == "log.retention.ms");

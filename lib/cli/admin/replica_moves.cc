@@ -18,6 +18,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/hidden_topics.h"
 #include "cli/common/json_output.h"
+#include "cli/common/topic_kind.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
@@ -177,6 +178,11 @@ class ReplicaMover {
   // Call it after Plan. Prints the plan, and carries it out unless this is a dry run. Returns the exit code.
   int Run() {
     PrintPlan();
+    const auto is_moved_group = [this](const Layout::Partition& partition) {
+      return partition.kind == TopicKind::kRaft && targets_.contains(partition.name);
+    };
+    if (options_.throttle.has_value() && std::ranges::any_of(placement_.layout.partitions, is_moved_group))
+      Warn(context_, "--throttle doesn't slow the copies of Raft groups; each node's own budget for snapshots does");
     if (options_.dry_run) return kExitOk;
     absl::Status status;
     if (options_.throttle.has_value())
@@ -304,6 +310,11 @@ class ReplicaMover {
     return fenced.empty() ? "" : absl::StrCat("not running: broker ", JoinIds(fenced));
   }
 
+  [[nodiscard]] bool MeetsGoal(const Layout::Partition& partition) const {
+    Layout planned{placement_.layout.brokers, {partition}};
+    return goal_.plan(&planned).ok() && planned.partitions.front().replicas == partition.replicas;
+  }
+
   // Returns the partitions whose replicas differ from their target. Fails if current metadata can't be read.
   absl::StatusOr<std::vector<std::string>> FindAstray() {
     const absl::StatusOr<std::vector<TopicDescription>> topics = admin_.DescribeTopics(std::nullopt);
@@ -313,8 +324,12 @@ class ReplicaMover {
       if (topic.stale) return absl::UnavailableError("the moves can't be verified, because the metadata is stale");
       for (const PartitionDescription& partition : topic.partitions) {
         const auto target = targets_.find({topic.name, partition.partition});
-        if (target != targets_.end() && target->second != partition.replicas)
-          astray.push_back(TopicAndIndex(target->first));
+        if (target == targets_.end() || target->second == partition.replicas) continue;
+        // The controller's balance may move a Raft group again, as soon as it has reached its target.
+        if (KindOf(topic) == TopicKind::kRaft &&
+            MeetsGoal({target->first, partition.replicas, partition.isr, TopicKind::kRaft}))
+          continue;
+        astray.push_back(TopicAndIndex(target->first));
       }
     }
     return astray;
@@ -474,6 +489,11 @@ int Rebalance(const MoveArgs& args, AdminClient& admin, const Context& context) 
     const absl::StatusOr<int32_t> moved = args.options.dry_run ? absl::StatusOr<int32_t>(0) : admin.RebalanceOwners();
     if (!moved.ok()) return Fail(context, moved.status());
     if (*moved > 0) mover.Say(absl::StrCat("Gave ", *moved, " partition(s) another owner."));
+  }
+  // The controller has begun the moves of Raft groups too, and a new plan waits for them.
+  if (std::ranges::count(mover.placement().layout.partitions, TopicKind::kRaft, &Layout::Partition::kind) > 0) {
+    if (args.options.dry_run) Warn(context, "the controller chooses the moves of Raft groups, so this plan lacks them");
+    if (absl::Status status = mover.Plan(); !status.ok()) return Fail(context, status);
   }
   const int exit_code = mover.Run();
   if (exit_code != kExitOk || args.options.dry_run) return exit_code;

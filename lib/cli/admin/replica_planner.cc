@@ -45,6 +45,12 @@ class CountedLayout {
     const Layout::Broker& host = *hosts_.at(broker);
     if (host.declared_topics.has_value() && std::ranges::count(*host.declared_topics, partitions_[p].name.topic) == 0)
       return false;
+    // Beside ClusterMembers, a node that declares nothing is a Node, which has no state machines.
+    const auto declares = [](const auto& other) { return other.second->declared_topics.has_value(); };
+    if (partitions_[p].kind == TopicKind::kRaft && !host.declared_topics.has_value() &&
+        std::any_of(hosts_.begin(), hosts_.end(), declares)) {
+      return false;
+    }
     return !Holds(p, broker) &&
            (partitions_[p].kind == TopicKind::kRecords ? host.hosts_records : host.hosts_applications);
   }

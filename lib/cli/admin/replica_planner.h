@@ -60,7 +60,7 @@ absl::Status PlanReplicationFactor(const std::set<std::string>& topics, size_t f
 
 // First spreads each partition's replicas over the racks. Then evens out the number of replicas and of preferred
 // leaders among the brokers that accept replicas. The planner prefers to move replicas of the topics that are spread
-// most unevenly. It leaves out ownership topics, which the controller balances.
+// most unevenly. It leaves out ownership topics and Raft groups, which the controller balances.
 void PlanRebalance(Layout* layout);
 
 }  // namespace quorate::cli

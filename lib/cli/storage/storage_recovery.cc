@@ -206,7 +206,12 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
     (*image)->ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {
       const auto has_replica = [&](NodeId broker) { return holds(broker, id); };
       const auto is_complete = [&](NodeId broker) { return has_replica(broker) && is_current(broker); };
-      if (std::ranges::any_of(partition.isr, is_complete) || std::ranges::any_of(partition.elr, is_complete)) {
+      // A Raft group commits on any majority, so no single replica is known to be complete.
+      const bool is_intact =
+          (*image)->KindOf(id.topic) == TopicKind::kRaft
+              ? 2 * std::ranges::count_if(partition.replicas, is_complete) > std::ssize(partition.replicas)
+              : std::ranges::any_of(partition.isr, is_complete) || std::ranges::any_of(partition.elr, is_complete);
+      if (is_intact) {
         ++intact;
       } else {
         (std::ranges::any_of(partition.replicas, has_replica) ? behind : lost)
