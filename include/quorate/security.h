@@ -50,6 +50,10 @@ struct OAuthEndpoint {
   // After a failure, the delay before the next attempt doubles from the first value to the second.
   absl::Duration backoff_min = absl::Milliseconds(100);
   absl::Duration backoff_max = absl::Seconds(10);
+  // For a key set that needs a login, as Kubernetes' does: a token, or else a file that is read before each fetch.
+  std::string bearer_token = {};
+  std::string bearer_token_file = {};
+  bool sends_accept_header = true;
   friend bool operator==(const OAuthEndpoint&, const OAuthEndpoint&) = default;
 };
 

@@ -26,10 +26,11 @@ constexpr absl::string_view kOAuthOptions =
     "oauth.valid.issuer.uri oauth.check.issuer oauth.check.audience oauth.check.access.token.type "
     "oauth.username.claim oauth.username.prefix oauth.fallback.username.claim oauth.fallback.username.prefix "
     "oauth.token.endpoint.uri oauth.client.id oauth.client.secret oauth.scope oauth.audience "
-    "oauth.access.token.location oauth.connect.timeout.seconds oauth.read.timeout.seconds";
+    "oauth.access.token.location oauth.connect.timeout.seconds oauth.read.timeout.seconds "
+    "oauth.include.accept.header oauth.server.bearer.token oauth.server.bearer.token.location";
 // These only tune Strimzi's plugin, or feed an authorizer that quorate refuses.
 constexpr absl::string_view kIdleOAuthOptions =
-    "oauth.config.id oauth.enable.metrics oauth.fail.fast oauth.include.accept.header oauth.http.retries "
+    "oauth.config.id oauth.enable.metrics oauth.fail.fast oauth.http.retries "
     "oauth.http.retry.pause.millis oauth.jwks.refresh.min.pause.seconds oauth.groups.claim "
     "oauth.groups.claim.delimiter oauth.max.token.expiry.seconds oauth.access.token.is.jwt";
 
@@ -105,6 +106,7 @@ class OAuthReader {
   // The listener's own ssl.* keys don't apply, as in Kafka.
   void Connection(OAuthEndpoint* endpoint) {
     Timeout("oauth.connect.timeout.seconds", "oauth.read.timeout.seconds", &endpoint->timeout);
+    Flag("oauth.include.accept.header", &endpoint->sends_accept_header);
     std::map<std::string, std::string> keys;
     if (const std::optional<Property> trusted = Find("https.ca.location")) keys["ssl.ca.location"] = trusted->value;
     for (const auto& [name, value] : options_) {
@@ -156,6 +158,8 @@ void ApplyStrimziDefaults(OAuthServerOptions* options) {
 
 void ReadStrimziServer(OAuthReader& reader, OAuthServerOptions* options) {
   reader.Text("oauth.jwks.endpoint.uri", &options->key_set.url);
+  reader.Text("oauth.server.bearer.token", &options->key_set.bearer_token);
+  reader.Text("oauth.server.bearer.token.location", &options->key_set.bearer_token_file);
   reader.Time("oauth.jwks.refresh.seconds", 1, &options->refresh_interval);
   reader.Time("oauth.jwks.expiry.seconds", 1, &options->keys_age_max);
   reader.Text("oauth.valid.issuer.uri", &options->issuer);

@@ -123,7 +123,7 @@ Login::Step Login::OnBareToken(absl::string_view token, Instant now) {
 
 absl::StatusOr<std::string> Login::Advance(absl::string_view token, Instant now, Step* step) {
   absl::StatusOr<std::string> response = exchange_->Step(token);
-  step->why = std::string(exchange_->refusal());
+  if (!exchange_->refusal().empty()) step->why = absl::StrCat(ToString(mechanism_), ": ", exchange_->refusal());
   if (response.ok() && !exchange_->done()) return response;
   const std::unique_ptr<security::SaslServer> exchange = std::move(exchange_);
   std::string principal = security::UserPrincipal(exchange->user());
@@ -136,9 +136,8 @@ absl::StatusOr<std::string> Login::Advance(absl::string_view token, Instant now,
     // Clients give up after SASL_AUTHENTICATION_FAILED, but try again if the connection just closes.
     step->result = security::IsLoginFailure(response.status()) ? Result::kFailed : Result::kViolation;
     step->user = exchange->user().substr(0, kLoggedUserBytesMax);
-    step->why = step->why.empty()
-                    ? absl::StrCat(ToString(mechanism_), " as '", step->user, "': ", response.status().message())
-                    : absl::StrCat(ToString(mechanism_), ": ", step->why);
+    if (step->why.empty())
+      step->why = absl::StrCat(ToString(mechanism_), " as '", step->user, "': ", response.status().message());
     return response;
   }
   step->result = Result::kSucceeded;

@@ -16,6 +16,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "net/monotonic.h"
 #include "net/tls_context.h"
@@ -128,17 +129,6 @@ class IssuerExchange {
   std::string problem_;
 };
 
-// The request forbids compression, because the size limit counts the bytes on the wire.
-std::string RequestFor(const security::IssuerUrl& url, const IssuerClient::Post* post) {
-  const std::string head = absl::StrCat(url.path, " HTTP/1.1\r\nHost: ", url.authority,
-                                        "\r\nAccept: application/json\r\nAccept-Encoding: identity\r\n"
-                                        "Connection: close\r\nUser-Agent: quorate\r\n");
-  if (post == nullptr) return absl::StrCat("GET ", head, "\r\n");
-  return absl::StrCat("POST ", head, "Authorization: ", post->authorization,
-                      "\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: ", post->form.size(),
-                      "\r\n\r\n", post->form);
-}
-
 absl::StatusOr<IssuerClient::Document> ReadDocument(const std::string& path) {
   // Opening a pipe would wait for its writer.
   if (struct stat info = {}; ::stat(path.c_str(), &info) == 0 && S_ISFIFO(info.st_mode))
@@ -151,12 +141,26 @@ absl::StatusOr<IssuerClient::Document> ReadDocument(const std::string& path) {
   return document;
 }
 
+// Returns an empty string if the endpoint needs no token. The file is read anew, because Kubernetes replaces it.
+absl::StatusOr<std::string> BearerTokenOf(const OAuthEndpoint& endpoint) {
+  std::string token = endpoint.bearer_token;
+  if (token.empty()) {
+    if (endpoint.bearer_token_file.empty()) return token;
+    absl::StatusOr<IssuerClient::Document> file = ReadDocument(endpoint.bearer_token_file);
+    if (!file.ok()) return absl::UnavailableError(absl::StrCat("the bearer token: ", file.status().message()));
+    token = std::move(file->body);
+  }
+  absl::StripAsciiWhitespace(&token);
+  if (!security::IsBearerToken(token)) return absl::InvalidArgumentError("the bearer token is empty or malformed");
+  return token;
+}
+
 }  // namespace
 
 IssuerClient::IssuerClient(const OAuthEndpoint& endpoint)
     : url_(security::ParseIssuerUrl(endpoint.url)),
       shown_url_(url_.ok() ? endpoint.url.substr(0, endpoint.url.find('?')) : "the issuer"),
-      timeout_(endpoint.timeout),
+      endpoint_(endpoint),
       tls_(url_.ok() && url_->scheme == security::IssuerUrl::Scheme::kHttps ? net::TlsContext::Of(endpoint.tls)
                                                                             : nullptr) {}
 
@@ -167,13 +171,35 @@ bool IssuerClient::reads_file() const { return url_.ok() && url_->scheme == secu
 absl::StatusOr<IssuerClient::Document> IssuerClient::Fetch(const Post* post) {
   if (!url_.ok()) return url_.status();
   if (reads_file()) return ReadDocument(url_->path);
-  const Instant deadline = net::MonotonicNow() + timeout_;
+  const absl::StatusOr<std::string> request = RequestFor(post);
+  if (!request.ok()) return request.status();
+  const Instant deadline = net::MonotonicNow() + endpoint_.timeout;
   const absl::StatusOr<net::Connection> connection = Connect();
   if (!connection.ok()) return connection.status();
-  absl::StatusOr<Document> document = IssuerExchange(*connection, deadline).Run(RequestFor(*url_, post));
+  absl::StatusOr<Document> document = IssuerExchange(*connection, deadline).Run(*request);
   const MutexLock lock(mutex_);
   ::close(std::exchange(socket_, -1));
   return document;
+}
+
+// The request forbids compression, because the size limit counts the bytes on the wire.
+absl::StatusOr<std::string> IssuerClient::RequestFor(const Post* post) const {
+  std::string head = absl::StrCat(url_->path, " HTTP/1.1\r\nHost: ", url_->authority,
+                                  "\r\nAccept-Encoding: identity\r\nConnection: close\r\nUser-Agent: quorate\r\n");
+  if (endpoint_.sends_accept_header) {
+    // Kubernetes serves its key set only under the media type of RFC 7517.
+    const char* const more = post == nullptr ? ", application/jwk-set+json, */*;q=0.1" : "";
+    absl::StrAppend(&head, "Accept: application/json", more, "\r\n");
+  }
+  if (post != nullptr) {
+    return absl::StrCat("POST ", head, "Authorization: ", post->authorization,
+                        "\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: ", post->form.size(),
+                        "\r\n\r\n", post->form);
+  }
+  const absl::StatusOr<std::string> token = BearerTokenOf(endpoint_);
+  if (!token.ok()) return token.status();
+  if (!token->empty()) absl::StrAppend(&head, "Authorization: Bearer ", *token, "\r\n");
+  return absl::StrCat("GET ", head, "\r\n");
 }
 
 absl::StatusOr<net::Connection> IssuerClient::Connect() {
@@ -183,7 +209,7 @@ absl::StatusOr<net::Connection> IssuerClient::Connect() {
   std::optional<net::Dialled> result;
   const MutexLock lock(mutex_);
   if (cancelled_) return absl::CancelledError("the fetch was cancelled");
-  dial_ = net::Dial::Start(thread->get(), url_->server, {.timeout = timeout_, .tls = tls_},
+  dial_ = net::Dial::Start(thread->get(), url_->server, {.timeout = endpoint_.timeout, .tls = tls_},
                            [this, &result](net::Dialled dialled) {
                              const MutexLock inner(mutex_);
                              result = std::move(dialled);

@@ -44,11 +44,12 @@ class IssuerClient {
   void Cancel();
 
  private:
+  [[nodiscard]] absl::StatusOr<std::string> RequestFor(const Post* post) const;
   absl::StatusOr<net::Connection> Connect();
 
   const absl::StatusOr<security::IssuerUrl> url_;
   const std::string shown_url_;
-  const absl::Duration timeout_;
+  const OAuthEndpoint endpoint_;
   const std::shared_ptr<net::TlsContext> tls_;  // null unless the scheme is https
 
   Mutex mutex_;

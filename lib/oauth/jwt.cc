@@ -137,10 +137,18 @@ absl::StatusOr<std::string> UserOf(const json_t* claims, const OAuthServerOption
 
 // ---- Keys ----
 
+// Some issuers write null for each member that a key lacks.
+bool HasValue(const json_t* key, const char* name) {
+  const json_t* const value = json_object_get(key, name);
+  return value != nullptr && !json_is_null(value);
+}
+
 // Returns a big-endian number without leading zeros. A malformed one comes out empty.
+// Like Kafka, it also takes plain base64.
 std::string MagnitudeAt(const json_t* key, const char* name) {
   std::string bytes;
-  if (!absl::WebSafeBase64Unescape(TextAt(key, name), &bytes)) return "";
+  const absl::string_view text = TextAt(key, name);
+  if (!absl::WebSafeBase64Unescape(text, &bytes) && !absl::Base64Unescape(text, &bytes)) return "";
   return bytes.erase(0, bytes.find_first_not_of('\0'));
 }
 
@@ -176,13 +184,14 @@ std::optional<std::string> PublicEcKey(const json_t* json, KeySet::Key* key) {
 
 // Returns null if the key must not verify tokens.
 std::shared_ptr<const KeySet::Key> ReadKey(const json_t* json) {
-  if (Has(json, "use") && TextAt(json, "use") != "sig") return nullptr;
-  if (Has(json, "key_ops") && !Lists(json_object_get(json, "key_ops"), "verify")) return nullptr;
+  if (HasValue(json, "use") && TextAt(json, "use") != "sig") return nullptr;
+  if (HasValue(json, "key_ops") && !Lists(json_object_get(json, "key_ops"), "verify")) return nullptr;
   // Whoever can read the key set could sign with a key whose private part is in it.
-  if (Has(json, "d")) return nullptr;
+  if (HasValue(json, "d")) return nullptr;
   auto key = std::make_shared<KeySet::Key>();
   key->algorithm = std::string(TextAt(json, "alg"));
-  if (Has(json, "alg") && std::ranges::count(kAlgorithms, TextAt(json, "alg"), &Algorithm::name) == 0) return nullptr;
+  if (HasValue(json, "alg") && std::ranges::count(kAlgorithms, TextAt(json, "alg"), &Algorithm::name) == 0)
+    return nullptr;
   const absl::string_view type = TextAt(json, "kty");
   if (type != "RSA" && type != "EC") return nullptr;
   const std::optional<std::string> text = type == "RSA" ? PublicRsaKey(json, key.get()) : PublicEcKey(json, key.get());

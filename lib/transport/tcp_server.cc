@@ -145,6 +145,8 @@ absl::Status TcpServer::Session::OnLoginToken(absl::string_view token) {
   const absl::StatusOr<std::string> response = exchange_->Step(token);
   if (!response.ok()) return RefuseLogin(exchange_->user(), response.status());
   if (!exchange_->done()) {
+    // The client may hang up instead of acknowledging a refusal.
+    if (!exchange_->refusal().empty()) server_.Log("login_failed", caller_.address, exchange_->refusal());
     stream().Send(EncodeFrame(FrameType::kLogin, *response));
     return absl::OkStatus();
   }
