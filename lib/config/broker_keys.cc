@@ -20,7 +20,7 @@ constexpr KeyRow kIdentityKeys[] = {
     Text("broker.rack", kField<&NodeOptions::rack>, kAnything,
          "This broker's rack; the replicas of a partition are spread over racks."),
     List("listeners", "PLAINTEXT://:9092", kAnything, "The addresses to listen on: NAME://host:port.")
-        .Note("An empty host means all interfaces, and port 0 a free port."),
+        .Note("An empty host or `[::]` means all interfaces, `0.0.0.0` those of IPv4, and port 0 a free port."),
     List("advertised.listeners", kNone, kAnything,
          "The addresses that clients and nodes connect to, if they differ from listeners.")
         .DefaultShownAs("as `listeners`")

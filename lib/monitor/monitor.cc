@@ -14,6 +14,7 @@
 #include "base/problem_list.h"
 #include "base/utf8.h"
 #include "client/cluster_client.h"
+#include "config/dual_stack.h"
 #include "config/option_fields.h"
 #include "http/routes.h"
 #include "metadata/hosting.h"
@@ -82,9 +83,14 @@ absl::Status Monitor::Start(bool has_sockets) {
                               .in_sync = [this](http::SyncScope scope) { return InSync(scope); },
                               .snapshot = [this] { return TakeSnapshot(kScrapeWaitMax, GroupScope::kAll); },
                               .metrics = [this] { return TakeSnapshot(kScrapeWaitMax).metrics; }};
-  absl::StatusOr<std::unique_ptr<http::Listener>> listener = http::Listener::Start(
-      {.bind = *bind, .tls = net::TlsContext::Of(options_.security.http_tls), .log_sink = dependencies_.log_sink},
-      [sources](const http::Request& request) { return http::Route(sources, request); }, dependencies_.executors);
+  absl::StatusOr<std::unique_ptr<http::Listener>> listener =
+      config::ListenDualStack(*bind, options_, [&](const Endpoint& address) {
+        return http::Listener::Start(
+            {.bind = address,
+             .tls = net::TlsContext::Of(options_.security.http_tls),
+             .log_sink = dependencies_.log_sink},
+            [sources](const http::Request& request) { return http::Route(sources, request); }, dependencies_.executors);
+      });
   if (!listener.ok()) {
     return MakeError(ReasonOf(listener.status()), Outcome::kNotApplied,
                      absl::StrCat("quorate.http.listener: ", listener.status().message()));

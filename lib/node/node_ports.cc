@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/voter_check.h"
+#include "config/dual_stack.h"
 #include "config/listener_security.h"
 #include "quorate/status.h"
 
@@ -23,7 +24,8 @@ const Endpoint* Find(const std::vector<Endpoint>& endpoints, const std::string& 
 absl::StatusOr<NodePorts> NodePorts::Bind(const NodeOptions& options, NodeNetwork* network) {
   NodePorts ports;
   for (const Endpoint& wanted : options.listeners) {
-    absl::StatusOr<std::unique_ptr<NodeListener>> listener = network->Listen(wanted, options);
+    absl::StatusOr<std::unique_ptr<NodeListener>> listener =
+        config::ListenDualStack(wanted, options, [&](const Endpoint& bind) { return network->Listen(bind, options); });
     if (!listener.ok()) return listener.status();
     Endpoint endpoint = wanted;
     endpoint.port = (*listener)->port();
