@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "controller/admin_decisions.h"
 #include "controller/errors.h"
+#include "metadata/derived_features.h"
 #include "quorate/status.h"
 
 namespace quorate::controller {
@@ -11,9 +12,10 @@ namespace {
 
 using RequestedFeature = UpdateFeaturesRequest::Feature;
 
-// ApiVersions derives this feature from quorate.version, so the metadata log has no record for it.
-constexpr absl::string_view kTransactionFeature = "transaction.version";
-constexpr int16_t kTransactionLevel = 2;
+const metadata::DerivedFeature* FindDerivedFeature(absl::string_view name) {
+  const auto* const found = std::ranges::find(metadata::kDerivedFeatures, name, &metadata::DerivedFeature::name);
+  return found == std::end(metadata::kDerivedFeatures) ? nullptr : found;
+}
 
 std::string Levels(int16_t min, int16_t max) {
   return min == max ? absl::StrCat("level ", min) : absl::StrCat("levels ", min, " to ", max);
@@ -23,10 +25,11 @@ std::string Levels(int16_t min, int16_t max) {
 std::string ReasonAgainst(const RequestedFeature& requested, const MetadataImage& image) {
   const int16_t present = image.FeatureLevel(requested.name);
   if (requested.level < 0) return "A feature version cannot be less than 0.";
-  if (requested.name == kTransactionFeature) {
-    if (image.quorate_version() >= kQuorateVersionTransactions && requested.level == kTransactionLevel) return {};
-    return absl::StrCat("It can't be changed: its level is ", kTransactionLevel, " once quorate.version reaches ",
-                        kQuorateVersionTransactions, ".");
+  if (const metadata::DerivedFeature* const derived = FindDerivedFeature(requested.name)) {
+    const bool is_on = image.quorate_version() >= derived->since;
+    if (requested.level == (is_on ? derived->level : 0)) return {};
+    return absl::StrCat("It can't be changed: its level is ", derived->level,
+                        is_on ? "" : absl::StrCat(" once quorate.version reaches ", derived->since), ".");
   }
   if (requested.name == kUnconfirmedRecoveryFeature) {
     return requested.level > present ? "Only a quorum recovery sets it." : "";
@@ -91,7 +94,7 @@ absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesReques
       return MakeKafkaError(kInvalidUpdateVersion, absl::StrCat("Invalid update version ", requested.level,
                                                                 " for feature ", requested.name, ". ", against));
     }
-    if (requested.name != kTransactionFeature && requested.level != image.FeatureLevel(requested.name)) {
+    if (FindDerivedFeature(requested.name) == nullptr && requested.level != image.FeatureLevel(requested.name)) {
       draft.Add(metadata::FeatureLevelRecord{requested.name, requested.level});
     }
   }

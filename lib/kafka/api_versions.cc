@@ -5,10 +5,10 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/string_view.h"
+#include "metadata/derived_features.h"
 #include "quorate/cluster_name.h"
 #include "wire/errors.h"
 #include "wire/messages/quorate.h"
-#include "wire/producer_epochs.h"
 
 namespace quorate::kafka {
 namespace {
@@ -59,17 +59,10 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
   if (image->has_unconfirmed_recovery()) {
     response->supported_features.push_back({std::string(kUnconfirmedRecoveryFeature), 1, 1});
   }
-  // Java producers use the feature transaction.version to choose their transaction protocol. The metadata log has no
-  // record for that feature, so its level is derived from quorate.version.
-  if (image->quorate_version() >= kQuorateVersionTransactions) {
-    constexpr int16_t kLevel = wire::kBumpsEpochs;
-    response->supported_features.push_back({"transaction.version", kLevel, kLevel});
-    response->finalized_features.push_back({"transaction.version", kLevel, kLevel});
-  }
-  // Level 2 would promise dead-letter queues.
-  if (image->quorate_version() >= kQuorateVersionShareGroups) {
-    response->supported_features.push_back({"share.version", 1, 1});
-    response->finalized_features.push_back({"share.version", 1, 1});
+  for (const auto& [name, level, since] : metadata::kDerivedFeatures) {
+    if (image->quorate_version() < since) continue;
+    response->supported_features.push_back({std::string(name), level, level});
+    response->finalized_features.push_back({std::string(name), level, level});
   }
   // The epoch is the offset of the last metadata record that this node has applied. If two brokers report different
   // feature levels, a client can compare their epochs to find the newer levels.

@@ -35,7 +35,8 @@ TEST_CASE("updating a feature to its current level changes nothing, and other up
       {{quorate, kQuorateVersionMax + 1}, "rises by itself"},
       {{quorate, 0, true}, "never falls"},
       {{"transaction.version", 1, true}, "can't be changed"},
-      {{"group.version", 1}, "does not support this feature"},
+      {{"share.version", 0, true}, "can't be changed"},
+      {{"streams.version", 1}, "does not support this feature"},
   };
   for (const Case& c : cases) {
     const absl::Status status = Update(cluster, c.feature);

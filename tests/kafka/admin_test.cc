@@ -107,7 +107,7 @@ TEST_CASE("UpdateFeatures refuses the whole request if one feature can't be upda
   const auto same = cluster.Ask<wire::UpdateFeaturesResponse>(request, 1);
   CHECK(same.error_code == wire::kNone);
   CHECK(same.results.size() == 1);
-  request.feature_updates.push_back({"group.version", 1});
+  request.feature_updates.push_back({"streams.version", 1});
   const auto refused = cluster.Ask<wire::UpdateFeaturesResponse>(request, 1);
   CHECK(refused.error_code == wire::kInvalidUpdateVersion);
   CHECK(refused.error_message.has_value());

@@ -66,7 +66,7 @@ def empty_old_disks(nodes: Nodes) -> None:
     nodes.tool(*plan, "--execute", "--replica-alter-log-dirs-throttle", STILL)
     require(replicas_in(nodes, 1, nodes.data(1), future=True) == leaving, "the moves aren't listed")
     require("Reassignment of replica" in nodes.tool(*plan, "--verify"), "--verify omits the moves")
-    nodes.tool(*plan, "--cancel")
+    require("cancelled the move from" in nodes.tool(*plan, "--cancel"), "--cancel reports no cancellation")
     require(not replicas_in(nodes, 1, nodes.data(1), future=True), "the moves go on")
     require("is not being moved from log dir" in nodes.tool(*plan, "--verify"), "--verify misses the cancellation")
 

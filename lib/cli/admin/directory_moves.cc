@@ -47,6 +47,36 @@ std::string ExplainMoveError(const absl::Status& error) {
   }
 }
 
+// Prints `success` and the path for each replica whose broker agrees.
+absl::Status SendMoves(AdminClient& admin, const Context& context, const ReplicaDirectories& targets,
+                       const FoundReplicas& found, absl::Duration timeout, absl::string_view success) {
+  std::vector<ReplicaLogDir> pending;
+  for (const auto& [replica, path] : targets) pending.push_back({replica.first, replica.second, path});
+  std::vector<std::string> refused;
+  std::string cause;
+  for (const Instant deadline = context.clock->Now() + timeout; !pending.empty();) {
+    const absl::StatusOr<std::vector<absl::Status>> results = admin.AlterReplicaLogDirs(pending);
+    if (!results.ok()) return results.status();
+    const std::vector<ReplicaLogDir> sent = std::exchange(pending, {});
+    for (size_t i = 0; i < sent.size(); ++i) {
+      const ReplicaLogDir& move = sent[i];
+      const absl::Status& result = (*results)[i];
+      if (result.ok()) {
+        *context.out << success << ShownText(move.path) << " for replica " << TopicAndIndex(move.partition)
+                     << " with broker " << move.broker.value() << '\n';
+      } else if (KafkaErrorOf(result) == kafka_errors::kReplicaNotAvailable && context.clock->Now() < deadline) {
+        pending.push_back(move);
+      } else if (!IsInPlace(move, found)) {
+        if (refused.empty()) cause = absl::StrCat(ShownText(move.path), ": ", ExplainMoveError(result));
+        refused.push_back(ShownReplica({move.partition, move.broker}));
+      }
+    }
+    if (!pending.empty()) absl::SleepFor(kReplicaPollInterval);
+  }
+  if (refused.empty()) return absl::OkStatus();
+  return Bad(absl::StrCat("Failed to alter dir for ", ListSome(refused), ". The first was to go to ", cause));
+}
+
 }  // namespace
 
 absl::StatusOr<FoundReplicas> FindReplicas(AdminClient& admin, const ClusterPlacement& placement,
@@ -73,31 +103,7 @@ absl::StatusOr<FoundReplicas> FindReplicas(AdminClient& admin, const ClusterPlac
 
 absl::Status StartMoves(AdminClient& admin, const Context& context, const ReplicaDirectories& targets,
                         const FoundReplicas& found, absl::Duration timeout) {
-  std::vector<ReplicaLogDir> pending;
-  for (const auto& [replica, path] : targets) pending.push_back({replica.first, replica.second, path});
-  std::vector<std::string> refused;
-  std::string cause;
-  for (const Instant deadline = context.clock->Now() + timeout; !pending.empty();) {
-    const absl::StatusOr<std::vector<absl::Status>> results = admin.AlterReplicaLogDirs(pending);
-    if (!results.ok()) return results.status();
-    const std::vector<ReplicaLogDir> sent = std::exchange(pending, {});
-    for (size_t i = 0; i < sent.size(); ++i) {
-      const ReplicaLogDir& move = sent[i];
-      const absl::Status& result = (*results)[i];
-      if (result.ok()) {
-        *context.out << "Successfully started moving log directory to " << ShownText(move.path) << " for replica "
-                     << TopicAndIndex(move.partition) << " with broker " << move.broker.value() << '\n';
-      } else if (KafkaErrorOf(result) == kafka_errors::kReplicaNotAvailable && context.clock->Now() < deadline) {
-        pending.push_back(move);
-      } else if (!IsInPlace(move, found)) {
-        if (refused.empty()) cause = absl::StrCat(ShownText(move.path), ": ", ExplainMoveError(result));
-        refused.push_back(ShownReplica({move.partition, move.broker}));
-      }
-    }
-    if (!pending.empty()) absl::SleepFor(kReplicaPollInterval);
-  }
-  if (refused.empty()) return absl::OkStatus();
-  return Bad(absl::StrCat("Failed to alter dir for ", ListSome(refused), ". The first was to go to ", cause));
+  return SendMoves(admin, context, targets, found, timeout, "Successfully started moving log directory to ");
 }
 
 bool ReportMoves(const Context& context, const ReplicaDirectories& targets, const FoundReplicas& found) {
@@ -133,7 +139,7 @@ absl::Status CancelMoves(AdminClient& admin, const Context& context, const Found
   ReplicaDirectories back = found.current;
   std::erase_if(back, [&](const auto& entry) { return !found.future.contains(entry.first); });
   if (back.empty() && found.stopped.empty()) *context.out << "None of the specified partition moves are active.\n";
-  absl::Status cancelled = StartMoves(admin, context, back, found, timeout);
+  absl::Status cancelled = SendMoves(admin, context, back, found, timeout, "Successfully cancelled the move from ");
   if (!cancelled.ok() || found.stopped.empty()) return cancelled;
   return Bad(absl::StrCat("broker ", found.stopped.begin()->value(),
                           " isn't running, so its moves and the throttles remain; repeat this once it is back, or "

@@ -57,6 +57,16 @@ bool NamesTopic(const Json& entry) {
   return entry.is_object() && entry.contains("topic") && entry["topic"].is_string();
 }
 
+// Returns a key that would be ignored, such as a misspelt log_dirs. JSON has no comments, so keys may stand in for
+// them.
+std::optional<std::string> FindUnknownKey(const Json& object, std::initializer_list<absl::string_view> known) {
+  for (const auto& item : object.items()) {
+    const std::string& key = item.key();
+    if (key != "comment" && !key.starts_with('_') && std::count(known.begin(), known.end(), key) == 0) return key;
+  }
+  return std::nullopt;
+}
+
 // Reads a JSON file and returns the list under `key`. The file's "version", if present, must be 1. An empty list is an
 // error, unless `may_be_empty`.
 absl::StatusOr<Json> ReadEntries(const Context& context, const std::string& path, const char* key, bool may_be_empty) {
@@ -69,6 +79,8 @@ absl::StatusOr<Json> ReadEntries(const Context& context, const std::string& path
     return Bad(absl::StrCat(path, " has no list of ", key));
   if (json.contains("version") && json["version"] != 1)
     return Bad(absl::StrCat(path, " has version ", ShownEntry(json["version"]), ", but only version 1 is supported"));
+  if (const std::optional<std::string> unknown = FindUnknownKey(json, {"version", key}))
+    return Bad(absl::StrCat(path, " has the key '", *unknown, "', which isn't version or ", key));
   return std::move(json[key]);
 }
 
@@ -85,6 +97,8 @@ absl::StatusOr<ReassignmentFile> ReadReassignmentFile(const Context& context, co
                              entry.contains("replicas") && entry["replicas"].is_array() && !entry["replicas"].empty() &&
                              std::all_of(entry["replicas"].begin(), entry["replicas"].end(), &IsIndex);
     if (!is_complete) return bad(R"(which isn't like {"topic": "mail", "partition": 0, "replicas": [1, 2]})");
+    if (const std::optional<std::string> key = FindUnknownKey(entry, {"topic", "partition", "replicas", "log_dirs"}))
+      return bad(absl::StrCat("whose key '", *key, "' isn't topic, partition, replicas or log_dirs"));
     std::vector<NodeId> replicas;
     for (const Json& id : entry["replicas"]) replicas.emplace_back(id.get<int32_t>());
     if (std::set(replicas.begin(), replicas.end()).size() < replicas.size()) return bad("which names a broker twice");
