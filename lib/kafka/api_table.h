@@ -94,6 +94,8 @@ class Exchange {
   // `notify` runs on the connection's thread once the client has closed it, and replaces an earlier function. Call this
   // before the handler returns. It does nothing if the request didn't come from a connection.
   virtual void OnDisconnect(std::function<void()> /*notify*/) {}
+  // The connection isn't closed as idle within `time`.
+  virtual void KeepOpen(absl::Duration /*time*/) {}
 
   // Mutes the connection for `time`, and reports `time` in the response's ThrottleTimeMs. Call this before the response
   // is encoded.
@@ -141,6 +143,7 @@ class AnyReply {
   // Closes the connection after the responses to earlier requests. `why` is for the log.
   void Close(absl::string_view why) &&;
   void OnDisconnect(std::function<void()> notify) { exchange_->OnDisconnect(std::move(notify)); }
+  void KeepOpen(absl::Duration time) { exchange_->KeepOpen(time); }
 
  protected:
   void Send(wire::Value response, int32_t* throttle_time_ms, const absl::Status& outcome);

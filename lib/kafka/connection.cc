@@ -42,6 +42,10 @@ class Connection::Request final : public Exchange {
   void RespondWithNothing() override { Finish(End::kNothing, {}, ""); }
   void Close(absl::string_view why) override { Finish(End::kClose, {}, why); }
   void Mute(absl::Duration time) override { connection_->Mute(time); }
+  void KeepOpen(absl::Duration time) override {
+    const MutexLock lock(connection_->mutex_);
+    if (connection_->stream_ != nullptr) connection_->stream_->KeepOpenUntil(net::MonotonicNow() + time);
+  }
   bool Reserve(size_t bytes) override {
     ServerState& state = *connection_->state_;
     if (state.budget.used() > state.options.queued_request_bytes_max + MemoryBudget::OfProcess().one_message())
@@ -363,6 +367,11 @@ void Connection::RunHeld() {
 
 void Connection::CompleteLoginStep(const std::shared_ptr<Request>& request, Login::Step step) {
   if (step.result == Login::Result::kWaits) return AwaitLogin(request, std::move(step.waits));
+  if (step.result != Login::Result::kViolation && !step.why.empty()) {
+    // The client may hang up before the connection is closed for it. Log's throttle drops the repetition.
+    step.why.insert(0, "a login failed: ");
+    Log(request->call.header.api == nullptr ? nullptr : &request->call.header, step.why);
+  }
   if (step.result == Login::Result::kContinues) {
     // The refusal counts now, because the client may leave without acknowledging it.
     if (!step.why.empty()) CountFailedLogin(step);
@@ -387,10 +396,9 @@ void Connection::CompleteLoginStep(const std::shared_ptr<Request>& request, Logi
   }
   if (step.result == Login::Result::kViolation) return request->RespondAndClose(std::move(step.response), step.why);
   CountFailedLogin(step);
-  thread_->PostAt(net::MonotonicNow() + state_->options.failed_login_delay,
-                  [request, step = std::move(step)]() mutable {
-                    request->RespondAndClose(std::move(step.response), absl::StrCat("a login failed: ", step.why));
-                  });
+  thread_->PostAt(
+      net::MonotonicNow() + state_->options.failed_login_delay,
+      [request, step = std::move(step)]() mutable { request->RespondAndClose(std::move(step.response), step.why); });
 }
 
 void Connection::AwaitLogin(const std::shared_ptr<Request>& request, std::function<bool()> waits) {

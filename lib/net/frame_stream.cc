@@ -80,6 +80,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
     PostUnlessClosed([self = Self()] { self->Continue(Stop::kReceiver); });
   }
   void PauseUntil(Instant until) override { paused_until_ = until.nanos(); }
+  void KeepOpenUntil(Instant until) override { open_until_ = std::max(open_until_.load(), until.nanos()); }
   void Close(absl::Status why) override;
   void CloseWhenSent(absl::Status why) override;
   uint64_t unsent_bytes() const override {
@@ -191,6 +192,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::atomic<size_t> frame_bytes_max_;
   std::atomic<uint64_t> bytes_{0};
   std::atomic<int64_t> last_activity_{0};
+  std::atomic<int64_t> open_until_{0};
   std::atomic<int64_t> last_write_{0};
   std::atomic<int64_t> paused_until_{0};  // 0 if there is no pause
 
@@ -599,7 +601,8 @@ bool StreamImpl::HasBudget() {
 
 void StreamImpl::CheckIdle() {
   if (options_.idle_max == absl::InfiniteDuration()) return;
-  const Instant ends = Instant::FromNanos(last_activity_) + options_.idle_max;
+  const Instant ends =
+      std::max(Instant::FromNanos(last_activity_) + options_.idle_max, Instant::FromNanos(open_until_));
   if (MonotonicNow() >= ends) return Finish(absl::DeadlineExceededError("the connection was idle for too long"));
   idle_timer_ = thread_->PostAt(ends, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) static_cast<StreamImpl*>(self.get())->CheckIdle();

@@ -95,6 +95,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Begins no new frame before `until`, a time of MonotonicNow(). A partly received frame is still completed and
   // delivered, because it already holds memory. Any thread may call this method. Resume doesn't end this pause.
   virtual void PauseUntil(Instant until) = 0;
+  // `idle_max` doesn't close the stream before `until`. Any thread may call this method, but only one at a time.
+  virtual void KeepOpenUntil(Instant until) = 0;
   // Closes the stream at once and drops any unsent output. OnClosed receives `why`.
   virtual void Close(absl::Status why) = 0;
   // Closes after all output is written.

@@ -21,7 +21,7 @@ namespace quorate::shares {
 enum class RecordState : int8_t {
   kAvailable = 0,
   kAccepted = 2,
-  kArchived = 4,  // rejected, at its delivery limit, or no record at all
+  kArchived = 4,  // rejected, at its delivery limit, no record at all, or a mix of these and accepted ones
   kAcquired = 1,
   kReserved = 5,  // chosen for a response that hasn't been sent yet
 };

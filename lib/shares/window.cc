@@ -87,8 +87,11 @@ void Window::Merge(int64_t first, int64_t last) {
   for (auto next = std::next(at); next != runs_.end() && next->first <= last + 1; next = std::next(at)) {
     Run& run = at->second;
     const Run& other = next->second;
-    if (run.state == other.state && run.deliveries == other.deliveries && run.holder == other.holder &&
-        run.expiry == other.expiry) {
+    // Nothing depends on how a record has finished. If the runs stayed apart, each write behind a slow record would
+    // repeat all rejects and transaction markers since.
+    const bool is_alike = run.state == other.state || (IsFinished(run.state) && IsFinished(other.state));
+    if (is_alike && run.deliveries == other.deliveries && run.holder == other.holder && run.expiry == other.expiry) {
+      if (run.state != other.state) run.state = kArchived;
       run.last = other.last;
       runs_.erase(next);
     } else {
@@ -137,6 +140,7 @@ void Window::Finish(Run* run, RecordState state) {
 void Window::Return(Run* run, int64_t size) {
   if (run->deliveries >= settings_.delivery_count_limit) {
     tally_.exhausted += static_cast<uint64_t>(size);
+    tally_.exhausted_offsets.push_back({run->last - size + 1, run->last});
     return Finish(run, kArchived);
   }
   *run = {run->last, kAvailable, run->deliveries};

@@ -52,7 +52,12 @@ struct Demand {
   int64_t batch_size = 0;  // a range of acquired records ends with the first batch that makes it this long
 };
 
-// What has happened to records, for the metrics.
+struct OffsetSpan {
+  int64_t first = 0;
+  int64_t last = 0;
+};
+
+// What has happened to records, for the metrics and the log.
 struct Tally {
   uint64_t delivered = 0;
   uint64_t accepted = 0;
@@ -60,6 +65,7 @@ struct Tally {
   uint64_t released = 0;   // by an acknowledgement, or by the end of a session
   uint64_t expired = 0;    // their locks
   uint64_t exhausted = 0;  // archived at the delivery limit
+  std::vector<OffsetSpan> exhausted_offsets = {};
 };
 
 struct Refusal {

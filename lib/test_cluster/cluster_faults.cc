@@ -286,6 +286,7 @@ class ClusterFaults::FaultyExchange final : public kafka::Exchange {
   }
   void Close(absl::string_view why) override { inner_->Close(why); }
   void Mute(absl::Duration time) override { inner_->Mute(time); }
+  void KeepOpen(absl::Duration time) override { inner_->KeepOpen(time); }
   void OnDisconnect(std::function<void()> notify) override { inner_->OnDisconnect(std::move(notify)); }
 
  private:

@@ -5,6 +5,6 @@ quorate_test(broker
           affected_partitions_test.cc replicas_cluster.cc replicas_crash_test.cc replicas_fetch_test.cc partition_test.cc
           replicas_offsets_test.cc replicas_produce_test.cc replicas_threads_test.cc replication_test.cc housekeeping_test.cc
           codecs_test.cc producer_state_test.cc replica_failures_test.cc agreed_deletion_test.cc partition_table_test.cc
-          removed_replicas_test.cc transactions_test.cc aborted_transactions_test.cc
+          removed_replicas_test.cc transactions_test.cc aborted_transactions_test.cc share_locks_test.cc
   DEPENDS quorate::broker quorate::controller quorate::testing)
 quorate_test(broker_in_nodes PROGRAM node SOURCES log_doubts_test.cc)

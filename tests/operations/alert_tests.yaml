@@ -62,6 +62,7 @@ tests:
       - {series: 'quorate_version_level{job="quorate"}', values: 7x400}
       - {series: 'quorate_version_level_max{job="quorate"}', values: 8x400}
       - {series: 'quorate_logins_failed_total{job="quorate"}', values: 0+60x400}
+      - {series: 'quorate_share_records_total{job="quorate",event="exhausted"}', values: 0x395 1x5}
       - {series: 'quorate_group_lag_records{job="quorate"}', values: 20000+10x400}
       - {series: 'quorate_group_partition_lag_records{job="quorate"}', values: 20000x400}
       - {series: 'quorate_disk_free_bytes{job="quorate"}', values: 5000-10x400}
@@ -89,3 +90,4 @@ tests:
           - {labels: '{alertname="QuorateMixedReleases"}', value: 1}
           - {labels: '{alertname="QuorateLevelHeldBack"}', value: 1}
           - {labels: '{alertname="QuorateLoginsFail"}', value: 1}
+          - {labels: '{alertname="QuorateShareRecordsGivenUp"}', value: 1}

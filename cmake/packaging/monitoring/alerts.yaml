@@ -88,6 +88,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} can't report the lag of some groups"
+      - alert: QuorateShareRecordsGivenUp
+        expr: increase(quorate_share_records_total{event="exhausted"}[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A share group has given records up; event=share_records_given_up on {{ $labels.instance }} names them"
       - alert: QuorateSetupNotice
         expr: max by (job, kind) (quorate_health_notices) > 0
         for: 1h

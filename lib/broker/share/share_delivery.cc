@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <iterator>
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "base/retry.h"
+#include "base/utf8.h"
 #include "broker/serve/leader_hints.h"
 
 namespace quorate::broker {
@@ -13,9 +16,11 @@ constexpr int32_t kOpeningEpoch = 0;
 constexpr int32_t kClosingEpoch = -1;
 constexpr int8_t kRecordLimitMode = 1;
 constexpr absl::Duration kShareWaitMax = absl::Minutes(5);
-// A session ends with its connection. This limit is for networks that have none.
+// A session ends with its connection. This limit is for networks that have none, and begins when its locks end.
 constexpr absl::Duration kShareSessionIdleMax = absl::Minutes(10);
 constexpr absl::Duration kShareLoadBackoff = absl::Milliseconds(20);
+constexpr absl::Duration kGivenUpLogInterval = absl::Seconds(10);
+constexpr size_t kGivenUpOffsetsBytesMax = 500;
 constexpr uint64_t kShareSessionBytes = 512;
 constexpr uint64_t kSharePartitionBytes = 1024;
 
@@ -100,7 +105,7 @@ void ShareDelivery::Begin(Call call) {
   if (request->error == wire::kNone) {
     Session& session = *request->session;
     session.connection = request->call.connection;
-    session.last_used = now;
+    Prolong(&session, now);
     for (const RequestPtr& earlier : gathering_) earlier->is_complete |= earlier->session == request->session;
     const bool closes = asked.share_session_epoch == kClosingEpoch;
     request->is_complete = closes || !request->call.fetches;
@@ -174,6 +179,10 @@ void ShareDelivery::UpdatePartitions(Session* session, const wire::ShareFetchReq
   }
 }
 
+void ShareDelivery::Prolong(Session* session, Instant now) const {
+  session->ends_at = std::max(session->ends_at, now + settings_.lock_duration + kShareSessionIdleMax);
+}
+
 void ShareDelivery::CloseSessions(absl::FunctionRef<bool(const Session&)> selects) {
   std::erase_if(sessions_, [&](const auto& entry) {
     Session& session = *entry.second;
@@ -232,7 +241,7 @@ void ShareDelivery::Acknowledge(Request* request) {
 void ShareDelivery::Flush() {
   const Instant now = broker_.clock->Now();
   RefreshMetadata();
-  CloseSessions([&](const Session& session) { return now - session.last_used >= kShareSessionIdleMax; });
+  CloseSessions([&](const Session& session) { return now >= session.ends_at; });
   // A response can cancel reservations, which other requests then gather.
   std::erase_if(storing_, [&](const RequestPtr& request) {
     if (!IsStored(*request) && now < request->deadline) return false;
@@ -248,6 +257,7 @@ void ShareDelivery::Flush() {
   });
   Write(now);
   CountMemory();
+  LogGivenUp(now);
   ArmTimer(now);
   broker_.StopIfBroken("share group");
   if (sessions_.empty() && slots_.empty() && gathering_.empty() && storing_.empty()) on_idle_(this, calls_);
@@ -284,8 +294,7 @@ void ShareDelivery::CheckLeader(const PartitionId& id, Slot* slot) {
     error = wire::kNotLeaderOrFollower;
   }
   if (slot->partition != nullptr && (error != wire::kNone || info->leader_epoch != slot->partition->leader_epoch())) {
-    if (shares::Window* const window = slot->partition->window())
-      CountTally(window->TakeTally(), broker_.metrics.get());
+    if (shares::Window* const window = slot->partition->window()) TakeTally(id, window);
     std::exchange(slot->partition, nullptr)->Fail(error != wire::kNone ? error : wire::kNotLeaderOrFollower);
   }
   if (std::exchange(slot->is_refused, error != wire::kNone) || error != wire::kNone) slot->error = error;
@@ -302,7 +311,7 @@ void ShareDelivery::TendSlots(Instant now) {
     if (window != nullptr) {
       slot.error = wire::kNone;
       window->ExpireLocks(now);
-      CountTally(window->TakeTally(), broker_.metrics.get());
+      TakeTally(at->first, window);
     }
     // Changes that no request waits for are given up if they can't be stored. They can only cause a redelivery.
     const bool is_busy =
@@ -337,7 +346,9 @@ bool ShareDelivery::Gather(const RequestPtr& request, Instant now) {
                                                         image_->FindPartition(id.topic, id.partition)->leader_epoch);
       slot.partition->Configure(settings_);
     }
-    if (slot.partition == nullptr || asked.max_records <= request->records || !slot.partition->CanRead()) continue;
+    // As in Kafka, any positive limit of bytes admits the first batch.
+    const bool has_room = asked.max_bytes > 0 && asked.max_records > request->records;
+    if (slot.partition == nullptr || !has_room || !slot.partition->CanRead()) continue;
     Reserve(request, id, slot.partition);
     return false;
   }
@@ -419,6 +430,7 @@ void ShareDelivery::Respond(Request* request, Instant now) {
       shares::Window* const window = part.reserved->window();
       if (window != nullptr && part.reserved->HasStored(part.reserved_ticket) && !request->session->is_closed) {
         window->Deliver(data.acquired_records, now);
+        Prolong(request->session.get(), now);
       } else {
         if (window != nullptr) window->Cancel(data.acquired_records);
         data.records.clear();
@@ -494,15 +506,47 @@ void ShareDelivery::CountMemory() {
     broker_.coordinator_bytes.fetch_add(bytes - std::exchange(counted_bytes_, bytes), std::memory_order_relaxed);
 }
 
+void ShareDelivery::TakeTally(const PartitionId& id, shares::Window* window) {
+  const shares::Tally tally = window->TakeTally();
+  CountTally(tally, broker_.metrics.get());
+  if (tally.exhausted == 0) return;
+  auto& [records, offsets] = given_up_[id];
+  records += tally.exhausted;
+  for (const auto& [first, last] : tally.exhausted_offsets) {
+    if (offsets.size() >= kGivenUpOffsetsBytesMax) {
+      if (!absl::EndsWith(offsets, "...")) offsets += ",...";
+      return;
+    }
+    absl::StrAppend(&offsets, offsets.empty() ? "" : ",", first);
+    if (last > first) absl::StrAppend(&offsets, "-", last);
+  }
+}
+
+// There is no dead-letter queue, so only these lines lead an operator to the records.
+void ShareDelivery::LogGivenUp(Instant now) {
+  // A group without sessions may be gone before the interval ends.
+  if (given_up_.empty() || (now < log_at_ && !sessions_.empty())) return;
+  log_at_ = now + kGivenUpLogInterval;
+  for (const auto& [id, lost] : std::exchange(given_up_, {})) {
+    const std::optional<TopicInfo> topic = image_->FindTopic(id.topic);
+    if (!topic.has_value()) continue;
+    broker_.log_sink->Write(
+        LogLevel::kWarning, "broker",
+        absl::StrCat("event=share_records_given_up group=", QuotedText(group_), " partition=", topic->name, "-",
+                     id.partition, " records=", lost.records, " offsets=", lost.offsets));
+  }
+}
+
 void ShareDelivery::ArmTimer(Instant now) {
   Instant next = Instant::Infinite();
   const auto wake_at = [&](Instant time) {
     if (time > now) next = std::min(next, time);
   };
   wake_at(write_at_);
+  if (!given_up_.empty()) wake_at(log_at_);
   for (const RequestPtr& request : gathering_) wake_at(request->deadline);
   for (const RequestPtr& request : storing_) wake_at(request->deadline);
-  for (const auto& [key, session] : sessions_) wake_at(session->last_used + kShareSessionIdleMax);
+  for (const auto& [key, session] : sessions_) wake_at(session->ends_at);
   for (const auto& [id, slot] : slots_) {
     wake_at(slot.partition == nullptr ? slot.retry_at : slot.partition->retry_at());
     if (slot.partition != nullptr && slot.partition->window() != nullptr)

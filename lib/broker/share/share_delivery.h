@@ -67,7 +67,7 @@ class ShareDelivery : public std::enable_shared_from_this<ShareDelivery> {
     shares::Holder holder = 0;
     int32_t next_epoch = 1;
     uint64_t connection = 0;
-    Instant last_used;
+    Instant ends_at;                                    // unless it is used again
     std::map<PartitionId, wire::ErrorCode> partitions;  // each with the last error that the client has got
     PartitionId last_served;                            // the next fetch begins after it
     bool is_closed = false;
@@ -78,6 +78,11 @@ class ShareDelivery : public std::enable_shared_from_this<ShareDelivery> {
     bool is_refused = false;                    // the metadata rule it out; otherwise it is tried again at retry_at
     Instant retry_at;
     size_t sessions = 0;
+  };
+  // The records of a partition that have reached the delivery limit, and aren't logged yet.
+  struct GivenUp {
+    uint64_t records = 0;
+    std::string offsets;
   };
   // One partition of a response.
   struct Part {
@@ -109,6 +114,7 @@ class ShareDelivery : public std::enable_shared_from_this<ShareDelivery> {
   // Finds, opens or refuses the request's session.
   wire::ErrorCode Admit(Request* request);
   void UpdatePartitions(Session* session, const wire::ShareFetchRequest& request);
+  void Prolong(Session* session, Instant now) const;
   void CloseSessions(absl::FunctionRef<bool(const Session&)> selects);
   void Acknowledge(Request* request);
   [[nodiscard]] wire::ErrorCode CheckAccess(const Request& request, const PartitionId& id) const;
@@ -127,6 +133,8 @@ class ShareDelivery : public std::enable_shared_from_this<ShareDelivery> {
   void Write(Instant now);
   void OnWritten(const std::vector<std::shared_ptr<SharePartition>>& partitions,
                  const wire::ShareGroupStateResponse& response);
+  void TakeTally(const PartitionId& id, shares::Window* window);
+  void LogGivenUp(Instant now);
   void CountMemory();
   [[nodiscard]] bool HasMemoryFor(uint64_t bytes) const;
   void ArmTimer(Instant now);
@@ -153,6 +161,8 @@ class ShareDelivery : public std::enable_shared_from_this<ShareDelivery> {
   Instant write_at_;  // the end of the backoff
   uint64_t counted_bytes_ = 0;
   bool is_short_of_memory_ = false;
+  std::map<PartitionId, GivenUp> given_up_;
+  Instant log_at_;  // the next lines about given_up_ wait until then
   uint64_t calls_ = 0;
   bool is_stopped_ = false;
   Instant timer_at_ = Instant::Infinite();

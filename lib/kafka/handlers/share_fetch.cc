@@ -19,6 +19,15 @@ void AuthorizeShareSession(Ruling<Request>& r) {
   r.call.context.topic_filter = r.access.FilterFor(kRead);
 }
 
+// A worker may be silent for as long as its locks last, and the end of its connection would release them.
+template <typename Response>
+auto KeepingLocks(Reply<Response> reply) {
+  return [reply = std::move(reply)](Response response) mutable {
+    reply.KeepOpen(absl::Milliseconds(response.acquisition_lock_timeout_ms));
+    std::move(reply)(std::move(response));
+  };
+}
+
 }  // namespace
 
 void ServeShareFetch(const Backend& backend, ApiTable* table) {
@@ -28,13 +37,13 @@ void ServeShareFetch(const Backend& backend, ApiTable* table) {
       {.needs = AuthorizeShareSession, .bounds = {.waits_for_other_clients = true, .limits_own_response = true}},
       [shares](const Call& call, wire::ShareFetchRequest request, Reply<wire::ShareFetchResponse> reply) {
         reply.OnDisconnect(shares->OnDisconnect(call.connection));
-        shares->Fetch(call.context, call.connection, std::move(request), std::move(reply));
+        shares->Fetch(call.context, call.connection, std::move(request), KeepingLocks(std::move(reply)));
       });
   table->Serve<wire::ShareAcknowledgeRequest>(
       {.needs = AuthorizeShareSession},
       [shares](const Call& call, wire::ShareAcknowledgeRequest request, Reply<wire::ShareAcknowledgeResponse> reply) {
         reply.OnDisconnect(shares->OnDisconnect(call.connection));
-        shares->Acknowledge(call.context, call.connection, std::move(request), std::move(reply));
+        shares->Acknowledge(call.context, call.connection, std::move(request), KeepingLocks(std::move(reply)));
       });
   table->Serve<wire::ShareGroupStateRequest>(
       {.needs = OnCluster<kClusterAction>, .pipelined_for_brokers = true},
