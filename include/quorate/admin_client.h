@@ -293,6 +293,12 @@ struct OffsetWithMetadata {
   std::string metadata = {};
 };
 
+// A share group's progress in one partition. All records before `start` are finished.
+struct ShareGroupOffset {
+  PartitionOffset start = {};  // its offset is -1 until the group has begun there
+  int64_t lag = -1;            // the number of unfinished records; -1: unknown
+};
+
 struct GroupListing {
   std::string group = {};
   std::string state = {};          // "Stable"
@@ -584,6 +590,25 @@ class AdminClient {
   // evens out the owners, even if its automatic balance is off. Returns the number of partitions that the call has
   // moved.
   virtual absl::StatusOr<int32_t> RebalanceOwners() { return Unsupported(); }
+
+  // ---- Share groups, from quorate.version 9 and Kafka 4.1 on. ListGroups and DeleteGroups cover them too.
+  virtual absl::StatusOr<std::vector<GroupDescription>> DescribeShareGroups(
+      const std::vector<std::string>& /*groups*/) {
+    return Unsupported();
+  }
+  // By partition.
+  virtual absl::StatusOr<std::vector<ShareGroupOffset>> ListShareGroupOffsets(const std::string& /*group*/) {
+    return Unsupported();
+  }
+  // Sets the start offsets of a group without members, and creates it if needed. All later records are delivered anew.
+  virtual absl::StatusOr<std::vector<PartitionOffset>> AlterShareGroupOffsets(
+      const std::string& /*group*/, const std::vector<PartitionOffset>& /*offsets*/) {
+    return Unsupported();
+  }
+  // Makes a group without members forget a topic.
+  virtual absl::Status DeleteShareGroupOffsets(const std::string& /*group*/, const std::string& /*topic*/) {
+    return Unsupported();
+  }
 
  private:
   // The result of a call that an application's own implementation doesn't override.

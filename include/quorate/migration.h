@@ -12,7 +12,9 @@
 
 #include <cstdint>
 
+#include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "quorate/acl.h"
 #include "quorate/types.h"
 
 namespace quorate {
@@ -21,6 +23,13 @@ namespace quorate {
 // and must exceed all leader epochs of the imported logs. The key isn't stored. It needs quorate.version 7.
 inline constexpr absl::string_view kImportLeaderEpochKey = "quorate.import.leader.epoch";
 inline constexpr int32_t kImportLeaderEpochMax = 1 << 30;
+
+// AlterConfigs stores the id of Kafka's topic under this key, from quorate.version 11 on. An import then refuses the
+// records of another topic of that name, to which the copied offsets don't belong. Descriptions omit the key.
+inline constexpr absl::string_view kImportTopicIdKey = "quorate.import.topic.id";
+
+// Returns the error that CreateAcls would give for this binding, because that request has no dry run.
+absl::Status CheckImportedAcl(const AclBinding& acl);
 
 // An import adds this number to each producer id. A cluster hands out only lower ids.
 inline constexpr int64_t kImportedProducerIdShift = int64_t{1} << 48;

@@ -23,7 +23,7 @@ endif()
 set_property(GLOBAL PROPERTY QUORATE_KAFKA_TOOLS
   kafka-broker-api-versions kafka-cluster kafka-configs kafka-leader-election kafka-log-dirs kafka-metadata-quorum
   kafka-consumer-groups kafka-delete-records kafka-get-offsets kafka-reassign-partitions kafka-server-start kafka-storage kafka-topics
-  kafka-acls kafka-features kafka-transactions ${kafka_client_tools})
+  kafka-acls kafka-features kafka-share-groups kafka-transactions ${kafka_client_tools})
 
 add_library(quorate_cli STATIC
   program.cc
@@ -36,6 +36,7 @@ add_library(quorate_cli STATIC
   common/arguments.cc common/client_properties.cc common/connection.cc common/context.cc common/hidden_topics.cc
   common/output.cc common/partition_selection.cc common/signals.cc common/text_input.cc
   groups/consumer_groups_command.cc groups/groups_text.cc groups/offset_reset.cc
+  migrate/group_copy.cc
   migrate/migrate_command.cc migrate/source_cluster.cc migrate/target_cluster.cc migrate/transfer_commands.cc
   records/delete_records_command.cc records/get_offsets_command.cc
   server/dev_command.cc server/health_command.cc server/server_command.cc server/spdlog_sink.cc

@@ -33,6 +33,7 @@ void AddLogDirsCommand(CLI::App* app, Context* context);             // log_dirs
 void AddGetOffsetsCommand(CLI::App* app, Context* context);          // get_offsets_command.cc
 void AddDeleteRecordsCommand(CLI::App* app, Context* context);       // delete_records_command.cc
 void AddConsumerGroupsCommand(CLI::App* app, Context* context);      // consumer_groups_command.cc
+void AddShareGroupsCommand(CLI::App* app, Context* context);         // consumer_groups_command.cc
 void AddMigrateCommand(CLI::App* app, Context* context);             // migrate_command.cc
 void AddBackupCommand(CLI::App* app, Context* context);              // member_commands.cc
 void AddMemberCommand(CLI::App* app, Context* context);              // member_commands.cc

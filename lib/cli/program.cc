@@ -41,7 +41,7 @@ constexpr MissingOptions kMissingOptions[] = {
 
 constexpr absl::string_view kMissingTools =
     "client-metrics consumer-perf-test delegation-tokens dump-log e2e-latency groups "
-    "metadata-shell producer-perf-test replica-verification share-groups streams-application-reset "
+    "metadata-shell producer-perf-test replica-verification streams-application-reset "
     "streams-groups verifiable-consumer verifiable-producer";
 
 bool Has(absl::string_view words, absl::string_view word) {
@@ -148,6 +148,7 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
   AddConsoleConsumerCommand(&app, context);
 #endif
   AddConsumerGroupsCommand(&app, context);
+  AddShareGroupsCommand(&app, context);
   AddGetOffsetsCommand(&app, context);
   AddDeleteRecordsCommand(&app, context);
   RefuseEmptySelectors(&app);
@@ -205,6 +206,7 @@ constexpr Tool kTools[] = {
     {"kafka-metadata-quorum", "metadata-quorum"},
     {"kafka-reassign-partitions", "reassign-partitions"},
     {"kafka-server-start", "server"},
+    {"kafka-share-groups", "share-groups"},
     {"kafka-storage", "storage"},
     {"kafka-topics", "topics"},
     {"kafka-transactions", "transactions"},

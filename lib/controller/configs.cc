@@ -24,6 +24,7 @@
 #include "config/topic_settings.h"
 #include "controller/bounds.h"
 #include "controller/errors.h"
+#include "controller/imports.h"
 #include "metadata/image_state.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
@@ -147,10 +148,11 @@ absl::Status Apply(const std::vector<Change>& changes, config::Resource kind, Co
   return absl::OkStatus();
 }
 
-absl::Status CheckValues(const ConfigResource& resource, const ConfigMap& values) {
+absl::Status CheckValues(const ConfigResource& resource, ConfigMap values, const MetadataImage& image) {
   if (absl::Status bad = CheckLengths(values); !bad.ok()) return bad;
-  return resource.type == ConfigResourceType::kTopic ? config::CheckTopicConfigs(values)
-                                                     : config::CheckBrokerConfigs(values, resource.name.empty());
+  if (resource.type != ConfigResourceType::kTopic) return config::CheckBrokerConfigs(values, resource.name.empty());
+  if (absl::Status bad = TakeImportTopicId(values, image); !bad.ok()) return bad;
+  return config::CheckTopicConfigs(values);
 }
 
 // Refuses the throttle keys and cordoned.log.dirs while quorate.version is too low, because the cluster may
@@ -272,7 +274,7 @@ absl::Status AlterOne(const AlterConfigsRequest::Resource& requested, bool repla
   if (!present.ok()) return present.status();
   ConfigMap values = replace ? ConfigMap() : *present;
   if (absl::Status bad = Apply(requested.changes, kind, values); !bad.ok()) return bad;
-  if (absl::Status bad = CheckValues(requested.resource, values); !bad.ok()) return bad;
+  if (absl::Status bad = CheckValues(requested.resource, values, image); !bad.ok()) return bad;
   if (absl::Status bad = CheckReassignmentKeys(values, image); !bad.ok()) return bad;
   if (absl::Status bad = CheckStoreLocations(values, image); !bad.ok()) return bad;
   if (absl::Status bad = CheckLimitKeys(requested.resource, values, image); !bad.ok()) return bad;
@@ -299,7 +301,7 @@ absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& to
     return InvalidConfig(
         absl::StrCat("Null value not supported for topic configs: ", absl::StrJoin(without_value, ",")));
   }
-  if (absl::Status bad = CheckValues({ConfigResourceType::kTopic, topic.name}, values); !bad.ok()) return bad;
+  if (absl::Status bad = CheckValues({ConfigResourceType::kTopic, topic.name}, values, image); !bad.ok()) return bad;
   if (absl::Status bad = CheckDataPlane(nullptr, values, image); !bad.ok()) return bad;
   return values;
 }

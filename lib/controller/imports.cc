@@ -14,6 +14,8 @@ namespace {
 
 // A broker of an earlier release would report its empty replica, and can't read an import that has leader epochs.
 constexpr int16_t kQuorateVersionImports = 7;
+// An earlier controller would refuse every further change of the topic's settings.
+constexpr int16_t kQuorateVersionImportTopicIds = 11;
 
 }  // namespace
 
@@ -28,6 +30,15 @@ absl::StatusOr<std::optional<int32_t>> ImportEpochOf(const CreateTopicsRequest::
   if (absl::SimpleAtoi(given->value.value_or(""), &epoch) && epoch > 0 && epoch <= kImportLeaderEpochMax) return epoch;
   return MakeKafkaError(wire::kInvalidConfig, absl::StrCat(kImportLeaderEpochKey, " must be a whole number from 1 to ",
                                                            kImportLeaderEpochMax, "."));
+}
+
+absl::Status TakeImportTopicId(ConfigMap& values, const MetadataImage& image) {
+  const auto given = values.find(kImportTopicIdKey);
+  if (given == values.end()) return absl::OkStatus();
+  if (Uuid::Parse(given->second).value_or(Uuid()) == Uuid())
+    return MakeKafkaError(wire::kInvalidConfig, absl::StrCat(kImportTopicIdKey, " must be a topic id."));
+  values.erase(given);
+  return metadata::RequireQuorateVersion(image, kQuorateVersionImportTopicIds, kImportTopicIdKey);
 }
 
 void AwaitImport(int32_t leader_epoch, PartitionInfo& partition) {

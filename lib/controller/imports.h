@@ -22,6 +22,9 @@ namespace quorate::controller {
 absl::StatusOr<std::optional<int32_t>> ImportEpochOf(const CreateTopicsRequest::Topic& topic,
                                                      const MetadataImage& image);
 
+// Checks kImportTopicIdKey among a topic's `values`, and removes it, because it is no setting.
+absl::Status TakeImportTopicId(ConfigMap& values, const MetadataImage& image);
+
 // Makes a new partition wait for its import.
 void AwaitImport(int32_t leader_epoch, PartitionInfo& partition);
 

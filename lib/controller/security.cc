@@ -20,6 +20,7 @@
 #include "metadata/image_state.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
+#include "quorate/migration.h"
 #include "quorate/status.h"
 
 namespace quorate::controller {
@@ -305,3 +306,9 @@ absl::StatusOr<AlterClientQuotasResponse> AlterClientQuotas(const AlterClientQuo
 }
 
 }  // namespace quorate::controller
+
+namespace quorate {
+
+absl::Status CheckImportedAcl(const AclBinding& acl) { return controller::CheckNewAcl(acl); }
+
+}  // namespace quorate

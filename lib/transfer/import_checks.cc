@@ -11,6 +11,7 @@
 #include "journal/errors.h"
 #include "journal/file_names.h"
 #include "journal/import/kafka_files.h"
+#include "journal/segments/partition_directories.h"
 #include "quorate/migration.h"
 #include "quorate/system.h"
 
@@ -26,6 +27,17 @@ bool HasKafkasTransactions(const MetadataImage& image) {
 }
 
 }  // namespace
+
+std::string HarmOfOtherTopic(const StoppedNode& node, const LocalReplica& replica, const std::string& directory) {
+  const ConfigMap& configs = node.image().TopicConfigs(TopicId(replica.key.topic));
+  const auto expected = configs.find(kImportTopicIdKey);
+  if (expected == configs.end() || !AwaitsImport(replica.info)) return "";
+  const Uuid found = journal::PartitionDirectories(node.files(), "").TopicOf(directory).value_or(Uuid());
+  // A copy of another replica in this cluster has this cluster's id.
+  if (found == Uuid() || found == replica.key.topic || found.ToString() == expected->second) return "";
+  return absl::StrCat(directory, " has the topic id ", found.ToString(), ", but quorate migrate saw ", expected->second,
+                      ". If the topic was created again, the copied offsets would make its groups skip records");
+}
 
 ImportChecks::ImportChecks(const StoppedNode& node, const LocalReplica& replica, const PartitionImport& job)
     : node_(node), replica_(replica), job_(job) {
@@ -46,6 +58,8 @@ absl::Status ImportChecks::CheckTarget() {
     warnings_.push_back(absl::StrCat("a Kafka broker is running on ", job_.directory,
                                      ", so the import may lack its latest records and deletions"));
   }
+  if (const std::string harm = HarmOfOtherTopic(node_, replica_, job_.directory); !harm.empty())
+    return RefuseUnlessForced(harm);
   if (replica_.topic == broker::kGroupsTopic) {
     return RefuseUnlessForced(
         "an imported __consumer_offsets loses groups and their offsets, because its records depend on the source's "

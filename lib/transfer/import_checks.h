@@ -18,6 +18,9 @@
 
 namespace quorate::node {
 
+// Returns the harm if `directory` belongs to another topic than the one that `quorate migrate` saw, or else "".
+std::string HarmOfOtherTopic(const StoppedNode& node, const LocalReplica& replica, const std::string& directory);
+
 class ImportChecks {
  public:
   // The arguments must outlive this object.

@@ -13,6 +13,7 @@
 #include "journal/import/log_copy.h"
 #include "quorate/migration.h"
 #include "quorate/status.h"
+#include "transfer/import_checks.h"
 #include "transfer/replica_importer.h"
 #include "transfer/stopped_node.h"
 
@@ -107,6 +108,14 @@ absl::Status LogDirsImporter::CheckSources(const node::ReplicaImporter& importer
         absl::StrCat("these directories seem to be another broker's: this node has no replica for ", misplaced_,
                      ", and waits for ", result_.missing.front(), ". Name all log.dirs of the Kafka broker that node ",
                      node_.options().id.value(), " replaces"));
+  }
+  // Nothing is imported in that case, because quorate migrate can't be repeated once a topic is in service.
+  for (const auto& [key, source] : sources_) {
+    const std::string harm = node::HarmOfOtherTopic(node_, source.replica, source.path);
+    if (harm.empty() || importer.EndOf(source.replica).has_value()) continue;
+    return journal::InvalidError(absl::StrCat(harm,
+                                              ". Start this node and Kafka, and repeat quorate migrate. Or use "
+                                              "import-partition --force, and reset the groups' offsets"));
   }
   if (sources_.empty() && result_.missing.empty() && !result_.skipped.empty()) {
     return journal::InvalidError(

@@ -1,6 +1,6 @@
 // File: cli/groups/consumer_groups.h
 //
-// Declares the parsed flags of `quorate consumer-groups`, and the functions that the command's source files share.
+// Declares the parsed flags of `quorate consumer-groups` and `share-groups`, and the functions that their files share.
 #ifndef QUORATE_CLI_GROUPS_CONSUMER_GROUPS_H_
 #define QUORATE_CLI_GROUPS_CONSUMER_GROUPS_H_
 
@@ -22,6 +22,7 @@
 namespace quorate::cli {
 
 struct GroupsArgs {
+  bool shares = false;  // the command is share-groups
   ConnectionArgs connection;
   OutputFormat format = OutputFormat::kHuman;
   bool list = false, describe = false, remove = false, delete_offsets = false, reset_offsets = false;
@@ -49,17 +50,23 @@ struct GroupSelection {
   int exit_code = kExitOk;  // kExitFailure if the list for --all-groups may be incomplete
 };
 
-// Returns the groups named by --group, or all consumer groups for --all-groups.
+// Returns the groups named by --group, or all groups of the command's type for --all-groups.
 absl::StatusOr<GroupSelection> SelectGroups(const GroupsArgs& args, const Context& context, AdminClient& admin);
+
+inline absl::StatusOr<std::vector<GroupDescription>> DescribeSelected(const GroupsArgs& args, AdminClient& admin,
+                                                                      const GroupSelection& groups) {
+  return args.shares ? admin.DescribeShareGroups(groups.names) : admin.DescribeGroups(groups.names);
+}
 
 // Resolves "mail" to all its partitions, and "mail:0,2" to partitions 0 and 2. If a topic or partition doesn't exist,
 // returns an error that names it.
 absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<std::string>& topics,
                                                              AdminClient& admin);
 
-// ResetOffsets and DeleteOffsets return the exit code.
-int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);   // offset_reset.cc
-int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);  // offset_reset.cc
+// These functions return the exit code.
+int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);        // offset_reset.cc
+int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);       // offset_reset.cc
+int DeleteShareOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);  // offset_reset.cc
 
 // ---- Groups text ----------------------------------------------------------------------------------------------------
 //
@@ -92,6 +99,13 @@ void PrintPositions(std::ostream& out, const std::string& group, const std::vect
                     bool verbose, Bars bars);
 void PrintMembers(std::ostream& out, const GroupDescription& group, bool verbose);
 void PrintState(std::ostream& out, const GroupDescription& group, bool verbose);
+
+// The tables of kafka-share-groups.sh.
+void PrintShareOffsets(std::ostream& out, const std::string& group, const std::vector<ShareGroupOffset>& offsets,
+                       bool verbose);
+void PrintShareMembers(std::ostream& out, const GroupDescription& group, bool verbose);
+void PrintShareState(std::ostream& out, const GroupDescription& group, bool verbose);
+std::string ShareOffsetsAsJson(const std::vector<ShareGroupOffset>& offsets);
 
 // A group's whole description as JSON; `positions` is null if the offsets weren't requested.
 std::string GroupAsJson(const GroupDescription& group, const std::vector<GroupPosition>* positions);

@@ -1,5 +1,5 @@
 // `quorate consumer-groups` is the counterpart of kafka-consumer-groups.sh. It shows groups and their lag, deletes
-// groups, and resets their offsets.
+// groups, and resets their offsets. `quorate share-groups` does the same for share groups, with the same flags.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <map>
@@ -34,6 +34,8 @@ using Json = nlohmann::ordered_json;
 constexpr absl::string_view kStates[] = {"PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty",
                                          "Assigning",          "Reconciling"};
 
+std::string TypeOfGroups(const GroupsArgs& args) { return args.shares ? "share" : "consumer"; }
+
 int Count(std::initializer_list<bool> flags) { return static_cast<int>(std::count(flags.begin(), flags.end(), true)); }
 
 absl::StatusOr<std::set<std::string>> ParseStates(const std::string& text) {
@@ -53,11 +55,12 @@ absl::StatusOr<std::set<std::string>> ParseStates(const std::string& text) {
   return states;
 }
 
-// Lists the consumer groups. Groups of other protocol types, such as Kafka Connect's, are left out.
-absl::StatusOr<std::vector<GroupListing>> ListConsumerGroups(AdminClient& admin) {
+// Lists the command's groups. Groups of other protocol types, such as Kafka Connect's, are left out.
+absl::StatusOr<std::vector<GroupListing>> ListGroupsOfType(const GroupsArgs& args, AdminClient& admin) {
   absl::StatusOr<std::vector<GroupListing>> groups = admin.ListGroups();
   if (!groups.ok()) return OfRead(groups.status());
-  std::erase_if(*groups, [](const GroupListing& group) {
+  std::erase_if(*groups, [&](const GroupListing& group) {
+    if (args.shares) return group.protocol_type != "share";
     return !group.protocol_type.empty() && group.protocol_type != "consumer";
   });
   return groups;
@@ -82,7 +85,7 @@ int CheckListingIsComplete(const Context& context, AdminClient& admin) {
 int List(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   const absl::StatusOr<std::set<std::string>> states = ParseStates(args.states);
   if (!states.ok()) return Fail(context, states.status());
-  absl::StatusOr<std::vector<GroupListing>> groups = ListConsumerGroups(admin);
+  absl::StatusOr<std::vector<GroupListing>> groups = ListGroupsOfType(args, admin);
   if (!groups.ok()) return Fail(context, groups.status());
   Json list = Json::array();
   std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE"}};
@@ -181,31 +184,71 @@ int DescribeOne(const GroupsArgs& args, const Context& context, const GroupDescr
   return kExitOk;
 }
 
+int DescribeShareGroup(const GroupsArgs& args, const Context& context, AdminClient& admin,
+                       const GroupDescription& group, Json* list) {
+  if (!group.status.ok()) return Fail(context, absl::StrCat("group '", group.group, "': ", group.status.message()));
+  const auto offsets = ShowsOffsets(args) ? admin.ListShareGroupOffsets(group.group) : std::vector<ShareGroupOffset>();
+  if (!offsets.ok()) return Fail(context, OfRead(offsets.status()));
+  for (const auto& [start, lag] : *offsets) {
+    if (!start.status.ok()) Warn(context, absl::StrCat(ToText(start.partition), ": ", start.status.message()));
+  }
+  if (args.format == OutputFormat::kJson) {
+    list->push_back(Json::parse(GroupAsJson(group, nullptr)));
+    if (ShowsOffsets(args)) list->back()["offsets"] = Json::parse(ShareOffsetsAsJson(*offsets));
+  } else if (args.members) {
+    PrintShareMembers(*context.out, group, args.verbose);
+  } else if (args.state) {
+    PrintShareState(*context.out, group, args.verbose);
+  } else {
+    PrintShareOffsets(*context.out, group.group, *offsets, args.verbose);
+  }
+  return kExitOk;
+}
+
 int Describe(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   const absl::StatusOr<GroupSelection> groups = SelectGroups(args, context, admin);
   if (!groups.ok()) return Fail(context, groups.status());
-  absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(groups->names);
+  absl::StatusOr<std::vector<GroupDescription>> descriptions = DescribeSelected(args, admin, *groups);
   if (!descriptions.ok()) return Fail(context, OfRead(descriptions.status()));
   std::vector<Positions> positions;
   for (const GroupDescription& group : *descriptions) {
-    positions.push_back(ShowsOffsets(args) && group.status.ok() ? PositionsOf(group, admin)
-                                                                : std::vector<GroupPosition>());
+    const bool has_positions = !args.shares && ShowsOffsets(args) && group.status.ok();
+    positions.push_back(has_positions ? PositionsOf(group, admin) : std::vector<GroupPosition>());
   }
   if (absl::Status failed = AddLogEnds(context, admin, &positions); !failed.ok()) return Fail(context, failed);
   Json list = Json::array();
   int exit_code = groups->exit_code;
   for (size_t i = 0; i < positions.size(); ++i) {
-    if (DescribeOne(args, context, (*descriptions)[i], positions[i], &list) != kExitOk) exit_code = kExitFailure;
+    const GroupDescription& group = (*descriptions)[i];
+    const int code = args.shares ? DescribeShareGroup(args, context, admin, group, &list)
+                                 : DescribeOne(args, context, group, positions[i], &list);
+    if (code != kExitOk) exit_code = kExitFailure;
   }
   if (args.format == OutputFormat::kJson) WriteJson(*context.out, Json{{"groups", std::move(list)}});
   return exit_code;
 }
 
+// DeleteGroups takes groups of any type, so a mistaken name would cost a consumer group its offsets.
+absl::StatusOr<std::vector<GroupResult>> DeleteShareGroups(AdminClient& admin, const std::vector<std::string>& names) {
+  const absl::StatusOr<std::vector<GroupDescription>> described = admin.DescribeShareGroups(names);
+  if (!described.ok()) return OfRead(described.status());
+  std::vector<std::string> found;
+  for (const GroupDescription& group : *described) {
+    if (group.status.ok()) found.push_back(group.group);
+  }
+  absl::StatusOr<std::vector<GroupResult>> results = admin.DeleteGroups(found);
+  for (const GroupDescription& group : *described) {
+    if (results.ok() && !group.status.ok()) results->push_back({group.group, group.status});
+  }
+  return results;
+}
+
 int Delete(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   const absl::StatusOr<GroupSelection> groups = SelectGroups(args, context, admin);
   if (!groups.ok()) return Fail(context, groups.status());
-  const absl::StatusOr<std::vector<GroupResult>> results =
-      groups->names.empty() ? std::vector<GroupResult>() : admin.DeleteGroups(groups->names);
+  absl::StatusOr<std::vector<GroupResult>> results = std::vector<GroupResult>();
+  if (!groups->names.empty())
+    results = args.shares ? DeleteShareGroups(admin, groups->names) : admin.DeleteGroups(groups->names);
   if (!results.ok()) return Fail(context, results.status());
   std::vector<std::string> deleted, failed;
   for (const auto& [group, status] : *results) {
@@ -218,13 +261,14 @@ int Delete(const GroupsArgs& args, const Context& context, AdminClient& admin) {
     }
   }
   if (!failed.empty()) {
-    *context.err << "\nError: Deletion of some consumer groups failed:\n" << absl::StrJoin(failed, "\n") << '\n';
+    *context.err << "\nError: Deletion of some " << TypeOfGroups(args) << " groups failed:\n"
+                 << absl::StrJoin(failed, "\n") << '\n';
   }
   if (args.format == OutputFormat::kJson) {
     WriteJson(*context.out, Json{{"deleted", deleted}});
   } else if (!deleted.empty()) {
-    *context.out << (failed.empty() ? "Deletion of requested consumer groups ("
-                                    : "\nThese consumer groups were deleted successfully: ")
+    *context.out << (failed.empty() ? "Deletion of requested " : "\nThese ") << TypeOfGroups(args)
+                 << (failed.empty() ? " groups (" : " groups were deleted successfully: ")
                  << absl::StrJoin(deleted, ", ",
                                   [](std::string* out, const std::string& name) {
                                     absl::StrAppend(out, "'", ShownText(name), "'");
@@ -236,7 +280,7 @@ int Delete(const GroupsArgs& args, const Context& context, AdminClient& admin) {
 
 int RunGroups(const GroupsArgs& args, const Context& context) {
   if (std::string misuse = GroupsMisuse(args); !misuse.empty()) {
-    return Fail(context, misuse, "See quorate consumer-groups --help");
+    return Fail(context, misuse, absl::StrCat("See quorate ", TypeOfGroups(args), "-groups --help"));
   }
   const auto client = Connect(context, args.connection);
   if (!client.ok()) return Fail(context, client.status());
@@ -244,6 +288,7 @@ int RunGroups(const GroupsArgs& args, const Context& context) {
   if (args.list) return List(args, context, admin);
   if (args.describe) return Describe(args, context, admin);
   if (args.remove) return Delete(args, context, admin);
+  if (args.delete_offsets && args.shares) return DeleteShareOffsets(args, context, admin);
   if (args.delete_offsets) return DeleteOffsets(args, context, admin);
   return ResetOffsets(args, context, admin);
 }
@@ -270,6 +315,10 @@ std::string GroupsMisuse(const GroupsArgs& args) {
   }
   if (args.delete_offsets && (args.groups.size() != 1 || args.topics.empty())) {
     return "Option [delete-offsets] takes the following options: [topic], [group], one group at a time";
+  }
+  const auto names_partitions = [](const std::string& topic) { return absl::StrContains(topic, ':'); };
+  if (args.delete_offsets && args.shares && std::ranges::any_of(args.topics, names_partitions)) {
+    return "A share group's offsets can only be deleted for whole topics";
   }
   const int ways =
       Count({args.to_earliest, args.to_latest, args.to_current, args.to_offset.has_value(), args.shift_by.has_value(),
@@ -298,7 +347,7 @@ absl::StatusOr<GroupSelection> SelectGroups(const GroupsArgs& args, const Contex
     const std::set<std::string> once(args.groups.begin(), args.groups.end());
     return GroupSelection{.names = std::vector<std::string>(once.begin(), once.end())};
   }
-  absl::StatusOr<std::vector<GroupListing>> listed = ListConsumerGroups(admin);
+  absl::StatusOr<std::vector<GroupListing>> listed = ListGroupsOfType(args, admin);
   if (!listed.ok()) return listed.status();
   GroupSelection groups{.exit_code = CheckListingIsComplete(context, admin)};
   for (GroupListing& group : *listed) groups.names.push_back(std::move(group.group));
@@ -365,12 +414,9 @@ void AddResetFlags(CLI::App* command, GroupsArgs* args) {
   command->add_flag("--export", args->export_csv, "Print the offsets as lines for --from-file");
 }
 
-}  // namespace
-
-void AddConsumerGroupsCommand(CLI::App* app, Context* context) {
-  CLI::App* command = app->add_subcommand(
-      "consumer-groups", "Show consumer groups and their lag, delete them, reset offsets (kafka-consumer-groups.sh)");
+void AddGroupsFlags(CLI::App* command, bool shares, Context* context) {
   auto args = std::make_shared<GroupsArgs>();
+  args->shares = shares;
   args->connection.timeout_ms = 30'000;
   AddBrokerOptions(command, &args->connection);
   command->get_option("--timeout-ms")->description("The same as --timeout");
@@ -399,6 +445,20 @@ void AddConsumerGroupsCommand(CLI::App* app, Context* context) {
   AddKafkaTimeoutOption(command, &args->connection, "How long to try [30000]");
   AddResetFlags(command, args.get());
   command->callback([args, context] { context->exit_code = RunGroups(*args, *context); });
+}
+
+}  // namespace
+
+void AddConsumerGroupsCommand(CLI::App* app, Context* context) {
+  CLI::App* command = app->add_subcommand(
+      "consumer-groups", "Show consumer groups and their lag, delete them, reset offsets (kafka-consumer-groups.sh)");
+  AddGroupsFlags(command, /*shares=*/false, context);
+}
+
+void AddShareGroupsCommand(CLI::App* app, Context* context) {
+  CLI::App* command = app->add_subcommand(
+      "share-groups", "Show share groups and their lag, delete them, reset offsets (kafka-share-groups.sh)");
+  AddGroupsFlags(command, /*shares=*/true, context);
 }
 
 }  // namespace quorate::cli

@@ -44,6 +44,18 @@ std::string CoordinatorText(const GroupDescription& group) {
 
 Json OrNull(const std::optional<int64_t>& number) { return number ? Json(*number) : Json(nullptr); }
 
+std::optional<int64_t> UnlessNegative(int64_t number) { return number < 0 ? std::nullopt : std::optional(number); }
+
+// Prints the table, but its `count` columns from `first` on only if `verbose`.
+void PrintWithDetails(std::ostream& out, std::vector<std::vector<std::string>> rows, bool verbose, int first,
+                      int count) {
+  for (std::vector<std::string>& row : rows) {
+    if (!verbose) row.erase(row.begin() + first, row.begin() + first + count);
+  }
+  out << '\n';
+  PrintColumns(out, std::move(rows));
+}
+
 }  // namespace
 
 void PrintColumns(std::ostream& out, std::vector<std::vector<std::string>> rows) {
@@ -156,6 +168,54 @@ void PrintState(std::ostream& out, const GroupDescription& group, bool verbose) 
   rows[1].push_back(absl::StrCat(group.members.size()));
   out << '\n';
   PrintColumns(out, rows);
+}
+
+void PrintShareOffsets(std::ostream& out, const std::string& group, const std::vector<ShareGroupOffset>& offsets,
+                       bool verbose) {
+  if (offsets.empty()) {
+    out << "\nShare group '" << ShownText(group) << "' has no offset information.\n";
+    return;
+  }
+  std::vector<std::vector<std::string>> rows = {{"GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "START-OFFSET", "LAG"}};
+  for (const auto& [start, lag] : offsets) {
+    rows.push_back({group, start.partition.topic, absl::StrCat(start.partition.partition),
+                    OrDash(UnlessNegative(start.leader_epoch)), OrDash(UnlessNegative(start.offset)),
+                    OrDash(UnlessNegative(lag))});
+  }
+  PrintWithDetails(out, std::move(rows), verbose, /*first=*/3, /*count=*/1);
+}
+
+void PrintShareMembers(std::ostream& out, const GroupDescription& group, bool verbose) {
+  if (group.members.empty()) {
+    out << "\nShare group '" << ShownText(group.group) << "' has no members.\n";
+    return;
+  }
+  std::vector<std::vector<std::string>> rows = {
+      {"GROUP", "CONSUMER-ID", "HOST", "CLIENT-ID", "#PARTITIONS", "MEMBER-EPOCH", "ASSIGNMENT"}};
+  for (const GroupMemberDescription& member : group.members) {
+    rows.push_back({group.group, member.member_id, OrDash(member.host), OrDash(member.client_id),
+                    absl::StrCat(member.assignment.size()), OrDash(member.epoch), AssignmentText(member.assignment)});
+  }
+  PrintWithDetails(out, std::move(rows), verbose, /*first=*/5, /*count=*/1);
+}
+
+void PrintShareState(std::ostream& out, const GroupDescription& group, bool verbose) {
+  std::vector<std::vector<std::string>> rows = {
+      {"GROUP", "COORDINATOR (ID)", "STATE", "GROUP-EPOCH", "ASSIGNMENT-EPOCH", "#MEMBERS"},
+      {group.group, CoordinatorText(group), group.state, OrDash(group.epoch), OrDash(group.assignment_epoch),
+       absl::StrCat(group.members.size())}};
+  PrintWithDetails(out, std::move(rows), verbose, /*first=*/3, /*count=*/2);
+}
+
+std::string ShareOffsetsAsJson(const std::vector<ShareGroupOffset>& offsets) {
+  Json list = Json::array();
+  for (const auto& [start, lag] : offsets) {
+    list.push_back(Json{{"topic", start.partition.topic},
+                        {"partition", start.partition.partition},
+                        {"startOffset", OrNull(UnlessNegative(start.offset))},
+                        {"lag", OrNull(UnlessNegative(lag))}});
+  }
+  return list.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 std::string GroupAsJson(const GroupDescription& group, const std::vector<GroupPosition>* positions) {

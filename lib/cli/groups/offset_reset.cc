@@ -191,11 +191,20 @@ struct LogOffsets {
 };
 using LogOffsetsByPartition = std::map<TopicPartition, LogOffsets>;
 
+absl::StatusOr<std::vector<PartitionOffset>> ListStartOffsets(AdminClient& admin, const std::string& share_group) {
+  const absl::StatusOr<std::vector<ShareGroupOffset>> offsets = admin.ListShareGroupOffsets(share_group);
+  if (!offsets.ok()) return offsets.status();
+  std::vector<PartitionOffset> starts;
+  for (const ShareGroupOffset& offset : *offsets) starts.push_back(offset.start);
+  return starts;
+}
+
 // Returns the partitions to reset for `group`, together with the group's committed offsets. `file` has the offsets from
 // --from-file, and `named` has the partitions that --topic selects.
 absl::StatusOr<ResetScope> ScopeOf(const GroupsArgs& args, AdminClient& admin, const std::string& group,
                                    const GroupOffsets& file, const std::vector<TopicPartition>& named) {
-  const absl::StatusOr<std::vector<PartitionOffset>> committed = admin.ListGroupOffsets(group);
+  const absl::StatusOr<std::vector<PartitionOffset>> committed =
+      args.shares ? ListStartOffsets(admin, group) : admin.ListGroupOffsets(group);
   if (!committed.ok()) return OfRead(committed.status());
   ResetScope scope;
   for (const auto& [partition, offset, epoch, status] : *committed) {
@@ -262,7 +271,7 @@ absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const ResetScope& scope, 
   for (const TopicPartition& partition : scope.partitions) {
     const LogOffsets& log = logs.at(partition);
     const auto current = scope.committed.find(partition);
-    const bool has_current = current != scope.committed.end();
+    const bool has_current = current != scope.committed.end() && current->second >= 0;
     if (args.shift_by && !has_current) {
       return Bad(absl::StrCat("Cannot shift offset for partition ", ToText(partition),
                               " since there is no current committed offset"));
@@ -380,7 +389,7 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
     }
     std::erase_if(groups->names, [&](const std::string& group) { return !file.contains(group); });
   }
-  const absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(groups->names);
+  const absl::StatusOr<std::vector<GroupDescription>> descriptions = DescribeSelected(args, admin, *groups);
   if (!descriptions.ok()) return Fail(context, OfRead(descriptions.status()));
   const bool uses_topics = args.from_file.empty() && !args.all_topics;
   const auto named = uses_topics ? SelectPartitions(args.topics, admin) : std::vector<TopicPartition>();
@@ -419,7 +428,8 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
     if (args.execute && !plan->empty()) {
       std::vector<PartitionOffset> offsets;
       for (const auto& [partition, offset] : *plan) offsets.push_back({partition, offset});
-      const absl::StatusOr<std::vector<PartitionOffset>> results = CommitOffsets(admin, group, offsets);
+      const absl::StatusOr<std::vector<PartitionOffset>> results =
+          args.shares ? admin.AlterShareGroupOffsets(group, offsets) : CommitOffsets(admin, group, offsets);
       if (!results.ok()) {
         exit_code = Fail(context, results.status());
         continue;
@@ -481,6 +491,26 @@ int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& a
     PrintColumns(*context.out, rows);
   }
   return good ? kExitOk : kExitFailure;
+}
+
+int DeleteShareOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin) {
+  Json list = Json::array();
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "STATUS"}};
+  int exit_code = kExitOk;
+  for (const std::string& topic : std::set<std::string>(args.topics.begin(), args.topics.end())) {
+    const absl::Status status = admin.DeleteShareGroupOffsets(args.groups.front(), topic);
+    rows.push_back({topic, status.ok() ? "Successful" : absl::StrCat("Error: ", status.message())});
+    list.push_back(Json{{"topic", topic}, {"deleted", status.ok()}});
+    if (status.ok()) continue;
+    list.back()["error"] = std::string(status.message());
+    exit_code = kExitFailure;
+  }
+  if (args.format == OutputFormat::kJson) {
+    WriteJson(*context.out, Json{{"topics", std::move(list)}});
+  } else {
+    PrintColumns(*context.out, std::move(rows));
+  }
+  return exit_code;
 }
 
 }  // namespace quorate::cli

@@ -86,9 +86,11 @@ void PrintMigration(const SourceCluster& source, bool dry_run, const Context& co
     for (const auto& [mechanism, iterations] : user.iterations) out << ' ' << ScramMechanismName(mechanism);
     out << '\n';
   }
-  if (!source.groups.share_groups.empty())
-    Warn(context, absl::StrCat("the progress of these share groups stays behind; reset their offsets: ",
-                               SomeNames(source.groups.share_groups)));
+  for (const auto& [group, unstarted] : source.groups.without_start) {
+    Warn(context, absl::StrCat("Kafka has no start offset of share group ", group, " for ", SomeNames(unstarted),
+                               ". There it begins at share.auto.offset.reset, by default the log's end. If jobs wait, "
+                               "reset its offsets with quorate share-groups before its workers start"));
+  }
   if (!dry_run)
     out << "The topics wait for their records. Stop Kafka, and run quorate storage import-log-dirs on each stopped "
            "broker.\n";
@@ -127,7 +129,9 @@ int RunMigrate(const MigrateArgs& args, const Context& context) {
   TargetCluster target(context, args.connection, **admin, *source);
   if (absl::Status status = target.Check(); !status.ok()) return Fail(context, status);
   if (absl::Status status = CheckClustersDiffer(**kafka, **admin); !status.ok()) return Fail(context, status);
-  if (!args.dry_run) {
+  if (args.dry_run) {
+    if (absl::Status status = target.WarnOfLostSettings(); !status.ok()) return Fail(context, OfRead(status));
+  } else {
     if (absl::Status status = target.Fill(); !status.ok())
       return Fail(context, status, "The copy is incomplete: keep Kafka running, and repeat the command");
     const auto moving = FindMovingGroups(**kafka, *source);

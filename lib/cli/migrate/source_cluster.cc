@@ -8,6 +8,7 @@
 #include "cli/common/batches.h"
 #include "cli/common/context.h"
 #include "cli/common/hidden_topics.h"
+#include "cli/common/output.h"
 #include "cli/migrate/names.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/migration.h"
@@ -36,6 +37,7 @@ absl::Status ReadSourceTopics(AdminClient& kafka, const std::vector<std::string>
     if (StaysInKafka(described.name) || std::ranges::count(excluded, described.name) > 0) continue;
     if (!described.status.ok()) return ErrorAbout(absl::StrCat("topic ", described.name), described.status);
     SourceTopic& topic = source->topics[described.name];
+    topic.id = described.topic_id;
     for (const PartitionDescription& partition : described.partitions) {
       topic.replicas.push_back(partition.replicas);
       topic.leader_epoch = std::max(topic.leader_epoch, partition.leader_epoch);
@@ -73,22 +75,49 @@ absl::StatusOr<SourceGroups> ReadSourceGroups(AdminClient& kafka, const std::map
   if (!listed.ok()) return listed.status();
   SourceGroups groups;
   for (const GroupListing& group : *listed) {
-    if (absl::EqualsIgnoreCase(group.type, "share")) {
-      groups.share_groups.push_back(group.group);
-      continue;
-    }
-    if (group.state != "Empty" && group.state != "Dead") groups.active.push_back(group.group);
-    const auto offsets = kafka.ListGroupOffsetsWithMetadata(group.group);
+    if (IsShareGroup(group)) groups.share_groups.insert(group.group);
+    if (HasMembers(group)) groups.active.push_back(group.group);
+    const auto offsets = ReadOffsetsOf(kafka, group);
     if (!offsets.ok()) return ErrorAbout(absl::StrCat("group ", group.group), offsets.status());
     for (const auto& [offset, text] : *offsets) {
       const auto topic = topics.find(offset.partition.topic);
       if (topic == topics.end() || std::cmp_greater_equal(offset.partition.partition, topic->second.replicas.size()))
         continue;
       if (!offset.status.ok()) return ErrorAbout(absl::StrCat("group ", group.group), offset.status);
-      groups.offsets[group.group].push_back({offset, text});
+      if (offset.offset >= 0) {
+        groups.offsets[group.group].push_back({offset, text});
+      } else {
+        groups.without_start[group.group].push_back(ToText(offset.partition));
+      }
     }
   }
   return groups;
+}
+
+absl::Status ReadSourceGroupSettings(AdminClient& kafka, SourceCluster* source) {
+  const auto configured = kafka.ListConfiguredGroups();
+  if (ReasonOf(configured.status()) == Reason::kUnsupportedVersion) return absl::OkStatus();  // Kafka before 4.1
+  if (!configured.ok()) return ErrorAbout("the settings of groups", configured.status());
+  std::set<std::string> names = source->groups.share_groups;
+  names.insert(configured->begin(), configured->end());
+  std::vector<ConfigResource> resources;
+  for (const std::string& name : names) resources.push_back({ConfigResource::Type::kGroup, name});
+  for (const std::vector<ConfigResource>& batch : InBatches(resources)) {
+    const auto described = kafka.DescribeConfigs(batch);
+    if (!described.ok()) return described.status();
+    for (const ResourceDescription& group : *described) {
+      const std::string& name = group.resource.name;
+      if (!group.status.ok()) return ErrorAbout(absl::StrCat("the settings of group ", name), group.status);
+      for (const ConfigDescription& config : group.configs) {
+        // A share group also keeps the brokers' defaults, because they decide when a record is given up.
+        const bool moves = config.source == ConfigSource::kGroup ||
+                           (source->groups.share_groups.contains(name) && absl::StartsWith(config.key, "share."));
+        if (moves && config.value.has_value())
+          source->group_settings[name][config.key] = {*config.value, config.source};
+      }
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status ReadSourceSecurity(AdminClient& kafka, SourceCluster* source) {
@@ -111,6 +140,15 @@ absl::Status ReadSourceSecurity(AdminClient& kafka, SourceCluster* source) {
 
 }  // namespace
 
+absl::StatusOr<std::vector<OffsetWithMetadata>> ReadOffsetsOf(AdminClient& admin, const GroupListing& group) {
+  if (!IsShareGroup(group)) return admin.ListGroupOffsetsWithMetadata(group.group);
+  const auto listed = admin.ListShareGroupOffsets(group.group);
+  if (!listed.ok()) return listed.status();
+  std::vector<OffsetWithMetadata> offsets;
+  for (const ShareGroupOffset& offset : *listed) offsets.push_back({offset.start});
+  return offsets;
+}
+
 absl::StatusOr<SourceCluster> ReadSourceCluster(AdminClient& kafka, const std::vector<std::string>& excluded_topics) {
   SourceCluster source;
   absl::Status status = ReadSourceTopics(kafka, excluded_topics, &source);
@@ -120,6 +158,7 @@ absl::StatusOr<SourceCluster> ReadSourceCluster(AdminClient& kafka, const std::v
   absl::StatusOr<SourceGroups> groups = ReadSourceGroups(kafka, source.topics);
   if (!groups.ok()) return groups.status();
   source.groups = *std::move(groups);
+  if (status = ReadSourceGroupSettings(kafka, &source); !status.ok()) return status;
   return source;
 }
 

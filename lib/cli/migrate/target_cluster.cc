@@ -9,8 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "cli/common/batches.h"
+#include "cli/migrate/group_copy.h"
 #include "cli/migrate/names.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/limits.h"
 #include "quorate/migration.h"
 #include "quorate/status.h"
 
@@ -31,22 +33,48 @@ NewTopic WaitingTopic(const std::string& name, const SourceTopic& source) {
   return topic;
 }
 
+const char* NounOf(ConfigResource::Type type) { return type == ConfigResource::Type::kTopic ? "topic" : "group"; }
+
+std::map<std::string, SourceSettings> SettingsOfTopics(const SourceCluster& source) {
+  std::map<std::string, SourceSettings> settings;
+  for (const auto& [name, topic] : source.topics) settings[name] = topic.settings;
+  return settings;
+}
+
 }  // namespace
 
 absl::Status TargetCluster::Check() {
-  if (source_.acls.has_value()) {
-    const absl::Status status = admin_.DescribeAcls({.resource_type = AclResourceType::kCluster}).status();
-    if (KafkaErrorOf(status) == kafka_errors::kSecurityDisabled) {
-      return Bad(
-          "Kafka checks ACLs, but this cluster has no authorizer and would allow everything. Set "
-          "authorizer.class.name on all nodes, or add --skip-acls");
-    }
-    if (!status.ok()) return OfRead(status);
-  }
-  absl::Status status = CheckBrokers();
+  absl::Status status = CheckAcls();
+  if (status.ok()) status = CheckBrokers();
   if (status.ok()) status = FindNewTopics();
   if (status.ok()) status = CreateTopics(/*validate_only=*/true);
+  if (status.ok()) status = CheckGroups(admin_, source_, brokers_);
+  if (status.ok()) status = CopyQuotas(/*validate_only=*/true);
   return status.ok() ? status : OfRead(status);
+}
+
+absl::Status TargetCluster::WarnOfLostSettings() {
+  Settings waiting = SettingsOfTopics(source_);
+  // A topic that doesn't exist can't be altered, so each distinct value is tried in the dry run of a creation.
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> users;
+  for (const NewTopic& topic : new_topics_) {
+    for (const auto& [key, setting] : waiting[topic.name]) {
+      if (setting.source != ConfigSource::kDefault) users[{key, setting.value}].push_back(topic.name);
+    }
+    waiting.erase(topic.name);
+  }
+  for (const auto& [setting, topics] : users) {
+    NewTopic trial{.name = topics.front(), .partitions = 1, .replication_factor = 1};
+    trial.configs.insert(setting);
+    const auto results = admin_.CreateTopics({trial}, /*validate_only=*/true);
+    if (!results.ok()) return results.status();
+    if (results->empty() || KafkaErrorOf(results->front().status) != kafka_errors::kInvalidConfig) continue;
+    Warn(context_,
+         absl::StrCat("these topics lose a setting: ", SomeNames(topics), ": ", results->front().status.message()));
+  }
+  absl::Status status = CopySettings(waiting, ConfigResource::Type::kTopic, /*validate_only=*/true);
+  if (status.ok()) status = CopySettings(source_.group_settings, ConfigResource::Type::kGroup, /*validate_only=*/true);
+  return status;
 }
 
 absl::Status TargetCluster::Fill() {
@@ -54,13 +82,35 @@ absl::Status TargetCluster::Fill() {
   for (const BrokerVersions& broker : brokers_) {
     if (status.ok()) status = AwaitTopics(broker);
   }
-  if (status.ok()) status = CopySettings();
-  if (status.ok()) status = DropStaleOffsets();
-  if (status.ok()) status = CopyOffsets();
+  if (status.ok())
+    status = CopySettings(SettingsOfTopics(source_), ConfigResource::Type::kTopic, /*validate_only=*/false);
+  if (status.ok()) status = CopySettings(source_.group_settings, ConfigResource::Type::kGroup, /*validate_only=*/false);
+  if (status.ok()) status = DropStaleOffsets(admin_, source_);
+  if (status.ok()) status = CopyOffsets(admin_, source_);
+  if (status.ok()) status = StoreTopicIds();
   // Quotas and ACLs come last, because they may apply to this command's own user.
-  if (status.ok()) status = CopyQuotas();
+  if (status.ok()) status = CopyQuotas(/*validate_only=*/false);
   if (status.ok()) status = CopyAcls();
   return status;
+}
+
+absl::Status TargetCluster::CheckAcls() {
+  if (!source_.acls.has_value()) return absl::OkStatus();
+  const auto present = admin_.DescribeAcls({});
+  if (KafkaErrorOf(present.status()) == kafka_errors::kSecurityDisabled) {
+    return Bad(
+        "Kafka checks ACLs, but this cluster has no authorizer and would allow everything. Set "
+        "authorizer.class.name on all nodes, or add --skip-acls");
+  }
+  if (!present.ok()) return present.status();
+  std::set<AclBinding> all(present->begin(), present->end());
+  for (const AclBinding& acl : *source_.acls) {
+    if (const absl::Status bad = CheckImportedAcl(acl); !bad.ok())
+      return ErrorAbout(absl::StrCat("the ACL of ", acl.principal, " on ", acl.resource_name), bad);
+    all.insert(acl);
+  }
+  if (all.size() <= limits::kAclsMax) return absl::OkStatus();
+  return Bad(absl::StrCat("this cluster would have ", all.size(), " ACLs, but can have at most ", limits::kAclsMax));
 }
 
 absl::Status TargetCluster::CheckBrokers() {
@@ -154,98 +204,81 @@ absl::Status TargetCluster::AwaitTopics(const BrokerVersions& broker) {
                    absl::StrCat("broker ", broker.id.value(), " doesn't list the new topics yet"));
 }
 
-// A topic gets its own settings, and those of Kafka's defaults that differ in this cluster.
-absl::Status TargetCluster::CopySettings() {
+// A topic or group gets its own settings, and those of Kafka's defaults that differ in this cluster.
+absl::Status TargetCluster::CopySettings(const Settings& settings, ConfigResource::Type type, bool validate_only) {
   std::vector<ConfigResource> resources;
-  for (const auto& [name, topic] : source_.topics) resources.push_back({ConfigResource::Type::kTopic, name});
-  std::map<std::string, std::vector<std::string>> unknown;  // the topics that use each key
+  for (const auto& [name, values] : settings) resources.push_back({type, name});
+  std::map<std::string, std::vector<std::string>> unknown;  // the users of each key
   for (const std::vector<ConfigResource>& batch : InBatches(resources)) {
     const auto described = admin_.DescribeConfigs(batch);
     if (!described.ok()) return described.status();
-    for (const ResourceDescription& topic : *described) {
-      const auto source = source_.topics.find(topic.resource.name);
-      if (source == source_.topics.end()) continue;
-      ResourceChange change{topic.resource};
-      for (const auto& [key, theirs] : source->second.settings) {
-        const auto ours = std::ranges::find(topic.configs, key, &ConfigDescription::key);
-        if (ours == topic.configs.end()) {
+    for (const ResourceDescription& one : *described) {
+      const auto source = settings.find(one.resource.name);
+      if (source == settings.end()) continue;
+      ResourceChange change{one.resource};
+      for (const auto& [key, theirs] : source->second) {
+        const auto ours = std::ranges::find(one.configs, key, &ConfigDescription::key);
+        const bool is_own = theirs.source == ConfigSource::kTopic || theirs.source == ConfigSource::kGroup;
+        if (ours == one.configs.end()) {
           if (theirs.source != ConfigSource::kDefault) unknown[key].push_back(source->first);
-        } else if (ours->value != theirs.value ||
-                   (theirs.source == ConfigSource::kTopic && ours->source != theirs.source)) {
+        } else if (ours->value != theirs.value || (is_own && ours->source != theirs.source)) {
           change.changes.push_back({.key = key, .value = theirs.value});
         }
       }
-      const absl::Status status = topic.status.ok() ? AlterSettings(change) : topic.status;
-      if (!status.ok()) return ErrorAbout(absl::StrCat("the settings of topic ", source->first), status);
+      const absl::Status status = one.status.ok() ? AlterSettings(change, validate_only) : one.status;
+      if (!status.ok()) return ErrorAbout(absl::StrCat("the settings of ", NounOf(type), " ", source->first), status);
     }
   }
-  for (const auto& [key, topics] : unknown)
-    Warn(context_, absl::StrCat("quorate has no setting ", key, ", so these topics lose it: ", SomeNames(topics)));
+  for (const auto& [key, names] : unknown) {
+    Warn(context_,
+         absl::StrCat("quorate has no setting ", key, ", so these ", NounOf(type), "s lose it: ", SomeNames(names)));
+  }
   return absl::OkStatus();
 }
 
-// An older Kafka allows values that quorate refuses. The topic's other settings are then copied one by one.
-absl::Status TargetCluster::AlterSettings(const ResourceChange& topic) {
-  if (topic.changes.empty()) return absl::OkStatus();
-  const auto results = admin_.AlterConfigs({topic}, /*validate_only=*/false);
+// Kafka may allow values that this cluster refuses. The other settings are then copied one by one.
+absl::Status TargetCluster::AlterSettings(const ResourceChange& change, bool validate_only) {
+  if (change.changes.empty()) return absl::OkStatus();
+  const auto results = admin_.AlterConfigs({change}, validate_only);
   absl::Status status = results.ok() && !results->empty() ? results->front().status : results.status();
   if (KafkaErrorOf(status) != kafka_errors::kInvalidConfig) return status;
-  if (topic.changes.size() == 1) {
-    Warn(context_, absl::StrCat("the topic ", topic.resource.name, " loses a setting: ", status.message()));
+  if (change.changes.size() == 1) {
+    Warn(context_, absl::StrCat("the ", NounOf(change.resource.type), " ", change.resource.name,
+                                " loses a setting: ", status.message()));
     return absl::OkStatus();
   }
-  for (const ConfigChange& change : topic.changes) {
-    if (absl::Status one = AlterSettings({topic.resource, {change}}); !one.ok()) return one;
+  for (const ConfigChange& part : change.changes) {
+    if (absl::Status one = AlterSettings({change.resource, {part}}, validate_only); !one.ok()) return one;
   }
   return absl::OkStatus();
 }
 
-// Deletes the offsets that an earlier run copied, and that Kafka no longer has. If Kafka's topic was created again
-// meanwhile, such an offset would skip its records. All of the source's topics wait here, so no consumer has used them.
-absl::Status TargetCluster::DropStaleOffsets() {
-  if (new_topics_.size() == source_.topics.size()) return absl::OkStatus();
-  const auto groups = admin_.ListGroups();
-  if (!groups.ok()) return groups.status();
-  for (const GroupListing& listed : *groups) {
-    const std::string subject = absl::StrCat("the offsets of group ", listed.group);
-    const auto present = admin_.ListGroupOffsets(listed.group);
-    if (!present.ok()) return ErrorAbout(subject, present.status());
-    std::set<TopicPartition> stale;
-    for (const PartitionOffset& offset : *present) {
-      if (source_.topics.contains(offset.partition.topic)) stale.insert(offset.partition);
-    }
-    if (const auto kept = source_.groups.offsets.find(listed.group); kept != source_.groups.offsets.end()) {
-      for (const OffsetWithMetadata& offset : kept->second) stale.erase(offset.position.partition);
-    }
-    const std::vector<TopicPartition> partitions(stale.begin(), stale.end());
-    for (const std::vector<TopicPartition>& batch : InBatches(partitions)) {
-      const auto results = admin_.DeleteGroupOffsets(listed.group, batch);
-      absl::Status status = results.status();
-      for (size_t i = 0; status.ok() && i < results->size(); ++i) status = (*results)[i].status;
-      if (!status.ok()) return ErrorAbout(subject, status);
+// This step follows the offsets, so that an interrupted run doesn't vouch for those of an earlier topic.
+absl::Status TargetCluster::StoreTopicIds() {
+  std::vector<ResourceChange> changes;
+  for (const auto& [name, topic] : source_.topics) {
+    const ConfigChange id{.key = std::string(kImportTopicIdKey), .value = topic.id.ToString()};
+    if (topic.id != Uuid()) changes.push_back({{ConfigResource::Type::kTopic, name}, {id}});
+  }
+  for (const std::vector<ResourceChange>& batch : InBatches(changes)) {
+    const auto results = admin_.AlterConfigs(batch, /*validate_only=*/false);
+    if (!results.ok()) return results.status();
+    for (const auto& [topic, status] : *results) {
+      // A cluster below quorate.version 11 imports without that check.
+      const auto error = KafkaErrorOf(status);
+      if (error == kafka_errors::kInvalidConfig || error == kafka_errors::kUnsupportedVersion) return absl::OkStatus();
+      if (!status.ok()) return ErrorAbout(absl::StrCat("topic ", topic.name), status);
     }
   }
   return absl::OkStatus();
 }
 
-absl::Status TargetCluster::CopyOffsets() {
-  for (const auto& [group, offsets] : source_.groups.offsets) {
-    for (const std::vector<OffsetWithMetadata>& batch : InBatches(offsets)) {
-      const auto results = admin_.AlterGroupOffsetsWithMetadata(group, batch);
-      absl::Status status = results.status();
-      for (size_t i = 0; status.ok() && i < results->size(); ++i) status = (*results)[i].status;
-      if (!status.ok()) return ErrorAbout(absl::StrCat("the offsets of group ", group), status);
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status TargetCluster::CopyQuotas() {
+absl::Status TargetCluster::CopyQuotas(bool validate_only) {
   std::vector<ClientQuotaChange> changes;
   for (const ClientQuota& quota : source_.quotas)
     changes.push_back({quota.entity, {quota.values.begin(), quota.values.end()}});
   for (const std::vector<ClientQuotaChange>& batch : InBatches(changes)) {
-    const auto results = admin_.AlterClientQuotas(batch, /*validate_only=*/false);
+    const auto results = admin_.AlterClientQuotas(batch, validate_only);
     if (!results.ok()) return ErrorAbout("quotas", results.status());
     for (size_t i = 0; i < results->size(); ++i) {
       if (!(*results)[i].ok())

@@ -7,6 +7,8 @@
 #ifndef QUORATE_CLI_MIGRATE_TARGET_CLUSTER_H_
 #define QUORATE_CLI_MIGRATE_TARGET_CLUSTER_H_
 
+#include <map>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -26,18 +28,22 @@ class TargetCluster {
 
   // Checks that the cluster can take everything, and changes nothing. Call it before Fill.
   absl::Status Check();
+  // Gives a dry run the warnings that Fill would print.
+  absl::Status WarnOfLostSettings();
   absl::Status Fill();
 
  private:
+  using Settings = std::map<std::string, SourceSettings>;  // by topic or group
+
+  absl::Status CheckAcls();
   absl::Status CheckBrokers();
   absl::Status FindNewTopics();
   absl::Status CreateTopics(bool validate_only);
   absl::Status AwaitTopics(const BrokerVersions& broker);
-  absl::Status CopySettings();
-  absl::Status AlterSettings(const ResourceChange& topic);
-  absl::Status DropStaleOffsets();
-  absl::Status CopyOffsets();
-  absl::Status CopyQuotas();
+  absl::Status CopySettings(const Settings& settings, ConfigResource::Type type, bool validate_only);
+  absl::Status AlterSettings(const ResourceChange& change, bool validate_only);
+  absl::Status StoreTopicIds();
+  absl::Status CopyQuotas(bool validate_only);
   absl::Status CopyAcls();
 
   const Context& context_;

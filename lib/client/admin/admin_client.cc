@@ -207,6 +207,19 @@ class KafkaAdminClient final : public AdminClient {
                                               const std::vector<TopicPartition>& partitions) override {
     return client::DeleteGroupOffsets(cluster_, group, partitions);
   }
+  Results<GroupDescription> DescribeShareGroups(const std::vector<std::string>& groups) override {
+    return client::DescribeShareGroups(cluster_, groups);
+  }
+  Results<ShareGroupOffset> ListShareGroupOffsets(const std::string& group) override {
+    return client::ListShareGroupOffsets(cluster_, group);
+  }
+  Results<PartitionOffset> AlterShareGroupOffsets(const std::string& group,
+                                                  const std::vector<PartitionOffset>& offsets) override {
+    return client::AlterShareGroupOffsets(cluster_, group, offsets);
+  }
+  absl::Status DeleteShareGroupOffsets(const std::string& group, const std::string& topic) override {
+    return client::DeleteShareGroupOffsets(cluster_, group, topic);
+  }
 
   Results<TransactionListing> ListTransactions(const TransactionFilter& filter) override {
     return client::ListTransactions(cluster_, filter);

@@ -135,6 +135,11 @@ Results<PartitionOffset> AlterGroupOffsets(ClusterClient& cluster, const std::st
                                            const std::vector<OffsetWithMetadata>& offsets);
 Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::string& group,
                                             const std::vector<TopicPartition>& partitions);
+Results<GroupDescription> DescribeShareGroups(ClusterClient& cluster, const std::vector<std::string>& groups);
+Results<ShareGroupOffset> ListShareGroupOffsets(ClusterClient& cluster, const std::string& group);
+Results<PartitionOffset> AlterShareGroupOffsets(ClusterClient& cluster, const std::string& group,
+                                                const std::vector<PartitionOffset>& offsets);
+absl::Status DeleteShareGroupOffsets(ClusterClient& cluster, const std::string& group, const std::string& topic);
 
 // transactions.cc
 Results<TransactionListing> ListTransactions(ClusterClient& cluster, const TransactionFilter& filter);

@@ -14,6 +14,7 @@
 #include "quorate/limits.h"
 #include "wire/messages/consumer_groups.h"
 #include "wire/messages/group_offsets.h"
+#include "wire/messages/share_groups.h"
 
 namespace quorate::client {
 namespace {
@@ -27,7 +28,8 @@ constexpr Versions kOffsetVersions{.oldest = 8, .newest = 9};
 
 Route CoordinatorOf(const std::string& group) { return Route::Coordinator(CoordinatorType::kGroup, group); }
 
-std::vector<TopicPartition> PartitionsOf(const wire::ConsumerGroupDescribeResponse::Assignment& assignment) {
+template <typename Assignment>
+std::vector<TopicPartition> PartitionsOf(const Assignment& assignment) {
   std::vector<TopicPartition> partitions;
   for (const auto& topic : assignment.topic_partitions) {
     for (const int32_t partition : topic.partitions) partitions.push_back({topic.topic_name, partition});
@@ -71,17 +73,9 @@ GroupDescription DescriptionOf(const wire::DescribeGroupsResponse::DescribedGrou
 
 // Tries ConsumerGroupDescribe first, which finds only groups that use the consumer protocol (KIP-848). The other groups
 // are then requested with DescribeGroups.
-absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, const Server& coordinator,
-                                                    const std::vector<std::string>& names, GroupsByName* found) {
-  GroupStatuses statuses;
-  const auto add = [&](GroupDescription group) {
-    group.coordinator = coordinator.id;
-    group.coordinator_endpoint = coordinator.endpoint;
-    StableSort(&group.members, [](const auto& a, const auto& b) { return a.member_id < b.member_id; });
-    const std::string name = group.group;
-    statuses[name] = group.status;
-    (*found)[name] = std::move(group);
-  };
+Results<GroupDescription> DescribeAtCoordinator(ClusterClient& cluster, const Server& coordinator,
+                                                const std::vector<std::string>& names) {
+  std::vector<GroupDescription> found;
   wire::DescribeGroupsRequest classic;
   const auto consumers = cluster.connections().Exchange<wire::ConsumerGroupDescribeResponse>(
       coordinator, wire::ConsumerGroupDescribeRequest{names});
@@ -90,7 +84,7 @@ absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, cons
       if (group.error_code == wire::kGroupIdNotFound || group.error_code == wire::kUnsupportedVersion) {
         classic.groups.push_back(group.group_id);
       } else {
-        add(DescriptionOf(group));
+        found.push_back(DescriptionOf(group));
       }
     }
   } else if (ReasonOf(consumers.status()) == Reason::kUnsupportedVersion) {
@@ -98,23 +92,77 @@ absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, cons
   } else {
     return consumers.status();
   }
-  if (classic.groups.empty()) return statuses;
+  if (classic.groups.empty()) return found;
   const auto response = cluster.connections().Exchange<wire::DescribeGroupsResponse>(coordinator, std::move(classic));
   if (!response.ok()) return response.status();
-  for (const auto& group : response->groups) add(DescriptionOf(group));
-  return statuses;
+  for (const auto& group : response->groups) found.push_back(DescriptionOf(group));
+  return found;
+}
+
+Results<GroupDescription> DescribeSharesAtCoordinator(ClusterClient& cluster, const Server& coordinator,
+                                                      const std::vector<std::string>& names) {
+  const auto response = cluster.connections().Exchange<wire::ShareGroupDescribeResponse>(
+      coordinator, wire::ShareGroupDescribeRequest{names});
+  if (!response.ok()) return response.status();
+  std::vector<GroupDescription> found;
+  for (const auto& from : response->groups) {
+    found.push_back({.group = from.group_id,
+                     .status = StatusOf(from),
+                     .state = from.error_code == wire::kGroupIdNotFound ? "Dead" : from.group_state,
+                     .assignor = from.assignor_name,
+                     .epoch = from.group_epoch,
+                     .assignment_epoch = from.assignment_epoch});
+    for (const auto& member : from.members) {
+      found.back().members.push_back({member.member_id, "", member.client_id, member.client_host,
+                                      PartitionsOf(member.assignment), member.member_epoch});
+    }
+  }
+  return found;
+}
+
+Results<GroupDescription> DescribeGroupsWith(decltype(&DescribeAtCoordinator) describe, ClusterClient& cluster,
+                                             const std::vector<std::string>& groups) {
+  GroupsByName found;
+  const auto send = [&](const Server& server, const std::vector<std::string>& batch) -> absl::StatusOr<GroupStatuses> {
+    Results<GroupDescription> described = describe(cluster, server, batch);
+    if (!described.ok()) return described.status();
+    GroupStatuses statuses;
+    for (GroupDescription& group : *described) {
+      group.coordinator = server.id;
+      group.coordinator_endpoint = server.endpoint;
+      StableSort(&group.members, [](const auto& a, const auto& b) { return a.member_id < b.member_id; });
+      const std::string name = group.group;
+      statuses[name] = group.status;
+      found[name] = std::move(group);
+    }
+    return statuses;
+  };
+  const auto statuses = cluster.SendToCoordinators(CoordinatorType::kGroup, groups, Effect::kNone, send);
+  if (!statuses.ok()) return statuses.status();
+  std::vector<GroupDescription> descriptions;
+  for (const std::string& name : groups) {
+    GroupDescription& group = descriptions.emplace_back(found[name]);
+    group.group = name;
+    group.status = statuses->at(name);
+  }
+  return descriptions;
+}
+
+bool AwaitsCoordinator(wire::ErrorCode error) {
+  const RetryCondition condition = RetryConditionOfKafkaError(error);
+  return condition != RetryCondition::kNone && condition != RetryCondition::kFreshMetadata;
 }
 
 // Copies each partition's status from the response into `offsets`. If any partition has a retriable coordinator error,
 // returns that error instead, so that ClusterClient retries the whole request.
-template <typename Topics>
-Results<PartitionOffset> WithStatuses(std::vector<PartitionOffset> offsets, const Topics& topics) {
+template <typename Topic>
+Results<PartitionOffset> WithStatuses(std::vector<PartitionOffset> offsets, const std::vector<Topic>& topics,
+                                      std::string Topic::*name = &Topic::name) {
   std::map<TopicPartition, absl::Status> statuses;
   for (const auto& topic : topics) {
     for (const auto& partition : topic.partitions) {
-      const RetryCondition condition = RetryConditionOfKafkaError(partition.error_code);
-      if (condition != RetryCondition::kNone && condition != RetryCondition::kFreshMetadata) return StatusOf(partition);
-      statuses[{topic.name, partition.partition_index}] = StatusOf(partition);
+      if (AwaitsCoordinator(partition.error_code)) return StatusOf(partition);
+      statuses[{topic.*name, partition.partition_index}] = StatusOf(partition);
     }
   }
   for (PartitionOffset& offset : offsets) {
@@ -157,19 +205,7 @@ Results<GroupListing> ListGroups(ClusterClient& cluster) {
 }
 
 Results<GroupDescription> DescribeGroups(ClusterClient& cluster, const std::vector<std::string>& groups) {
-  GroupsByName found;
-  const auto statuses = cluster.SendToCoordinators(CoordinatorType::kGroup, groups, Effect::kNone,
-                                                   [&](const Server& server, const std::vector<std::string>& batch) {
-                                                     return DescribeAtCoordinator(cluster, server, batch, &found);
-                                                   });
-  if (!statuses.ok()) return statuses.status();
-  std::vector<GroupDescription> descriptions;
-  for (const std::string& name : groups) {
-    GroupDescription& group = descriptions.emplace_back(found[name]);
-    group.group = name;
-    group.status = statuses->at(name);
-  }
-  return descriptions;
+  return DescribeGroupsWith(&DescribeAtCoordinator, cluster, groups);
 }
 
 Results<GroupResult> DeleteGroups(ClusterClient& cluster, const std::vector<std::string>& groups) {
@@ -258,6 +294,61 @@ Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::s
     return WithStatuses(offsets, response->topics);
   };
   return RunChange<PartitionOffset>(cluster, CoordinatorOf(group), Effect::kIdempotent, attempt);
+}
+
+Results<GroupDescription> DescribeShareGroups(ClusterClient& cluster, const std::vector<std::string>& groups) {
+  return DescribeGroupsWith(&DescribeSharesAtCoordinator, cluster, groups);
+}
+
+Results<ShareGroupOffset> ListShareGroupOffsets(ClusterClient& cluster, const std::string& group) {
+  wire::DescribeShareGroupOffsetsRequest request;
+  request.groups.push_back({group, std::nullopt});
+  const auto attempt = [&](const Server& server) -> Results<ShareGroupOffset> {
+    const auto response = cluster.connections().Exchange<wire::DescribeShareGroupOffsetsResponse>(server, request);
+    if (!response.ok()) return response.status();
+    if (response->groups.size() != 1) return MismatchedResponse();
+    if (response->groups[0].error_code != wire::kNone) return StatusOf(response->groups[0]);
+    std::vector<ShareGroupOffset> offsets;
+    for (const auto& topic : response->groups[0].topics) {
+      for (const auto& one : topic.partitions) {
+        if (AwaitsCoordinator(one.error_code)) return StatusOf(one);
+        offsets.push_back(
+            {{{topic.topic_name, one.partition_index}, one.start_offset, one.leader_epoch, StatusOf(one)}, one.lag});
+      }
+    }
+    StableSort(&offsets, [](const auto& a, const auto& b) { return a.start.partition < b.start.partition; });
+    return offsets;
+  };
+  return cluster.Run<std::vector<ShareGroupOffset>>(CoordinatorOf(group), Effect::kNone, cluster.NewDeadline(),
+                                                    attempt);
+}
+
+Results<PartitionOffset> AlterShareGroupOffsets(ClusterClient& cluster, const std::string& group,
+                                                const std::vector<PartitionOffset>& offsets) {
+  std::map<std::string, std::vector<wire::AlterShareGroupOffsetsRequest::Partition>> topics;
+  for (const PartitionOffset& one : offsets)
+    topics[one.partition.topic].push_back({one.partition.partition, one.offset});
+  wire::AlterShareGroupOffsetsRequest request;
+  request.group_id = group;
+  for (auto& [name, partitions] : topics) request.topics.push_back({name, std::move(partitions)});
+  const auto attempt = [&](const Server& server) -> Results<PartitionOffset> {
+    const auto response = cluster.connections().Exchange<wire::AlterShareGroupOffsetsResponse>(server, request);
+    if (!response.ok()) return response.status();
+    return WithStatuses(offsets, response->responses, &wire::AlterShareGroupOffsetsResponse::Topic::topic_name);
+  };
+  return RunChange<PartitionOffset>(cluster, CoordinatorOf(group), Effect::kIdempotent, attempt);
+}
+
+absl::Status DeleteShareGroupOffsets(ClusterClient& cluster, const std::string& group, const std::string& topic) {
+  const wire::DeleteShareGroupOffsetsRequest request{group, {{topic}}};
+  const auto attempt = [&](const Server& server) -> Results<absl::Status> {
+    const auto response = cluster.connections().Exchange<wire::DeleteShareGroupOffsetsResponse>(server, request);
+    if (!response.ok()) return response.status();
+    if (response->responses.size() != 1) return MismatchedResponse();
+    return std::vector<absl::Status>{StatusOf(response->responses[0])};
+  };
+  const auto results = RunChange<absl::Status>(cluster, CoordinatorOf(group), Effect::kIdempotent, attempt);
+  return results.ok() ? results->front() : results.status();
 }
 
 }  // namespace quorate::client

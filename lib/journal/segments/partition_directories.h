@@ -61,10 +61,10 @@ class PartitionDirectories {
   absl::StatusOr<std::vector<UnlistedPartition>> FindUnlisted(const Catalog& catalog) const;
   // Deletes each stray directory for which `is_due` returns true.
   absl::Status SweepStrays(const Journal::StrayVisitor& is_due) const;
-
- private:
   // The topic id in the directory's partition.metadata; zero if that file is missing or can't be parsed.
   [[nodiscard]] absl::StatusOr<Uuid> TopicOf(const std::string& directory) const;
+
+ private:
   [[nodiscard]] absl::StatusOr<bool> HasRecords(const std::string& directory) const;
   // Renames a directory. Where the file system or foreign entries at `to` forbid that, moves the partition's files.
   absl::Status Move(const std::string& from, const std::string& to) const;

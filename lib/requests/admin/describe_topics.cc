@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/migration.h"
 #include "quorate/status.h"
 #include "quorate/v1/admin.pb.h"
 #include "requests/admin_codec.h"
@@ -109,7 +110,9 @@ size_t ConfigsToWire(const ConfigMap& own, const config::Values& shared, v1::Top
     config->set_key(key);
     config->set_value(value);
   };
-  for (const auto& [key, value] : own) add(key, value);
+  for (const auto& [key, value] : own) {
+    if (key != kImportTopicIdKey) add(key, value);
+  }
   for (const auto& [key, value] : shared) {
     if (own.find(key) == own.end()) add(key, value);
   }
