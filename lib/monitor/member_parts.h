@@ -12,14 +12,34 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "quorate/health.h"
 #include "quorate/metadata.h"
 
 namespace quorate {
 class DataPlane;
+class RpcClient;
+class RpcServer;
+namespace raft_topics {
+class Plane;
+}  // namespace raft_topics
 }  // namespace quorate
 
 namespace quorate::node {
+
+class AccessControl;
+
+// The listener at ClusterMemberOptions::address. The pointers are valid until MemberParts::stop_calls has returned.
+struct InstancePort {
+  std::string listener = {};             // its name
+  Endpoint address = {};                 // as advertised
+  std::vector<RpcServer*> servers = {};  // its own, and those of the controller listeners
+  // A client that reaches these listeners of other instances, as this node. Null if the system has no thread for it.
+  std::function<std::unique_ptr<RpcClient>()> make_client = {};
+  AccessControl* access = nullptr;
+  // Runs the application's code as a callback of the node (PublisherHub::CallHost).
+  std::function<void(absl::FunctionRef<void()> callback)> run_callback = {};
+};
 
 struct MemberParts {
   std::string cluster_name = {};  // a worker has no directory to read it from
@@ -27,6 +47,11 @@ struct MemberParts {
   std::vector<FeatureRange> features = {};  // for the registration (metadata/hosting.h)
   std::shared_ptr<DataPlane> plane = {};
   std::function<std::vector<HealthProblem>(const MetadataImage& image)> topic_problems = {};
+  std::shared_ptr<raft_topics::Plane> raft = {};  // null unless the instance stores replicas of Raft groups
+  // If set, the node calls the first before its ports open, and the second before they close, also after a failed
+  // start.
+  std::function<void(InstancePort port)> serve_calls = {};
+  std::function<void()> stop_calls = {};
   // The node sets these two, and they work as long as it exists.
   std::function<MetadataImagePtr()> image = {};
   std::function<std::vector<HealthProblem>()> shard_problems = {};

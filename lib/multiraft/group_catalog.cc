@@ -10,6 +10,7 @@
 #include "quorum/checkpoint_stream.h"
 #include "quorum/guarded.h"
 #include "quorum/new_quorum.h"
+#include "quorum/prepared_restore.h"
 #include "quorum/recover.h"
 #include "storage/layout.h"
 
@@ -97,6 +98,12 @@ std::optional<Definition> GroupCatalog::Find(const ClusterId& group) const {
   return DefinitionIn(change, group);
 }
 
+LogPosition GroupCatalog::LogEndOf(const ClusterId& group) const {
+  SharedLog::Change change(*parts_.log);
+  const auto found = change.groups().find(group);
+  return found == change.groups().end() ? LogPosition() : found->second.index.end();
+}
+
 std::vector<ClusterId> GroupCatalog::Groups() const {
   std::vector<ClusterId> groups;
   SharedLog::Change change(*parts_.log);
@@ -106,10 +113,20 @@ std::vector<ClusterId> GroupCatalog::Groups() const {
   return groups;
 }
 
+LogPosition GroupCatalog::Reach(const ClusterId& group) const {
+  SharedLog::Change change(*parts_.log);
+  const auto found = change.groups().find(group);
+  if (found == change.groups().end()) return {};
+  LogPosition reach = found->second.index.end();
+  if (const std::optional<ElectionState> vote = ParseVote(found->second.index.vote().body))
+    reach.epoch = std::max(reach.epoch, vote->epoch);
+  return reach;
+}
+
 // ---- Changes ----
 
 void GroupCatalog::Define(SharedLog::Change& change, const ClusterId& group, Definition definition) {
-  definition.directory = NewDirectoryId(*parts_.random);
+  if (definition.directory.is_zero()) definition.directory = NewDirectoryId(*parts_.random);
   change.Write(change.groups().try_emplace(group, StoredGroup{group}).first->second, EntryType::kDefinition,
                EncodeDefinition(definition));
   ++live_groups_;
@@ -233,15 +250,16 @@ absl::StatusOr<GroupCatalog::Stores> GroupCatalog::TakeStores(const ClusterId& g
   return stores;
 }
 
-void GroupCatalog::Recover(const ClusterId& group, bool accept_loss, Done done) {
+void GroupCatalog::Recover(const ClusterId& group, bool accept_loss, Done done, std::optional<Epoch> reached) {
   absl::Status status = [&]() -> absl::Status {
     const absl::StatusOr<Stores> stores = TakeStores(group, accept_loss);
     if (!stores.ok()) return stores.status();
     const absl::StatusOr<quorum::RecoveredStores> found = quorum::RecoverStores(
         group, stores->log.get(), stores->votes.get(), stores->snapshots.get(), parts_.storage.log_sink.get());
     if (!found.ok()) return found.status();
-    const quorum::Survivor survivor = quorum::SurvivorOf(*stores->log->owner(), found->state);
-    if (survivor.log_end == Offset(0)) {
+    quorum::Survivor survivor = quorum::SurvivorOf(*stores->log->owner(), found->state);
+    survivor.epoch = std::max(survivor.epoch, reached.value_or(Epoch(0)));
+    if (survivor.log_end == Offset(0) && !(accept_loss && reached.has_value())) {
       return RefuseGroup(Reason::kRefused, group, "has no records on this host: choose a host that has them");
     }
     const absl::StatusOr<Batch> batch = quorum::MakeNewQuorumBatch(survivor, *parts_.random);
@@ -252,6 +270,35 @@ void GroupCatalog::Recover(const ClusterId& group, bool accept_loss, Done done) 
     return absl::OkStatus();
   }();
   status.ok() ? Sync(std::move(done)) : std::move(done)(std::move(status));
+}
+
+// ---- Restores ----
+
+std::string GroupCatalog::RestoreOf(const ClusterId& group) const {
+  return storage::JoinPath(folder_, absl::StrCat(group.ToString(), ".restore"));
+}
+
+absl::Status GroupCatalog::KeepRestore(const ClusterId& group, const std::string& backup) {
+  const absl::Status moved = parts_.storage.files->Rename(backup, RestoreOf(group));
+  return moved.ok() ? parts_.storage.files->SyncDirectory(folder_) : moved;
+}
+
+// A founder whose backup vanished in a power loss would found an empty group, so the name is synced first.
+bool GroupCatalog::HasRestore(const ClusterId& group) const {
+  FileSystem* const files = parts_.storage.files;
+  return files->Exists(RestoreOf(group)).value_or(false) && files->SyncDirectory(folder_).ok();
+}
+
+absl::Status GroupCatalog::PlaceRestore(const ClusterId& group, const Stores& stores) {
+  FileSystem* const files = parts_.storage.files;
+  const std::string backup = RestoreOf(group);
+  if (const absl::StatusOr<bool> waits = files->Exists(backup); !waits.value_or(false)) return waits.status();
+  if (stores.definition.origin != Origin::kFounder) return quorum::RemoveTree(files, backup);
+  absl::Status status = files->CreateDirectories(stores.folder);
+  if (status.ok()) status = files->SyncDirectory(folder_);
+  if (status.ok()) status = files->Rename(backup, storage::JoinPath(stores.folder, quorum::kRestoreFolder));
+  if (status.ok()) status = files->SyncDirectory(stores.folder);
+  return status.ok() ? files->SyncDirectory(folder_) : status;
 }
 
 // ---- The watcher ----

@@ -52,21 +52,35 @@ class GroupCatalog {
   // After the log is open. It finishes the deletions that a crash has interrupted. Blocks.
   absl::Status Open();
 
-  // `definition` lacks only its directory id.
+  // Without a directory id in `definition`, each replica gets a random one. An id may serve only a group's first
+  // replica on this host.
   void Create(absl::Span<const ClusterId> groups, const Definition& definition, Done done);
   // Another host wants this one in its group. A deleted replica comes back only as an observer.
   void Accept(const ClusterId& group, const Definition& definition);
   void Delete(const ClusterId& group, Done done);
   // The group still wants this host, but gave the seat to another disk. Delete then replaces the replica by a new one.
   void NoteDisplaced(DirectoryId replica);
-  void Recover(const ClusterId& group, bool accept_loss, Done done);
+  // `reached` is an epoch that the group is known to have had. With it, `accept_loss` also allows an empty replica.
+  void Recover(const ClusterId& group, bool accept_loss, Done done, std::optional<Epoch> reached = std::nullopt);
   // Fails with kChangePending while earlier changes of the group aren't durable yet; see Sync.
   absl::StatusOr<Stores> TakeStores(const ClusterId& group, bool accepts_loss = false);
   void Sync(Done done);
 
+  // A backup waits beside the groups' folders until its founder exists. KeepRestore moves the folder `backup` there.
+  // PlaceRestore hands it to a replica that is about to open. These block.
+  absl::Status KeepRestore(const ClusterId& group, const std::string& backup);
+  [[nodiscard]] bool HasRestore(const ClusterId& group) const;
+  absl::Status PlaceRestore(const ClusterId& group, const Stores& stores);
+
   [[nodiscard]] std::optional<Definition> Find(const ClusterId& group) const;  // also a tombstone
+  [[nodiscard]] LogPosition LogEndOf(const ClusterId& group) const;
   [[nodiscard]] std::vector<ClusterId> Groups() const;
+  [[nodiscard]] std::string FolderOf(const ClusterId& group, const DirectoryId& directory) const;
+  // The end of the replica's log, with the newest epoch that it has stored. Zero if it has stored nothing.
+  [[nodiscard]] LogPosition Reach(const ClusterId& group) const;
   void Watch(absl::AnyInvocable<void(const GroupEvent&)> watcher);
+  // Only for the watcher: the replica that its event is about. The group may have a newer one by now.
+  [[nodiscard]] DirectoryId ToldOf(const ClusterId& group) const { return told_.at(group).directory; }
   void Announce(GroupEvent event, DirectoryId directory);
   void StopWatching() { is_stopping_ = true; }  // a call under way goes on
 
@@ -76,7 +90,7 @@ class GroupCatalog {
     GroupEvent::Kind kind = GroupEvent::Kind::kAdded;
   };
 
-  [[nodiscard]] std::string FolderOf(const ClusterId& group, const DirectoryId& directory) const;
+  [[nodiscard]] std::string RestoreOf(const ClusterId& group) const;
   void Define(SharedLog::Change& change, const ClusterId& group, Definition definition);
   void Tell(const GroupEvent& event, const DirectoryId& directory);
 

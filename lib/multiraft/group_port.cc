@@ -156,6 +156,16 @@ bool GroupPort::has_peer(NodeId host) {
   return std::ranges::find(peers_, host, &Peer::id) != peers_.end();
 }
 
+bool GroupPort::Hears(const ReplicaKey& replica) {
+  const uint64_t session = ports_.links->SessionWith(replica.id);
+  bool hears = false;
+  strand_.RunAndWait([&] {
+    const Replica& known = ReplicaOn(replica.id);
+    hears = known.heard_at >= session && known.gone_in != session && replica.Matches({known.host, known.directory});
+  });
+  return hears && session != HostLinks::kDown;
+}
+
 void GroupPort::Send(Message message) {
   NodeId host = message.to.id;
   {
@@ -215,6 +225,8 @@ void GroupPort::Receive(const Envelope& envelope, Message message) {
   strand_.Enter([this, sender = envelope.sender, is_ours, message = std::move(message)]() mutable {
     if (handler_ == nullptr) return;
     Replica& replica = ReplicaOn(sender.self.id);
+    replica.directory = sender.self.directory;
+    replica.heard_at = ports_.links->version();
     const bool is_back = std::exchange(replica.gone_in, HostLinks::kDown) != HostLinks::kDown;
     if (replica.introduced != sender.incarnation) {
       if (!handler_->OnIntroduction({sender.self, sender.incarnation, sender.quorate_version, sender.host_version})

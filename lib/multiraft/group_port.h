@@ -53,6 +53,7 @@ class Ports {
   PeerRoom* room = nullptr;
   const Pace* pace = nullptr;
   Executor* relief = nullptr;
+  int16_t least_level = 0;
   quorum::QuorumMetrics* metrics = nullptr;
   std::function<void(ClusterId, DirectoryId, bool is_displaced)> on_removed;
 
@@ -86,6 +87,8 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] bool asleep() const { return asleep_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool has_two_peers();  // so that the group may elect without this replica
   [[nodiscard]] bool has_peer(NodeId host);
+  // Whether this very replica has sent a message in its link's present session, and is still open.
+  [[nodiscard]] bool Hears(const ReplicaKey& replica);
   // Since when committed records have waited, with none being applied. Infinite if none waits.
   [[nodiscard]] Instant owes_since() const { return owes_since_.load(std::memory_order_relaxed); }
   [[nodiscard]] Instant applied_at() const { return applied_at_.load(std::memory_order_relaxed); }
@@ -115,6 +118,7 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] bool is_crowded() const override;
   quorum::QuorumMetrics& metrics_of_host() override { return *ports_.metrics; }
   [[nodiscard]] int16_t LevelOfHosts() const override { return ports_.links->LevelOfAll(); }
+  [[nodiscard]] int16_t LeastLevel() const override { return ports_.least_level; }
   void AwaitTurn(NodeId peer, absl::AnyInvocable<void(Turn) &&> go) override;
   size_t PushRoom(NodeId peer) override;
   [[nodiscard]] bool IsHostDown(NodeId peer) const override {
@@ -135,6 +139,8 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
     NodeId host;
     IncarnationId introduced = {};
     uint64_t gone_in = HostLinks::kDown;  // the session in which its host said that it is gone
+    DirectoryId directory = {};           // of its last message
+    uint64_t heard_at = 0;                // HostLinks::version at that message
   };
   struct HeldPush {
     NodeId host;

@@ -136,6 +136,7 @@ Host::Host(Parts parts, std::unique_ptr<DataDirectory> directory)
   ports_.room = &room_;
   ports_.pace = &pace_;
   ports_.relief = &sender_;
+  ports_.least_level = parts_.least_level;
   ports_.on_removed = [this](ClusterId group, DirectoryId replica, bool is_displaced) {
     if (is_displaced) catalog_.NoteDisplaced(replica);
     catalog_.Announce({GroupEvent::Kind::kRemoved, group}, replica);
@@ -148,6 +149,7 @@ void Host::OnDiskFailed(const absl::Status& cause) {
     port.WithEngine([&](quorum::Engine& engine) { engine.RunOnStrand([&engine, cause] { engine.Halt(cause); }); });
   });
   work_.Post([this] { links_.Stop(); });
+  if (parts_.on_disk_failed) parts_.on_disk_failed(cause);
 }
 
 void Host::StopGroups(Done flushed) {
@@ -218,7 +220,8 @@ absl::Status Host::CompleteOptions(const Definition& definition, QuorumOptions* 
   options->self = {options_.id, definition.directory};
   options->advertised_endpoints = {links_.own_address()};
   options->auto_join = definition.origin == Definition::Origin::kRestored && options->may_vote;
-  options->founding = Founding::kAll;
+  // M-200: founders that are named by their disks can't be confused with later replicas, so a majority will do.
+  options->founding = definition.directory == disk() ? Founding::kMajority : Founding::kAll;
   options->level_max = std::min(options->level_max, options_.level_max);
   LengthenDefaults(&options->timeouts);
   if (definition.origin == Definition::Origin::kFounder) {
@@ -242,6 +245,7 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> Host::OpenGroup(QuorumOptions option
   absl::StatusOr<GroupCatalog::Stores> stores = catalog_.TakeStores(group);
   if (!stores.ok()) return stores.status();
   if (absl::Status completed = CompleteOptions(stores->definition, &options); !completed.ok()) return completed;
+  if (absl::Status placed = catalog_.PlaceRestore(group, *stores); !placed.ok()) return placed;
   if (dependencies.disk_state_machine != nullptr && dependencies.checkpoint_directory.empty()) {
     dependencies.checkpoint_directory = storage::JoinPath(stores->folder, "checkpoints");
   }
@@ -397,7 +401,9 @@ void Host::AnswerForAbsent(const Envelope& envelope, const Message& message) {
   const NodeId asker = message.from.id;
   TransportIdentity self{message.cluster_id, {options_.id}, incarnation_};
   // A leader announces itself only to voters. If this host doesn't know the group, it has lost its disk.
-  if (std::holds_alternative<BeginEpochRequest>(message.body)) Join(envelope, Definition::Origin::kRestored);
+  // But a seat that names this very disk is a founder's, which this host has yet to take (M-200).
+  if (std::holds_alternative<BeginEpochRequest>(message.body) && message.to.directory != disk())
+    Join(envelope, Definition::Origin::kRestored);
   const bool surveys = raft::ProbeAs<raft::FoundingQuestion>(message).has_value();
   const std::optional<Definition> known = surveys ? catalog_.Find(message.cluster_id) : std::nullopt;
   if (known.has_value() &&

@@ -9,8 +9,10 @@
 #define QUORATE_MULTIRAFT_HOST_H_
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <vector>
 
 #include "base/problem_list.h"
@@ -30,6 +32,9 @@
 
 namespace quorate::multiraft {
 
+// What is wrong with the budgets, threads and timeouts.
+std::vector<std::string> FindLimitFaults(const QuorumHostOptions& options);
+
 class Host final : public std::enable_shared_from_this<Host>, private HostLinks::Receiver {
  public:
   struct Parts {
@@ -40,6 +45,8 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
     std::vector<Voter> members = {};
     std::unique_ptr<Transport> transport = {};
     Random* random = nullptr;
+    int16_t least_level = 0;  // every host that can ever have one of the groups knows it
+    std::function<void(const absl::Status&)> on_disk_failed = {};  // must not block
   };
 
   // Formats an empty directory, recovers the log, and starts the links.
@@ -55,6 +62,9 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   void SetDraining(bool draining);
   [[nodiscard]] HostDescription Describe();
   [[nodiscard]] GroupCatalog& catalog() { return catalog_; }
+  [[nodiscard]] HostLinks& links() { return links_; }
+  [[nodiscard]] std::shared_ptr<GroupPort> FindPort(const ClusterId& group) const { return ports_.Find(group); }
+  [[nodiscard]] DirectoryId disk() const { return directory_->identity().directory_id; }
   [[nodiscard]] HostSurvey& survey() { return survey_; }
   [[nodiscard]] ProblemList& problems() { return problems_; }
   [[nodiscard]] int64_t leaders() const { return ports_.leaders; }

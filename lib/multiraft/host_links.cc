@@ -73,6 +73,17 @@ void HostLinks::Release(NodeId host) {
   if (const auto link = links_.find(host); link != links_.end()) --link->second.holds;
 }
 
+void HostLinks::Redirect(NodeId host, const Endpoint& address) {
+  const MutexLock lock(mutex_);
+  const auto found = links_.find(host);
+  if (found == links_.end() || !is_running_ || SameAddress(found->second.address, address)) return;
+  Link& link = found->second;
+  link.other_address = address;
+  if (link.session != kDown) return;
+  std::swap(link.address, *link.other_address);
+  parts_.transport->SetPeer(host, address);
+}
+
 void HostLinks::NoteAddress(NodeId host, const Endpoint& address) {
   const MutexLock lock(mutex_);
   const auto found = links_.find(host);

@@ -87,6 +87,8 @@ class HostLinks final : private PeerHandler {
   // A group needs this host, which is at `address` unless the links know better. Each Hold needs a Release.
   void Hold(NodeId host, const Endpoint& address);
   void Release(NodeId host);
+  // A host that is held has registered this address.
+  void Redirect(NodeId host, const Endpoint& address);
   // Drops the parcel if the link is down.
   void Send(NodeId host, Parcel parcel);
 

@@ -13,9 +13,9 @@
 #include "absl/strings/str_join.h"
 #include "base/host_handle.h"
 #include "base/mutex.h"
-#include "base/thread_pool.h"
 #include "base/threads.h"
 #include "multiraft/host.h"
+#include "multiraft/host_threads.h"
 #include "multiraft/queued_log_sink.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -30,41 +30,6 @@ namespace {
 
 constexpr absl::Duration kDiskPatience = absl::Seconds(30);
 constexpr absl::Duration kDrainPoll = absl::Milliseconds(2);
-constexpr size_t kRaftThreads = 2;
-constexpr size_t kDiskThreads = 2;
-
-// Gives an executor to the pool for its kind of work. The few executors of the host itself get a thread each.
-class HostThreads final : public ExecutorFactory {
- public:
-  absl::Status Start(const QuorumHostOptions& options) {
-    own_ = options.storage.executors == nullptr ? ThreadExecutorFactory() : options.storage.executors;
-    absl::Status status;
-    const auto start = [&](absl::string_view name, size_t threads, std::unique_ptr<ExecutorFactory>* pool) {
-      absl::StatusOr<std::unique_ptr<ExecutorFactory>> started = NewThreadPool(name, threads);
-      status.Update(started.status());
-      if (started.ok()) *pool = *std::move(started);
-    };
-    start("quorate-raft", kRaftThreads, &raft_);
-    start("quorate-apply", static_cast<size_t>(options.apply_threads), &apply_);
-    start("quorate-disk", kDiskThreads, &disk_);
-    return status;
-  }
-
-  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
-    if (name == "quorate-timer" || name == "quorate-host" || name == "quorate-send") return raft_->MakeSerial(name);
-    // "quorate-relief" fails overdue calls, so it must not wait for a thread behind the state machines that are stuck.
-    if (name == "quorate-apply" || name == "quorate-watch") return apply_->MakeSerial(name);
-    const bool is_own =
-        name == "quorate-log" || name == "quorate-prepare" || name == "quorate-beat" || name == "quorate-receive";
-    return (is_own ? own_ : disk_.get())->MakeSerial(name);
-  }
-
- private:
-  ExecutorFactory* own_ = nullptr;
-  std::unique_ptr<ExecutorFactory> raft_;
-  std::unique_ptr<ExecutorFactory> apply_;
-  std::unique_ptr<ExecutorFactory> disk_;
-};
 
 struct Surroundings {
   HostThreads threads;
@@ -104,29 +69,7 @@ absl::Status CheckHostOptions(const QuorumHostOptions& options, Host::Parts* par
   }
   if (options.storage.path.empty()) problems.emplace_back("storage.path is not set");
   if (options.storage.clock != nullptr) problems.emplace_back("storage.clock must be unset: a host uses the system's");
-  if (options.apply_threads < 1 || options.apply_threads > 256) {
-    problems.push_back(absl::StrCat("apply_threads is ", options.apply_threads, ", allowed are 1 to 256"));
-  }
-  if (options.receive_threads < 1 || options.receive_threads > 64) {
-    problems.push_back(absl::StrCat("receive_threads is ", options.receive_threads, ", allowed are 1 to 64"));
-  }
-  if (options.memory_bytes < (16u << 20) || options.memory_bytes > (size_t{1} << 40)) {
-    problems.push_back(absl::StrCat("memory_bytes is ", options.memory_bytes, ", allowed are 16 MiB to 1 TiB"));
-  }
-  if (options.snapshots_max < 1 || options.snapshots_max > 256) {
-    problems.push_back(absl::StrCat("snapshots_max is ", options.snapshots_max, ", allowed are 1 to 256"));
-  }
-  if (const uint64_t rate = options.snapshot_bytes_per_second;
-      rate != 0 && (rate < (32u << 10) || rate > (uint64_t{1} << 40))) {
-    problems.push_back(absl::StrCat("snapshot_bytes_per_second is ", rate, ", allowed are 0, and 32 KiB to 1 TiB"));
-  }
-  if (options.host_timeout < absl::Milliseconds(50) || options.host_timeout > absl::Hours(1)) {
-    problems.push_back(
-        absl::StrCat("host_timeout is ", absl::FormatDuration(options.host_timeout), ", allowed are 50ms to 1h"));
-  }
-  if (options.level_max < kQuorumLevelMin) {
-    problems.push_back(absl::StrCat("level_max is ", options.level_max, ", levels start at ", kQuorumLevelMin));
-  }
+  for (std::string& fault : FindLimitFaults(options)) problems.push_back(std::move(fault));
   if (!problems.empty())
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrJoin(problems, "; "));
   parts->cluster = *cluster;
@@ -348,6 +291,35 @@ absl::StatusOr<std::unique_ptr<QuorumHost>> OpenThreadedHost(QuorumHostOptions o
 }
 
 }  // namespace
+
+std::vector<std::string> FindLimitFaults(const QuorumHostOptions& options) {
+  std::vector<std::string> problems;
+  if (options.apply_threads < 1 || options.apply_threads > 256) {
+    problems.push_back(absl::StrCat("apply_threads is ", options.apply_threads, ", allowed are 1 to 256"));
+  }
+  if (options.receive_threads < 1 || options.receive_threads > 64) {
+    problems.push_back(absl::StrCat("receive_threads is ", options.receive_threads, ", allowed are 1 to 64"));
+  }
+  if (options.memory_bytes < (16u << 20) || options.memory_bytes > (size_t{1} << 40)) {
+    problems.push_back(absl::StrCat("memory_bytes is ", options.memory_bytes, ", allowed are 16 MiB to 1 TiB"));
+  }
+  if (options.snapshots_max < 1 || options.snapshots_max > 256) {
+    problems.push_back(absl::StrCat("snapshots_max is ", options.snapshots_max, ", allowed are 1 to 256"));
+  }
+  if (const uint64_t rate = options.snapshot_bytes_per_second;
+      rate != 0 && (rate < (32u << 10) || rate > (uint64_t{1} << 40))) {
+    problems.push_back(absl::StrCat("snapshot_bytes_per_second is ", rate, ", allowed are 0, and 32 KiB to 1 TiB"));
+  }
+  if (options.host_timeout < absl::Milliseconds(50) || options.host_timeout > absl::Hours(1)) {
+    problems.push_back(
+        absl::StrCat("host_timeout is ", absl::FormatDuration(options.host_timeout), ", allowed are 50ms to 1h"));
+  }
+  if (options.level_max < kQuorumLevelMin) {
+    problems.push_back(absl::StrCat("level_max is ", options.level_max, ", levels start at ", kQuorumLevelMin));
+  }
+  return problems;
+}
+
 }  // namespace multiraft
 
 absl::StatusOr<std::unique_ptr<QuorumHost>> QuorumHost::Open(QuorumHostOptions options) {

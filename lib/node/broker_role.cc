@@ -8,6 +8,7 @@
 #include "metadata/shard_feature.h"
 #include "monitor/member_parts.h"
 #include "quorate/status.h"
+#include "raft_topics/plane.h"
 #include "wire/errors.h"
 
 namespace quorate::node {
@@ -27,9 +28,12 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
     broker.log_dirs = {parts_.metadata_directory};
     broker.previous_epoch = BrokerEpoch(INT64_MAX);
   }
-  if (parts_.shards != nullptr) {
+  if (parts_.shards != nullptr || raft_ != nullptr) {
     broker.features.push_back(
         metadata::FeatureOf(options_.hosts_kafka_topics ? metadata::Hosting::kBoth : metadata::Hosting::kApplication));
+  }
+  if (raft_ != nullptr) broker.features.push_back(metadata::FeatureOfRaftDisk(raft_->disk()));
+  if (parts_.shards != nullptr) {
     log_reporters_.push_back(std::make_shared<LogReporter>(options_.id, dependencies_.clock, parts_.executor,
                                                            parts_.requests, parts_.shards));
     parts_.shards->SetReporter(log_reporters_.back());
@@ -64,6 +68,11 @@ BrokerRole::BrokerRole(const NodeOptions& options, const NodeDependencies& depen
 void BrokerRole::Start() {
   lifecycle_->Start();
   lifecycle_->SetReady();
+  if (raft_ == nullptr) return;
+  // Raft groups need the port without a controller. It stays closed for a moment, because a refused connection is what
+  // proves to a controller that the previous process is dead.
+  constexpr absl::Duration kClosedMax = absl::Seconds(1);
+  parts_.executor->PostAt(dependencies_.clock->Now() + kClosedMax, [this] { parts_.data->ListenUnregistered(); });
 }
 
 void BrokerRole::Stop() {
@@ -72,9 +81,22 @@ void BrokerRole::Stop() {
   for (const auto& reporter : log_reporters_) reporter->Stop();
   probes_->Stop();
   if (parts_.shards != nullptr) parts_.shards->Stop();
+  if (raft_ != nullptr) raft_->Stop();
 }
 
 void BrokerRole::BeginControlledShutdown(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
+  if (raft_ == nullptr) return HandOverPartitions(timeout, std::move(done));
+  // Raft groups go first. They need no controller, and their new leaders are then recorded in one step.
+  const Instant now = dependencies_.clock->Now();
+  raft_->Drain(now + timeout / 2, [this, now, timeout, done = std::move(done)](const absl::Status& drained) mutable {
+    HandOverPartitions(std::max(timeout - (dependencies_.clock->Now() - now), timeout / 4),
+                       [drained, done = std::move(done)](const absl::Status& moved) mutable {
+                         std::move(done)(drained.ok() ? moved : drained);
+                       });
+  });
+}
+
+void BrokerRole::HandOverPartitions(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done) {
   lifecycle_->BeginControlledShutdown(timeout, [shards = parts_.shards, deadline = dependencies_.clock->Now() + timeout,
                                                 done = std::move(done)](absl::Status moved) mutable {
     if (!moved.ok() || shards == nullptr) return std::move(done)(std::move(moved));
@@ -87,6 +109,7 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   if (records_ != nullptr) records_->OnMetadata(image, delta);
   parts_.data->OnMetadata(image, delta);
   if (parts_.shards != nullptr) parts_.shards->OnMetadata(image, delta);
+  if (raft_ != nullptr) raft_->OnMetadata(image, delta);
   for (const auto& reporter : log_reporters_) reporter->OnMetadata(image, delta);
   lifecycle_->OnMetadata(image->provenance().end, metadata::LastRecovery(*image).broker_epoch_base);
   if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
@@ -121,6 +144,7 @@ void BrokerRole::OnBrokerStatus(const broker::LifecycleStatus& now) {
   if (now.state == BrokerState::kRunning) parts_.data->OnInService();
   leading_epoch_ = leads ? now.epoch : kNoBrokerEpoch;
   if (parts_.shards != nullptr) parts_.shards->SetBrokerEpoch(now.epoch, leading_epoch_);
+  if (raft_ != nullptr) raft_->SetBrokerEpoch(now.epoch);
   for (const auto& reporter : log_reporters_) reporter->SetBrokerEpoch(now.epoch);
   probes_->SetBrokerEpoch(leading_epoch_);
   ChooseIsrOwner();

@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "broker/lifecycle/lifecycle.h"
 #include "broker/replication/isr_keeper.h"
+#include "node/instance_port.h"
 #include "node/metadata_applier.h"
 #include "node/protocol_server.h"
 #include "node/status_board.h"
@@ -60,12 +61,14 @@ class BrokerRole {
 
  private:
   void OnBrokerStatus(const broker::LifecycleStatus& now);
+  void HandOverPartitions(absl::Duration timeout, absl::AnyInvocable<void(absl::Status) &&> done);
   void ChooseIsrOwner();
 
   const NodeOptions& options_;
   const NodeDependencies& dependencies_;
   Parts parts_;
-  RecordPlane* const records_ = parts_.data->records();  // null without Kafka topics
+  RecordPlane* const records_ = parts_.data->records();          // null without Kafka topics
+  raft_topics::Plane* const raft_ = RaftPlaneIn(dependencies_);  // null without Raft groups
   std::vector<std::shared_ptr<LogReporter>> log_reporters_;
   std::shared_ptr<broker::Lifecycle> lifecycle_;
   std::shared_ptr<broker::IsrKeeper> isr_keeper_;

@@ -38,8 +38,10 @@ class SocketNodeListener final : public NodeListener {
     transport::TcpServer& server = *listener_->tcp_server();
     const NodeOptions& options = *context->options;
     const ListenerSecurity& security = options.security.Of(name);
-    // Nodes call only controllers, so a clients' port has one way in less.
-    if (!options.peer_tcp || !options.IsControllerListener(name)) server.Disable();
+    // Nodes call only controllers and instances, so a clients' port has one way in less.
+    const bool is_for_instances = name == context->instance_listener;
+    if (!options.peer_tcp || !(options.IsControllerListener(name) || is_for_instances)) server.Disable();
+    if (is_for_instances) context->instance_doors.push_back(server.door());
     if (options.IsControllerListener(name)) context->doors.push_back(server.door());
     if (const auto accounts = context->accounts.find(name); accounts != context->accounts.end()) {
       server.RequireLogin({accounts->second, options.security.login_timeout, options.security.failed_login_delay});
@@ -143,8 +145,10 @@ class ConfiguredNodeNetwork final : public SocketNodeNetwork {
       : SocketNodeNetwork(std::move(log_sink), grpc),
         use_tcp_(context.options->peer_tcp),
         authorize_peer_(context.authorize_peer),
-        doors_(context.doors) {
-    for (const std::string& name : context.options->controller_listener_names) {
+        doors_(context.instance_listener.empty() ? context.doors : context.instance_doors) {
+    std::vector<std::string> names = context.options->controller_listener_names;
+    if (!context.instance_listener.empty()) names.push_back(context.instance_listener);
+    for (const std::string& name : names) {
       const ListenerSecurity& security = context.options->security.Of(name);
       transport::DialSecurity dial{.tls = net::TlsContext::Of(security.tls, log_sink_)};
       if (security.login.has_value()) dial.login = std::make_shared<security::SaslLogin>(*security.login);

@@ -13,14 +13,19 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "auth/listed_users.h"
+#include "base/recent_problems.h"
 #include "base/threads.h"
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "config/options_check.h"
 #include "monitor/member_parts.h"
 #include "monitor/monitor.h"
+#include "monitor/node_problems.h"
 #include "node/broker_settings.h"
+#include "node/forwarding_channel.h"
 #include "quorate/status.h"
+#include "raft_topics/plane.h"
+#include "raft_topics/replica_desk.h"
 #include "requests/admin_types.h"
 
 namespace quorate::node {
@@ -43,38 +48,6 @@ std::vector<FeatureRange> SupportedFeatures() {
 }
 
 absl::Status Done(const requests::Nothing&) { return absl::OkStatus(); }
-
-// Carries a broker's requests to the active controller, through the requests' service.
-//
-// Thread-safe.
-class ForwardingChannel final : public broker::ControllerChannel {
- public:
-  // `requests` outlives it.
-  explicit ForwardingChannel(requests::Service* requests) : requests_(requests) {}
-
-  void Register(broker::BrokerRegistrationRequest registration, absl::Duration timeout,
-                broker::ChannelDone<BrokerEpoch> done) override {
-    requests_->CallWithin(
-        timeout, std::move(registration),
-        [done = std::move(done)](absl::StatusOr<metadata::BrokerRegistrationResponse> response) mutable {
-          if (!response.ok()) return std::move(done)(response.status());
-          std::move(done)(response->epoch);
-        });
-  }
-
-  void SendHeartbeat(broker::BrokerHeartbeatRequest heartbeat, absl::Duration timeout,
-                     broker::ChannelDone<broker::BrokerHeartbeatResponse> done) override {
-    requests_->CallWithin(timeout, heartbeat, std::move(done));
-  }
-
-  void AlterPartition(broker::AlterPartitionRequest request, absl::Duration timeout,
-                      broker::ChannelDone<broker::AlterPartitionResponse> done) override {
-    requests_->CallWithin(timeout, std::move(request), std::move(done));
-  }
-
- private:
-  requests::Service* const requests_;
-};
 
 }  // namespace
 
@@ -154,18 +127,20 @@ absl::Status NodeImpl::Start() {
 }
 
 absl::Status NodeImpl::StartParts() {
-  absl::StatusOr<NodePorts> ports = NodePorts::Bind(options_, dependencies_.network.get());
+  absl::StatusOr<NodePorts> ports = BindPorts(options_, dependencies_);
   if (!ports.ok()) return ports.status();
   const auto call = [this](auto... arguments) { this->CallFor(std::move(arguments)..., std::identity()); };
   absl::Status followed = FollowListedUsers(this, options_, dependencies_, scram_users_.get(), call);
   if (!followed.ok()) return followed;
-  accounts_ = MakeAccounts(options_, quorum_options_.cluster_id, scram_users_, [this] { return slot_.Load(); });
+  accounts_ = MakeAccounts(
+      options_, quorum_options_.cluster_id, scram_users_, [this] { return slot_.Load(); }, &access_);
   // First, so that /health/live responds during a long recovery.
   const auto supports_kafka = [](const BoundListener& bound) { return bound.listener->SupportsKafka(); };
   const bool has_sockets = std::any_of(ports->listeners.begin(), ports->listeners.end(), supports_kafka);
   if (absl::Status watched = monitor_.Start(has_sockets); !watched.ok()) return watched;
   if (has_sockets) WarnOfOpenListeners(options_, *dependencies_.log_sink);
   NetworkContext context{.options = &options_, .accounts = accounts_, .authorize_peer = access_.peer_authorizer()};
+  context.instance_listener = InstanceListener(options_, dependencies_);
   absl::StatusOr<std::shared_ptr<NodeNetwork>> network = ports->Configure(std::move(context), dependencies_.network);
   if (!network.ok()) return network.status();
   rpc_client_ = (*network)->MakeRpcClient();
@@ -194,6 +169,10 @@ absl::Status NodeImpl::StartParts() {
   channel_ = std::make_unique<ForwardingChannel>(requests_.get());
   if (absl::Status opened = OpenProtocolServer(); !opened.ok()) return opened;
   MakeEngine(network->get());
+  InstanceParts instance{&ports_, requests_.get(), std::bind_front(&NodeImpl::HaltBecause, this), {.access = &access_}};
+  instance.port.run_callback = [this](absl::FunctionRef<void()> run) { hub_.CallHost("a call by key", run); };
+  if (absl::Status opened = OpenInstancePort(options_, dependencies_, std::move(instance)); !opened.ok()) return opened;
+  if (raft_ != nullptr) desk_ = std::make_shared<raft_topics::ReplicaDesk>(raft_, this, dependencies_);
   if (options_.is_broker) MakeBroker();
   if (absl::Status served = Serve(); !served.ok()) return served;
   {
@@ -261,6 +240,7 @@ absl::Status NodeImpl::OpenProtocolServer() {
   parts.accounts = accounts_;
   parts.own_configs.alter = std::bind_front(&NodeTls::AlterConfigs, &tls_, requests_.get());
   parts.own_configs.describe = [this] { return DescribeOwnConfigs(); };
+  parts.own_configs.ask_controllers = std::bind_front(&AskControllers, this, &options_, rpc_client_.get());
   parts.layer = layer_.get();
   parts.features = SupportedFeatures();
   if (dependencies_.data_plane != nullptr) {
@@ -268,6 +248,7 @@ absl::Status NodeImpl::OpenProtocolServer() {
       shards_->Receive(std::move(request), std::move(respond));
     };
   }
+  if (raft_ != nullptr) parts.raft_replicas = [this](auto... arguments) { desk_->Serve(std::move(arguments)...); };
   parts.on_disk_failed = [this](const absl::Status& why) { OnDiskFailed(why); };
   for (const BoundListener& bound : ports_.listeners) parts.has_sockets |= bound.listener->SupportsKafka();
   absl::StatusOr<std::unique_ptr<ProtocolServer>> data = ProtocolServer::Open(std::move(parts));
@@ -278,16 +259,9 @@ absl::Status NodeImpl::OpenProtocolServer() {
 
 config::Values NodeImpl::DescribeOwnConfigs() const {
   config::Values configs = tls_.DescribeCertificates();
-  const NodeStatus own = status_.Get();
-  if (!own.quorum_problem.empty()) configs.emplace(kQuorumProblemKey, own.quorum_problem);
-  if (dependencies_.data_plane != nullptr)
+  monitor_.AddOwnConfigs(&configs);
+  if (dependencies_.data_plane != nullptr || raft_ != nullptr)
     configs.emplace(kHostedTopicsKey, options_.hosts_kafka_topics ? "kafka,application" : "application");
-  if (!own.history_conflict.empty()) configs.emplace(kHistoryConflictKey, own.history_conflict);
-  if (dependencies_.member != nullptr) {
-    for (const HealthProblem& problem : dependencies_.member->topic_problems(*image())) {
-      configs.emplace(kDeclarationKeyPrefix + problem.kind, problem.message);
-    }
-  }
   const std::string hang = shards_ == nullptr ? "" : shards_->DescribeHang();
   if (!hang.empty()) configs.emplace(kHangingCallKey, hang);
   if (layer_ != nullptr) layer_->DescribeOwnConfigs(&configs);
@@ -303,6 +277,13 @@ Monitor::Sources NodeImpl::SourcesForMonitor() {
     UseEngine([&](quorum::Engine& /*engine*/) { disks = data_->DescribeDisks(); });
     return disks;
   };
+  sources.problems = [this] {
+    std::vector<HealthProblem> problems;
+    UseEngine([&](quorum::Engine& /*engine*/) { problems = data_->Problems(); });
+    AppendProblems(raft_health_.Problems(), &problems);
+    return problems;
+  };
+  sources.raft = &raft_health_;
   sources.certificates = [this] {
     tls_.ReloadChangedFiles();
     return tls_.Certificates();
@@ -381,6 +362,10 @@ absl::Status NodeImpl::Serve() {
     const bool is_controller = options_.IsControllerListener(bound.bound.listener);
     requests_->ServeAdmin(bound.listener->server(), is_controller);
     if (is_controller) requests_->ServeBrokers(bound.listener->server());
+    if (is_controller && !options_.is_broker) {
+      ServeControllerProblems(bound.listener->server(), quorum_options_.cluster_id, access_.authorizer().get(),
+                              [this] { return monitor_.DescribeAsController(); });
+    }
     const std::string& name = bound.bound.listener;
     if (absl::Status served = data_->Serve(bound.listener.get(), name, is_controller); !served.ok()) return served;
   }
@@ -718,6 +703,7 @@ absl::Status NodeImpl::Shutdown(absl::Duration deadline) {
   }
   StopParts(std::min(left(), absl::Seconds(1)));
   absl::Status returned = shards_ == nullptr ? absl::OkStatus() : shards_->AwaitPlane(until);
+  if (raft_ != nullptr) returned.Update(raft_->AwaitClosed(until));
   // A member's data planes outlive it. A Node waits on, because its application may destroy the plane after Shutdown.
   if (!returned.ok() && dependencies_.member != nullptr) {
     ShowStopped();
@@ -739,6 +725,9 @@ void NodeImpl::StopParts(absl::Duration grace) {
     alive_ = false;
     engine_unused_.wait(lock, [this] { return engine_users_ == 0; });
   }
+  if (dependencies_.member != nullptr && dependencies_.member->stop_calls) dependencies_.member->stop_calls();
+  if (desk_ != nullptr) desk_->Stop();
+  if (raft_ != nullptr) raft_->Disconnect();
   if (broker_ != nullptr) broker_->Stop();
   if (shards_ != nullptr) {
     shards_->Stop();
@@ -779,6 +768,7 @@ void NodeImpl::StopParts(absl::Duration grace) {
 void NodeImpl::Dismantle() {
   StopParts(absl::ZeroDuration());
   if (shards_ != nullptr) shards_->EndPlane();
+  if (raft_ != nullptr) raft_->End();
   dependencies_.directory.reset();
   ShowStopped();
 }

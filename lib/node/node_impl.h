@@ -35,6 +35,10 @@
 #include "requests/active_controller.h"
 #include "requests/service.h"
 
+namespace quorate::raft_topics {
+class ReplicaDesk;
+}  // namespace quorate::raft_topics
+
 namespace quorate::node {
 
 class NodeImpl final : public Node {
@@ -124,6 +128,9 @@ class NodeImpl final : public Node {
   AccountsByListener accounts_;               // set before any port is served
   const std::unique_ptr<BrokerLayer> layer_;  // null: only the cluster layer
 
+  raft_topics::Plane* const raft_ = RaftPlaneIn(dependencies_);  // null: no Raft groups
+  raft_topics::PlaneHealth raft_health_{raft_};
+  std::shared_ptr<raft_topics::ReplicaDesk> desk_;  // null if `raft_` is
   AccessControl access_{options_, dependencies_.clock, dependencies_.log_sink};
   NodeTls tls_{options_, dependencies_};
   StatusBoard status_;

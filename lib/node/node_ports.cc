@@ -44,6 +44,11 @@ absl::StatusOr<std::shared_ptr<NodeNetwork>> NodePorts::Configure(NetworkContext
   const NodeOptions& options = *context.options;
   bool attached = true;
   for (BoundListener& bound : listeners) attached &= bound.listener->Attach(bound.bound.listener, &context);
+  if (!context.instance_listener.empty()) {
+    if (attached) between_instances = network->ForNode(context);
+    if (between_instances == nullptr) between_instances = network;
+    context.instance_listener.clear();  // the quorum never calls with that listener's security
+  }
   if (std::shared_ptr<NodeNetwork> own = attached ? network->ForNode(context) : nullptr; own != nullptr) return own;
   for (const auto& [name, security] : options.security.listeners) {
     if (security.protocol() == SecurityProtocol::kPlaintext) continue;

@@ -39,6 +39,9 @@ struct NetworkContext {
   // Every controller listener must accept Raft connections, because the nodes move from one listener to another when an
   // operator enables security on a running cluster.
   std::vector<std::shared_ptr<transport::PeerDoor>> doors = {};
+  // The listener for Raft groups and calls by key, if any (node/instance_port.h). It has a transport of its own.
+  std::string instance_listener = {};
+  std::vector<std::shared_ptr<transport::PeerDoor>> instance_doors = {};
 };
 
 // ---- Node ports -----------------------------------------------------------------------------------------------------
@@ -65,7 +68,8 @@ struct NodePorts {
   [[nodiscard]] std::vector<BrokerEndpoint> BrokerEndpoints(const NodeOptions& options) const;
 
   std::vector<BoundListener> listeners;
-  std::vector<Endpoint> advertised;  // one for each listener
+  std::vector<Endpoint> advertised;                // one for each listener
+  std::shared_ptr<NodeNetwork> between_instances;  // set by Configure if there is an instance listener
 };
 
 }  // namespace quorate::node

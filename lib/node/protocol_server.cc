@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "auth/issuer_problems.h"
 #include "base/log_levels.h"
 #include "base/memory_budget.h"
 #include "base/metrics_builder.h"
@@ -190,10 +191,12 @@ kafka::ApiTable ProtocolServer::MakeTable() const {
       static_cast<size_t>(config::BrokerNumber(properties_, "quorate.auto.create.topics.max"));
   backend.properties = &properties_;
   backend.log_sink = given_.log_sink;
+  backend.problems = recent_problems_;
   backend.log_levels = std::dynamic_pointer_cast<LogLevels>(given_.log_sink);  // Node::Create has wrapped the sink
   backend.own_configs = given_.own_configs;
   backend.redirects_clients = [contact = contact_] { return contact->redirects_clients(); };
   backend.shard_messages = given_.shard_messages;
+  backend.raft_replicas = given_.raft_replicas;
   backend.producer_ids = own_producer_ids_;
   if (records_ == nullptr) backend.record_hosts = replica_client_.get();
   if (options.is_broker) backend.log_dirs = [] { return std::vector<kafka::LogDir>(); };
@@ -226,6 +229,7 @@ void ProtocolServer::MakeServer() {
   server.connections_per_address_max = options.connections_per_address_max;
   server.clock = given_.clock;
   server.log_sink = given_.log_sink;
+  server.problems = recent_problems_;
   server.response_budget = response_budget_;
   server.waits_for_open = true;
   server.admit = std::bind_front(&AccessControl::AdmitConnection, given_.access);
@@ -243,6 +247,14 @@ void ProtocolServer::MakeServer() {
 std::vector<http::DiskFacts> ProtocolServer::DescribeDisks() const {
   if (records_ != nullptr) return records_->DescribeDisks();
   return {ProbeDisk(given_.options->id, given_.files, given_.options->metadata_dir(), /*has_journal=*/false)};
+}
+
+std::vector<HealthProblem> ProtocolServer::Problems() const {
+  std::vector<HealthProblem> problems = IssuerProblems(*given_.options);
+  if (records_ != nullptr) AppendProblems(records_->Problems(), &problems);
+  AppendProblems(recent_problems_->List(given_.clock->Now()), &problems);
+  AppendProblems(given_.access->Problems(), &problems);
+  return problems;
 }
 
 void ProtocolServer::CollectMetrics(MetricsBuilder* out) const {
@@ -285,6 +297,11 @@ void ProtocolServer::Listen() {
   if (server_ == nullptr) return;
   if (absl::Status status = server_->Listen(); !status.ok()) Fail(std::move(status));
   listening_ = true;
+}
+
+void ProtocolServer::ListenUnregistered() {
+  const std::unique_lock<std::mutex> unless_stopping(stop_, std::try_to_lock);
+  if (unless_stopping.owns_lock() && !stopped_) Listen();
 }
 
 void ProtocolServer::OnInService() {

@@ -64,6 +64,7 @@ struct ServerDependencies {
   // restarts. The callback runs at most once, on any thread, and must not block.
   std::function<void(absl::Status)> on_disk_failed;
   kafka::ShardMessagesHandler shard_messages;  // null without an application's data plane
+  kafka::RaftReplicasHandler raft_replicas;    // null without Raft topics
 };
 
 // A read barrier, as ReplicasDependencies::metadata_barrier describes it.
@@ -80,6 +81,8 @@ class ProtocolServer {
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnRegistered(BrokerEpoch epoch);
+  // Opens the broker's ports without a registration. Kafka's requests still wait for OnInService.
+  void ListenUnregistered();
   // Called when the controller refuses to register this broker, because it believes that the broker's previous process
   // is still alive.
   void OnDuplicateRegistration() {
@@ -96,6 +99,7 @@ class ProtocolServer {
   void Fail(absl::Status why);
 
   [[nodiscard]] std::vector<http::DiskFacts> DescribeDisks() const;
+  [[nodiscard]] std::vector<HealthProblem> Problems() const;
   void CollectMetrics(MetricsBuilder* out) const;
 
   // Null if this node stores no records.
@@ -110,6 +114,7 @@ class ProtocolServer {
   [[nodiscard]] const std::shared_ptr<broker::PeerContact>& contact() const { return contact_; }
   [[nodiscard]] broker::ProducerIdSource* producer_ids() { return producer_ids_.get(); }
   [[nodiscard]] const std::shared_ptr<ResponseBudget>& response_budget() const { return response_budget_; }
+  [[nodiscard]] const std::shared_ptr<RecentProblems>& recent_problems() const { return recent_problems_; }
   [[nodiscard]] const ServerDependencies& dependencies() const { return given_; }
   [[nodiscard]] const config::Values& properties() const { return properties_; }
   [[nodiscard]] bool is_listening() const { return listening_; }
@@ -125,6 +130,7 @@ class ProtocolServer {
 
   const ServerDependencies given_;
   const config::Values properties_;
+  const std::shared_ptr<RecentProblems> recent_problems_ = std::make_shared<RecentProblems>();
   const std::shared_ptr<ResponseBudget> response_budget_;  // limits the memory and open files of unsent responses
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};     // the epoch of this broker's registration
   const std::shared_ptr<broker::PeerContact> contact_ = std::make_shared<broker::PeerContact>();

@@ -53,7 +53,9 @@ int16_t LevelGate::Ceiling() const {
 
 // Nobody fetches yet, so every peer that has connected counts.
 void LevelGate::OfferFoundingLevel() {
-  const int16_t level = std::min({Ceiling(), peers_.FindLeastVersion().version, peers_.versions().least_announced()});
+  int16_t level = std::min({Ceiling(), peers_.FindLeastVersion().version, peers_.versions().least_announced()});
+  if (context_.tenancy != nullptr && context_.tenancy->LeastLevel() <= context_.options.level_max)
+    level = std::max(level, context_.tenancy->LeastLevel());
   context_.core->AgreeOnLevel(level > kQuorumLevelMin ? level : int16_t{0});
 }
 

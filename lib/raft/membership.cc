@@ -63,6 +63,7 @@ void Membership::AskForChange(Leader& role, const VoterChange& change, ChangeAsk
                                   absl::StrCat(RunningChange::kAskersMax, " callers wait for this change already")));
   }
   MembershipView view = LookAtVoters(role);
+  view.dismisses_observers = state_.config.links_are_monitored && !asker.peer.has_value();
   // A replica that repeats its wish, and never gets there, must not keep a person out.
   const bool gives_way =
       role.change.has_value() && role.change->change.automatic && !change.automatic && !role.change->in_log();

@@ -151,6 +151,7 @@ absl::StatusOr<Verdict> JudgeRemove(const MembershipView& view, const VoterChang
   if (!view.voters->Contains(key)) {
     if (!change.automatic && view.voters->WasReplaced(key)) return Verdict::kGo;  // it could still return
     if (view.voters->WasRemoved(key)) return Verdict::kAlreadyDone;
+    if (change.automatic && view.dismisses_observers) return Verdict::kGo;
     const Voter* other = view.voters->FindById(key.id);
     return Refuse(Reason::kVoterNotFound, kVoterNotFound, absl::ZeroDuration(),
                   other == nullptr ? absl::StrCat("there is no voter ", key.ToString())

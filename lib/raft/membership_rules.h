@@ -38,6 +38,7 @@ struct MembershipView {
   std::vector<ReplicaKey> alive;         // voters that fetched within the fetch timeout, and the leader if it is one
   std::vector<ReplicaKey> never_lead;    // of these, who has priority 0
   absl::Duration retry_after;            // what to advise where waiting helps
+  bool dismisses_observers = false;      // M-202: the leader's own host asks, and may remove a replica without a seat
 };
 
 enum class Verdict {

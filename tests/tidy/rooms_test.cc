@@ -23,7 +23,7 @@ const std::vector<std::string> kRooms = {
     // The broker layer, and the rooms that it shares with the cluster layer. tests/layers checks their files.
     "journal", "partition", "groups", "transactions", "shares", "broker", "client", "kafka",
     // The whole node.
-    "http", "auth", "reports", "shards", "monitor", "node", "transfer", "test_cluster", "cli"};
+    "http", "auth", "reports", "shards", "raft_topics", "monitor", "node", "transfer", "test_cluster", "cli"};
 
 // What a room may not know although it lies below it.
 const std::map<std::string, std::set<std::string>> kStrangers = {

@@ -1,0 +1,76 @@
+#include "node/instance_port.h"
+
+#include <utility>
+
+#include "config/listener_security.h"
+#include "quorate/status.h"
+#include "raft_topics/plane.h"
+
+namespace quorate::node {
+
+raft_topics::Plane* RaftPlaneIn(const NodeDependencies& dependencies) {
+  return dependencies.member == nullptr ? nullptr : dependencies.member->raft.get();
+}
+
+std::string InstanceListener(const NodeOptions& options, const NodeDependencies& dependencies) {
+  const MemberParts* const member = dependencies.member.get();
+  const bool is_needed =
+      options.is_broker && member != nullptr && (member->raft != nullptr || member->serve_calls != nullptr);
+  return is_needed ? config::InterBrokerListener(options) : "";
+}
+
+absl::StatusOr<NodePorts> BindPorts(const NodeOptions& options, const NodeDependencies& dependencies) {
+  if (RaftPlaneIn(dependencies) != nullptr) {
+    NodeOptions as_before = options;
+    for (Endpoint& listener : as_before.listeners) {
+      if (listener.port == 0 && listener.listener == InstanceListener(options, dependencies))
+        listener.port = raft_topics::Plane::LastPort(dependencies.files, options.metadata_dir());
+    }
+    if (absl::StatusOr<NodePorts> ports = NodePorts::Bind(as_before, dependencies.network.get()); ports.ok())
+      return ports;
+  }
+  return NodePorts::Bind(options, dependencies.network.get());
+}
+
+absl::Status OpenInstancePort(const NodeOptions& options, const NodeDependencies& dependencies, InstanceParts parts) {
+  InstancePort& port = parts.port;
+  port.listener = InstanceListener(options, dependencies);
+  if (port.listener.empty()) return absl::OkStatus();
+  NodeListener* own = nullptr;
+  for (size_t i = 0; i < parts.ports->listeners.size(); ++i) {
+    const auto& [bound, listener] = parts.ports->listeners[i];
+    if (bound.listener == port.listener) {
+      own = listener.get();
+      port.address = parts.ports->advertised[i];
+    }
+    if (bound.listener == port.listener || options.IsControllerListener(bound.listener))
+      port.servers.push_back(listener->server());
+  }
+  const std::shared_ptr<NodeNetwork>& network = parts.ports->between_instances;
+  const MemberParts& member = *dependencies.member;
+  if (member.raft != nullptr) {
+    if (own == nullptr)
+      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "Raft groups need an inter-broker listener");
+    FileStorageOptions storage;
+    storage.path = options.metadata_dir();
+    storage.files = dependencies.files;
+    storage.executors = dependencies.executors;
+    storage.clock = dependencies.clock;
+    storage.log_sink = dependencies.log_sink;
+    absl::Status opened = member.raft->Open({.self = options.id,
+                                             .cluster = dependencies.directory->identity().cluster_id,
+                                             .cluster_name = member.cluster_name,
+                                             .address = port.address,
+                                             .storage = std::move(storage),
+                                             .random = dependencies.random,
+                                             .transport = network->MakeTransport(own, port.address),
+                                             .requests = parts.requests,
+                                             .halt = std::move(parts.halt)});
+    if (!opened.ok()) return opened;
+  }
+  port.make_client = [network] { return network->MakeRpcClient(); };
+  if (member.serve_calls != nullptr) member.serve_calls(std::move(port));
+  return absl::OkStatus();
+}
+
+}  // namespace quorate::node

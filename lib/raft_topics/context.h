@@ -1,0 +1,47 @@
+// File: raft_topics/context.h
+//
+// What the parts of a Plane share.
+//
+// The first group of fields is constant once the plane is open. The others belong to `lane`.
+#ifndef QUORATE_RAFT_TOPICS_CONTEXT_H_
+#define QUORATE_RAFT_TOPICS_CONTEXT_H_
+
+#include <memory>
+#include <string>
+
+#include "multiraft/host.h"
+#include "multiraft/lane.h"
+#include "raft_topics/known.h"
+#include "raft_topics/plane.h"
+
+namespace quorate::raft_topics {
+
+struct Context {
+  PlaneOptions options = {};
+  NodeId self = kNoNode;
+  std::string path = {};
+  Clock* clock = nullptr;
+  FileSystem* files = nullptr;
+  ExecutorFactory* workers = nullptr;  // for what waits for the application's code
+  std::shared_ptr<LogSink> log_sink = {};
+  requests::Requests* requests = nullptr;
+  multiraft::Host* host = nullptr;
+  // It stops before the parts end. A callback that may outlive them holds it, and does nothing but post to it.
+  std::shared_ptr<multiraft::Lane> lane = {};
+
+  MetadataImagePtr image = MetadataImage::Empty();
+  BrokerEpoch epoch = kNoBrokerEpoch;
+  Known known = {};
+  bool is_stopped = false;
+
+  // The image has this process's registration, so it is newer than all that earlier processes have acted on.
+  [[nodiscard]] bool is_current() const {
+    const BrokerInfo* const own = image->FindBroker(self);
+    return own != nullptr && own->epoch == epoch;
+  }
+  void Log(LogLevel level, absl::string_view line) const { log_sink->Write(level, "raft_topics", line); }
+};
+
+}  // namespace quorate::raft_topics
+
+#endif  // QUORATE_RAFT_TOPICS_CONTEXT_H_

@@ -1,0 +1,93 @@
+#include "raft_topics/decisions.h"
+
+#include <algorithm>
+
+#include "metadata/raft_groups.h"
+#include "quorate/limits.h"
+#include "raft/epoch_gaps.h"
+
+namespace quorate::raft_topics {
+namespace {
+
+// An invitation can arrive before the metadata of its topic.
+constexpr absl::Duration kTopicPatience = absl::Seconds(30);
+
+bool Lists(const ReplicaList& nodes, NodeId node) { return std::ranges::count(nodes, node) > 0; }
+
+std::optional<NodeId> ChooseLeaver(const GroupView& group, const ReplicaList& wanted) {
+  ReplicaList unwanted = group.voters;
+  std::erase_if(unwanted, [&](NodeId node) { return Lists(wanted, node); });
+  const bool all_vote = std::ranges::all_of(wanted, [&](NodeId node) { return Lists(group.voters, node); });
+  if (unwanted.empty() || (!all_vote && group.voters.size() < limits::kVotersMax)) return std::nullopt;
+  for (const NodeId node : unwanted) {
+    if (!Lists(group.in_sync, node)) return node;
+  }
+  // A good copy goes only when all that stay are good.
+  if (group.in_sync.size() < group.voters.size()) return std::nullopt;
+  return unwanted.front() == group.leader ? unwanted.back() : unwanted.front();
+}
+
+}  // namespace
+
+std::optional<multiraft::Definition> FirstReplica(const MetadataImage& image, const PartitionId& id,
+                                                  const ReplicaKey& self, bool has_mark) {
+  const metadata::RaftGroupRecord* const group = metadata::FindRaftGroup(image, id);
+  if (group == nullptr || has_mark || image.has_unconfirmed_recovery()) return std::nullopt;
+  if (!image.FindPartition(id.topic, id.partition)->HasReplica(self.id)) return std::nullopt;
+  std::vector<Voter> founders;
+  for (const metadata::Founder& founder : group->founders) founders.push_back({{founder.node, founder.directory}});
+  if (std::ranges::count(founders, self, &Voter::key) == 0) return std::nullopt;
+  using Origin = multiraft::Definition::Origin;
+  // The others have founded the group, and this disk only takes its seat.
+  if (!group->voters.empty()) return multiraft::Definition{Origin::kRestored, 0, self.directory};
+  std::ranges::sort(founders, {}, &Voter::key);
+  return multiraft::Definition{Origin::kFounder, 0, self.directory, founders};
+}
+
+std::optional<Step> NextStep(const GroupView& group, const ReplicaList& wanted, size_t failures) {
+  if (wanted.empty()) return std::nullopt;
+  if (const std::optional<NodeId> leaver = ChooseLeaver(group, wanted)) return Step{Step::Kind::kRemove, {*leaver}};
+  for (const ReplicaKey& observer : group.observers) {
+    if (!Lists(wanted, observer.id) && !Lists(group.voters, observer.id)) return Step{Step::Kind::kDismiss, observer};
+  }
+  ReplicaList missing;
+  for (const NodeId node : wanted) {
+    const bool gets_seat = !Lists(group.voters, node) && group.voters.size() < limits::kVotersMax;
+    if (Lists(group.up, node) && (gets_seat || Lists(group.vacant, node))) missing.push_back(node);
+  }
+  if (missing.empty()) return std::nullopt;
+  return Step{Step::Kind::kAdd, {missing[failures % missing.size()]}};
+}
+
+KnownTopic::State StateOf(const MetadataImage& image, const KnownTopic& topic, bool saw_deletion) {
+  if (image.FindTopic(topic.id).has_value()) return KnownTopic::State::kLive;
+  if (saw_deletion || topic.state == KnownTopic::State::kDeleted) return KnownTopic::State::kDeleted;
+  // The metadata may be older than the topic. It stays open while the operator looks at them.
+  return image.has_unconfirmed_recovery() ? topic.state : KnownTopic::State::kStray;
+}
+
+Fate FateOf(const MetadataImage& image, bool is_current, const StoredReplica& replica) {
+  const bool may_delete = is_current && !image.has_unconfirmed_recovery();
+  if (replica.topic == nullptr) {
+    if (!may_delete) return Fate::kWait;
+    if (replica.reach != LogPosition()) return Fate::kStray;
+    return replica.age < kTopicPatience ? Fate::kWait : Fate::kDelete;
+  }
+  if (replica.topic->state != KnownTopic::State::kLive) {
+    if (!may_delete) return Fate::kWait;
+    return replica.topic->state == KnownTopic::State::kDeleted ? Fate::kDelete : Fate::kStray;
+  }
+  if (replica.is_removed && may_delete) return Fate::kDelete;
+  const metadata::RaftGroupRecord* const group = metadata::FindRaftGroup(image, replica.id);
+  if (group == nullptr) return Fate::kOpen;
+  const PartitionInfo partition = *image.FindPartition(replica.id.topic, replica.id.partition);
+  const bool lives_elsewhere = may_delete && partition.leader != kNoNode && partition.leader != replica.node;
+  // M-203: the group was recovered without this replica, which could form the old majority again with others.
+  if (replica.reach.end > Offset(0) && group->epoch.value() - replica.reach.epoch.value() >= raft::kLeftBehindEpochGap)
+    return lives_elsewhere ? Fate::kSetAside : Fate::kWait;
+  // A replica that can't run never reads its removal.
+  if (replica.has_failed && lives_elsewhere && !partition.HasReplica(replica.node)) return Fate::kStray;
+  return Fate::kOpen;
+}
+
+}  // namespace quorate::raft_topics
