@@ -25,6 +25,7 @@ constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,.
   --moves             move replicas between their brokers' directories, and interrupt the moves
   --far               instead of faults: long and narrow links, with large writes or one slow part
   --workers           instead: ClusterMembers with flawed applications; odd seeds have Kafka's clients too
+  --raft              instead: ClusterMembers with a topic of Raft groups
   --trace             print events, client results and the nodes' log lines
   --shrink            remove the events that a failure doesn't need
   --with KIND,...     run only the seeds that have one of these events
@@ -46,6 +47,7 @@ struct Arguments {
   bool moves = false;
   bool far = false;
   bool workers = false;
+  bool raft = false;
   bool shrink = false;
   bool twice = false;
   bool counts = false;
@@ -70,6 +72,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
                                                  {"--moves", &arguments.moves},
                                                  {"--far", &arguments.far},
                                                  {"--workers", &arguments.workers},
+                                                 {"--raft", &arguments.raft},
                                                  {"--shrink", &arguments.shrink},
                                                  {"--twice", &arguments.twice},
                                                  {"--counts", &arguments.counts}};
@@ -94,6 +97,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
 Plan PlanOf(uint64_t seed, const Arguments& arguments) {
   if (arguments.far) return DrawFarPlan(seed);
   if (arguments.workers) return DrawWorkersPlan(seed);
+  if (arguments.raft) return DrawRaftPlan(seed);
   Plan plan = DrawPlan(seed);
   if (arguments.shards || arguments.shards_only) AddShards(&plan);
   if (arguments.shards_only) plan.has_kafka_clients = plan.transactions = false;

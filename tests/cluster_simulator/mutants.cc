@@ -68,6 +68,11 @@ std::vector<Mutant> AllMutants() {
     focus.shards = true;
     return focus;
   };
+  const auto grouped = [](std::vector<Focus::Step> events) {
+    return Focus{.suits = IsReplicated, .events = std::move(events), .raft = true};
+  };
+  const Focus group_moves = grouped({{kHeal, lasts}, {kReassign, lasts}, {kReassign, lasts}, {kReassign}});
+  const std::set<std::string> forks = {"founded-once", "linearizable"};
   const std::set<std::string> returns = {"accept-stands", "counts-rise"};
   const auto shared = [](Focus focus) {
     focus.shares = true;
@@ -207,12 +212,19 @@ std::vector<Mutant> AllMutants() {
        moving({{kInterruptMove}, {kInterruptMove}, {kInterruptMove}})},
       {"V-04", "recovery repeats a log's removal after the partition has moved back", spoils,
        moving({move, move, {kCrash}, {kStart}})},
+      {"X-01", "a founder's new disk founds its partition again", forks,
+       grouped({{kHeal, lasts}, {kLoseMajority}, {kLoseMajority}})},
+      {"X-02", "a node that is assigned a partition alone founds it", forks, group_moves},
+      {"X-03", "a node deletes a replica as soon as the assignment drops it", {"keeps-replicas"}, group_moves},
+      {"X-04", "a topic that the metadata lack counts as deleted", {"keeps-replicas"}, grouped({{kRecoverFromBehind}})},
+      {"X-05", "a move removes a voter before it adds one", {"keeps-voters"}, group_moves},
   };
   return mutants;
 }
 
 std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus) {
   Plan plan = focus.far ? DrawFarPlan(seed) : DrawBasicPlan(seed);
+  if (focus.raft) plan = DrawRaftPlan(seed);
   if (!focus.suits(plan)) return std::nullopt;
   const std::vector<Event> drawn = std::exchange(plan.events, {});
   for (const Focus::Step& step : focus.events) {

@@ -26,7 +26,8 @@ struct Focus {
   bool shards = false;
   bool shares = false;
   bool moves = false;
-  bool far = false;  // the plans of --far, even without --focused
+  bool far = false;   // the plans of --far, even without --focused
+  bool raft = false;  // the plans of --raft
 };
 
 struct Mutant {

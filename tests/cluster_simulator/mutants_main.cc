@@ -75,8 +75,9 @@ bool Find(const Mutant& mutant, const Search& search) {
   // A seed that DrawFocusedPlan rejects doesn't count as a run. `last` ends the loop even if every seed is rejected.
   const uint64_t last = search.first + search.limit * 1000;
   for (uint64_t seed = search.first; runs < search.limit && finds < search.finds && seed <= last; ++seed) {
+    const auto draw = mutant.focus.raft ? DrawRaftPlan : DrawPlan;
     const std::optional<Plan> plan =
-        search.focused || mutant.focus.far ? DrawFocusedPlan(seed, mutant.focus) : DrawPlan(seed);
+        search.focused || mutant.focus.far ? DrawFocusedPlan(seed, mutant.focus) : draw(seed);
     if (!plan.has_value()) continue;
     ++runs;
     const Verdict verdict = SimulateWith(mutant, *plan, search.trace);

@@ -69,6 +69,7 @@ class PeerRelay final : public PeerHandler {
   }
 
   void set_handler(PeerHandler* handler) { handler_ = handler; }
+  void set_latency(absl::Duration latency) { latency_ = latency; }
   Transport& transport() { return *transport_; }
 
  private:
@@ -95,9 +96,11 @@ class PeerRelay final : public PeerHandler {
   }
   void Relay(Task task) {
     if (handler_ == nullptr) return;
-    lane_.Post([this, task = std::move(task)]() mutable {
+    Task relayed = [this, task = std::move(task)]() mutable {
       if (handler_ != nullptr) std::move(task)();
-    });
+    };
+    if (latency_ == absl::ZeroDuration()) return lane_.Post(std::move(relayed));
+    lane_.PostAt(scheduler_->Now() + latency_, std::move(relayed));
   }
 
   Scheduler* const scheduler_;
@@ -105,6 +108,7 @@ class PeerRelay final : public PeerHandler {
   const int host_;
   absl::AnyInvocable<bool(int)> hears_;
   PeerHandler* handler_ = nullptr;
+  absl::Duration latency_;
   Lane lane_;
   const std::unique_ptr<Transport> transport_;
 };
@@ -119,8 +123,13 @@ class Network::PeerTransport final : public Transport {
         host_(host),
         relay_(std::make_unique<PeerRelay>(
             network->peers_->MakeTransport(self), network->scheduler_, gate,
-            [network, host](int from) { return network->LinkOf(network->HostOfNode(from), host) != Link::kDropping; },
-            network->wires_.get(), host)) {}
+            [network, host, is_quorum = self == ControllerEndpointOf(host)](int from) {
+              if (is_quorum && network->starved_.contains(host)) return false;
+              return network->LinkOf(network->HostOfNode(from), host) != Link::kDropping;
+            },
+            network->wires_.get(), host)) {
+    if (self != ControllerEndpointOf(host)) relay_->set_latency(network->latency_);
+  }
   ~PeerTransport() override { Stop(); }
 
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
@@ -142,7 +151,8 @@ class Network::PeerTransport final : public Transport {
   void Stop() override {
     if (relay_ == nullptr) return;
     relay_->set_handler(nullptr);
-    if (network_->hosts_[host_] == HostState::kPoweredOff) network_->silent_transports_[host_] = std::move(relay_);
+    if (network_->hosts_[host_] == HostState::kPoweredOff)
+      network_->silent_transports_.emplace(host_, std::move(relay_));
     relay_.reset();
   }
 
@@ -243,8 +253,9 @@ class Network::View final : public NodeNetwork {
   absl::StatusOr<std::unique_ptr<NodeListener>> Listen(const Endpoint& bind, const NodeOptions& /*options*/) override {
     return std::make_unique<Listener>(network_, bind, gate_);
   }
-  std::unique_ptr<Transport> MakeTransport(NodeListener* /*listener*/, const Endpoint& /*self*/) override {
-    return std::make_unique<PeerTransport>(network_, host_, gate_, ControllerEndpointOf(host_));
+  std::unique_ptr<Transport> MakeTransport(NodeListener* listener, const Endpoint& self) override {
+    const bool is_for_groups = listener != nullptr && self == BrokerEndpointOf(host_);
+    return std::make_unique<PeerTransport>(network_, host_, gate_, is_for_groups ? self : ControllerEndpointOf(host_));
   }
   std::unique_ptr<RpcClient> MakeRpcClient() override { return std::make_unique<Client>(network_, host_, gate_); }
   std::string HostName() override { return absl::StrCat("node-", host_); }
@@ -286,6 +297,7 @@ void Network::SetLink(int from, int to, Link link) {
 
 void Network::HealLinks() {
   for (const auto& [ends, link] : links_) SetLink(ends.first, ends.second, Link::kUp);
+  starved_.clear();
   stalls_end_ = swap_end_ = scheduler_->Now();
 }
 

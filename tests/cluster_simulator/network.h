@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -52,8 +53,10 @@ class Network {
   // A worker's id isn't the number of its host. Returns false if that id is known already.
   bool AddWorker(NodeId id, int host) { return worker_hosts_.emplace(id.value(), host).second; }
   void SetLink(int from, int to, Link link);
-  // Also ends the two faults below.
+  // Also ends the three faults below.
   void HealLinks();
+  // The host gets no message of the controllers' quorum. Its requests and its Raft groups work.
+  void StarveOfMetadata(int host) { starved_.insert(host); }
   // For `span`, some requests between nodes are held up until their callers give up, and arrive a little later.
   void StallRequests(absl::Duration span, uint64_t seed);
   // For `span`, a node's new connection to one of the two hosts leads to the other one.
@@ -117,11 +120,12 @@ class Network {
   std::unique_ptr<Wires> wires_;  // null if bytes take no time
   std::map<int, HostState> hosts_;
   std::map<int, int> worker_hosts_;
+  std::set<int> starved_;
   std::map<std::pair<int, int>, Link> links_;
   std::map<std::pair<int, uint16_t>, Listener*> listeners_;  // by host and port
-  // A machine that loses power doesn't close its connections. So this map keeps the machine's Raft transport
+  // A machine that loses power doesn't close its connections. So this map keeps the machine's Raft transports
   // registered, without a handler, until power returns.
-  std::map<int, std::unique_ptr<PeerHandler>> silent_transports_;
+  std::multimap<int, std::unique_ptr<PeerHandler>> silent_transports_;
   std::map<uint64_t, PendingCall> calls_;
   std::function<absl::Duration(wire::ApiKey)> delay_;
   std::map<int, uint64_t> lives_;  // by host; rises whenever its process starts or ends

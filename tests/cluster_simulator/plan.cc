@@ -78,6 +78,17 @@ void AddEnvironmentEvents(Plan* plan) {
   plan->transactions |= HasEvent(*plan, kStallRequests) && random.Below(2) == 0;
 }
 
+// With the default timeouts, most of a run's work is the idle nodes' fetches and probes.
+void LengthenTimeouts(Plan* plan) {
+  ApplySettings({{"controller.quorum.fetch.timeout.ms", "3000"},
+                 {"controller.quorum.election.timeout.ms", "1500"},
+                 {"controller.quorum.request.timeout.ms", "3000"},
+                 {"quorate.quorum.silence.min.ms", "3000"},
+                 {"quorate.broker.silence.min.ms", "4000"},
+                 {"quorate.broker.silence.max.ms", "5000"}},
+                &plan->options);
+}
+
 }  // namespace
 
 absl::string_view NameOf(EventKind kind) {
@@ -149,7 +160,9 @@ absl::string_view NameOf(EventKind kind) {
                                                  "grow-topic",
                                                  "raise-lease",
                                                  "change-controller",
-                                                 "upgrade"};
+                                                 "upgrade",
+                                                 "stale-metadata",
+                                                 "lose-instance"};
   return kNames[static_cast<size_t>(kind)];
 }
 
@@ -199,16 +212,7 @@ Plan DrawWorkersPlan(uint64_t seed) {
   plan.options.metadata_idle_interval = PickMillis(random, {0, 0, 5000});
   plan.options.data_plane_stall = absl::Seconds(random.Below(8) == 0 ? 20 : 5);
 
-  // With the default timeouts, most of a run's work is the idle nodes' fetches and probes.
-  if (random.Below(16) != 0) {
-    ApplySettings({{"controller.quorum.fetch.timeout.ms", "3000"},
-                   {"controller.quorum.election.timeout.ms", "1500"},
-                   {"controller.quorum.request.timeout.ms", "3000"},
-                   {"quorate.quorum.silence.min.ms", "3000"},
-                   {"quorate.broker.silence.min.ms", "4000"},
-                   {"quorate.broker.silence.max.ms", "5000"}},
-                  &plan.options);
-  }
+  if (random.Below(16) != 0) LengthenTimeouts(&plan);
 
   std::vector<EventKind> kinds = {kStart, kHeal};
   for (int round = 0; round < 2; ++round) {
@@ -227,6 +231,37 @@ Plan DrawWorkersPlan(uint64_t seed) {
     insert(kUpgrade);
   }
   for (Event& event : plan.events) event.after = PickMillis(random, {0, 5, 50, 300, 300, 1000, 1000, 4000});
+  return plan;
+}
+
+Plan DrawRaftPlan(uint64_t seed) {
+  using enum EventKind;
+  Xoshiro random(seed * 0x9e3779b97f4a7c15 + 9);
+  Plan plan;
+  plan.seed = seed;
+  plan.raft = true;
+  plan.shape = Shape::kMembers;
+  plan.latency = absl::Microseconds(Pick(random, {50, 500, 3000, 15'000}));
+  plan.options.broker_session_timeout = absl::Seconds(6);
+  plan.options.metadata_idle_interval = absl::ZeroDuration();
+  plan.options.replace_absent_replicas_after = PickMillis(random, {2000, 10'000});
+  if (random.Below(16) != 0) LengthenTimeouts(&plan);
+
+  std::vector<EventKind> kinds = {kReassign, kHeal};
+  for (int round = 0; round < 2; ++round) {
+    kinds.push_back(Pick(random, {kReassign, kCancelReassignment, kRecreateTopic, kRecreateTopic, kSnapshot, kIdle}));
+    kinds.push_back(Pick(random, {kIsolate, kCutLink, kOneWayLink, kPause, kSlowDisk, kStallRequests, kStaleMetadata}));
+  }
+  kinds.push_back(Pick(random, {kCrash, kCrash, kPowerLoss, kGracefulStop, kPowerLossAll}));
+  const auto insert = [&](EventKind kind) {
+    InsertEvent(kind, 1 + static_cast<int>(random.Below(kStoreHosts)), random, &plan);
+  };
+  for (uint64_t left = 4 + random.Below(9); left > 0; --left) insert(kinds[random.Below(kinds.size())]);
+  for (int left = Pick(random, {0, 1, 1, 2}); left > 0; --left)
+    insert(Pick(random, {kBlankVolume, kReplaceDirectory, kLoseInstance}));
+  for (int left = Pick(random, {0, 0, 0, 0, 0, 1, 1, 2}); left > 0; --left) insert(kRecoverFromBehind);
+  if (random.Below(8) == 0) insert(kLoseMajority);
+  for (Event& event : plan.events) event.after = PickMillis(random, {0, 5, 100, 250, 250, 1000, 1000, 4000});
   return plan;
 }
 
@@ -339,7 +374,7 @@ std::string Describe(const Plan& plan) {
       " directories=", plan.data_directories, " session=", absl::FormatDuration(plan.options.broker_session_timeout),
       " lag=", absl::FormatDuration(plan.options.broker.replica_lag_time_max), ":");
   for (const Event& event : plan.events) absl::StrAppend(&text, " ", Describe(event));
-  return plan.workers ? text : absl::StrCat(text, "; lasting ", Describe(plan.lasting_fault));
+  return plan.workers || plan.raft ? text : absl::StrCat(text, "; lasting ", Describe(plan.lasting_fault));
 }
 
 }  // namespace quorate::cluster_simulator

@@ -26,13 +26,15 @@ inline constexpr int kLastControllerHost = 3;
 inline constexpr int kFirstWorkerHost = 5;
 inline constexpr int kSoundHost = 9;  // the last one; it declares all topics, and gets no flaw of its own
 
+inline constexpr int kStoreHosts = 5;  // of --raft, with the same controllers
+
 inline ClusterId SimulatedClusterId() { return ClusterId(Uuid(11, 12)); }
 
 enum class Shape : uint8_t {
   kSingle,     // one node with both roles
   kCombined,   // three nodes with both roles, and the metadata log on a disk of its own
   kDedicated,  // nodes 1 to 3 are brokers with one disk each, and node 4 is the controller
-  kMembers,    // no Machines: the three controllers belong to the Fleet
+  kMembers,    // no Machines: the three controllers belong to the Fleet or the Store
 };
 
 // How the controllers learn the first voters, and so how a blank volume is formatted.
@@ -118,6 +120,9 @@ enum class EventKind : uint8_t {
   kRaiseLease,
   kChangeController,
   kUpgrade,
+  // Only DrawRaftPlan draws these.
+  kStaleMetadata,
+  kLoseInstance,
 };
 inline constexpr size_t kEventKinds = static_cast<size_t>(EventKind::kHeal) + 1;  // excludes the kinds after kHeal
 absl::string_view NameOf(EventKind kind);
@@ -156,6 +161,7 @@ struct Plan {
   bool shares = false;   // a share group reads the ordinary topics
   bool moves = false;    // replicas move between their brokers' directories
   bool workers = false;  // a Fleet carries out the events
+  bool raft = false;     // RunStore does
   bool has_kafka_clients = true;
   bool ends_after_recovery = false;
   bool hits_metadata = false;  // the plan may have events that hit the metadata log
@@ -180,6 +186,8 @@ Plan DrawBasicPlan(uint64_t seed);
 Plan DrawFarPlan(uint64_t seed);
 // Sets `workers`. Odd seeds have Kafka's brokers and clients too.
 Plan DrawWorkersPlan(uint64_t seed);
+// Sets `raft`.
+Plan DrawRaftPlan(uint64_t seed);
 // Sets `shards`, and inserts the events.
 void AddShards(Plan* plan);
 // Sets `shares`, and draws the settings of share groups.

@@ -16,6 +16,7 @@
 #include "cluster_simulator/health.h"
 #include "cluster_simulator/repairs.h"
 #include "cluster_simulator/shard_topics.h"
+#include "cluster_simulator/store_events.h"
 #include "reports/broker_probes.h"
 #include "wire/errors.h"
 
@@ -566,10 +567,10 @@ Verdict Simulate(const Plan& plan, const RunOptions& options) {
   SetInvariantHook([](const char* text) {
     if (current_report != nullptr) current_report->Violate("invariant", text);
   });
-  if (!plan.distance.has_value()) return Simulation(plan, options).Run();
+  if (!plan.distance.has_value() && !plan.raft) return Simulation(plan, options).Run();
   Cluster cluster(plan, options);
   current_report = &cluster.report();
-  RunFarCluster(cluster);
+  plan.raft ? RunStore(cluster) : RunFarCluster(cluster);
   current_report = nullptr;
   return cluster.report().verdict();
 }

@@ -1,0 +1,71 @@
+// One machine of --raft. It may be running a process with a real ClusterMember, which declares a topic of Raft groups.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_STORE_INSTANCE_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_STORE_INSTANCE_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "cluster_simulator/cluster.h"
+#include "cluster_simulator/store_ledger.h"
+#include "raft_topics/plane.h"
+
+namespace quorate::cluster_simulator {
+
+class StoreInstance final : private ExecutorFactory {
+ public:
+  StoreInstance(int host, DeclaredTopic topic, Cluster* cluster);
+  ~StoreInstance() override { End(HostState::kProcessGone); }
+
+  // Does nothing if the process is already running, or the machine is gone.
+  void Start();
+  void End(HostState state);
+  // Begins a controlled shutdown.
+  void Leave();
+  void Freeze(bool is_frozen) { gate_.closed = is_frozen; }
+  void SlowDisk(absl::Duration lag) { disk_gate_.lag = lag; }
+  // The process must not be running for these three.
+  void LoseGroups() { disk_.RemoveTree(groups_path_); }
+  void LoseVolume();
+  void LoseMachine() { is_gone_ = true; }
+
+  [[nodiscard]] int host() const { return host_; }
+  [[nodiscard]] bool is_controller() const { return host_ <= kLastControllerHost; }
+  [[nodiscard]] bool is_gone() const { return is_gone_; }
+  [[nodiscard]] bool is_frozen() const { return gate_.closed; }
+  [[nodiscard]] bool has_left() const { return has_left_; }
+  // Of the last process; zero before the first.
+  [[nodiscard]] DirectoryId groups_disk() const { return groups_disk_; }
+  // Both are null unless the process runs.
+  [[nodiscard]] ClusterMember* member() const { return member_.get(); }
+  [[nodiscard]] raft_topics::Plane* plane() const;
+  // The replica's directory id, whether it is open or not. The process must be running.
+  [[nodiscard]] std::optional<DirectoryId> Stored(const PartitionId& id) const;
+  FileStorageOptions MetadataStorage();
+  bool Check(const std::string& property, const absl::Status& status);
+
+ private:
+  class Sink;
+
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override;
+  ClusterMemberOptions MakeOptions();
+  void Trace(absl::string_view what);
+
+  const int host_;
+  const DeclaredTopic topic_;
+  Cluster* const cluster_;
+  Xoshiro random_;
+  Disk disk_;
+  Gate gate_;
+  Gate disk_gate_{.delay_nanos_max = 2'000'000, .outer = &gate_};
+  std::string groups_path_;
+  DirectoryId groups_disk_;
+  bool is_gone_ = false;
+  bool has_left_ = false;
+  bool is_dying_ = false;
+  std::unique_ptr<ClusterMember> member_;
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_STORE_INSTANCE_H_

@@ -1,0 +1,83 @@
+// What --raft knows about each partition, and its checks of safety.
+//
+// A partition's state is the number of its writes, and every answer names that number. The replicas report the order of
+// the writes. The calls are therefore linearizable if no answer precedes one that was given before its call began.
+#ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_STORE_LEDGER_H_
+#define QUORATE_TESTS_CLUSTER_SIMULATOR_STORE_LEDGER_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "cluster_simulator/report.h"
+#include "quorate/cluster_member.h"
+
+namespace quorate::cluster_simulator {
+
+std::vector<ReplicaKey> VoterKeysIn(const QuorumDescription& view);
+
+class StoreLedger {
+ public:
+  struct Group {
+    std::string name;
+    std::vector<std::string> writes;
+    size_t answered = 0;  // the highest number in an answer
+    HistoryId history;
+    Epoch epoch;                   // the highest that any replica has had
+    QuorumDescription last_led;    // by the newest leader
+    bool is_led = false;           // `last_led` is from the present observation
+    std::set<ReplicaKey> stored;   // the replicas that were seen, and still exist
+    std::set<ReplicaKey> deleted;  // by their instances
+    int listed_after = 0;          // the metadata had the topic after so many recoveries
+    bool is_topic_deleted = false;
+    bool has_lost_replica = false;
+    bool is_recovered = false;  // by the operator, which may lose writes; only its progress is checked from then on
+  };
+
+  explicit StoreLedger(Report* report) : report_(report) {}
+
+  ReplicaMachine MakeMachine(const ReplicaInfo& replica);
+  // Returns the callback of a call that begins now. `record` is unique, or empty for a query.
+  ClusterMember::KeyedDone Begin(const std::string& record);
+
+  // `image` is the newest of the present history.
+  void OnImage(const MetadataImage& image);
+  void OnRecovery() {
+    ++recoveries_;
+    is_paused_ = true;
+  }
+  void OnConfirming() { is_paused_ = false; }
+  void OnAssigned(size_t replicas) { voters_min_ = std::min(voters_min_, replicas); }
+  void OnReplica(const PartitionId& id, const QuorumDescription& view);
+  // Call it after OnReplica for all open replicas. `is_gone` is false for a replica whose instance doesn't run.
+  void CheckDeletions(absl::FunctionRef<bool(const PartitionId&, const ReplicaKey&)> is_gone);
+  // `disk` has the directory id by which the metadata name a founder.
+  void OnDiskLost(const ReplicaKey& disk);
+
+  [[nodiscard]] bool IsLost(const ReplicaKey& replica) const { return lost_.contains(replica); }
+  [[nodiscard]] const std::map<PartitionId, Group>& groups() const { return groups_; }
+  Group& At(const PartitionId& id);
+
+ private:
+  class Counter;
+
+  void OnApplied(Group& group, size_t number, const std::string& record);
+  void OnAnswer(const std::string& record, const std::string& answer, const std::map<PartitionId, size_t>& floors);
+
+  Report* const report_;
+  std::map<PartitionId, Group> groups_;
+  std::set<std::string> applied_;
+  std::set<std::string> refused_;
+  std::set<ReplicaKey> lost_;
+  int recoveries_ = 0;
+  bool is_paused_ = false;
+  size_t voters_min_ = 3;  // the smallest assignment so far
+};
+
+}  // namespace quorate::cluster_simulator
+
+#endif  // QUORATE_TESTS_CLUSTER_SIMULATOR_STORE_LEDGER_H_
