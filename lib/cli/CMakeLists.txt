@@ -29,7 +29,7 @@ add_library(quorate_cli STATIC
   program.cc
   admin/broker_api_versions_command.cc admin/brokers_command.cc admin/cluster_command.cc admin/configs_command.cc
   admin/configs_text.cc admin/leader_election_command.cc admin/log_dirs_command.cc admin/metadata_quorum_command.cc
-  admin/quorum_text.cc admin/topics_command.cc admin/topics_text.cc
+  admin/partitions_command.cc admin/quorum_text.cc admin/topics_command.cc admin/topics_text.cc
   admin/transactions_command.cc admin/acls_command.cc admin/client_configs.cc
   admin/directory_moves.cc admin/features_command.cc admin/move_meter.cc server/grpc_log.cc
   admin/reassign_partitions_command.cc admin/reassignments.cc admin/replica_moves.cc admin/replica_planner.cc

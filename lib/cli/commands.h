@@ -36,6 +36,7 @@ void AddConsumerGroupsCommand(CLI::App* app, Context* context);      // consumer
 void AddShareGroupsCommand(CLI::App* app, Context* context);         // consumer_groups_command.cc
 void AddMigrateCommand(CLI::App* app, Context* context);             // migrate_command.cc
 void AddBackupCommand(CLI::App* app, Context* context);              // member_commands.cc
+void AddPartitionsCommand(CLI::App* app, Context* context);          // partitions_command.cc
 void AddMemberCommand(CLI::App* app, Context* context);              // member_commands.cc
 
 // The imports and the export of `quorate storage`.

@@ -135,6 +135,7 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
   AddMetadataQuorumCommand(&app, context);
   AddBackupCommand(&app, context);
   AddMemberCommand(&app, context);
+  AddPartitionsCommand(&app, context);
   AddBrokersCommand(&app, context);
   AddBrokerApiVersionsCommand(&app, context);
   AddClusterCommand(&app, context);

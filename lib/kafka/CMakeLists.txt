@@ -5,7 +5,7 @@ set(cluster_handlers
   acls alter_configs alter_reassignments client_quotas controller_requests create_partitions create_topics
   delete_topics describe_cluster describe_configs describe_log_dirs describe_quorum describe_topic_partitions
   elect_leaders find_coordinator list_config_resources list_reassignments metadata quorate_admin raft_voters
-  scram_credentials shard_messages unregister_broker update_features without_records)
+  raft_replicas scram_credentials shard_messages unregister_broker update_features without_records)
 # The broker layer's.
 set(hot_handlers fetch produce)
 set(cold_handlers

@@ -54,7 +54,8 @@ absl::Status CheckSpareReplicas(const MetadataImage& image, int32_t fallback_min
     const int32_t min_isr = http::MinIsrOf(image, topic.id, fallback_min_isr);
     image.ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {
       const bool is_led = partition.leader != kNoNode;
-      if (partition.replicas.size() == 1 || (is_led && std::cmp_greater(partition.isr.size(), min_isr))) return true;
+      const int64_t needed = min_isr == http::kMajorityOfVoters ? std::ssize(partition.replicas) / 2 + 1 : min_isr;
+      if (partition.replicas.size() == 1 || (is_led && std::cmp_greater(partition.isr.size(), needed))) return true;
       const auto awaited =
           std::ranges::find_if(partition.replicas, [&](NodeId replica) { return IsAwaited(partition, replica); });
       if (is_led && awaited == partition.replicas.end()) return true;

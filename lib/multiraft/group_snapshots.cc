@@ -4,11 +4,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "quorum/prepared_restore.h"
 
 namespace quorate::multiraft {
 namespace {
 
-class GroupSnapshots final : public SnapshotStore {
+class GroupSnapshots final : public quorum::GroupSnapshotStore {
  public:
   GroupSnapshots(storage::SnapshotPlace place, std::string parent, StoreOwner owner)
       : files_(place.files),
@@ -18,6 +19,8 @@ class GroupSnapshots final : public SnapshotStore {
         store_(std::move(place)) {}
 
   [[nodiscard]] std::optional<StoreOwner> owner() const override { return owner_; }
+  [[nodiscard]] FileSystem* files() const override { return files_; }
+  [[nodiscard]] const std::string& folder() const override { return folder_; }
 
   absl::StatusOr<Contents> Open() override {
     const absl::StatusOr<bool> exists = files_->Exists(folder_);

@@ -26,6 +26,7 @@ constexpr absl::string_view kManifestName = "manifest";
 constexpr absl::string_view kBackupStateName = "state";
 constexpr uint64_t kManifestBytesMax = 64u << 10;
 constexpr size_t kBackupStepBytes = 1u << 20;
+constexpr size_t kBackupPartBytes = 512u << 10;
 // Few dirty pages keep the log's own syncs quick.
 constexpr uint64_t kBackupSyncBytes = 16u << 20;
 
@@ -62,10 +63,6 @@ class BackupStateFile final : public SnapshotWriter, public SnapshotReader {
   const std::unique_ptr<File> file_;
   uint64_t size_;
 };
-
-std::string SealedManifest(absl::string_view lines) {
-  return absl::StrCat(lines, storage::kCrcKey, absl::Hex(Crc32c(lines), absl::kZeroPad8), "\n");
-}
 
 absl::Status WriteManifest(FileSystem* files, const std::string& directory, const BackupInfo& info) {
   // The state's name is durable first.
@@ -122,6 +119,34 @@ absl::Status VerifyBackupState(FileSystem* files, const std::string& directory, 
 }
 
 }  // namespace
+
+std::string SealedManifest(absl::string_view lines) {
+  return absl::StrCat(lines, storage::kCrcKey, absl::Hex(Crc32c(lines), absl::kZeroPad8), "\n");
+}
+
+absl::StatusOr<BackupPart> ReadBackupPart(FileSystem* files, const std::string& directory, uint64_t position) {
+  const auto state = BackupStateFile::Open(files, directory, OpenMode::kRead);
+  if (!state.ok()) return state.status();
+  BackupPart part;
+  if (absl::Status read = (*state)->ReadAt(position, kBackupPartBytes, &part.state); !read.ok()) return read;
+  if (position + part.state.size() < (*state)->size()) return part;
+  auto manifest = storage::ReadFile(files, storage::JoinPath(directory, kManifestName), kManifestBytesMax);
+  if (!manifest.ok()) return manifest.status();
+  part.manifest = *std::move(manifest);
+  return part;
+}
+
+absl::Status WriteBackupPart(FileSystem* files, const std::string& directory, uint64_t position,
+                             const BackupPart& part) {
+  const auto state = BackupStateFile::Open(files, directory, OpenMode::kOpenOrCreate);
+  if (!state.ok()) return state.status();
+  if (position > (*state)->size()) return BadBackup(directory, "a part of its state is missing");
+  absl::Status status = position == (*state)->size() ? (*state)->Append(part.state) : absl::OkStatus();
+  if (!status.ok() || !part.manifest.has_value()) return status;
+  status = (*state)->Finish();
+  if (status.ok()) status = files->SyncDirectory(directory);
+  return status.ok() ? storage::ReplaceFile(files, directory, kManifestName, *part.manifest) : status;
+}
 
 BackupWriter::BackupWriter(FileSystem* files, std::string directory, const BackupInfo& info,
                            std::unique_ptr<SnapshotSource> source)

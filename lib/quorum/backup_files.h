@@ -7,6 +7,7 @@
 #define QUORATE_QUORUM_BACKUP_FILES_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -46,6 +47,19 @@ absl::StatusOr<std::unique_ptr<SnapshotFileReader>> OpenBackup(FileSystem* files
                                                                const BackupInfo& info);
 // Replaces what `to` holds. After a crash, `to` is a whole backup or none.
 absl::Status CopyBackup(FileSystem* files, const std::string& from, const BackupInfo& info, const std::string& to);
+
+// Appends the line with the checksum.
+std::string SealedManifest(absl::string_view lines);
+
+// A backup travels between machines in parts. `position` counts the bytes of its state.
+struct BackupPart {
+  std::string state = {};
+  std::optional<std::string> manifest = {};  // in the last part
+};
+absl::StatusOr<BackupPart> ReadBackupPart(FileSystem* files, const std::string& directory, uint64_t position);
+// `directory` exists. A part may be repeated. Call VerifyBackup after the last one.
+absl::Status WriteBackupPart(FileSystem* files, const std::string& directory, uint64_t position,
+                             const BackupPart& part);
 
 }  // namespace quorate::quorum
 

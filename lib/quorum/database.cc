@@ -188,11 +188,12 @@ absl::StatusOr<StartingState> Database::ResumeFromBackup(const BackupInfo& backu
   const HistoryId mark = raft::MarkOfBackup(backup.digest);
   const bool is_empty = !has_foreign_data_ && !note_.has_records;
   // A crash may have come between Install and PrecedeLog.
-  const bool is_backup =
-      note_.cluster == cluster_ && note_.position == backup.position && !AreDifferent(note_.history, backup.history);
+  const bool is_backup = note_.cluster == backup.cluster_id && note_.position == backup.position &&
+                         !AreDifferent(note_.history, backup.history);
   absl::Status status;
   if (is_empty && backup.is_database) {
-    status = Install(records, backup.position, [] {});
+    status = Install(
+        records, backup.position, [] {}, backup.cluster_id);
   } else if (is_empty) {
     status = Call("LoadSnapshot", [&] { return machine_->LoadSnapshot(records, {}); });
     status.Update(records.status());
@@ -348,8 +349,8 @@ void Database::Checkpoint(CheckpointDone done) {
   if (!status.ok()) ending->End(std::move(status));
 }
 
-absl::Status Database::Install(SnapshotFileReader& records, LogPosition position,
-                               absl::FunctionRef<void()> progressed) {
+absl::Status Database::Install(SnapshotFileReader& records, LogPosition position, absl::FunctionRef<void()> progressed,
+                               std::optional<ClusterId> origin) {
   std::string received = records.files_in_place();
   absl::Status status;
   std::optional<OwnedFolder> unpacked;
@@ -362,7 +363,7 @@ absl::Status Database::Install(SnapshotFileReader& records, LogPosition position
   if (status.ok()) status = Call("Install", [&] { return machine_->Install(received); });
   if (status.ok()) status = ReadNote();
   if (!status.ok()) return status;
-  if (note_.cluster != cluster_ || note_.position != position) {
+  if (note_.cluster != origin.value_or(cluster_) || note_.position != position) {
     return MakeError(Reason::kHalted, Outcome::kUnknown,
                      absl::StrCat("the checkpoint was made at offset ", position.end.value(),
                                   ", but the installed database is at offset ", note_.position.end.value(),

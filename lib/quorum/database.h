@@ -76,7 +76,9 @@ class Database {
   // The database may have records that a snapshot of another history lacks. After a recovery, this keeps a backup of
   // it. Otherwise it fails (M-96).
   absl::Status PrepareReplacement(const SnapshotHead& head);
-  absl::Status Install(SnapshotFileReader& records, LogPosition position, absl::FunctionRef<void()> progressed);
+  // `origin` is the cluster that has made the checkpoint, if that may be another one.
+  absl::Status Install(SnapshotFileReader& records, LogPosition position, absl::FunctionRef<void()> progressed,
+                       std::optional<ClusterId> origin = std::nullopt);
 
  private:
   class Gate;

@@ -55,8 +55,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       apply_(apply_thread_.get()),
       completions_(apply_, dependencies.executors, clock_),
       backups_(options, dependencies),
-      restore_(options.cluster_id, tenancy == nullptr ? dependencies.snapshots.get() : nullptr,
-               dependencies.disk_state_machine != nullptr),
+      restore_(options.cluster_id, dependencies.snapshots.get(), dependencies.disk_state_machine != nullptr),
       probe_period_(tenancy == nullptr ? absl::Seconds(1) : absl::Minutes(1)),
       database_(dependencies.disk_state_machine == nullptr
                     ? nullptr

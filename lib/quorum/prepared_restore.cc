@@ -16,7 +16,7 @@
 namespace quorate {
 namespace {
 
-constexpr absl::string_view kRestoreFolder = "pending-restore";
+using quorum::kRestoreFolder;
 
 template <typename... Parts>
 absl::Status RefuseRestore(Reason reason, const Parts&... parts) {
@@ -91,17 +91,22 @@ PreparedRestore::PreparedRestore(ClusterId cluster, const SnapshotStore* store, 
   if (const auto* own = dynamic_cast<const storage::FileSnapshotStore*>(store)) {
     files_ = own->place().files;
     directory_ = own->place().directory;
+  } else if (const auto* group = dynamic_cast<const GroupSnapshotStore*>(store)) {
+    files_ = group->files();
+    directory_ = group->folder();
+    is_of_group_ = true;
   }
 }
 
 absl::Status PreparedRestore::Find() {
   if (files_ == nullptr) return absl::OkStatus();
   const absl::StatusOr<std::vector<std::string>> names = files_->List(directory_);
+  if (is_of_group_ && absl::IsNotFound(names.status())) return absl::OkStatus();
   if (!names.ok()) return names.status();
   if (std::ranges::count(*names, kRestoreFolder) == 0) return absl::OkStatus();
   exists_ = true;
   const absl::StatusOr<BackupInfo> info = VerifyBackup(storage::JoinPath(directory_, kRestoreFolder), files_);
-  const absl::Status usable = info.ok() ? CheckBackupsCluster(*info, cluster_) : info.status();
+  const absl::Status usable = info.ok() && !is_of_group_ ? CheckBackupsCluster(*info, cluster_) : info.status();
   if (!usable.ok()) {
     if (std::ranges::any_of(*names, NamesSnapshot)) return absl::OkStatus();  // Discard was interrupted
     return RefuseRestore(ReasonOf(usable), "this node can't start from its restore. ", usable.message(),

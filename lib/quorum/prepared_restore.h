@@ -15,9 +15,18 @@
 
 namespace quorate::quorum {
 
+inline constexpr absl::string_view kRestoreFolder = "pending-restore";
+
+// The snapshot store of a host's group. Its backup comes from another group, because a restored topic has a new id.
+class GroupSnapshotStore : public SnapshotStore {
+ public:
+  [[nodiscard]] virtual FileSystem* files() const = 0;
+  [[nodiscard]] virtual const std::string& folder() const = 0;  // may not exist
+};
+
 class PreparedRestore {
  public:
-  // Only the snapshot store of a DataDirectory can have one. `store` may be null.
+  // Only the snapshot store of a DataDirectory or a group can have one. `store` may be null.
   PreparedRestore(ClusterId cluster, const SnapshotStore* store, bool has_database);
 
   // Fails if the copy is needed, and this node can't use it.
@@ -32,6 +41,7 @@ class PreparedRestore {
   const bool has_database_;
   FileSystem* files_ = nullptr;
   std::string directory_;
+  bool is_of_group_ = false;
   bool exists_ = false;
   BackupInfo backup_;
 };

@@ -23,6 +23,7 @@
 #include "wire/messages/partition_admin.h"
 #include "wire/messages/quorate.h"
 #include "wire/messages/quorum.h"
+#include "wire/messages/raft_replicas.h"
 #include "wire/messages/security.h"
 #include "wire/messages/share_fetch.h"
 #include "wire/messages/share_groups.h"
@@ -163,7 +164,10 @@ void WalkCluster(Walk& walk) {
   WALK(UnregisterBroker, 31, q.broker_id = 2);
   WALK(DescribeQuorum, 31, );
   WALK(SettleTerms, 31, );
+  WALK(ReportGroups, 31, );
   WALK(ShardMessages, 31, );
+  WALK(RaftReplicas, 31, );
+  WALK(RaftReplicas, 31, q.action = wire::kDownloadBackup);
   WALK(DescribePlacement, 31, );
   WALK(RebalanceOwners, 31, );
   WALK(AddRaftVoter, 31, q.timeout_ms = 9000);

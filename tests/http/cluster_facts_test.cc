@@ -36,6 +36,24 @@ PartitionInfo PartitionOn(const std::vector<int>& replicas, const std::vector<in
   return partition;
 }
 
+TEST_CASE("A Raft topic is judged by its voters, and a replaced instance is no problem", "[http]") {
+  ClusterFacts facts;
+  facts.brokers = {{NodeId(1)}, {NodeId(2)}, {NodeId(3)}, {NodeId(4), /*fenced=*/true}};
+  CHECK(KindsOf(facts) == Kinds{"broker_fenced"});
+  facts.partitions.Add("carts", 0, PartitionOn({1, 2, 3}, {1, 2, 3}), kMajorityOfVoters);
+  CHECK(KindsOf(facts).empty());
+  CHECK(FindProblems(facts, HealthSeverity::kNotice).at(0).kind == "instance_absent");
+
+  PartitionInfo moving = PartitionOn({1, 2, 3, 4}, {1, 2, 3});
+  moving.adding_replicas = {NodeId(3)};
+  facts.partitions.Add("carts", 1, moving, kMajorityOfVoters);
+  CHECK(KindsOf(facts) == Kinds{"broker_fenced", "under_replicated"});
+
+  facts.partitions.Add("carts", 2, PartitionOn({1, 4}, {}), kMajorityOfVoters);
+  REQUIRE(KindsOf(facts) == Kinds{"partitions_without_majority", "broker_fenced", "under_replicated"});
+  CHECK(absl::StrContains(FindProblems(facts)[0].remedy, "quorate partitions recover --topic carts,"));
+}
+
 TEST_CASE("Partitions with the same problem are reported together, and the gravest problem comes first", "[http]") {
   ClusterFacts facts;
   facts.brokers = {{NodeId(1)}, {NodeId(2)}, {NodeId(3)}};

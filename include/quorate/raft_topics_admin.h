@@ -1,0 +1,95 @@
+// File: quorate/raft_topics_admin.h
+//
+// What `quorate partitions` does to a topic whose partitions are Raft groups (docs/manual/sharded-operations.md).
+//
+//   quorate::BackUpTopic(*admin, "carts", "/backups/tuesday");    // a directory of the caller's machine
+//   quorate::RestoreTopic(*admin, "carts", "/backups/tuesday");   // creates the topic
+//
+// `admin` must come from AdminClient::Create or CreateTcp, with instances' addresses as its servers. Its timeout
+// applies to each request. With an authorizer, all but DescribeRaftPartitions need ALTER on the cluster.
+//
+// Link quorate::cluster. The functions block, and are thread-safe.
+#ifndef QUORATE_RAFT_TOPICS_ADMIN_H_
+#define QUORATE_RAFT_TOPICS_ADMIN_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "quorate/admin_client.h"
+#include "quorate/file_system.h"
+#include "quorate/types.h"
+
+namespace quorate {
+
+struct RaftReplicaDescription {
+  ReplicaKey key = {};
+  LogPosition log_end = {};
+  bool leads = false;
+  std::vector<ReplicaKey> voters = {};  // by its own log; empty if it isn't open
+  std::string problem = {};             // why it doesn't serve
+};
+
+struct RaftPartitionDescription {
+  enum class State : uint8_t {
+    kLed,
+    kElecting,    // most voters run and have their logs
+    kNoMajority,  // it waits for its voters, or for RecoverPartition
+    kNoRecords,   // no running instance has any: it is new, or all its replicas are away
+  };
+  Uuid topic_id = {};
+  int32_t partition = 0;
+  State state = State::kNoRecords;
+  std::vector<RaftReplicaDescription> replicas = {};  // the best log first
+  NodeId survivor = kNoNode;                          // the instance on which a recovery would continue
+};
+
+// Asks every instance that isn't fenced for its replicas, assigned or not. Fails if one doesn't respond.
+absl::StatusOr<std::vector<RaftPartitionDescription>> DescribeRaftPartitions(AdminClient& admin,
+                                                                             const std::string& topic);
+
+// Makes the replica with the best log the only voter. The partition loses the writes that only absent voters have,
+// and grows back by itself. The state must be kNoMajority. Refused if that replica has got records or a leader since.
+// `force` allows kElecting, gives up damaged records, and lets a partition in kNoRecords begin empty.
+absl::Status RecoverPartition(AdminClient& admin, const RaftPartitionDescription& partition, bool force = false);
+
+struct TopicBackupInfo {
+  std::string topic = {};
+  int32_t partitions = 0;
+  int16_t replicas = 0;
+  uint64_t bytes = 0;
+  absl::Time created = {};  // when the backup began
+};
+
+struct TopicBackupOptions {
+  // Partitions that have lost all their replicas. The backup gets them from the earlier backup `lost_from`.
+  // A partition that has a leader is refused.
+  std::vector<int32_t> lost = {};
+  std::string lost_from = {};
+  FileSystem* files = nullptr;  // null: PosixFileSystem()
+};
+
+// Copies one partition after the other into `directory`, which must be missing or empty. Each copy is the partition's
+// state at one moment, and has all writes that were acknowledged before the call. An interrupted backup is none.
+absl::StatusOr<TopicBackupInfo> BackUpTopic(AdminClient& admin, const std::string& topic, const std::string& directory,
+                                            const TopicBackupOptions& options = {});
+
+// Reads the whole backup. Fails with kCorruption if it is incomplete or damaged.
+absl::StatusOr<TopicBackupInfo> VerifyTopicBackup(const std::string& directory, FileSystem* files = nullptr);
+
+struct TopicRestoreOptions {
+  int16_t replicas = 0;                        // 0: as many as the backup's topic had
+  absl::Duration timeout = absl::Minutes(10);  // after the upload, for each further partition to take writes
+  FileSystem* files = nullptr;
+};
+
+// Creates `topic` with the backup's state, in any cluster whose instances declare that name. A partition takes no write
+// before it has its state. Repeat a call that was interrupted; any other existing topic is refused.
+absl::StatusOr<TopicBackupInfo> RestoreTopic(AdminClient& admin, const std::string& topic, const std::string& directory,
+                                             const TopicRestoreOptions& options = {});
+
+}  // namespace quorate
+
+#endif  // QUORATE_RAFT_TOPICS_ADMIN_H_

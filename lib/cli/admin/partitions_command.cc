@@ -1,0 +1,198 @@
+// `quorate partitions` describes, recovers, backs up and restores the partitions of a Raft topic.
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/commands.h"
+#include "cli/common/checks.h"
+#include "cli/common/connection.h"
+#include "cli/common/json_output.h"
+#include "cli/common/output.h"
+#include "quorate/raft_topics_admin.h"
+
+namespace quorate::cli {
+namespace {
+
+using RaftState = RaftPartitionDescription::State;
+
+struct PartitionsArgs {
+  ConnectionArgs connection;
+  OutputFormat format = OutputFormat::kHuman;
+  std::string topic;
+  std::optional<int32_t> partition;
+  bool execute = false;
+  bool force = false;
+  std::string directory;
+  TopicBackupOptions backup;
+  TopicRestoreOptions restore;
+};
+
+const char* RaftStateName(RaftState state) {
+  if (state == RaftState::kLed) return "led";
+  if (state == RaftState::kElecting) return "electing";
+  return state == RaftState::kNoMajority ? "no_majority" : "no_records";
+}
+
+absl::StatusOr<std::vector<RaftPartitionDescription>> ChosenRaftPartitions(const PartitionsArgs& args,
+                                                                           AdminClient& admin) {
+  auto partitions = DescribeRaftPartitions(admin, args.topic);
+  if (!partitions.ok() || !args.partition.has_value()) return partitions;
+  std::erase_if(*partitions, [&](const auto& each) { return each.partition != args.partition; });
+  if (partitions->empty()) return Bad(absl::StrCat("the topic has no partition ", *args.partition));
+  return partitions;
+}
+
+int RunPartitionsDescribe(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
+  const auto partitions = ChosenRaftPartitions(args, admin);
+  if (!partitions.ok()) return Fail(context, OfRead(partitions.status()));
+  std::vector<std::vector<std::string>> rows = {
+      {"Partition", "State", "Instance", "Leads", "LastEpoch", "LogEnd", "Voters", "Problem"}};
+  auto list = nlohmann::ordered_json::array();
+  for (const RaftPartitionDescription& partition : *partitions) {
+    const std::string index = absl::StrCat(partition.partition);
+    const char* const state = RaftStateName(partition.state);
+    if (partition.replicas.empty()) rows.push_back({index, state, "-", "-", "-", "-", "-", ""});
+    auto replicas = nlohmann::ordered_json::array();
+    for (const RaftReplicaDescription& replica : partition.replicas) {
+      std::vector<int32_t> voters;
+      voters.reserve(replica.voters.size());
+      for (const ReplicaKey& voter : replica.voters) voters.push_back(voter.id.value());
+      rows.push_back({index, state, absl::StrCat(replica.key.id.value()), replica.leads ? "yes" : "no",
+                      absl::StrCat(replica.log_end.epoch.value()), absl::StrCat(replica.log_end.end.value()),
+                      absl::StrJoin(voters, ","), ShownText(replica.problem)});
+      replicas.push_back({{"instance", replica.key.id.value()},
+                          {"leads", replica.leads},
+                          {"lastEpoch", replica.log_end.epoch.value()},
+                          {"logEnd", replica.log_end.end.value()},
+                          {"voters", voters},
+                          {"problem", replica.problem}});
+    }
+    list.push_back({{"partition", partition.partition}, {"state", state}, {"replicas", std::move(replicas)}});
+  }
+  if (args.format == OutputFormat::kJson) {
+    WriteJson(*context.out, nlohmann::ordered_json{{"partitions", std::move(list)}});
+  } else {
+    PrintTable(*context.out, rows);
+  }
+  return kExitOk;
+}
+
+int RunPartitionsRecover(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
+  auto partitions = ChosenRaftPartitions(args, admin);
+  if (!partitions.ok()) return Fail(context, OfRead(partitions.status()));
+  std::erase_if(*partitions, [](const auto& each) { return each.state == RaftState::kLed; });
+  if (partitions->empty()) *context.out << "No partition lacks a leader.\n";
+  int exit_code = kExitOk;
+  bool has_plan = false;
+  for (const RaftPartitionDescription& partition : *partitions) {
+    const std::string name = absl::StrCat(args.topic, "-", partition.partition);
+    if (partition.state == RaftState::kElecting && !args.force) {
+      *context.out << name << " has most of its voters. If it elects no leader, see quorate partitions describe.\n";
+      continue;
+    }
+    if (partition.state == RaftState::kNoRecords && !args.force) {
+      exit_code = Fail(context, absl::StrCat("No running instance has records of ", name),
+                       "Start one that has, or see \"All replicas are lost\" in docs/manual/sharded-operations.md.");
+      continue;
+    }
+    const absl::Status recovered = args.execute ? RecoverPartition(admin, partition, args.force) : absl::OkStatus();
+    if (!recovered.ok()) {
+      exit_code = Fail(context, absl::StrCat(name, ": ", recovered.message()));
+      continue;
+    }
+    const std::string state = partition.state == RaftState::kNoRecords
+                                  ? "empty"
+                                  : absl::StrCat("at offset ", partition.replicas.front().log_end.end.value());
+    *context.out << name << (args.execute ? " continues" : " would continue") << " on instance "
+                 << partition.survivor.value() << ", " << state << ".\n";
+    has_plan = !args.execute;
+  }
+  if (has_plan)
+    *context.out << "Writes that only the absent voters have would be lost. To accept that, add --execute.\n";
+  return exit_code;
+}
+
+int ShowTopicBackup(const absl::StatusOr<TopicBackupInfo>& backup, absl::string_view verdict, const Context& context) {
+  if (!backup.ok()) return Fail(context, backup.status().message());
+  *context.out << "Topic:      " << ShownText(backup->topic) << "\nPartitions: " << backup->partitions
+               << "\nCreated:    " << absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", backup->created, absl::UTCTimeZone())
+               << "\nBytes:      " << backup->bytes << '\n'
+               << verdict << '\n';
+  return kExitOk;
+}
+
+int RunPartitionsBackup(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
+  return ShowTopicBackup(BackUpTopic(admin, args.topic, args.directory, args.backup), "The backup is complete.",
+                         context);
+}
+
+int RunPartitionsRestore(const PartitionsArgs& args, AdminClient& admin, const Context& context) {
+  return ShowTopicBackup(RestoreTopic(admin, args.topic, args.directory, args.restore), "The topic is restored.",
+                         context);
+}
+
+}  // namespace
+
+void AddPartitionsCommand(CLI::App* app, Context* context) {
+  CLI::App* partitions = app->add_subcommand("partitions", "Describe, recover, back up and restore a Raft topic");
+  partitions->require_subcommand(1);
+  auto args = std::make_shared<PartitionsArgs>();
+  args->backup.files = args->restore.files = context->files;
+  const auto add = [&](const char* name, const char* help, decltype(&RunPartitionsDescribe) run) {
+    CLI::App* command = partitions->add_subcommand(name, help);
+    AddBrokerOptions(command, &args->connection);
+    command->add_option("--topic", args->topic, "The topic")->type_name("NAME")->required();
+    command->callback([args, context, run] {
+      const auto admin = Connect(*context, args->connection);
+      context->exit_code = admin.ok() ? run(*args, **admin, *context) : Fail(*context, admin.status());
+    });
+    return command;
+  };
+  const auto add_partition = [&](CLI::App* command) {
+    return command->add_option("--partition", args->partition, "Only this partition")
+        ->type_name("N")
+        ->transform(WholeNumber(0, INT32_MAX));
+  };
+
+  CLI::App* describe = add("describe", "Show what each replica knows", RunPartitionsDescribe);
+  add_partition(describe);
+  AddOutputOption(describe, &args->format);
+
+  CLI::App* recover = add("recover", "After losing most voters: continue from the best survivor", RunPartitionsRecover);
+  CLI::Option* one = add_partition(recover);
+  recover->add_flag("--execute", args->execute, "Recover, and accept the loss");
+  recover->add_flag("--force", args->force, "Also if most voters run, or none has records; gives up damaged records")
+      ->needs(one);
+
+  CLI::App* backup = add("backup", "Copy each partition's state to this machine", RunPartitionsBackup);
+  backup->add_option("--to", args->directory, "A new directory")->type_name("DIR")->required();
+  CLI::Option* lost = backup->add_option("--lost", args->backup.lost, "Partitions without any replica")
+                          ->type_name("N,N")
+                          ->delimiter(',');
+  CLI::Option* earlier =
+      backup->add_option("--lost-from", args->backup.lost_from, "An earlier backup from which to take those")
+          ->type_name("DIR")
+          ->needs(lost);
+  lost->needs(earlier);
+
+  CLI::App* restore = add("restore", "Create the topic from a backup", RunPartitionsRestore);
+  restore->add_option("--from", args->directory, "The backup")->type_name("DIR")->required();
+  restore->add_option("--replication-factor", args->restore.replicas, "Instead of the backup's")
+      ->type_name("N")
+      ->transform(WholeNumber(1, INT16_MAX));
+
+  CLI::App* verify = partitions->add_subcommand("verify", "Read a topic's whole backup, and show what it holds");
+  verify->add_option("backup", args->directory, "The backup")->type_name("DIR")->required();
+  verify->callback([args, context] {
+    context->exit_code =
+        ShowTopicBackup(VerifyTopicBackup(args->directory, context->files), "The backup is intact.", *context);
+  });
+}
+
+}  // namespace quorate::cli

@@ -1,0 +1,24 @@
+// File: raft_topics/admin/desk_calls.h
+//
+// What the functions of quorate/raft_topics_admin.h share. raft_topics/replica_desk.h is the other end.
+//
+// The functions block, and any thread may call them.
+#ifndef QUORATE_RAFT_TOPICS_ADMIN_DESK_CALLS_H_
+#define QUORATE_RAFT_TOPICS_ADMIN_DESK_CALLS_H_
+
+#include <string>
+
+#include "quorate/raft_topics_admin.h"
+#include "wire/messages/raft_replicas.h"
+
+namespace quorate::raft_topics {
+
+// Fails for a topic of another kind.
+absl::StatusOr<TopicDescription> DescribeRaftTopic(AdminClient& admin, const std::string& name);
+wire::RaftReplicasRequest DeskRequest(int8_t action, const Uuid& topic, int32_t partition);
+absl::StatusOr<wire::RaftReplicasResponse> CallDesk(AdminClient& admin, NodeId instance,
+                                                    const wire::RaftReplicasRequest& request);
+
+}  // namespace quorate::raft_topics
+
+#endif  // QUORATE_RAFT_TOPICS_ADMIN_DESK_CALLS_H_

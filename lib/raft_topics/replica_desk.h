@@ -1,0 +1,65 @@
+// File: raft_topics/replica_desk.h
+//
+// Answers an operator's RaftReplicas requests, on a thread of its own. A backup passes through the folder `transfers`
+// of the host's directory in both directions, so no request names a path on this node.
+//
+// Thread-safe.
+#ifndef QUORATE_RAFT_TOPICS_REPLICA_DESK_H_
+#define QUORATE_RAFT_TOPICS_REPLICA_DESK_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "multiraft/lane.h"
+#include "quorate/node.h"
+#include "raft_topics/plane.h"
+#include "wire/messages/raft_replicas.h"
+
+namespace quorate::raft_topics {
+
+class ReplicaDesk {
+ public:
+  using Request = wire::RaftReplicasRequest;
+  using Response = wire::RaftReplicasResponse;
+  using Respond = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
+
+  // The desk uses these until Stop has returned. The plane is open.
+  ReplicaDesk(Plane* plane, const Node* node, const NodeDependencies& dependencies);
+  ~ReplicaDesk() { Stop(); }
+
+  // Drops `respond` after Stop.
+  void Serve(Request request, Respond respond);
+  void Stop() { lane_->Stop(); }
+
+ private:
+  struct Transfer {
+    Instant used_at = {};
+    std::optional<absl::Status> prepared = absl::OkStatus();  // nullopt while the replica writes its backup
+  };
+
+  void Dispatch(const Request& request, Respond respond);
+  [[nodiscard]] Response List(multiraft::Host& host, const TopicInfo& topic) const;
+  void Recover(multiraft::Host& host, const PartitionId& id, const Request& request, Respond respond) const;
+  absl::StatusOr<Response> Download(const PartitionId& id, const Request& request);
+  absl::StatusOr<Response> Upload(multiraft::Host& host, const PartitionId& id, const Request& request);
+
+  [[nodiscard]] std::string FolderOf(int64_t transfer) const;
+  absl::StatusOr<Transfer*> FindOrBegin(const Request& request);
+  void EndIfAbandoned(int64_t transfer);
+  void End(int64_t transfer);
+
+  Plane* const plane_;
+  const Node* const node_;
+  Clock* const clock_;
+  FileSystem* const files_;
+  const std::string folder_;
+  std::map<int64_t, Transfer> transfers_;
+  const std::shared_ptr<multiraft::Lane> lane_;  // shared with backups that outlive the desk
+};
+
+}  // namespace quorate::raft_topics
+
+#endif  // QUORATE_RAFT_TOPICS_REPLICA_DESK_H_
