@@ -11,6 +11,7 @@
 #include "controller/partition_change.h"
 #include "controller/placer.h"
 #include "metadata/image_state.h"
+#include "metadata/log_doubt.h"
 
 namespace quorate::controller {
 namespace {
@@ -57,8 +58,10 @@ class PartitionSweeper::Scan {
         reports_(reports),
         topics_(image_.state().topics()),
         unclean_(config, image_) {
-    image_.ForEachBroker([this](const BrokerInfo& broker) {
+    const bool heeds_doubts = image_.quorate_version() >= metadata::kQuorateVersionDoubts;
+    image_.ForEachBroker([&](const BrokerInfo& broker) {
       if (broker.active()) active_.insert(broker.id);
+      if (heeds_doubts && metadata::DoubtOf(broker) != metadata::LogDoubt::kNone) doubted_.insert(broker.id);
       return true;
     });
     left_ = config.slice_records * kChecksPerRecord;
@@ -90,6 +93,18 @@ class PartitionSweeper::Scan {
     return held == nullptr ? nullptr : &held->replicates;
   }
 
+  // Whether every active replica is a doubted member of a larger ISR, as after a crash of all brokers. Only reports can
+  // then elect a leader (metadata::MustReportLog), so the partition needn't be unpacked.
+  [[nodiscard]] bool AwaitsReports(const PartitionState& partition) const {
+    size_t members = 0;
+    for (size_t i = 0; i < partition.replica_count(); ++i) {
+      const bool must_report = partition.in_isr(i) && doubted_.contains(partition.replica(i));
+      if (!must_report && active_.contains(partition.replica(i))) return false;
+      if (partition.in_isr(i)) ++members;
+    }
+    return members > 1 && image_.KindOf(topics_.IdOf(partition).topic) == TopicKind::kRecords;
+  }
+
   [[nodiscard]] bool Concerns(const Sweep& sweep, const PartitionState& partition) const {
     switch (sweep.kind) {
       case Kind::kLeads:
@@ -109,6 +124,7 @@ class PartitionSweeper::Scan {
 
   bool Change(const Sweep& sweep, Slot slot, const PartitionState& partition,
               absl::FunctionRef<bool(Slot, PartitionChangeRecord)> take) {
+    if (sweep.kind == Kind::kLeaderless && AwaitsReports(partition)) return true;
     const PartitionId id = topics_.IdOf(partition);
     partition.UnpackInto(current_);
     target_.isr = current_.isr;
@@ -128,6 +144,7 @@ class PartitionSweeper::Scan {
   const TopicsState& topics_;
   UncleanElections unclean_;
   absl::flat_hash_set<NodeId> active_;
+  absl::flat_hash_set<NodeId> doubted_;
   size_t left_ = 0;  // the number of partition checks that this step may still make
   // Scratch space for the current partition. These are members so that their lists are allocated only once.
   PartitionInfo current_;

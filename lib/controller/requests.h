@@ -104,6 +104,7 @@ struct ReportLogsRequest {
   NodeId broker = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;
   std::vector<Partition> partitions = {};  // at most kReportedLogsMax
+  bool may_pack = false;                   // quorate.version lets neighbours with equal logs travel as one entry
 };
 inline constexpr size_t kReportedLogsMax = 500;
 struct ReportLogsResponse {

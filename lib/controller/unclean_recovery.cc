@@ -6,11 +6,12 @@
 #include <string>
 #include <utility>
 
-#include "absl/container/btree_set.h"
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "controller/partition_change.h"
 #include "controller/refusals.h"
 #include "controller/registry.h"
+#include "metadata/partition_set.h"
 #include "metadata/version_gate.h"
 #include "quorate/migration.h"
 
@@ -18,6 +19,8 @@ namespace quorate::controller {
 namespace {
 
 using metadata::LogDoubt;
+
+constexpr size_t kRecentListsMax = 16;
 
 // Summarizes a request's partitions in one log line, so that a million partitions don't flood the log.
 struct PartitionTally {
@@ -151,11 +154,22 @@ Verdict CompareAllReplicas(const MetadataImage& image, const LogReports& reports
   return {std::move(target), DescribeWinner("no replica can prove that it is complete", best->broker, best->log)};
 }
 
+// If two members' logs are empty, nothing was ever committed, so the members that have yet to report lack nothing
+// (K-R250). Without this, every dormant partition would lose its third replica, and need another record to regain it.
+void ConfirmUnheard(const MetadataImage& image, const PartitionInfo& partition, const ReplicaList& awaited,
+                    PartitionTarget& target) {
+  for (const NodeId replica : awaited) {
+    const BrokerInfo* broker = image.FindBroker(replica);
+    if (broker != nullptr && partition.InIsr(replica) && metadata::DoubtOf(*broker) == LogDoubt::kCrashed)
+      target.confirmed.push_back(replica);
+  }
+}
+
 // Chooses among the members of the ISR and the ELR. Returns nullopt if no active member has reported.
 std::optional<Verdict> CompareMembers(const MetadataImage& image, const LogReports& reports, const PartitionId& id,
                                       const PartitionInfo& partition, ElectionMode mode, Instant now) {
   PartitionTarget target{partition.isr, ElectionMode::kOnline, std::nullopt};
-  std::vector<const LogReports::Report*> heard;
+  absl::InlinedVector<const LogReports::Report*, 4> heard;
   const LogReports::Report* best = nullptr;  // of an active member
   ReplicaList awaited;
   for (const NodeId replica : partition.replicas) {
@@ -183,7 +197,10 @@ std::optional<Verdict> CompareMembers(const MetadataImage& image, const LogRepor
     is_compared = is_compared && report->log <= best->log;
     are_all_torn = are_all_torn && report->doubt == LogDoubt::kTorn;
   }
-  if (is_compared && !are_all_torn) return Verdict{std::move(target), {}};
+  if (is_compared && !are_all_torn) {
+    if (best->log == ReplicaLog()) ConfirmUnheard(image, partition, awaited, target);
+    return Verdict{std::move(target), {}};
+  }
   const bool may_lead_alone = best->doubt == LogDoubt::kCrashed || mode == ElectionMode::kUnclean;
   if (!is_compared && !(may_lead_alone && has_waited)) {
     return Verdict{std::nullopt,
@@ -232,31 +249,60 @@ std::optional<metadata::PartitionChangeRecord> TakeOffline(Draft& draft, const L
 
 }  // namespace
 
+const std::vector<LogReports::Report>* LogReports::ListOf(const PartitionId& id) const {
+  const auto topic = reports_.find(id.topic);
+  const auto index = static_cast<size_t>(id.partition);
+  return topic == reports_.end() || index >= topic->second.lists.size() ? nullptr : topic->second.lists[index].get();
+}
+
+void LogReports::Store(const PartitionId& id, std::vector<Report> list) {
+  auto equal = std::ranges::find_if(recent_, [&](const List& other) { return *other == list; });
+  if (equal == recent_.end()) {
+    if (recent_.size() == kRecentListsMax) recent_.pop_back();
+    equal = recent_.insert(recent_.begin(), std::make_shared<const std::vector<Report>>(std::move(list)));
+  }
+  TopicLists& topic = reports_[id.topic];
+  const auto index = static_cast<size_t>(id.partition);
+  if (index >= topic.lists.size()) topic.lists.resize(index + 1);
+  if (std::exchange(topic.lists[index], *equal) == nullptr) ++topic.used;
+}
+
+void LogReports::Forget(const PartitionId& id) {
+  if (ListOf(id) == nullptr) return;
+  const auto topic = reports_.find(id.topic);
+  topic->second.lists[static_cast<size_t>(id.partition)] = nullptr;
+  if (--topic->second.used == 0) reports_.erase(topic);
+}
+
 bool LogReports::Add(const BrokerInfo& sender, const ReportLogsRequest::Partition& reported, Instant now,
                      std::vector<ReplicaLog> earlier) {
   const NodeId broker = sender.id;
   Report report{broker,          sender.epoch, reported.leader_epoch, reported.log, reported.doubt,
                 sender.active(), now,          std::move(earlier)};
-  std::vector<Report>& known = reports_[reported.id];
+  std::vector<Report> known;
+  if (const std::vector<Report>* stored = ListOf(reported.id)) known = *stored;
   for (const Report& other : known) {
     if (other.broker == broker && other.broker_epoch == sender.epoch && other.leader_epoch == report.leader_epoch)
       report.since = other.since;
   }
   if (std::find(known.begin(), known.end(), report) != known.end()) return false;
   std::erase_if(known, [broker](const Report& other) { return other.broker == broker; });
-  known.push_back(report);
+  known.push_back(std::move(report));
+  Store(reported.id, std::move(known));
   return true;
 }
 
 void LogReports::AddOffline(NodeId broker, BrokerEpoch epoch, const PartitionId& id) {
   offline_[{id, broker}] = epoch;
-  const auto known = reports_.find(id);
-  if (known == reports_.end()) return;
-  std::erase_if(known->second, [broker](const Report& report) { return report.broker == broker; });
+  const std::vector<Report>* stored = ListOf(id);
+  if (stored == nullptr) return;
+  std::vector<Report> others = *stored;
+  std::erase_if(others, [broker](const Report& report) { return report.broker == broker; });
+  Store(id, std::move(others));
 }
 
 void LogReports::ForgetTopic(const TopicId& topic) {
-  reports_.erase(reports_.lower_bound({topic, 0}), reports_.upper_bound({topic, INT32_MAX}));
+  reports_.erase(topic);
   offline_.erase(offline_.lower_bound({{topic, 0}, kNoNode}), offline_.lower_bound({{topic, INT32_MAX}, kNoNode}));
 }
 
@@ -274,10 +320,10 @@ const ReplicaLog* LogReports::Find(const MetadataImage& image, const PartitionId
 
 const LogReports::Report* LogReports::FindReport(const MetadataImage& image, const PartitionId& id,
                                                  const PartitionInfo& partition, NodeId replica) const {
-  const auto known = reports_.find(id);
-  const BrokerInfo* broker = known == reports_.end() ? nullptr : image.FindBroker(replica);
+  const std::vector<Report>* known = ListOf(id);
+  const BrokerInfo* broker = known == nullptr ? nullptr : image.FindBroker(replica);
   if (broker == nullptr) return nullptr;
-  for (const Report& report : known->second) {
+  for (const Report& report : *known) {
     if (report.broker == replica && report.broker_epoch == broker->epoch &&
         report.leader_epoch == partition.leader_epoch) {
       return &report;
@@ -309,14 +355,15 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
   PartitionTally damaged;
   PartitionTally offline;
   PartitionTally recovered;
-  absl::btree_set<PartitionId> seen;
+  metadata::PartitionSet seen;
   for (const ReportLogsRequest::Partition& reported : request.partitions) {
     const PartitionId& id = reported.id;
     const std::optional<PartitionInfo> current = image.FindPartition(id.topic, id.partition);
     if (!current || !current->HasReplica(request.broker) || current->leader_epoch != reported.leader_epoch ||
-        !seen.insert(id).second) {
+        seen.Contains(id)) {
       continue;
     }
+    seen.Insert(id);
     if (reported.offline) {
       // A failed directory stays offline until its broker restarts, but an application's replica may catch up again.
       const bool resigns = image.KindOf(id.topic) == TopicKind::kReplicated;

@@ -21,7 +21,9 @@
 #ifndef QUORATE_CONTROLLER_UNCLEAN_RECOVERY_H_
 #define QUORATE_CONTROLLER_UNCLEAN_RECOVERY_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -58,10 +60,11 @@ class LogReports {
   // Stores the report. Returns false if an identical report was already stored.
   bool Add(const BrokerInfo& sender, const ReportLogsRequest::Partition& reported, Instant now,
            std::vector<ReplicaLog> earlier = {});
-  void Forget(const PartitionId& id) { reports_.erase(id); }
+  void Forget(const PartitionId& id);
   void ForgetTopic(const TopicId& topic);
   void Clear() {
     reports_.clear();
+    recent_.clear();
     offline_.clear();
   }
   // Marks the broker's replica of partition `id` as offline. Also drops the replica's earlier log report, so that the
@@ -85,7 +88,18 @@ class LogReports {
                                   const PartitionInfo& partition) const;
 
  private:
-  absl::btree_map<PartitionId, std::vector<Report>> reports_;  // at most one report per replica
+  // A partition's reports, at most one per replica. Dormant partitions have equal lists, and share them.
+  using List = std::shared_ptr<const std::vector<Report>>;
+  struct TopicLists {
+    std::vector<List> lists;  // by partition; null if it has no report
+    size_t used = 0;
+  };
+
+  [[nodiscard]] const std::vector<Report>* ListOf(const PartitionId& id) const;
+  void Store(const PartitionId& id, std::vector<Report> list);
+
+  absl::btree_map<TopicId, TopicLists> reports_;
+  std::vector<List> recent_;  // the newest few lists, in which Store looks for an equal one
   absl::btree_map<std::pair<PartitionId, NodeId>, BrokerEpoch> offline_;
 };
 

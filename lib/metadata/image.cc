@@ -62,11 +62,9 @@ std::optional<TopicInfo> MetadataImage::FindTopic(const TopicId& id) const {
 }
 
 std::optional<PartitionInfo> MetadataImage::FindPartition(const TopicId& topic, int32_t partition) const {
-  std::optional<Slot> slot = state_->topics().FindTopicSlot(topic);
-  if (!slot) return std::nullopt;
-  const metadata::TopicState& state = state_->topics().topics[*slot];
-  if (partition < 0 || partition >= state.partition_count) return std::nullopt;
-  return state_->topics().partitions[state.SlotOf(partition)].Unpack();
+  const PartitionState* state = state_->topics().FindState({topic, partition});
+  if (state == nullptr) return std::nullopt;
+  return state->Unpack();
 }
 
 std::optional<TopicInfo> MetadataImage::FindCollidingTopic(absl::string_view name) const {

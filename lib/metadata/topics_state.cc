@@ -75,6 +75,13 @@ std::optional<Slot> TopicsState::FindTopicSlot(const TopicId& id) const {
   return slot == nullptr ? std::nullopt : std::optional<Slot>(*slot);
 }
 
+const PartitionState* TopicsState::FindState(const PartitionId& id) const {
+  const std::optional<Slot> slot = FindTopicSlot(id.topic);
+  if (!slot.has_value()) return nullptr;
+  const TopicState& topic = topics[*slot];
+  return id.partition < 0 || id.partition >= topic.partition_count ? nullptr : &partitions[topic.SlotOf(id.partition)];
+}
+
 TopicInfo TopicsState::InfoOf(Slot topic) const {
   if (!QUORATE_INVARIANT(topic < topics.size() && !free_topics.Contains(topic), "slot=", topic)) return {};
   const TopicState& state = topics[topic];

@@ -91,6 +91,7 @@ struct TopicsState {
 
   // Queries. An argument of type Slot must refer to an existing topic.
   [[nodiscard]] std::optional<Slot> FindTopicSlot(const TopicId& id) const;
+  [[nodiscard]] const PartitionState* FindState(const PartitionId& id) const;  // null if there is no such partition
   [[nodiscard]] TopicInfo InfoOf(Slot topic) const;
   [[nodiscard]] PartitionId IdOf(const PartitionState& partition) const;
   // Calls visit(const PartitionState&) for each partition of an existing topic, by index.

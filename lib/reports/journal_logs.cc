@@ -26,12 +26,18 @@ controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
   return log;
 }
 
+std::optional<LogSource::Reading> JournalLogs::ReadDormant(const PartitionId& id,
+                                                           const PartitionInfo& partition) const {
+  if (AwaitsImport(partition) || journal_->Has({id.topic.value(), id.partition})) return std::nullopt;
+  return Reading{{}, doubts_->Of(id)};
+}
+
 void JournalLogs::Read(const PartitionId& id, const PartitionInfo& partition, Done done) {
   const journal::PartitionKey key{id.topic.value(), id.partition};
   const bool awaits_import = AwaitsImport(partition);
   if (!journal_->Has(key)) {
-    return executor_->Post([doubts = doubts_, id, awaits_import, done = std::move(done)]() mutable {
-      std::move(done)(awaits_import ? std::nullopt : std::optional(Reading{{}, doubts->Of(id)}));
+    return executor_->Post([reading = ReadDormant(id, partition), done = std::move(done)]() mutable {
+      std::move(done)(std::move(reading));
     });
   }
   journal_->Open(key, [doubts = doubts_, id, awaits_import,

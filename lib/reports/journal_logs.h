@@ -7,6 +7,7 @@
 #define QUORATE_REPORTS_JOURNAL_LOGS_H_
 
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -27,6 +28,8 @@ class JournalLogs final : public LogSource {
   [[nodiscard]] TopicKind kind() const override { return TopicKind::kRecords; }
   [[nodiscard]] metadata::LogDoubt worst_doubt() const override { return doubts_->worst(); }
   void Read(const PartitionId& id, const PartitionInfo& partition, Done done) override;
+  [[nodiscard]] std::optional<Reading> ReadDormant(const PartitionId& id,
+                                                   const PartitionInfo& partition) const override;
   [[nodiscard]] std::vector<PartitionId> ListOffline() const override;
 
  private:

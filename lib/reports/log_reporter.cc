@@ -10,6 +10,9 @@ namespace quorate::node {
 namespace {
 
 constexpr absl::Duration kReportTimeout = absl::Seconds(5);
+// A long round isn't repeated at once, because that would slow down the reports for which the controller still waits.
+constexpr absl::Duration kPausePerRequest = absl::Milliseconds(10);
+constexpr int16_t kQuorateVersionPackedReports = 11;
 constexpr size_t kEarlierEpochsMax = 9;
 
 // The controller needs the earlier epochs of an application's replica that has no place. They follow its report as
@@ -49,18 +52,19 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
                  image->provenance().epoch != image_->provenance().epoch;
   image_ = image;
   if (delta.everything) {
-    watched_ = offline_;
-    watched_.insert(resigning_.begin(), resigning_.end());
+    watched_ = {};
+    for (const PartitionId& id : offline_) watched_.Insert(id);
+    for (const PartitionId& id : resigning_) watched_.Insert(id);
     if (const metadata::Holdings* held = topics.holdings.Find(self_); held != nullptr) {
       held->replicates.ForEachFrom(0, [&](metadata::Slot slot) {
         mutex_.AssertHeld();
-        if (MustWatch(*image, topics.partitions[slot])) watched_.insert(topics.IdOf(topics.partitions[slot]));
+        if (MustWatch(*image, topics.partitions[slot])) watched_.Insert(topics.IdOf(topics.partitions[slot]));
         return true;
       });
     }
   }
   for (const MetadataDelta::Topic& deleted : delta.topics_deleted) {
-    watched_.erase(watched_.lower_bound({deleted.id, 0}), watched_.upper_bound({deleted.id, INT32_MAX}));
+    watched_.EraseTopic(deleted.id);
     offline_.erase(offline_.lower_bound({deleted.id, 0}), offline_.upper_bound({deleted.id, INT32_MAX}));
   }
   const metadata::TopicState* topic = nullptr;
@@ -72,10 +76,10 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
     }
     if (topic != nullptr && id.partition < topic->partition_count &&
         (resigning_.contains(id) || MustWatch(*image, topics.partitions[topic->SlotOf(id.partition)]))) {
-      watched_.insert(id);
+      watched_.Insert(id);
       changed = true;
     } else {
-      watched_.erase(id);
+      watched_.Erase(id);
     }
   }
   if (changed) ReportSoonLocked();
@@ -95,7 +99,7 @@ void LogReporter::WatchOfflineReplicas() {
   const MutexLock lock(mutex_);
   if (stopped_) return;
   for (const PartitionId& id : logs_->ListOffline()) offline_.insert(id);
-  watched_.insert(offline_.begin(), offline_.end());
+  for (const PartitionId& id : offline_) watched_.Insert(id);
   ReportSoonLocked();
 }
 
@@ -103,12 +107,12 @@ void LogReporter::SetResigning(const PartitionId& id, bool resigns) {
   const MutexLock lock(mutex_);
   if (resigns) {
     resigning_.insert(id);
-    watched_.insert(id);
+    watched_.Insert(id);
     return ReportSoonLocked();
   }
   resigning_.erase(id);
   const std::optional<PartitionInfo> partition = image_->FindPartition(id.topic, id.partition);
-  if (!partition.has_value() || !HasRoleOrMayGetOne(*partition, self_)) watched_.erase(id);
+  if (!partition.has_value() || !HasRoleOrMayGetOne(*partition, self_)) watched_.Erase(id);
 }
 
 void LogReporter::Stop() {
@@ -132,31 +136,44 @@ void LogReporter::ScheduleRoundLocked(absl::Duration delay) {
   });
 }
 
+// After a crash of all brokers, they stay fenced until their partitions have lost their former leaders. Reports can't
+// elect anybody meanwhile, and many of them would only delay that work. Torn, lost and offline logs don't wait.
+bool LogReporter::AwaitsUnfencingLocked(const BrokerInfo& broker) const {
+  return broker.fenced && watched_.size() > controller::kReportedLogsMax && offline_.empty() &&
+         logs_->worst_doubt() <= metadata::LogDoubt::kCrashed;
+}
+
 void LogReporter::ReadBatchLocked(const PartitionId& from) {
   batch_.reset();
   // Stop if the metadata lacks this broker's current registration, or if quorate.version is too low for log reports.
   // No retry is needed, because a change to the registration or the version triggers a new round of reports.
   const BrokerInfo* broker = image_->FindBroker(self_);
   if (broker == nullptr || broker->epoch != epoch_ || image_->quorate_version() < kQuorateVersionElr) return;
-  batch_ = Batch{{self_, epoch_}, std::nullopt, 1};
-  auto at = watched_.lower_bound(from);
-  for (size_t taken = 0; at != watched_.end() && taken < controller::kReportedLogsMax; ++at, ++taken) {
-    std::optional<PartitionInfo> partition = image_->FindPartition(at->topic, at->partition);
-    if (!partition.has_value()) continue;
-    taken += EarlierEpochsToReport(logs_->kind(), *partition, self_);
+  if (AwaitsUnfencingLocked(*broker)) return;
+  batch_ = Batch{{self_, epoch_}, std::nullopt, 1, image_->quorate_version() >= metadata::kQuorateVersionDoubts};
+  batch_->request.may_pack = image_->quorate_version() >= kQuorateVersionPackedReports;
+  PartitionInfo partition;
+  std::optional<PartitionId> at = watched_.First(from);
+  for (size_t taken = 0; at.has_value() && taken < controller::kReportedLogsMax; at = watched_.After(*at), ++taken) {
+    const metadata::PartitionState* state = image_->state().topics().FindState(*at);
+    if (state == nullptr) continue;
+    state->UnpackInto(partition);
+    taken += EarlierEpochsToReport(logs_->kind(), partition, self_);
     if (taken >= controller::kReportedLogsMax) break;
     if (offline_.contains(*at)) {
-      if (HasRoleOrMayGetOne(*partition, self_))
-        batch_->request.partitions.push_back({*at, partition->leader_epoch, {}, true});
+      if (HasRoleOrMayGetOne(partition, self_))
+        batch_->request.partitions.push_back({*at, partition.leader_epoch, {}, true});
+    } else if (const std::optional<LogSource::Reading> dormant = logs_->ReadDormant(*at, partition)) {
+      AddReadingLocked(*at, partition, *dormant);
     } else {
       ++batch_->unread;
-      logs_->Read(*at, *partition,
-                  [self = shared_from_this(), id = *at, read = *partition](std::optional<LogSource::Reading> reading) {
-                    self->OnLogRead(id, read, reading);
+      logs_->Read(*at, partition,
+                  [self = shared_from_this(), id = *at, partition](const std::optional<LogSource::Reading>& reading) {
+                    self->OnLogRead(id, partition, reading);
                   });
     }
   }
-  if (at != watched_.end()) batch_->next = *at;
+  batch_->next = at;
   FinishReadLocked();
 }
 
@@ -164,17 +181,20 @@ void LogReporter::OnLogRead(const PartitionId& id, const PartitionInfo& partitio
                             const std::optional<LogSource::Reading>& reading) {
   const MutexLock lock(mutex_);
   if (stopped_) return;
-  if (reading.has_value()) {
-    const bool knows_doubts = image_->quorate_version() >= metadata::kQuorateVersionDoubts;
-    const metadata::LogDoubt doubt = knows_doubts ? reading->doubt : metadata::LogDoubt::kNone;
-    const controller::ReplicaLog& log = reading->log;
-    if (partition.leader == kNoNode || log.intact_end < log.end || doubt == metadata::LogDoubt::kLost)
-      batch_->request.partitions.push_back({id, partition.leader_epoch, log, reading->offline, doubt});
-    const size_t epochs = std::min(reading->earlier.size(), EarlierEpochsToReport(logs_->kind(), partition, self_));
-    for (const controller::ReplicaLog& earlier : std::span(reading->earlier).last(epochs))
-      batch_->request.partitions.push_back({id, partition.leader_epoch, earlier, false, doubt});
-  }
+  batch_->has_doubts = image_->quorate_version() >= metadata::kQuorateVersionDoubts;  // the level may have risen
+  if (reading.has_value()) AddReadingLocked(id, partition, *reading);
   FinishReadLocked();
+}
+
+void LogReporter::AddReadingLocked(const PartitionId& id, const PartitionInfo& partition,
+                                   const LogSource::Reading& reading) {
+  const metadata::LogDoubt doubt = batch_->has_doubts ? reading.doubt : metadata::LogDoubt::kNone;
+  const controller::ReplicaLog& log = reading.log;
+  if (partition.leader == kNoNode || log.intact_end < log.end || doubt == metadata::LogDoubt::kLost)
+    batch_->request.partitions.push_back({id, partition.leader_epoch, log, reading.offline, doubt});
+  const size_t epochs = std::min(reading.earlier.size(), EarlierEpochsToReport(logs_->kind(), partition, self_));
+  for (const controller::ReplicaLog& earlier : std::span(reading.earlier).last(epochs))
+    batch_->request.partitions.push_back({id, partition.leader_epoch, earlier, false, doubt});
 }
 
 void LogReporter::FinishReadLocked() {
@@ -207,7 +227,8 @@ void LogReporter::OnSent(bool ok) {
     return;
   }
   batch_.reset();
-  ScheduleRoundLocked(backoff_.Next());
+  const auto repeats = static_cast<int64_t>(ok ? watched_.size() / controller::kReportedLogsMax : 0);
+  ScheduleRoundLocked(std::max(backoff_.Next(), std::min(kPausePerRequest * repeats, kPauseMax)));
 }
 
 }  // namespace quorate::node

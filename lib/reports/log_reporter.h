@@ -26,6 +26,7 @@
 #include "base/mutex.h"
 #include "base/retry.h"
 #include "controller/requests.h"
+#include "metadata/partition_set.h"
 #include "metadata/partition_state.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
@@ -48,20 +49,26 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   void Stop();
 
  private:
+  static constexpr absl::Duration kPauseMax = absl::Seconds(8);  // between two rounds
+
   // One request of a round. If `next` is set, the round's next request begins with that partition.
   struct Batch {
     controller::ReportLogsRequest request;
     std::optional<PartitionId> next;
-    size_t unread = 0;  // logs that the source has yet to describe
+    size_t unread = 0;        // logs that the source has yet to describe
+    bool has_doubts = false;  // quorate.version allows them
   };
 
   [[nodiscard]] bool MustWatch(const MetadataImage& image, const metadata::PartitionState& partition) const;
   void WatchOfflineReplicas();
   void ReportSoonLocked() QUORATE_REQUIRES(mutex_);
   void ScheduleRoundLocked(absl::Duration delay) QUORATE_REQUIRES(mutex_);
+  [[nodiscard]] bool AwaitsUnfencingLocked(const BrokerInfo& broker) const QUORATE_REQUIRES(mutex_);
   void ReadBatchLocked(const PartitionId& from) QUORATE_REQUIRES(mutex_);
   void OnLogRead(const PartitionId& id, const PartitionInfo& partition,
                  const std::optional<LogSource::Reading>& reading);
+  void AddReadingLocked(const PartitionId& id, const PartitionInfo& partition, const LogSource::Reading& reading)
+      QUORATE_REQUIRES(mutex_);
   void FinishReadLocked() QUORATE_REQUIRES(mutex_);
   void Send();
   void OnSent(bool ok);
@@ -77,12 +84,12 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   // The partitions that may need a report. Each of them has no leader, is in a failed directory, resigns, or lists
   // this broker in its ELR.
-  absl::btree_set<PartitionId> watched_ QUORATE_GUARDED_BY(mutex_);
+  metadata::PartitionSet watched_ QUORATE_GUARDED_BY(mutex_);
   // The replicas in failed directories. They stay in watched_, because each new controller needs the report again.
   absl::btree_set<PartitionId> offline_ QUORATE_GUARDED_BY(mutex_);
   absl::btree_set<PartitionId> resigning_ QUORATE_GUARDED_BY(mutex_);
   std::optional<Batch> batch_ QUORATE_GUARDED_BY(mutex_);  // set during a round
-  Backoff backoff_ QUORATE_GUARDED_BY(mutex_){absl::Milliseconds(100), absl::Seconds(8)};
+  Backoff backoff_ QUORATE_GUARDED_BY(mutex_){absl::Milliseconds(100), kPauseMax};
   Executor::TimerId timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };

@@ -34,6 +34,11 @@ class LogSource {
   [[nodiscard]] virtual metadata::LogDoubt worst_doubt() const = 0;
   // `done` runs on any thread, but never inside the call. A source that has stopped may drop it.
   virtual void Read(const PartitionId& id, const PartitionInfo& partition, Done done) = 0;
+  // Spares the call of Read for a replica that has no log yet. Returns nullopt if Read must decide.
+  [[nodiscard]] virtual std::optional<Reading> ReadDormant(const PartitionId& /*id*/,
+                                                           const PartitionInfo& /*partition*/) const {
+    return std::nullopt;
+  }
   // The logs in failed directories.
   [[nodiscard]] virtual std::vector<PartitionId> ListOffline() const { return {}; }
 };

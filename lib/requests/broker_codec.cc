@@ -340,8 +340,18 @@ std::string EncodeLogReport(const controller::ReportLogsRequest& request) {
   v1::ReportLogsRequest out;
   out.set_broker_id(request.broker.value());
   out.set_broker_epoch(request.epoch.value());
+  v1::ReportLogsRequest::Partition* to = nullptr;
+  const controller::ReportLogsRequest::Partition* last = nullptr;
   for (const controller::ReportLogsRequest::Partition& partition : request.partitions) {
-    v1::ReportLogsRequest::Partition* to = out.add_partitions();
+    const bool continues = request.may_pack && last != nullptr && last->log == partition.log &&
+                           last->offline == partition.offline && last->doubt == partition.doubt &&
+                           PartitionId{last->id.topic, last->id.partition + 1} == partition.id;
+    last = &partition;
+    if (continues) {
+      to->add_next_leader_epochs(partition.leader_epoch);
+      continue;
+    }
+    to = out.add_partitions();
     UuidToWire(partition.id.topic.value(), to->mutable_topic_id());
     to->set_partition(partition.id.partition);
     to->set_leader_epoch(partition.leader_epoch);
@@ -358,7 +368,9 @@ absl::StatusOr<controller::ReportLogsRequest> DecodeLogReport(absl::string_view 
   v1::ReportLogsRequest in;
   if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
   if (absl::Status bad = CheckSender(in); !bad.ok()) return bad;
-  if (static_cast<size_t>(in.partitions_size()) > controller::kReportedLogsMax) {
+  size_t count = 0;
+  for (const auto& from : in.partitions()) count += 1 + static_cast<size_t>(from.next_leader_epochs_size());
+  if (count > controller::kReportedLogsMax) {
     return Invalid(absl::StrCat("a report may have at most ", controller::kReportedLogsMax, " partitions"));
   }
   controller::ReportLogsRequest request{NodeId(in.broker_id()), BrokerEpoch(in.broker_epoch())};
@@ -372,6 +384,13 @@ absl::StatusOr<controller::ReportLogsRequest> DecodeLogReport(absl::string_view 
                                   {from.last_epoch(), from.intact_end(), from.end()},
                                   from.offline(),
                                   static_cast<metadata::LogDoubt>(from.doubt())});
+    for (const int32_t leader_epoch : from.next_leader_epochs()) {
+      controller::ReportLogsRequest::Partition next = request.partitions.back();
+      if (next.id.partition == INT32_MAX) return Invalid("next_leader_epochs reaches beyond the last partition");
+      ++next.id.partition;
+      next.leader_epoch = leader_epoch;
+      request.partitions.push_back(next);
+    }
   }
   return request;
 }

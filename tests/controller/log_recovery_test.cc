@@ -240,6 +240,37 @@ TEST_CASE("a crashed member of a leaderless ISR waits for a second report") {
   CHECK((c.At(c.id).lossy_leader_epoch >= 0) == is_lossy);
 }
 
+TEST_CASE("K-R250: two empty logs keep a crashed third member in sync before it has reported") {
+  const ReplicaLog log = GENERATE(ReplicaLog(), ReplicaLog{0, 10, 10});
+  const LogDoubt third = GENERATE(LogDoubt::kCrashed, LogDoubt::kLost);
+  ProofCluster c("2");
+  c.CutPower();
+  for (const int broker : {1, 2, 3}) c.Restart(broker, true, broker == 3 ? third : LogDoubt::kCrashed);
+  c.Report(1, log, LogDoubt::kCrashed);
+  REQUIRE(c.At(c.id).leader == kNoNode);
+  c.Report(2, log, LogDoubt::kCrashed);
+  CHECK(c.At(c.id).leader == NodeId(1));
+  CHECK(c.At(c.id).isr == (log.end == 0 && third == LogDoubt::kCrashed ? Nodes({1, 2, 3}) : Nodes({1, 2})));
+}
+
+TEST_CASE("equal reports are stored once, and change independently") {
+  ProofCluster c("2", TestConfig(), 3);
+  LogReports reports;
+  const BrokerInfo sender = *c.image()->FindBroker(NodeId(1));
+  const auto add = [&](int32_t p, ReplicaLog log) {
+    return reports.Add(sender, {{c.id.topic, p}, c.At(c.id).leader_epoch, log}, c.now());
+  };
+  const auto find = [&](int32_t p) { return reports.Find(*c.image(), {c.id.topic, p}, c.At(c.id), sender.id); };
+  for (const int32_t p : {0, 1, 2}) REQUIRE(add(p, {}));
+  CHECK(find(0) == find(2));
+  CHECK_FALSE(add(0, {}));
+  CHECK(add(1, {0, 10, 10}));
+  reports.Forget({c.id.topic, 2});
+  CHECK(find(0)->end == 0);
+  CHECK(find(1)->end == 10);
+  CHECK(find(2) == nullptr);
+}
+
 TEST_CASE("an eligible replica with a torn write leads only after a comparison") {
   ProofCluster c("2");
   c.Stop({3, 2});

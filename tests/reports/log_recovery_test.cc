@@ -6,6 +6,7 @@
 
 #include "node/records_fixture.h"
 #include "reports/journal_logs.h"
+#include "requests/broker_codec.h"
 
 namespace quorate::node {
 namespace {
@@ -18,6 +19,44 @@ TEST_CASE("DescribeLog reports the epoch of the last record and the first damage
   CHECK(DescribeLog(state) == controller::ReplicaLog{4, 100, 100});
   state.damaged = {{Offset(30), Offset(40)}};
   CHECK(DescribeLog(state) == controller::ReplicaLog{4, 30, 100});
+}
+
+TEST_CASE("Neighbours with equal logs travel as one entry of a report") {
+  controller::ReportLogsRequest request{NodeId(1), BrokerEpoch(5)};
+  for (int32_t p = 0; p < 500; ++p) request.partitions.push_back({{TopicId(Uuid(7, 8)), p}, p % 3});
+  request.partitions[10].log = {2, 30, 40};
+  request.partitions[20].offline = true;
+  request.partitions[30].doubt = metadata::LogDoubt::kTorn;
+  request.partitions[40].id.partition = 900;
+  request.partitions[50].id.topic = TopicId(Uuid(7, 9));
+  const std::string plain = requests::EncodeLogReport(request);
+  request.may_pack = true;
+  const std::string packed = requests::EncodeLogReport(request);
+  CHECK(packed.size() < plain.size() / 10);
+  CHECK((requests::EncodeLogReport(requests::DecodeLogReport(packed).value()) == plain));
+  request.partitions.push_back({{TopicId(Uuid(7, 8)), 500}, 0});
+  CHECK_FALSE(requests::DecodeLogReport(requests::EncodeLogReport(request)).ok());
+}
+
+TEST_CASE("After a crash of all nodes, more partitions than fit into one report regain leaders and full ISRs") {
+  constexpr int32_t kPartitions = 1200;
+  const int16_t level = GENERATE(int16_t{10}, kQuorateVersionMax);
+  RecordsCluster cluster(3);
+  cluster.Configure([&](NodeOptions& options) { options.quorate_version_max = level; });
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", kPartitions, 3).ok());
+  REQUIRE(cluster.Send(*cluster.MakeProducer(1), {.topic = "orders", .partition = 700, .value = "kept"}).ok());
+  for (const int id : {1, 2, 3}) cluster.Crash(id);
+  cluster.StartAll();
+  int32_t done = 0;
+  REQUIRE(cluster.Await([&] {
+    for (; done < kPartitions; ++done) {
+      const auto now = cluster.Partition(1, "orders", done);
+      if (!now || now->leader == kNoNode || now->leader_epoch == 0 || now->isr.size() != 3) return false;
+    }
+    return true;
+  }));
+  CHECK(cluster.ReadAll(*cluster.MakeConsumer(1), {"orders", 700}) == std::vector<std::string>{"kept"});
 }
 
 TEST_CASE("A wiped broker isn't elected while other replicas hold records, and all partitions recover") {

@@ -1,10 +1,11 @@
 #include "broker/lifecycle/log_doubts.h"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
+
+#include "metadata/image_state.h"
 
 namespace quorate::broker {
 namespace {
@@ -64,7 +65,7 @@ LogDoubt LogDoubts::Of(const PartitionId& id) const {
   const LogDoubt doubt = AtStart(id);
   const MutexLock lock(mutex_);
   const auto logs = open_.find(doubt);
-  return !is_listed_ || (logs != open_.end() && logs->second.contains(id)) ? doubt : LogDoubt::kNone;
+  return !is_listed_ || (logs != open_.end() && logs->second.Contains(id)) ? doubt : LogDoubt::kNone;
 }
 
 LogDoubt LogDoubts::WorstOpen() const {
@@ -89,13 +90,13 @@ void LogDoubts::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& d
   image_ = image;
   for (auto& [doubt, logs] : open_) {
     if (logs.empty()) continue;
-    for (const MetadataDelta::Topic& deleted : delta.topics_deleted)
-      logs.erase(logs.lower_bound({deleted.id, 0}), logs.upper_bound({deleted.id, INT32_MAX}));
+    for (const MetadataDelta::Topic& deleted : delta.topics_deleted) logs.EraseTopic(deleted.id);
     for (const PartitionId& id : delta.partitions) {
-      if (logs.contains(id) && IsOver(id)) logs.erase(id);
+      if (IsOver(id)) logs.Erase(id);
     }
-    for (auto at = logs.begin(); delta.everything && at != logs.end();)
-      at = IsOver(*at) ? logs.erase(at) : std::next(at);
+    for (auto at = logs.First(); delta.everything && at.has_value(); at = logs.After(*at)) {
+      if (IsOver(*at)) logs.Erase(*at);
+    }
   }
   ListOpenDoubts();
   StoreProof();
@@ -114,16 +115,18 @@ void LogDoubts::ListOpenDoubts() {
     if (image_->KindOf(id.topic) != TopicKind::kRecords) return true;
     // A sole replica keeps its place while its directory is offline. That directory gets no new proof anyway.
     if (partition.replicas.size() > 1 || !journal_->IsOffline({id.topic.value(), id.partition}))
-      open_[doubt].insert(id);
+      open_[doubt].Insert(id);
     return true;
   });
 }
 
 bool LogDoubts::IsOver(const PartitionId& id) const {
-  const std::optional<PartitionInfo> partition = image_->FindPartition(id.topic, id.partition);
-  if (!partition.has_value() || !metadata::HasClaim(*partition, self_)) return true;
+  const metadata::PartitionState* partition = image_->state().topics().FindState(id);
+  if (partition == nullptr) return true;
+  if (!partition->InIsr(self_)) return !partition->InElr(self_);
+  if (partition->leader() == kNoNode) return false;
   const BrokerInfo* broker = image_->FindBroker(self_);
-  return broker != nullptr && !broker->fenced && partition->leader != kNoNode && partition->InIsr(self_);
+  return broker != nullptr && !broker->fenced;
 }
 
 void LogDoubts::Stop(bool is_graceful) {

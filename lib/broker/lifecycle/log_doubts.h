@@ -15,10 +15,10 @@
 #include <cstdint>
 
 #include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "base/mutex.h"
 #include "journal/journal.h"
 #include "metadata/log_doubt.h"
+#include "metadata/partition_set.h"
 #include "quorate/metadata.h"
 
 namespace quorate::broker {
@@ -60,7 +60,7 @@ class LogDoubts {
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   bool stores_state_ QUORATE_GUARDED_BY(mutex_) = false;  // quorate.version is known to allow it
   bool is_listed_ QUORATE_GUARDED_BY(mutex_) = false;     // until then, every doubt is open
-  absl::btree_map<metadata::LogDoubt, absl::btree_set<PartitionId>> open_ QUORATE_GUARDED_BY(mutex_);
+  absl::btree_map<metadata::LogDoubt, metadata::PartitionSet> open_ QUORATE_GUARDED_BY(mutex_);
   int64_t stored_ QUORATE_GUARDED_BY(mutex_) = -1;  // the last proof written, packed
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
