@@ -431,8 +431,9 @@ TEST_CASE("The scrubber keeps to its rate, and writes nothing to an intact log",
 }
 
 TEST_CASE("The scrubber rebuilds an index that is damaged or gone", "[journal]") {
+  const int base = GENERATE(10, 20);  // a closed segment, and the active one
   SettledLog log(1u << 20);
-  const std::string path = SettledLog::PathOf(20, GENERATE(kIndexSuffix, kTimeIndexSuffix));
+  const std::string path = SettledLog::PathOf(base, GENERATE(kIndexSuffix, kTimeIndexSuffix));
   const std::string intact = log.machine.files.Contents(path);
   REQUIRE(!intact.empty());
   if (GENERATE(false, true)) {

@@ -71,9 +71,21 @@ TEST_CASE("Appended batches are read from memory at once, and from the disk afte
   CHECK(state.epochs == std::vector<EpochStart>{{Epoch(1), Offset(0)}, {Epoch(2), Offset(3)}});
 }
 
+TEST_CASE("The tail cache's limit covers the bookkeeping of tiny batches", "[journal]") {
+  constexpr size_t kLimit = 64u << 10;
+  Tail tail(kLimit);
+  Tail::Partition* const partition = tail.Add(Key(0), Offset(0), Offset(0));
+  for (uint64_t call = 1; call <= 2000; ++call) {
+    tail.Append(Key(0), partition, {partition->end, partition->end, call, ToPiece(std::string(70, 'x'))});
+    tail.SetDurable(call);
+  }
+  const size_t batch_bytes = 70 * (partition->entries.size() - partition->begin);
+  CHECK(batch_bytes + partition->entries.capacity() * sizeof(Tail::Entry) <= kLimit);
+}
+
 TEST_CASE("The tail cache keeps room for a partition's batches only while the partition is busy", "[journal]") {
   const size_t cached = GENERATE(as<size_t>{}, 1000, 1024, 1025);
-  Tail tail(cached);
+  Tail tail(cached * (1 + Tail::kEntryBytes));
   const BufferSlice one_byte = ToPiece("x");
   uint64_t call = 0;
   const auto append = [&](const PartitionKey& key) {

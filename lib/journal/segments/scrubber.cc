@@ -293,13 +293,15 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
 
 void Scrubber::RebuildIndexes() {
   const LogSegment& scanned = segment_->scanner->bounds().segment;
+  bool is_closed = false;
   // Replace the indexes only if the segment hasn't changed since the scan began. The new indexes cover only the batches
   // that the audit has seen.
   const bool is_unchanged = parts_.catalog->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(*key_);
     if (log == nullptr || log->generation != segment_->generation) return false;
     const LogSegment now = log->BoundsAt(scanned.base).segment;
-    if (log->direct && now.base == log->segments.back().base) return false;
+    is_closed = now.base != log->segments.back().base;
+    if (log->direct && !is_closed) return false;
     return now.bytes == scanned.bytes && now.pass == 0;
   });
   if (!is_unchanged || parts_.settler->IsSettling(*key_)) return;
@@ -307,7 +309,7 @@ void Scrubber::RebuildIndexes() {
     return ReplaceContents(options_.files, JoinPath(segment_->directory, OffsetFileName(scanned.base, suffix)), bytes);
   };
   absl::Status status = replace(kIndexSuffix, segment_->audit->index());
-  if (status.ok()) status = replace(kTimeIndexSuffix, segment_->audit->time_index());
+  if (status.ok()) status = replace(kTimeIndexSuffix, segment_->audit->time_index(is_closed));
   parts_.reader->CloseFilesOf(*key_);
   options_.log_sink->Write(status.ok() ? LogLevel::kInfo : LogLevel::kWarning, "journal",
                            status.ok() ? absl::StrCat("event=indexes_rebuilt path=", segment_->path)

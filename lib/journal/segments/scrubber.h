@@ -45,7 +45,10 @@ class IndexAudit {
   // Call it after the last batch. Returns true if an index entry matches no batch, or if most entries are missing.
   [[nodiscard]] bool NeedsRebuild() const;
   [[nodiscard]] const std::string& index() const { return index_.rebuilt; }
-  [[nodiscard]] const std::string& time_index() const { return time_index_.rebuilt; }
+  // A closed segment's index ends with the largest timestamp, because Kafka takes the segment's age from that entry.
+  [[nodiscard]] std::string time_index(bool is_closed) const {
+    return is_closed ? time_index_.rebuilt + pending_time_entry_ : time_index_.rebuilt;
+  }
 
  private:
   struct Index {

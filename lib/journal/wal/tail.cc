@@ -47,7 +47,7 @@ Tail::Partition* Tail::Add(const PartitionKey& key, Offset end, Offset high_wate
 }
 
 void Tail::Append(const PartitionKey& key, Partition* partition, Entry entry) {
-  const uint64_t bytes = entry.slice.memory.size();
+  const uint64_t bytes = entry.slice.memory.size() + kEntryBytes;
   QUORATE_INVARIANT(entry.first >= partition->end && entry.last >= entry.first, "first=", entry.first.value(),
                     " last=", entry.last.value(), " end=", partition->end.value());
   QUORATE_INVARIANT(order_.empty() || entry.call >= order_.back().call, "call=", entry.call,

@@ -27,6 +27,9 @@ namespace quorate::journal {
 
 class Tail {
  public:
+  // What an entry costs beside its batches: its places in two lists, and its buffer's owner.
+  static constexpr uint64_t kEntryBytes = 256;
+
   struct Entry {
     Offset first;
     Offset last;
