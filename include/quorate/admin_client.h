@@ -525,6 +525,8 @@ class AdminClient {
 
   // ---- Groups. These calls wait for a coordinator that is loading.
   virtual absl::StatusOr<std::vector<GroupListing>> ListGroups() { return Unsupported(); }  // by name
+  // The groups that have settings of their own, whether they exist or not. Needs DESCRIBE_CONFIGS on the cluster.
+  virtual absl::StatusOr<std::vector<std::string>> ListConfiguredGroups() { return Unsupported(); }
   virtual absl::StatusOr<std::vector<GroupDescription>> DescribeGroups(const std::vector<std::string>& /*groups*/) {
     return Unsupported();
   }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -155,7 +156,12 @@ absl::StatusOr<std::vector<ConfigResource>> AllOf(ConfigResource::Type type, Adm
   if (type == ConfigResource::Type::kGroup) {
     const absl::StatusOr<std::vector<GroupListing>> groups = admin.ListGroups();
     if (!groups.ok()) return groups.status();
-    for (const GroupListing& group : *groups) resources.push_back({type, group.group});
+    std::set<std::string> names;
+    for (const GroupListing& group : *groups) names.insert(group.group);
+    // An older server, or a user without rights on the cluster, still gets the groups that exist.
+    if (const auto configured = admin.ListConfiguredGroups(); configured.ok())
+      names.insert(configured->begin(), configured->end());
+    for (const std::string& name : names) resources.push_back({type, name});
     return resources;
   }
   const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();

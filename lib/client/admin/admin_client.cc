@@ -179,6 +179,7 @@ class KafkaAdminClient final : public AdminClient {
     return client::DeleteRecords(cluster_, before);
   }
   Results<GroupListing> ListGroups() override { return client::ListGroups(cluster_); }
+  Results<std::string> ListConfiguredGroups() override { return client::ListConfiguredGroups(cluster_); }
   Results<GroupDescription> DescribeGroups(const std::vector<std::string>& groups) override {
     return client::DescribeGroups(cluster_, groups);
   }

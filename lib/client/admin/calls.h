@@ -99,6 +99,7 @@ Results<absl::Status> AlterClientQuotas(ClusterClient& cluster, const std::vecto
 Results<ClientQuota> DescribeClientQuotas(ClusterClient& cluster, const ClientQuotaFilter& filter);
 
 // configs.cc
+Results<std::string> ListConfiguredGroups(ClusterClient& cluster);
 Results<ResourceDescription> DescribeConfigs(ClusterClient& cluster, const std::vector<ConfigResource>& resources);
 Results<ResourceResult> AlterConfigs(ClusterClient& cluster, const std::vector<ResourceChange>& changes,
                                      bool validate_only);

@@ -91,6 +91,23 @@ absl::Status DescribeSome(ClusterClient& cluster, const Route& route, absl::Dura
   return absl::OkStatus();
 }
 
+// Leaves each broker only the listener through which the client has come, because another one may need another login.
+// If a controller or a gRPC server answers, all listeners stay.
+void KeepOwnListener(ClusterClient& cluster, std::vector<BrokerDescription>* brokers) {
+  if (std::ranges::none_of(*brokers, [](const BrokerDescription& one) { return one.endpoints.size() > 1; })) return;
+  const auto attempt = [&](const Server& server) -> absl::StatusOr<wire::DescribeClusterResponse> {
+    if (!server.speaks_kafka || !server.is_broker) return wire::DescribeClusterResponse();
+    return DescribeEndpoints(cluster, server);
+  };
+  const auto shown = cluster.Run<wire::DescribeClusterResponse>(Route::AnyNode().OrRpc().Once(), Effect::kNone,
+                                                                cluster.NewDeadline(), attempt);
+  if (!shown.ok()) return;
+  for (const auto& node : shown->brokers) {
+    const auto broker = std::ranges::find(*brokers, NodeId(node.broker_id), &BrokerDescription::id);
+    if (broker != brokers->end()) broker->endpoints = {{"", node.host, static_cast<uint16_t>(node.port)}};
+  }
+}
+
 // Returns the route to a broker. The endpoints come from DescribeCluster, because a controller doesn't serve Metadata.
 absl::StatusOr<Route> RouteToBroker(const std::string& broker, const ClusterDescription& cluster) {
   for (const BrokerDescription& known : cluster.brokers) {
@@ -250,6 +267,18 @@ Results<ResourceResult> AlterWithLoggers(ClusterClient& cluster, const std::vect
 
 }  // namespace
 
+Results<std::string> ListConfiguredGroups(ClusterClient& cluster) {
+  wire::ListConfigResourcesRequest request;
+  request.resource_types.push_back(static_cast<int8_t>(ConfigResource::Type::kGroup));
+  const auto response =
+      cluster.Send<wire::ListConfigResourcesResponse>(request, Route::AnyBroker(), Effect::kNone, {.oldest = 1});
+  if (!response.ok()) return response.status();
+  std::vector<std::string> groups;
+  groups.reserve(response->config_resources.size());
+  for (const auto& resource : response->config_resources) groups.push_back(resource.resource_name);
+  return groups;
+}
+
 Results<ResourceDescription> DescribeConfigs(ClusterClient& cluster, const std::vector<ConfigResource>& resources) {
   std::vector<ResourceDescription> all(resources.size());
   std::map<std::string, std::vector<size_t>> by_broker;
@@ -267,8 +296,9 @@ Results<ResourceDescription> DescribeConfigs(ClusterClient& cluster, const std::
     if (!described.ok()) return described;
   }
   if (by_broker.empty()) return all;
-  const absl::StatusOr<ClusterDescription> description = DescribeCluster(cluster);
+  absl::StatusOr<ClusterDescription> description = DescribeCluster(cluster);
   if (!description.ok()) return description.status();
+  KeepOwnListener(cluster, &description->brokers);
   // If there are several brokers, each gets a third of the timeout. That limits how long a hung broker delays the call.
   const absl::Duration share = by_broker.size() > 1 ? timeout / 3 : timeout;
   for (const auto& [broker, indexes] : by_broker) {
