@@ -137,14 +137,23 @@ class OAuthReader {
   std::map<std::string, std::string> options_;
 };
 
-// Strimzi's plugin also takes its options from variables, where they would go unnoticed.
+// Strimzi's plugin also takes its options from variables and Java properties, where they would go unnoticed. These
+// options can narrow who logs in, or as whom.
 void RefuseStrimziVariables(OAuthReader& reader) {
-  for (const absl::string_view name :
-       {"oauth.custom.claim.check", "oauth.check.audience", "oauth.check.access.token.type", "oauth.valid.issuer.uri",
-        "oauth.username.claim", "oauth.username.prefix", "oauth.jwks.expiry.seconds"}) {
-    const std::string variable = absl::AsciiStrToUpper(absl::StrReplaceAll(name, {{".", "_"}}));
-    if (std::getenv(variable.c_str()) == nullptr) continue;
-    reader.RefuseOption(name, absl::StrCat("is set by the variable ", variable, ", which isn't read"));
+  for (const std::string name :
+       {"oauth.custom.claim.check", "oauth.check.audience", "oauth.check.access.token.type", "oauth.check.issuer",
+        "oauth.valid.issuer.uri", "oauth.username.claim", "oauth.username.prefix", "oauth.fallback.username.prefix",
+        "oauth.jwks.expiry.seconds"}) {
+    const auto refuse = [&](absl::string_view source) {
+      reader.RefuseOption(name, absl::StrCat("is set by ", source, ", which isn't read: move it into the JAAS entry"));
+    };
+    for (const std::string& variable : {name, absl::AsciiStrToUpper(absl::StrReplaceAll(name, {{".", "_"}}))}) {
+      if (std::getenv(variable.c_str()) != nullptr) refuse(absl::StrCat("the variable ", variable));
+    }
+    for (const char* variable : {"KAFKA_OPTS", "EXTRA_ARGS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"}) {
+      if (absl::StrContains(absl::NullSafeStringView(std::getenv(variable)), absl::StrCat("-D", name, "=")))
+        refuse(absl::StrCat("a -D option in ", variable));
+    }
   }
 }
 

@@ -81,7 +81,7 @@ absl::Status KafkaPlane::Open() {
   absl::StatusOr<RecordsDirectory> records =
       OpenRecords(*given_.options, given_.cluster_id, given_.metadata_directory,
                   {given_.files, given_.executors, given_.clock, given_.log_sink, fail, on_damage,
-                   &metrics_->journal_flush, /*allows_offline=*/true});
+                   &metrics_->journal_flush, /*allows_offline=*/true, /*guards_former_directories=*/true});
   if (!records.ok()) return records.status();
   directories_ = std::move(records->directories);
   const size_t failed = failed_directories_ += records->offline;

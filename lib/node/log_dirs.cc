@@ -15,6 +15,7 @@
 #include "journal/move/move_marks.h"
 #include "journal/routing_journal.h"
 #include "net/descriptor_budget.h"
+#include "node/former_log_dirs.h"
 #include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
@@ -284,7 +285,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
       LockLogDirs(options, cluster, metadata_directory, environment.files, environment.clock);
   if (!dirs.ok()) return dirs.status();
   RecordsDirectory records;
-  records.directories = std::move(dirs->directories);
+  records.directories = dirs->directories;
   records.locks = std::move(dirs->locks);
   const size_t count = records.directories.size();  // The directories share the memory and descriptor budgets.
 
@@ -317,6 +318,10 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   journal.on_unlisted = [&](journal::UnlistedPartition found) { records.unlisted.push_back(std::move(found)); };
   journal.flush_duration = environment.flush_duration;
 
+  const LogDirs::Directory home{options.metadata_dir(), metadata_directory};
+  if (environment.guards_former_directories) {
+    if (absl::Status kept = CheckFormerLogDirs(home, *dirs, journal); !kept.ok()) return kept;
+  }
   std::vector<journal::JournalOptions> journals;
   for (const LogDirs::Directory& directory : records.directories) {
     const absl::StatusOr<bool> had_journal = storage::HadJournal(environment.files, directory.path);
@@ -336,6 +341,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
     if (!one.create) continue;
     if (absl::Status marked = storage::MarkJournal(environment.files, one.path); !marked.ok()) return marked;
   }
+  if (environment.guards_former_directories) StoreLogDirs(home, records.directories, journal);
   return records;
 }
 

@@ -75,6 +75,8 @@ struct RecordsEnvironment {
   LatencyHistogram* flush_duration = nullptr;
   // If true, OpenRecords succeeds even if some directories are offline. The metadata directory must always be usable.
   bool allows_offline = false;
+  // Set for a broker's start. An offline command may name only some directories, and gives none up by that.
+  bool guards_former_directories = false;
 };
 
 // `metadata_directory` is the directory id of options.metadata_dir().

@@ -12,6 +12,7 @@
 //   *.log.cut-at-<offset>     the segments as they were before damaged records were given up
 //   scram-users, tls-stores   what a start needs of the metadata, if any   auth/scram_users.h, auth/node_tls.h
 //   scram-listed              the configured users' credentials, if any    auth/listed_users.h
+//   log-dirs                  the data directories of the last start       node/former_log_dirs.h
 //   pending-restore/          a backup, until the first snapshot has it    quorum/prepared_restore.h
 //   .lock                     held while the directory is in use
 //   *.tmp                     files under construction: worthless after a crash, removed at the next start

@@ -168,6 +168,7 @@ TEST_CASE("A fault of one directory leaves the replicas in the others their plac
   c.executor().RunFor(absl::Seconds(20));
   REQUIRE(c.Paths(2, "/more", "other-0").size() == 1);
   c.Kill({2});
+  REQUIRE(c.At(2).files.Remove("/data/log-dirs").ok());  // lets /more leave although it still works (K-L250)
   SECTION("a torn write") { c.Tear(2, "/more"); }
   SECTION("a new disk") { c.SetSecondDirectory("/new", 902); }
   SECTION("a new disk with the old id") { c.SetSecondDirectory("/new", 901); }

@@ -1,0 +1,104 @@
+#include "node/former_log_dirs.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "base/utf8.h"
+#include "journal/file_names.h"
+#include "quorate/status.h"
+#include "quorate/storage_adapters.h"
+#include "storage/directory_hold.h"
+#include "storage/layout.h"
+
+namespace quorate::node {
+namespace {
+
+constexpr absl::string_view kLogDirsName = "log-dirs";
+constexpr uint64_t kLogDirsBytesMax = 2u << 20;
+
+std::string LogDirsPath(const LogDirs::Directory& metadata) { return storage::JoinPath(metadata.path, kLogDirsName); }
+
+// A missing or unreadable file counts as empty.
+std::string ReadLogDirs(const LogDirs::Directory& metadata, FileSystem* files) {
+  return storage::ReadFile(files, LogDirsPath(metadata), kLogDirsBytesMax).value_or("");
+}
+
+// Lists the logs in `path` that have had a record. Only the journal knows those whose first records came just before a
+// crash.
+absl::StatusOr<std::vector<journal::KnownPartition>> UsedLogsIn(const std::string& path, absl::string_view id,
+                                                                DirectoryId locked, journal::JournalOptions options) {
+  const std::optional<DirectoryIdentity> identity = ReadDirectoryIdentity(options.files, path).value_or(std::nullopt);
+  if (!identity.has_value() || identity->directory_id.ToString() != id)
+    return absl::NotFoundError("the directory is gone, unreadable or formatted anew");
+  absl::StatusOr<std::unique_ptr<File>> lock = std::unique_ptr<File>();
+  if (identity->directory_id != locked) lock = storage::LockDirectory(options.files, path, options.clock);
+  if (!lock.ok()) return lock.status();
+  options.path = path;
+  options.directory_id = identity->directory_id;
+  options.create = false;
+  options.on_offline = nullptr;
+  options.on_damage = nullptr;
+  options.on_unlisted = nullptr;
+  const absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::Open(std::move(options));
+  if (!opened.ok()) return opened.status();
+  std::vector<journal::KnownPartition> logs = (*opened)->Partitions();
+  std::erase_if(logs, [](const journal::KnownPartition& log) { return log.end == Offset(0); });
+  return logs;
+}
+
+}  // namespace
+
+absl::Status CheckFormerLogDirs(const LogDirs::Directory& metadata, const LogDirs& present,
+                                const journal::JournalOptions& common) {
+  const std::string stored = ReadLogDirs(metadata, common.files);
+  for (const absl::string_view line : absl::StrSplit(stored, '\n', absl::SkipEmpty())) {
+    const std::pair<std::string, std::string> fields = absl::StrSplit(line, absl::MaxSplits(' ', 1));
+    const std::string& id = fields.first;
+    const std::string& path = fields.second;
+    if (std::ranges::any_of(present.directories, [&](const auto& one) { return one.id.ToString() == id; })) continue;
+    if (std::ranges::any_of(present.unavailable, [&](const auto& one) { return one.path == path; })) continue;
+    // The line comes first, because the directory may have been taken out for a disk that hangs.
+    common.log_sink->Write(LogLevel::kInfo, "node",
+                           absl::StrCat("event=directory_left path=", QuotedText(path),
+                                        " effect=\"the start looks for records in it; if its disk hangs, delete ",
+                                        LogDirsPath(metadata), " and start again\""));
+    const absl::StatusOr<std::vector<journal::KnownPartition>> logs = UsedLogsIn(path, id, metadata.id, common);
+    if (!logs.ok()) {
+      common.log_sink->Write(LogLevel::kWarning, "node",
+                             absl::StrCat("event=directory_given_up path=", QuotedText(path),
+                                          " cause=", QuotedText(logs.status().message()),
+                                          " effect=\"any replicas in it are copied again; a sole one begins empty\""));
+    } else if (!logs->empty()) {
+      return MakeError(
+          Reason::kInvalidArgument, Outcome::kNotApplied,
+          absl::StrCat(path, " has left log.dirs, but still has the records of ",
+                       journal::PartitionDirectoryName(logs->front().topic, logs->front().key.partition),
+                       logs->size() > 1 ? absl::StrCat(" and ", logs->size() - 1, " more") : "",
+                       ": add it to log.dirs again, and move its replicas with quorate reassign-partitions. To give "
+                       "them up instead, delete the file ",
+                       LogDirsPath(metadata)));
+    }
+  }
+  return absl::OkStatus();
+}
+
+void StoreLogDirs(const LogDirs::Directory& metadata, const std::vector<LogDirs::Directory>& present,
+                  const journal::JournalOptions& common) {
+  std::string text;
+  for (const LogDirs::Directory& one : present) absl::StrAppend(&text, one.id.ToString(), " ", one.path, "\n");
+  // LockLogDirs guards a node that has nothing but its metadata directory, so most nodes need no file.
+  if (present.size() == 1 && present.front().id == metadata.id) text.clear();
+  if (text == ReadLogDirs(metadata, common.files)) return;
+  const absl::Status stored = storage::ReplaceFile(common.files, metadata.path, kLogDirsName, text);
+  if (stored.ok()) return;
+  common.log_sink->Write(LogLevel::kWarning, "node",
+                         absl::StrCat("event=log_dirs_not_stored cause=", QuotedText(stored.message())));
+}
+
+}  // namespace quorate::node
