@@ -395,7 +395,7 @@ struct ScramUserDescription {
 
 // What the controller knows about the placement of applications' partitions (quorate/data_plane.h).
 struct PlacementDescription {
-  int32_t pinned = 0;  // the number of ownership partitions that stay where an operator has put them
+  int32_t pinned = 0;  // the number of ownership and Raft partitions that stay where an operator has put them
   // The partitions that their leaders keep giving up, each with the last node that did. At most 10,000.
   std::map<PartitionName, NodeId> failing = {};
   // The nodes that take only the topics that they declare.
@@ -590,7 +590,7 @@ class AdminClient {
   virtual absl::StatusOr<PlacementDescription> DescribePlacement() { return Unsupported(); }
   // Makes the controller forget operators' assignments of ownership partitions, past refusals and crashes. It then
   // evens out the owners, even if its automatic balance is off. Returns the number of partitions that the call has
-  // moved.
+  // moved. It also unpins Raft partitions, and begins the reassignments that even out their replicas.
   virtual absl::StatusOr<int32_t> RebalanceOwners() { return Unsupported(); }
 
   // ---- Share groups, from quorate.version 9 and Kafka 4.1 on. ListGroups and DeleteGroups cover them too.

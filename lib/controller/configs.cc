@@ -25,6 +25,7 @@
 #include "controller/bounds.h"
 #include "controller/errors.h"
 #include "controller/imports.h"
+#include "metadata/hosting.h"
 #include "metadata/image_state.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
@@ -198,8 +199,16 @@ absl::Status CheckDataPlane(const ConfigMap* present, const ConfigMap& values, c
   const TopicKind kind = KindIn(values);
   if (present != nullptr && KindIn(*present) != kind)
     return InvalidConfig(absl::StrCat(kDataPlaneKey, " is fixed when the topic is created."));
-  if (kind == TopicKind::kRecords && values.contains(kLeaseKey))
+  if (!metadata::HasShards(kind) && values.contains(kLeaseKey))
     return InvalidConfig(absl::StrCat(kLeaseKey, " needs a topic with ", kDataPlaneKey, "=ownership or replicated."));
+  if (kind == TopicKind::kRaft) {
+    if (present != nullptr &&
+        config::Resolve({.topic = &values}).raft_restore != config::Resolve({.topic = present}).raft_restore)
+      return InvalidConfig(absl::StrCat(kRaftRestoreKey, " is fixed when the topic is created."));
+    return metadata::RequireQuorateVersion(image, kQuorateVersionRaftTopics, "A topic of Raft groups");
+  }
+  if (values.contains(kRaftRestoreKey))
+    return InvalidConfig(absl::StrCat(kRaftRestoreKey, " needs a topic with ", kDataPlaneKey, "=raft."));
   if (!values.contains(kDataPlaneKey)) return absl::OkStatus();
   if (present != nullptr && config::Resolve({.topic = &values}).lease_ms < config::Resolve({.topic = present}).lease_ms)
     return InvalidConfig(absl::StrCat(kLeaseKey, " can't be lowered, because an owner may still hold a longer lease."));

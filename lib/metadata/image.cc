@@ -134,6 +134,7 @@ TopicKind KindIn(const ConfigMap& topic_configs) {
   if (found == topic_configs.end()) return TopicKind::kRecords;
   const absl::string_view value = absl::StripAsciiWhitespace(found->second);
   if (absl::EqualsIgnoreCase(value, "ownership")) return TopicKind::kOwnership;
+  if (absl::EqualsIgnoreCase(value, "raft")) return TopicKind::kRaft;
   return absl::EqualsIgnoreCase(value, "replicated") ? TopicKind::kReplicated : TopicKind::kRecords;
 }
 
