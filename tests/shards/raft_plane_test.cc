@@ -6,7 +6,6 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "multiraft/host.h"
 #include "node/member_start.h"
 #include "quorate/system.h"
@@ -145,7 +144,7 @@ class Tally {
   struct Machine : StateMachine {
     explicit Machine(const std::atomic<Flaw>* own) : flaw(*own) {}
     absl::Status Apply(absl::Span<const CommittedRecord> records) override {
-      while (flaw == Flaw::kApplyHangs) absl::SleepFor(absl::Milliseconds(5));
+      if (!Soon([this] { return flaw != Flaw::kApplyHangs; })) return absl::InternalError("it hung for too long");
       for (const CommittedRecord& record : records) {
         ++count;
         if (record.result != nullptr) *record.result = absl::StrCat(count);
