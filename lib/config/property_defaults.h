@@ -16,6 +16,7 @@ inline constexpr absl::Duration kLeaderBalanceInterval = absl::Minutes(1);
 
 inline constexpr int32_t kPartitionProducersMax = INT32_MAX;
 inline constexpr absl::Duration kProducerRetryWindow = absl::Minutes(10);
+inline constexpr absl::Duration kTransactionalIdEviction = absl::Hours(1);
 inline constexpr int32_t kDecompressionRatioMax = 200;
 
 inline constexpr absl::Duration kGroupSessionTimeout = absl::Seconds(45);

@@ -78,25 +78,35 @@ bool HasConsumerMember(const Group& group, const std::string& member_id) {
 // The id counts twice, because it is also the group's key.
 size_t GroupBytes(const std::string& id) { return kGroupOverheadBytes + 2 * id.size(); }
 
-// Estimates the memory of the member that `request` would add to `group`, which is null if it doesn't exist. Returns 0
-// if the request adds no member.
-size_t NewMemberBytes(const Request& request, const Group* group) {
+// Estimates the memory of the subscription or the assignments in `request`.
+size_t CarriedBytes(const Request& request) {
+  size_t bytes = 0;
+  const auto add_topics = [&bytes](const auto* heartbeat) {
+    if (heartbeat == nullptr || !heartbeat->subscribed_topic_names.has_value()) return;
+    bytes += heartbeat->subscribed_topic_names->size() * kNameOverheadBytes;
+  };
+  add_topics(std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request));
+  add_topics(std::get_if<wire::ShareGroupHeartbeatRequest>(&request));
+  if (const auto* join = std::get_if<wire::JoinGroupRequest>(&request)) {
+    for (const auto& protocol : join->protocols) bytes += kNameOverheadBytes + protocol.metadata.size();
+  }
+  if (const auto* sync = std::get_if<wire::SyncGroupRequest>(&request)) {
+    for (const auto& each : sync->assignments) bytes += each.assignment.size();
+  }
+  return bytes;
+}
+
+// `group` is null if it doesn't exist.
+bool AddsMember(const Request& request, const Group* group) {
   const auto is_new = [group](const std::string& id, const std::optional<std::string>& instance_id) {
     return group == nullptr || !(group->HasMember(id) || group->HasInstance(instance_id));
   };
-  size_t bytes = kMemberOverheadBytes;
-  const auto* join = std::get_if<wire::JoinGroupRequest>(&request);
-  if (join != nullptr && is_new(join->member_id, join->group_instance_id)) {
-    for (const auto& protocol : join->protocols) bytes += kNameOverheadBytes + protocol.metadata.size();
-    return bytes;
-  }
-  const auto* share = std::get_if<wire::ShareGroupHeartbeatRequest>(&request);
-  if (share != nullptr && share->member_epoch == 0 && is_new(share->member_id, std::nullopt))
-    return bytes + share->subscribed_topic_names->size() * kNameOverheadBytes;
+  if (const auto* join = std::get_if<wire::JoinGroupRequest>(&request))
+    return is_new(join->member_id, join->group_instance_id);
+  if (const auto* share = std::get_if<wire::ShareGroupHeartbeatRequest>(&request))
+    return share->member_epoch == 0 && is_new(share->member_id, std::nullopt);
   const auto* beat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
-  if (beat == nullptr || beat->member_epoch != 0 || !is_new(beat->member_id, beat->instance_id)) return 0;
-  if (beat->subscribed_topic_names.has_value()) bytes += beat->subscribed_topic_names->size() * kNameOverheadBytes;
-  return bytes;
+  return beat != nullptr && beat->member_epoch == 0 && is_new(beat->member_id, beat->instance_id);
 }
 
 // Gives the new group `classic` a record that says when its predecessor, the KIP-848 group `old`, became empty. The
@@ -136,6 +146,8 @@ class GroupTable final : public Coordinator {
   void SetBatchBytesMax(size_t bytes) override { options_.batch_bytes_max = bytes; }
   void SetStateBytesMax(uint64_t bytes) override { options_.state_bytes_max = bytes; }
   [[nodiscard]] uint64_t state_bytes() const override { return total_bytes_; }
+  [[nodiscard]] uint64_t member_bytes() const override { return total_member_bytes_; }
+  void SetMemberRoom(MemberRoom room) override { member_room_ = room; }
 
  private:
   struct Entry {
@@ -147,6 +159,7 @@ class GroupTable final : public Coordinator {
     size_t counted_members = 0;          // this entry's share of total_members_
     size_t counted_offsets = 0;
     size_t counted_bytes = 0;
+    size_t counted_member_bytes = 0;
     [[nodiscard]] bool IsNeeded() const;
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
@@ -185,6 +198,8 @@ class GroupTable final : public Coordinator {
   size_t total_members_ = 0;  // updated by Reschedule
   size_t total_offsets_ = 0;
   uint64_t total_bytes_ = 0;
+  uint64_t total_member_bytes_ = 0;
+  std::optional<MemberRoom> member_room_;
   std::set<std::pair<Instant, absl::string_view>> wakes_;  // the groups' timers; the ids point into entries_
 
   std::map<int64_t, std::set<std::string>> groups_in_transaction_;  // producer id → groups with pending offsets
@@ -227,7 +242,9 @@ GroupTable::Entries::iterator GroupTable::Reschedule(Now now, Entries::iterator 
   const size_t members = needed ? entry.group->member_count() : 0;
   total_members_ = total_members_ + members - std::exchange(entry.counted_members, members);
   total_offsets_ = total_offsets_ + entry.offsets.size() - std::exchange(entry.counted_offsets, entry.offsets.size());
-  const size_t bytes = needed ? GroupBytes(at->first) + entry.group->member_bytes() + entry.offsets.bytes() : 0;
+  const size_t of_members = needed ? entry.group->member_bytes() : 0;
+  total_member_bytes_ = total_member_bytes_ + of_members - std::exchange(entry.counted_member_bytes, of_members);
+  const size_t bytes = needed ? GroupBytes(at->first) + of_members + entry.offsets.bytes() : 0;
   total_bytes_ = total_bytes_ + bytes - std::exchange(entry.counted_bytes, bytes);
   if (needed && wake == entry.wake) return std::next(at);
   // The group's timer in wakes_ holds a view of the entry's key, so erase the timer before the entry.
@@ -377,16 +394,21 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
                        std::holds_alternative<wire::TxnOffsetCommitRequest>(request);
   const bool adds_group = known == nullptr && (joins || commits || IsShareRequest(request));
   const size_t group_bytes = adds_group ? GroupBytes(GroupOf(request)) : 0;
-  const size_t member_bytes = NewMemberBytes(request, known == nullptr ? nullptr : known->group.get());
+  const bool adds_member = AddsMember(request, known == nullptr ? nullptr : known->group.get());
+  const size_t carried = CarriedBytes(request);
+  const MemberRoom room = member_room_.value_or(MemberRoom{FreeBytes(), UINT64_MAX});
   wire::ErrorCode error = wire::kPolicyViolation;
   if (adds_group && entries_.size() >= options_.total_groups_max) {
     event->out.limit_reached = "quorate.coordinator.groups.max";
   } else if (joins && !may_return && total_members_ >= options_.total_members_max) {
     event->out.limit_reached = "quorate.coordinator.members.max";
     error = wire::kGroupMaxSizeReached;
-  } else if (group_bytes + member_bytes > FreeBytes()) {
+  } else if (group_bytes > FreeBytes() || (adds_member && kMemberOverheadBytes + carried > room.for_new)) {
     event->out.limit_reached = kStateBytesLimit;
     if (!adds_group) error = wire::kGroupMaxSizeReached;
+  } else if (carried > room.for_known) {
+    event->out.limit_reached = kStateBytesLimit;
+    error = wire::kCoordinatorNotAvailable;
   } else {
     return std::nullopt;
   }

@@ -64,7 +64,7 @@ struct TransactionalProducer {
   int16_t epoch = -1;
 };
 
-// Stands for Options::state_bytes_max, which has no configuration key, in Effects::limit_reached.
+// Stands for Options::state_bytes_max in Effects::limit_reached.
 inline constexpr char kStateBytesLimit[] = "coordinator_memory";
 
 // The actions that a coordinator's owner must carry out after an event, that is, after one call to the coordinator.
@@ -98,6 +98,12 @@ struct Options {
   size_t total_offsets_max = config::defaults::kCoordinatorOffsetsMax;
   // Beyond this state_bytes(), new groups, members and offsets are refused, and so is longer metadata for an offset.
   uint64_t state_bytes_max = UINT64_MAX;
+};
+
+// The memory by which members may grow, whatever the offsets take.
+struct MemberRoom {
+  uint64_t for_new = 0;
+  uint64_t for_known = 0;  // for their subscriptions and assignments
 };
 
 struct Now {
@@ -140,6 +146,10 @@ class Coordinator {
   virtual void SetStateBytesMax(uint64_t /*bytes*/) {}
   // An estimate of the memory that the groups and their offsets take. The call takes constant time.
   [[nodiscard]] virtual uint64_t state_bytes() const { return 0; }
+  // The members' part of state_bytes().
+  [[nodiscard]] virtual uint64_t member_bytes() const { return 0; }
+  // Limits the members in the next event, in place of Options::state_bytes_max.
+  virtual void SetMemberRoom(MemberRoom /*room*/) {}
 };
 
 }  // namespace quorate::groups

@@ -58,7 +58,7 @@ bool Contains(const TopicPartitions& partitions, const std::string& topic, int32
 }
 
 // Estimates of the memory that an item takes, with its nodes in maps and the heap's headers.
-size_t IdBytes(const std::string& id) { return 384 + id.size(); }
+size_t IdBytes(absl::string_view id) { return 384 + id.size(); }
 size_t TopicBytes(const std::string& topic) { return 128 + topic.size(); }
 constexpr size_t kPartitionBytes = 48;
 
@@ -177,14 +177,15 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
     const bool is_full = entries_.size() >= options_.ids_max;
     out->ids_limit_reached = out->ids_limit_reached || is_full;
     if (is_full && idle_.empty()) return RespondWithError(call, wire::kCoordinatorNotAvailable, out);
-    // No id expires early to make room. Groups may fill the budget while this coordinator has only ids in daily use.
-    if (!is_full && state_bytes() + IdBytes(*request.transactional_id) > options_.state_bytes_max) {
+    const size_t bytes = IdBytes(*request.transactional_id);
+    if (!is_full && state_bytes() + bytes > options_.state_bytes_max && EvictableBytes(now, bytes) < bytes) {
       out->bytes_limit_reached = true;
       return RespondWithError(call, wire::kCoordinatorNotAvailable, out);
     }
     const std::optional<int64_t> id = TakeProducerId(&call, out);
     if (!id.has_value()) return;
     if (is_full) ExpireOldest(out);
+    Evict(now, 2 * bytes, out);  // more than the new id takes, so that the pressure ends
     at = entries_.try_emplace(*request.transactional_id).first;
     id_bytes_ += IdBytes(at->first);
     // If the transactional id is unknown because it has expired, the request may carry an old producer id and epoch. A
@@ -454,6 +455,24 @@ void Coordinator::ExpireOldest(Effects* out) {
   entries_.erase(at);
 }
 
+uint64_t Coordinator::EvictableBytes(Now now, uint64_t wanted) const {
+  if (state_bytes() <= options_.pressure_bytes) return 0;
+  const absl::Duration idle_since_max = absl::Milliseconds(now.expiry_ms()) - options_.eviction_age;
+  uint64_t bytes = 0;
+  for (const auto& [since_ms, id] : idle_) {
+    if (bytes >= wanted || absl::Milliseconds(since_ms) > idle_since_max) break;
+    bytes += IdBytes(id);
+  }
+  return bytes;
+}
+
+void Coordinator::Evict(Now now, uint64_t wanted, Effects* out) {
+  for (const uint64_t kept = id_bytes_ - EvictableBytes(now, wanted); id_bytes_ > kept;) {
+    ExpireOldest(out);
+    out->has_evicted = true;
+  }
+}
+
 Instant Coordinator::next_deadline() const {
   return deadlines_.empty() ? next_expiry_ : std::min(next_expiry_, deadlines_.begin()->first);
 }
@@ -479,6 +498,10 @@ void Coordinator::OnTime(Now now, Effects* out) {
     ExpireOldest(out);
     bytes += BytesOf(out->append.back());
   }
+  // Other kinds of state may need the room although no new id arrives. One slice at a time spreads that over all
+  // shards.
+  const uint64_t excess = state_bytes() - std::min(state_bytes(), options_.pressure_bytes);
+  Evict(now, std::min<uint64_t>(excess, kSliceBytes), out);
   next_expiry_ = Instant::Infinite();
   ScheduleExpiry(now);
 }

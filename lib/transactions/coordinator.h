@@ -31,6 +31,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "config/property_defaults.h"
 #include "quorate/broker_options.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
@@ -49,6 +50,9 @@ struct Options {
   // The partitions of all open transactions may always take this much. Each transaction adds its partitions anew, so
   // known producers would otherwise stop at the limit.
   uint64_t partition_bytes_min = 256u << 10;
+  // Beyond this state_bytes(), ids that have been idle for `eviction_age` expire early, the oldest first (K-T240).
+  uint64_t pressure_bytes = UINT64_MAX;
+  absl::Duration eviction_age = config::defaults::kTransactionalIdEviction;
 };
 
 struct Now {
@@ -92,6 +96,7 @@ struct Effects {
   size_t producer_ids_wanted = 0;      // the caller must call OnProducerId this many times
   bool ids_limit_reached = false;      // a new transactional id arrived while Options::ids_max ids existed
   bool bytes_limit_reached = false;    // Options::state_bytes_max has refused a request
+  bool has_evicted = false;            // see Options::pressure_bytes
 };
 
 class Coordinator {
@@ -115,6 +120,7 @@ class Coordinator {
   [[nodiscard]] Instant next_deadline() const;
   // Replaces Options::state_bytes_max, for the events that follow.
   void SetStateBytesMax(uint64_t bytes) { options_.state_bytes_max = bytes; }
+  void SetPressureBytes(uint64_t bytes) { options_.pressure_bytes = bytes; }
   // An estimate of the memory that the ids and their partitions take.
   [[nodiscard]] uint64_t state_bytes() const { return id_bytes_ + partition_bytes_; }
 
@@ -164,6 +170,9 @@ class Coordinator {
   void TrackIdleness(Now now, Entries::iterator at);
   void SetDeadline(Entries::iterator at, Instant deadline);
   void ExpireOldest(Effects* out);
+  // Returns the memory that Evict would free, which is little more than `wanted` at most.
+  [[nodiscard]] uint64_t EvictableBytes(Now now, uint64_t wanted) const;
+  void Evict(Now now, uint64_t wanted, Effects* out);
   void ScheduleExpiry(Now now);
 
   Options options_;

@@ -124,6 +124,19 @@ TEST_CASE("a coordinator without free memory refuses new members, but lets known
   CHECK(desk.coordinator().state_bytes() == 0);
 }
 
+TEST_CASE("members have room of their own, and even a known member's subscription is bounded", "[groups]") {
+  Desk desk;
+  REQUIRE(CommitAlone(&desk, "a", 0) == wire::kNone);
+  CHECK(desk.coordinator().member_bytes() == 0);
+  Beat(&desk, "a", 0);
+  desk.coordinator().SetStateBytesMax(0);
+  desk.coordinator().SetMemberRoom({.for_new = 10'000, .for_known = 10'000});
+  Beat(&desk, "b", 0);
+  CHECK(desk.coordinator().member_bytes() > 0);
+  desk.coordinator().SetMemberRoom({});
+  CHECK(desk.Ask<wire::ConsumerGroupHeartbeatResponse>(Heartbeat("b", 0)).error_code == wire::kCoordinatorNotAvailable);
+}
+
 TEST_CASE("a coordinator refuses members beyond its limit until others have left", "[groups]") {
   Options options;
   options.total_members_max = 1;

@@ -305,6 +305,25 @@ TEST_CASE("Without free memory, a new transactional id is refused until another 
   CHECK(ErrorOf(shard.Init(kNoProducer, "other")) == wire::kNone);
 }
 
+TEST_CASE("Under pressure, only finished ids that are idle for the eviction age make room", "[transactions]") {
+  Shard shard({.state_bytes_max = 1500, .pressure_bytes = 1000, .eviction_age = absl::Milliseconds(500)});
+  REQUIRE(shard.Add(ProducerOf(shard.Init())) == wire::kNone);
+  const Producer evicted = ProducerOf(shard.Init(kNoProducer, "old"));
+  shard.Pass(absl::Milliseconds(499));
+  shard.Init(kNoProducer, "young");
+  CHECK(ErrorOf(shard.Init(kNoProducer, "new")) == wire::kCoordinatorNotAvailable);
+  shard.Pass(absl::Milliseconds(1));
+  CHECK(ErrorOf(shard.Init(kNoProducer, "new")) == wire::kNone);
+  shard.FailOver();
+  CHECK(shard.StateOf() == "Ongoing");
+  CHECK(shard.StateOf("young") == "Empty");
+  CHECK(ErrorOf(shard.Call(wire::EndTxnRequest{"old", evicted.first, evicted.second, true}, kOldEnd)) ==
+        wire::kInvalidProducerIdMapping);
+  shard.Pass(absl::Minutes(10));  // without a new id, and only until the pressure has ended
+  CHECK(shard.StateOf("young").empty());
+  CHECK(shard.StateOf("new") == "Empty");
+}
+
 TEST_CASE("Without free memory, a transaction gets no further partition, but can end", "[transactions]") {
   Shard shard({.state_bytes_max = 500, .partition_bytes_min = 200});
   const Producer producer = ProducerOf(shard.Init());

@@ -111,7 +111,10 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
       return error;
   }
   const ClassicMember* known = members_.Known(request);
-  if (!HasCapacity(event, known)) return wire::kGroupMaxSizeReached;
+  if (!HasCapacity(event, known)) {
+    event.out.limit_reached = "group.max.size";
+    return wire::kGroupMaxSizeReached;
+  }
   if (!HasCommonProtocol(request, known)) return wire::kInconsistentGroupProtocol;
   if (const wire::ErrorCode error = CheckSizes(event, request); error != wire::kNone) return error;
   // Refuse new members once the group is too large to store in one record of __consumer_offsets. A member may list

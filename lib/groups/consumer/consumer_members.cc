@@ -69,6 +69,7 @@ ConsumerMember* ConsumerMembers::Join(Event* event, const Newcomer& newcomer, Re
 
 ConsumerMember* ConsumerMembers::Admit(const Event& event, const Newcomer& newcomer, Refusal* refusal) {
   if (members_.size() >= static_cast<size_t>(std::max(event.options.consumer_members_max, 0))) {
+    event.out.limit_reached = "group.consumer.max.size";
     *refusal = {wire::kGroupMaxSizeReached, absl::StrCat("The consumer group has reached its maximum capacity of ",
                                                          event.options.consumer_members_max, " members.")};
     return nullptr;

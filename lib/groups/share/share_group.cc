@@ -149,6 +149,7 @@ ShareGroupHeartbeatResponse ShareGroup::Heartbeat(Event* event, const Caller& ca
                                  absl::StrCat("Member ", request.member_id, " is not a member of group ", id(), "."));
   }
   if (is_new && std::ssize(members_) >= event->options.share_members_max) {
+    event->out.limit_reached = "group.share.max.size";
     return RefusedShareHeartbeat(wire::kGroupMaxSizeReached,
                                  absl::StrCat("The share group has reached its maximum capacity of ",
                                               event->options.share_members_max, " members."));
