@@ -4,6 +4,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
+#include "base/memory_budget.h"
 #include "metadata/version_gate.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -66,6 +67,28 @@ AuditLines AuditLinesOf(const Row& row, const AnyRequest& request, const void* r
   row.Audit(request.get(), response, &lines);
   return FinishAuditLines(std::move(lines), client);
 }
+
+// Counts a call in `total` until it is answered. Returns false if there is no room. A port's own budget counts only the
+// encoded bytes, and a decoded request can be far larger.
+bool AdmitLargeCall(const std::shared_ptr<std::atomic<uint64_t>>& total, size_t encoded_bytes, RpcReply* reply) {
+  constexpr size_t kSmallCallBytesMax = 4096;
+  constexpr uint64_t kDecodedPerEncodedByte = 32;
+  if (encoded_bytes <= kSmallCallBytesMax) return true;
+  const uint64_t limit = MemoryBudget::OfProcess().one_message();
+  if (*total > limit) return false;
+  const uint64_t bytes = std::min(encoded_bytes * kDecodedPerEncodedByte, limit);
+  *total += bytes;
+  std::shared_ptr<void> charge(nullptr, [total, bytes](void* /*none*/) { *total -= bytes; });
+  *reply = [charge = std::move(charge), reply = std::move(*reply)](absl::StatusOr<std::string> response) mutable {
+    charge.reset();
+    std::move(reply)(std::move(response));
+  };
+  return true;
+}
+
+// Clients must not keep a broker from changing its ISRs.
+bool IsOfBrokers(const Row& row) { return row.flags.of_brokers; }
+bool IsOfBrokers(const ImageRow& /*row*/) { return false; }
 
 void WriteAudit(LogSink& sink, const AuditLines& lines) {
   for (const std::string& line : lines) sink.Write(LogLevel::kInfo, "admin", line);
@@ -343,6 +366,9 @@ void Service::Serve(RpcServer* server, const AnyRow& row, bool is_controller_lis
     if (absl::Status refusal = stamps_.Take(&bytes, caller.principal, leadership().epoch); !refusal.ok()) {
       return std::move(reply)(std::move(refusal));
     }
+    if (!IsOfBrokers(row) && !AdmitLargeCall(large_call_bytes_, bytes.size(), &reply))
+      return std::move(reply)(
+          MakeError(Reason::kOverloaded, Outcome::kNotApplied, "too many large calls are in progress"));
     HandleEncoded(row, bytes, request.timeout, std::move(caller), std::move(reply));
   });
 }

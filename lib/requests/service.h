@@ -16,6 +16,7 @@
 #ifndef QUORATE_REQUESTS_SERVICE_H_
 #define QUORATE_REQUESTS_SERVICE_H_
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -128,6 +129,8 @@ class Service final : public Requests {
   const ServiceParts parts_;
   StampChecker stamps_{parts_.cluster_id, parts_.self};
   quorum::Engine* engine_ = nullptr;
+  // The estimated memory of the large admin calls in progress on all ports.
+  const std::shared_ptr<std::atomic<uint64_t>> large_call_bytes_ = std::make_shared<std::atomic<uint64_t>>(0);
   std::shared_ptr<Forwarder> forwarder_;
 };
 
