@@ -17,6 +17,7 @@
 #include "config/listener_security.h"
 #include "config/option_fields.h"
 #include "metadata/image_state.h"
+#include "security/principal.h"
 #include "security/scram.h"
 
 namespace quorate::node {
@@ -44,6 +45,7 @@ AccessControl::AccessControl(const NodeOptions& options, Clock* clock, std::shar
     : self_(options.id),
       file_connection_rate_(config::BrokerNumber(options.properties, kConnectionRateKey)),
       failed_logins_(std::make_shared<security::RefusalLog>("login_failed", "user", clock, log_sink)),
+      clock_(clock),
       authorizer_(security::Authorizer::Make(options.security.authorizer, clock, std::move(log_sink))),
       quotas_(std::make_shared<security::Quotas>(clock, ConnectionRateMax(file_connection_rate_))),
       listeners_of_nodes_(ListenersOfNodes(options)) {}
@@ -79,6 +81,18 @@ void AccessControl::OnCaughtUp() {
 void AccessControl::CollectMetrics(MetricsBuilder* out) const {
   if (authorizer_ != nullptr) authorizer_->CollectMetrics(out);
   quotas_->CollectMetrics(out);
+}
+
+// The problem is only a notice, because anybody who reaches the port can cause it.
+void AccessControl::OnNodeRefused(const std::string& listener, absl::string_view user, absl::string_view address) {
+  const absl::string_view host = security::HostOf(address);
+  failed_logins_->Add(user, absl::StrCat("host=", QuotedText(host), " listener=", listener));
+  problems_.Note(
+      clock_->Now(),
+      {"node_login_failed",
+       absl::StrCat("a quorum or RPC connection from ", host, " failed to log in on the listener ", listener),
+       "If that is a node, correct its credentials. Look for event=login_failed", HealthSeverity::kNotice},
+      listener);
 }
 
 void AccessControl::FlushAudit() {
@@ -148,7 +162,7 @@ void WarnOfScramPeers(const NodeOptions& options, LogSink& sink) {
 
 AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
                                 const std::shared_ptr<ScramUsers>& users,
-                                const std::function<MetadataImagePtr()>& image) {
+                                const std::function<MetadataImagePtr()>& image, AccessControl* access) {
   // An unknown user gets a fake salt, so that a login attempt doesn't reveal which users exist. The fake salt is
   // derived from the cluster id, so all nodes give the same salt. A SASL listener reveals that id only after a login.
   // A client that knows the id from elsewhere can recognize a fake salt.
@@ -163,7 +177,9 @@ AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& clu
   AccountsByListener accounts;
   for (const auto& [name, listener] : options.security.listeners) {
     if (!listener.sasl.has_value()) continue;
-    accounts[name] = std::make_shared<security::SaslAccounts>(*listener.sasl, lookup, salt_key);
+    auto of_listener = std::make_shared<security::SaslAccounts>(*listener.sasl, lookup, salt_key);
+    if (access != nullptr) of_listener->on_node_refused = std::bind_front(&AccessControl::OnNodeRefused, access, name);
+    accounts[name] = std::move(of_listener);
   }
   return accounts;
 }

@@ -12,9 +12,11 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/call_context.h"
 #include "base/metrics.h"
+#include "base/recent_problems.h"
 #include "quorate/log_sink.h"
 #include "quorate/metadata.h"
 #include "quorate/node_options.h"
@@ -52,11 +54,15 @@ class AccessControl {
   [[nodiscard]] const std::shared_ptr<security::Authorizer>& authorizer() const { return authorizer_; }  // may be null
   [[nodiscard]] const std::shared_ptr<security::Quotas>& quotas() const { return quotas_; }
   [[nodiscard]] const std::shared_ptr<security::RefusalLog>& failed_logins() const { return failed_logins_; }
+  void OnNodeRefused(const std::string& listener, absl::string_view user, absl::string_view address);
+  [[nodiscard]] std::vector<HealthProblem> Problems() const { return problems_.List(clock_->Now()); }
 
  private:
   const NodeId self_;
   const int64_t file_connection_rate_;  // max.connection.creation.rate, unless the metadata has a value
   const std::shared_ptr<security::RefusalLog> failed_logins_;
+  Clock* const clock_;
+  RecentProblems problems_;
   const std::shared_ptr<security::Authorizer> authorizer_;
   const std::shared_ptr<security::Quotas> quotas_;
   const std::set<std::string> listeners_of_nodes_;  // controller and inter-broker listeners; exempt from rate limits
@@ -72,7 +78,7 @@ using AccountsByListener = std::map<std::string, std::shared_ptr<const security:
 // `image` returns the node's newest metadata image, and must not block.
 AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
                                 const std::shared_ptr<ScramUsers>& users,
-                                const std::function<MetadataImagePtr()>& image);
+                                const std::function<MetadataImagePtr()>& image, AccessControl* access = nullptr);
 
 // Logs one warning that lists the unauthenticated listeners. These are the listeners that other machines can use
 // without a login or a certificate. Also warns about each controller listener that admits every SCRAM user.

@@ -18,9 +18,11 @@
 #include "absl/time/time.h"
 #include "base/invariant.h"
 #include "base/mutex.h"
+#include "base/recent_problems.h"
 #include "base/retry.h"
 #include "base/throttle.h"
 #include "broker/broker_metrics.h"
+#include "broker/coordinator/coordinator_budget.h"
 #include "broker/expiry_clock.h"
 #include "broker/lifecycle/peer_contact.h"
 #include "broker/producer_budget.h"
@@ -61,6 +63,8 @@ struct BrokerContext : ReplicationContext {
   PartitionHooks hooks;
   std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
   std::shared_ptr<ProducerBudget> producers = std::make_shared<ProducerBudget>();
+  std::shared_ptr<CoordinatorBudget> coordinators = std::make_shared<CoordinatorBudget>();
+  std::shared_ptr<RecentProblems> problems = std::make_shared<RecentProblems>();
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
   std::shared_ptr<MarkerSearches> marker_searches;
@@ -70,7 +74,6 @@ struct BrokerContext : ReplicationContext {
   std::atomic<bool> knows_lossy_elections{false};
   std::atomic<int32_t> recovery_epoch{0};        // see ReplicaOptions::recovery_epoch
   std::atomic<bool> awaits_registration{false};  // see Replicas::AwaitRegistration
-  std::atomic<uint64_t> coordinator_bytes{0};    // the used part of ReplicasOptions::coordinator_state_bytes
   std::shared_ptr<RemoteRequests> remote;        // null without a channel to other brokers
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
@@ -78,6 +81,15 @@ struct BrokerContext : ReplicationContext {
   [[nodiscard]] int64_t ExpiryMs() const {
     const int64_t wall_ms = WallMs();
     return expiry_clock.Limit(wall_ms, clock->Now());
+  }
+
+  // Reports that the limit with the configuration key `key` has refused a client. `other_remedy` is an imperative.
+  void NoteLimit(absl::string_view refused, absl::string_view key, absl::string_view other_remedy,
+                 std::function<bool()> holds = nullptr) const {
+    problems->Note(
+        clock->Now(),
+        LimitProblem(refused, key, absl::StrCat("Raise ", key, " and restart the broker, or ", other_remedy)),
+        absl::StrCat(key, refused), std::move(holds));
   }
 
   // Returns the backoff before the next request to another broker, after `tries` failed attempts (K-R36).

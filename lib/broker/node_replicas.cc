@@ -246,6 +246,8 @@ std::shared_ptr<NodeReplicas::Context> NodeReplicas::MakeContext(const ReplicasO
   context->on_broken = dependencies.on_broken;
   if (dependencies.contact != nullptr) context->contact = dependencies.contact;
   if (dependencies.metrics != nullptr) context->metrics = dependencies.metrics;
+  if (dependencies.problems != nullptr) context->problems = dependencies.problems;
+  context->coordinators = std::make_shared<CoordinatorBudget>(context->options.coordinator_state_bytes);
   return context;
 }
 

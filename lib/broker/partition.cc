@@ -433,6 +433,7 @@ bool Partition::HasRoomFor(const partition::BatchInfo& batch) {
   if (replica_.producers().EpochOf(batch.producer_id).has_value() || replica_.CheckLeader(-1) != wire::kNone)
     return true;
   if (context_->producers->MakeRoom(replica_.producers(), context_->ExpiryMs())) return true;
+  context_->NoteLimit("new producers", "quorate.producer.state.bytes", "reuse producers");
   if (context_->producers->ShouldLogRefusal(context_->clock->Now())) {
     context_->log_sink->Write(
         LogLevel::kWarning, "broker",

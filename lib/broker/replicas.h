@@ -36,6 +36,7 @@
 #include "base/call_context.h"
 #include "base/invariant.h"
 #include "base/mutex.h"
+#include "base/recent_problems.h"
 #include "broker/lifecycle/controller_channel.h"
 #include "broker/replicas_options.h"
 #include "broker/serve/producer_id_pool.h"
@@ -95,9 +96,10 @@ struct ReplicasDependencies {
   ProducerIdSource* producer_ids = nullptr;
   ReplicaChannel* channel = nullptr;  // if null, partitions with several replicas refuse writes
   std::shared_ptr<LogSink> log_sink;
-  std::shared_ptr<DamageRelay> damage;     // if null, replicas learn of damage only when they are opened or read
-  std::shared_ptr<PeerContact> contact;    // null if there is no failure detector
-  std::shared_ptr<BrokerMetrics> metrics;  // if null, metrics aren't exported
+  std::shared_ptr<DamageRelay> damage;            // if null, replicas learn of damage only when they are opened or read
+  std::shared_ptr<PeerContact> contact;           // null if there is no failure detector
+  std::shared_ptr<BrokerMetrics> metrics;         // if null, metrics aren't exported
+  std::shared_ptr<RecentProblems> problems = {};  // may be null
   // The effective settings of a topic. Thread-safe; called when a topic is first used, and after OnSettingsChanged.
   std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)> settings;
   // Creates an empty coordinator for the groups of one partition. It must be thread-safe. If it is null, this node

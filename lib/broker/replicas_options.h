@@ -43,6 +43,7 @@ struct ReplicasOptions {
   absl::Duration groups_commit_timeout = BrokerOptions{}.offsets_commit_timeout;
   absl::Duration transaction_timeout_max = BrokerOptions{}.transaction_timeout_max;
   absl::Duration transactional_id_expiration = BrokerOptions{}.transactional_id_expiration;
+  absl::Duration transactional_id_eviction = config::defaults::kTransactionalIdEviction;
   // quorate.stray.delete.delay.ms; infinite means never
   absl::Duration stray_delete_delay = config::defaults::kStrayDeleteDelay;
   uint64_t producer_state_bytes = 256u << 20;  // quorate.producer.state.bytes

@@ -331,6 +331,9 @@ constexpr KeyRow kGroupKeys[] = {
         "The most group members in one partition of __consumer_offsets."),
     Int("quorate.coordinator.offsets.max", defaults::kCoordinatorOffsetsMax, AtLeast(1),
         "The most committed offsets in one partition of __consumer_offsets."),
+    Long("quorate.coordinator.state.bytes", "0", AtLeast(0),
+         "The memory for a broker's groups, offsets and transactional ids; 0 derives it from the memory limit.")
+        .Note("See [the coordinators' memory](limits.md#the-coordinators-memory)."),
 };
 
 constexpr KeyRow kShareGroupKeys[] = {
@@ -407,6 +410,8 @@ constexpr KeyRow kTransactionKeys[] = {
         "The longest transaction timeout that a producer may set."),
     Int("transactional.id.expiration.ms", kField<&BrokerOptions::transactional_id_expiration>, AtLeast(1),
         "How long a transactional id without transactions is remembered."),
+    Int("quorate.transactional.id.eviction.ms", defaults::kTransactionalIdEviction, AtLeast(1),
+        "How long a transactional id without transactions is remembered while the coordinators' memory is short."),
     Int("transaction.state.log.num.partitions", kField<&BrokerOptions::transaction_log_partitions>,
         Bounds{1, limits::kPartitionsPerTopicMax},
         "The number of partitions of __transaction_state; must not change once the topic exists."),

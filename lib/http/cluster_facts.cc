@@ -301,6 +301,23 @@ void CheckFailingPartitions(const PartitionFacts::Tally& failing, Problems* prob
                     failing.missing.begin()->value(), ", and remove the cause. The nodes keep trying by themselves")});
 }
 
+// A node states the severity itself, because its release may know more kinds than this one.
+std::vector<HealthProblem> WithNodeProblems(std::vector<HealthProblem> problems, const ClusterFacts& facts,
+                                            HealthSeverity least) {
+  for (const NodeProblem& reported : facts.node_problems) {
+    const HealthProblem& problem = reported.problem;
+    const auto explains = [&](const DiskFacts& disk) {
+      return problem.kind == "records_refused" && disk.node == reported.node && disk.space() == DiskFacts::Space::kFull;
+    };
+    if (problem.severity < least || std::ranges::any_of(facts.disks, explains)) continue;
+    problems.push_back({ReadableText(problem.kind),
+                        absl::StrCat("on node ", reported.node.value(), ", ", ReadableText(problem.message)),
+                        ReadableText(problem.remedy), problem.severity});
+  }
+  std::ranges::stable_sort(problems, std::greater(), &HealthProblem::severity);
+  return problems;
+}
+
 std::vector<HealthProblem> Ranked(const Problems& findings, HealthSeverity least) {
   std::vector<HealthProblem> problems;
   for (const ProblemKind& kind : kProblemKinds) {
@@ -464,7 +481,7 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverit
                       " has held read_committed consumers back for over ", absl::FormatDuration(kLongTransaction)),
          "Run quorate transactions find-hanging --max-transaction-timeout 5, and abort the listed transactions"});
   }
-  return Ranked(problems, least);
+  return WithNodeProblems(Ranked(problems, least), facts, least);
 }
 
 }  // namespace quorate::http

@@ -51,6 +51,10 @@ inline constexpr ProblemKind kProblemKinds[] = {
     {"under_min_isr", HealthSeverity::kError},
     {"disk_offline", HealthSeverity::kError},
     {"disk_full", HealthSeverity::kError},
+    {"records_refused", HealthSeverity::kError},
+    {"issuer_keys_missing", HealthSeverity::kError},
+    {"limit_reached", HealthSeverity::kError},
+    {"auto_create_failed", HealthSeverity::kError},
     {"brokers_down", HealthSeverity::kError},
     {"data_plane_stuck", HealthSeverity::kError},
     {"data_plane_hangs", HealthSeverity::kWarning},
@@ -63,9 +67,13 @@ inline constexpr ProblemKind kProblemKinds[] = {
     {"internal_topic_replicas", HealthSeverity::kWarning},
     {"transaction_open", HealthSeverity::kWarning},
     {"certificate_expiring", HealthSeverity::kWarning},  // an error once it has expired
+    {"issuer_unreachable", HealthSeverity::kWarning},
+    {"clock_wrong", HealthSeverity::kWarning},
+    {"move_failed", HealthSeverity::kWarning},
     {"recovery_unconfirmed", HealthSeverity::kWarning},
     {"topic_missing", HealthSeverity::kWarning},
     {"topic_differs", HealthSeverity::kNotice},
+    {"node_login_failed", HealthSeverity::kNotice},
     {"no_brokers", HealthSeverity::kNotice},
     {"two_voters", HealthSeverity::kNotice},
     {"controller_not_voting", HealthSeverity::kNotice},
@@ -134,13 +142,19 @@ struct DiskFacts {
 
 // The validity period of a TLS listener's certificate chain or trust store. The dates come from a single certificate:
 // * For a chain, they come from the first certificate to expire, because one expired certificate breaks the chain.
-// * For a trust store, they come from the authority of the listener's chain, or else from the last to expire.
+// * For a trust store, they come from the first authority in use to expire (net::TlsContext::Expiries).
 struct CertificateFacts {
   NodeId node = kNoNode;
   std::string listener = {};
   bool is_trust_store = false;
   absl::Time not_before = {};
   absl::Time not_after = {};
+};
+
+// A problem that one node has found in itself. Its message doesn't name the node.
+struct NodeProblem {
+  NodeId node = kNoNode;
+  HealthProblem problem = {};
 };
 
 // A transaction that stays open longer than this counts as a problem.
@@ -171,6 +185,7 @@ struct ClusterFacts {
   std::vector<std::string> history_conflicts = {};
   std::vector<HealthProblem> shard_problems = {};  // of this node's own data plane, or the surveyed ones
   std::vector<HealthProblem> declaration_problems = {};
+  std::vector<NodeProblem> node_problems = {};
 };
 
 // Returns true if `replica` hasn't fetched from the quorum's leader for a few seconds. IsSilent compares only

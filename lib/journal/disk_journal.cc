@@ -307,6 +307,23 @@ absl::Status DiskJournal::CheckAppend() const {
   return status.ok() && !has_space ? FullError(options_.path) : status;
 }
 
+std::vector<HealthProblem> DiskJournal::Problems() const {
+  std::vector<HealthProblem> problems;
+  // The health rule disk_offline covers these, and a look at the free space could hang too.
+  if (is_offline() || WriteAge() > kHungAfter) return problems;
+  if (const absl::Status full = CheckAppend(); ReasonOf(full) == Reason::kDiskFull) {
+    problems.push_back({"records_refused", std::string(full.message()),
+                        "Enlarge the disk, delete topics, or lower their retention. If space is free, check the "
+                        "inodes, the quota and ulimit -n",
+                        HealthSeverity::kError, Blocks::kNextStop});
+  }
+  if (const absl::Status unusable = settler_->CheckDirectories(); !unusable.ok()) {
+    problems.push_back({"records_refused", std::string(unusable.message()),
+                        "Correct that directory or its permissions; the node tries again by itself"});
+  }
+  return problems;
+}
+
 void DiskJournal::AllowReserve(PartitionKey key) { space_->AllowReserve(key); }
 
 absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {

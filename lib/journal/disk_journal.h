@@ -86,6 +86,7 @@ class DiskJournal final : public Journal {
   [[nodiscard]] bool HasQueueSpaceFor(PartitionKey /*key*/) const override { return HasQueueSpace(); }
   void WhenQueueSpace(Task ready) override;
   [[nodiscard]] absl::Status CheckAppend() const override;
+  [[nodiscard]] std::vector<HealthProblem> Problems() const override;
   [[nodiscard]] absl::Duration WriteAge() const override { return queue_.WriteAge(); }
   void AllowReserve(PartitionKey key) override;
   [[nodiscard]] absl::Status CheckAppendTo(PartitionKey key) const override;

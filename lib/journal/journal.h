@@ -57,6 +57,7 @@
 #include "quorate/broker_options.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
+#include "quorate/health.h"
 #include "quorate/log_sink.h"
 #include "quorate/types.h"
 
@@ -433,6 +434,8 @@ class Journal {
   virtual void AllowReserve(PartitionKey key) = 0;
   // Like CheckAppend, but for one partition. Takes AllowReserve into account.
   [[nodiscard]] virtual absl::Status CheckAppendTo(PartitionKey key) const = 0;
+  // Why directories that are online refuse records, and which moves have failed.
+  [[nodiscard]] virtual std::vector<HealthProblem> Problems() const { return {}; }
 
   // ---- Strays: partitions that are on disk but no longer assigned to this broker ----
   // Like Remove, but the records stay on disk, in directories named TOPIC-PARTITION.ID-stray. The partitions must not

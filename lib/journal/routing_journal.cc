@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "base/paths.h"
+#include "base/recent_problems.h"
 #include "journal/errors.h"
 #include "journal/file_names.h"
 #include "journal/import/log_copy.h"
@@ -527,6 +528,7 @@ void RoutingJournal::StartMover(const JournalOptions& options, const Placement& 
     if (target != journals_.end() && !absent_.contains(key)) {
       mover_->Request(key, target->get());
     } else if (partition != stored.partitions.end() && partition->second.directory != directory) {
+      mover_->NoteFailure(key, partition->second.topic, "one of its directories is offline or gone");
       log_sink_->Write(LogLevel::kWarning, "journal",
                        absl::StrCat("event=replica_move_failed topic=", partition->second.topic,
                                     " partition=", key.partition, " topic_id=", key.topic.ToString(),
@@ -727,6 +729,12 @@ void RoutingJournal::WhenQueueSpace(Task ready) {
   const auto full =
       std::find_if(journals_.begin(), journals_.end(), [](const auto& journal) { return !journal->HasQueueSpace(); });
   (full == journals_.end() ? journals_.front() : *full)->WhenQueueSpace(std::move(ready));
+}
+
+std::vector<HealthProblem> RoutingJournal::Problems() const {
+  std::vector<HealthProblem> problems = mover_->Problems();
+  for (const auto& journal : journals_) AppendProblems(journal->Problems(), &problems);
+  return problems;
 }
 
 absl::Status RoutingJournal::CheckAppend() const { return CheckAppendTo(PartitionKey()); }

@@ -118,6 +118,7 @@ class RoutingJournal final : public Journal {
   [[nodiscard]] bool HasQueueSpace() const override;
   void WhenQueueSpace(Task ready) override;
   [[nodiscard]] absl::Status CheckAppend() const override;
+  [[nodiscard]] std::vector<HealthProblem> Problems() const override;
   [[nodiscard]] absl::Duration WriteAge() const override;
   void SweepStrays(StrayVisitor is_due, Done done) override { SweepFrom(0, is_due, absl::OkStatus(), std::move(done)); }
   void Settle(absl::Duration limit, Done done) override;

@@ -89,6 +89,8 @@ class Exchange {
   // Counts `bytes` more against the budget of queued requests, until this one completes. Call it before the handler.
   // Returns false if that budget is overdrawn by a whole request already.
   [[nodiscard]] virtual bool Reserve(size_t /*bytes*/) { return true; }
+  // Likewise for a request that waits for other clients. Its budget never keeps the server from reading.
+  [[nodiscard]] virtual bool ReserveWaiting(size_t /*bytes*/) { return true; }
   // Returns null if the request didn't come from a connection.
   virtual WritableTopics* writable_topics() { return nullptr; }
   // `notify` runs on the connection's thread once the client has closed it, and replaces an earlier function. Call this

@@ -12,6 +12,8 @@ namespace {
 // A request above this weight counts against the budget of queued requests with its weight too, so that the server
 // reads no further heavy requests while it works on a few.
 constexpr uint64_t kLightRequestBytesMax = 1u << 20;
+// Every connection may have a request that waits, so those count from a lower weight on.
+constexpr uint64_t kLightWaitingBytesMax = 64u << 10;
 
 }  // namespace
 
@@ -26,7 +28,9 @@ absl::Status DecodeWithinBounds(Exchange* exchange, wire::Value request, Bounds 
   absl::Status decoded = wire::DecodeInto(request, call.header.api->key, call.body, call.version(), call.frame,
                                           {&weight, call.context.client_id.size()});
   if (!decoded.ok()) return decoded;
-  if (weight.bytes() > kLightRequestBytesMax && !bounds.waits_for_other_clients && !exchange->Reserve(weight.bytes())) {
+  const uint64_t bytes = weight.bytes();
+  if (bounds.waits_for_other_clients ? bytes > kLightWaitingBytesMax && !exchange->ReserveWaiting(bytes)
+                                     : bytes > kLightRequestBytesMax && !exchange->Reserve(bytes)) {
     return absl::ResourceExhaustedError("too many large requests are in progress; the client may retry");
   }
   return absl::OkStatus();

@@ -53,6 +53,24 @@ class Connection::Request final : public Exchange {
     reserved_ = net::BudgetShare(&state.budget, bytes);
     return true;
   }
+  bool ReserveWaiting(size_t bytes) override {
+    ServerState& state = *connection_->state_;
+    net::ByteBudget* budget = &state.waiting;
+    {
+      const MutexLock lock(connection_->mutex_);
+      if (connection_->uses_broker_budget_) budget = &state.waiting_brokers;
+    }
+    if (budget->HasRoom()) {
+      reserved_ = net::BudgetShare(budget, bytes);
+      return true;
+    }
+    state.options.problems->Note(
+        arrived,
+        LimitProblem("large Fetch, JoinGroup and SyncGroup requests", "the memory limit for waiting requests",
+                     "Stop some of those consumers, or give the node more memory"),
+        "waiting");
+    return false;
+  }
   WritableTopics* writable_topics() override { return &connection_->writable_topics_; }
   void OnDisconnect(std::function<void()> notify) override { connection_->on_disconnect_ = std::move(notify); }
   void RespondAndClose(std::vector<BufferSlice> frame, absl::string_view why) {

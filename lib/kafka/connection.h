@@ -24,6 +24,7 @@
 #include <string>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "base/metrics.h"
 #include "base/metrics_builder.h"
 #include "base/mutex.h"
@@ -90,6 +91,9 @@ struct ServerState {
   // followers have fetched its records, so their fetches must not wait for `budget`. They still need a limit, because a
   // client can claim to be a broker.
   net::ByteBudget broker_budget;
+  // The weights of the requests that wait for other clients, again apart for brokers (Exchange::ReserveWaiting).
+  net::ByteBudget waiting{MemoryBudget::OfProcess().one_message()};
+  net::ByteBudget waiting_brokers{2 * MemoryBudget::OfProcess().one_message()};
   net::LogThrottle throttle{absl::Seconds(10)};
   std::atomic<uint64_t> requests{0};
   std::atomic<uint64_t> refused_requests{0};

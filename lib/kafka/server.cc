@@ -17,12 +17,14 @@
 #include "absl/strings/strip.h"
 #include "base/metrics_builder.h"
 #include "base/mutex.h"
+#include "config/security_keys.h"
 #include "kafka/connection.h"
 #include "net/descriptor_budget.h"
 #include "net/monotonic.h"
 #include "net/sockets.h"
 #include "quorate/system.h"
 #include "security/principal.h"
+#include "wire/frame.h"
 
 namespace quorate::kafka {
 namespace {
@@ -39,10 +41,13 @@ class ConnectionQuota {
     per_address_max_ = per_address_max > 0 ? per_address_max : std::max(1, total_max_ / 2);
   }
 
+  [[nodiscard]] bool HasRoom(const std::string& address) const {
+    const auto found = per_address_.find(address);
+    return total_ < total_max_ && (found == per_address_.end() || found->second < per_address_max_);
+  }
   // Returns false, and counts nothing, if a limit is reached.
   bool Acquire(const std::string& address) {
-    const auto found = per_address_.find(address);
-    if (total_ >= total_max_ || (found != per_address_.end() && found->second >= per_address_max_)) return false;
+    if (!HasRoom(address)) return false;
     ++total_;
     ++per_address_[address];
     return true;
@@ -94,8 +99,11 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   // - kCluster: a connection from another node of the cluster.
   // - kUnidentified: a new connection that arrived while the client limit was reached. It stays open, because the peer
   //   may be a node. If the peer turns out to be a client and the limit is still reached, the connection is refused.
+  // - kSpare: one of a few connections of quorate's commands beyond the client limit, so that a health check can name
+  // it.
   // - kNone: the connection was refused and is closing.
-  enum class Slot : uint8_t { kNone, kClient, kCluster, kUnidentified };
+  enum class Slot : uint8_t { kNone, kClient, kCluster, kUnidentified, kSpare };
+  static constexpr int kSpareConnectionsMax = 8;
   struct Entry {
     std::shared_ptr<Connection> connection;
     std::string peer;
@@ -106,7 +114,9 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
 
   [[nodiscard]] bool IsBroker(absl::string_view client_id) const;
   // Returns the slot that the connection has from now on.
-  Slot Identify(Connection* connection, bool of_cluster);
+  Slot Identify(Connection* connection, bool of_cluster, bool is_admin);
+  // Returns the key of the limit that leaves no room for such a client, or an empty string.
+  std::string ReachedLimitLocked(const std::string& listener, const std::string& address) QUORATE_REQUIRES(mutex_);
   bool AcquireClientSlotLocked(const Entry& entry) QUORATE_REQUIRES(mutex_);
   void ReleaseSlotLocked(Entry* entry) QUORATE_REQUIRES(mutex_);
   void Forget(Connection* connection);
@@ -122,6 +132,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   std::map<std::string, int> listener_limits_ QUORATE_GUARDED_BY(mutex_);
   std::map<std::string, int> clients_by_listener_ QUORATE_GUARDED_BY(mutex_);
   int cluster_connections_ QUORATE_GUARDED_BY(mutex_) = 0;
+  int spare_connections_ QUORATE_GUARDED_BY(mutex_) = 0;
   std::list<Connection*> unidentified_ QUORATE_GUARDED_BY(mutex_);                   // oldest first
   std::vector<std::function<absl::Status()>> to_listen_ QUORATE_GUARDED_BY(mutex_);  // ports that wait for Listen
   bool listening_ QUORATE_GUARDED_BY(mutex_);
@@ -286,7 +297,8 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
   events.on_identified = [this, raw = connection.get(), stream = stream.get(), kind](const std::string& client_id,
                                                                                      bool may_be_node) {
     const bool is_broker = may_be_node && IsBroker(client_id);
-    const Slot slot = Identify(raw, is_broker || (may_be_node && kind == kControllerListeners));
+    const Slot slot =
+        Identify(raw, is_broker || (may_be_node && kind == kControllerListeners), client_id == wire::kAdminClientId);
     // When unsent responses use too much memory, the response budget closes connections. Followers are exempt from the
     // budget, so that slow consumers can't cause a follower's connection to close. The exemption is safe, because a
     // follower's fetch size already limits its responses.
@@ -308,7 +320,7 @@ bool ServerImpl::IsBroker(absl::string_view client_id) const {
   return image != nullptr && image->FindBroker(NodeId(id)) != nullptr;
 }
 
-ServerImpl::Slot ServerImpl::Identify(Connection* connection, bool of_cluster) {
+ServerImpl::Slot ServerImpl::Identify(Connection* connection, bool of_cluster, bool is_admin) {
   const MutexLock lock(mutex_);
   Entry& entry = connections_.at(connection);
   const Slot before = entry.slot;
@@ -319,7 +331,12 @@ ServerImpl::Slot ServerImpl::Identify(Connection* connection, bool of_cluster) {
     entry.slot = Slot::kCluster;
   } else if (before == Slot::kUnidentified) {
     ReleaseSlotLocked(&entry);
-    if (AcquireClientSlotLocked(entry)) entry.slot = Slot::kClient;
+    if (AcquireClientSlotLocked(entry)) {
+      entry.slot = Slot::kClient;
+    } else if (is_admin && spare_connections_ < kSpareConnectionsMax) {
+      ++spare_connections_;
+      entry.slot = Slot::kSpare;
+    }
   }
   if (entry.slot == Slot::kNone) {
     CountRefusalLocked(entry);
@@ -329,11 +346,17 @@ ServerImpl::Slot ServerImpl::Identify(Connection* connection, bool of_cluster) {
   return entry.slot;
 }
 
+std::string ServerImpl::ReachedLimitLocked(const std::string& listener, const std::string& address) {
+  const auto limit = listener_limits_.find(listener);
+  if (limit != listener_limits_.end() && clients_by_listener_[listener] >= limit->second)
+    return config::ListenerKey(listener, "max.connections");
+  if (clients_.HasRoom(address)) return "";
+  return clients_.total() >= clients_.total_max() ? "max.connections" : "max.connections.per.ip";
+}
+
 bool ServerImpl::AcquireClientSlotLocked(const Entry& entry) {
-  const auto limit = listener_limits_.find(entry.listener);
-  int& count = clients_by_listener_[entry.listener];
-  if ((limit != listener_limits_.end() && count >= limit->second) || !clients_.Acquire(entry.address)) return false;
-  ++count;
+  if (!ReachedLimitLocked(entry.listener, entry.address).empty() || !clients_.Acquire(entry.address)) return false;
+  ++clients_by_listener_[entry.listener];
   return true;
 }
 
@@ -345,6 +368,9 @@ void ServerImpl::ReleaseSlotLocked(Entry* entry) {
     case Slot::kCluster:
       --cluster_connections_;
       return;
+    case Slot::kSpare:
+      --spare_connections_;
+      return;
     case Slot::kUnidentified:
       unidentified_.remove(entry->connection.get());
       return;
@@ -355,6 +381,19 @@ void ServerImpl::ReleaseSlotLocked(Entry* entry) {
 
 void ServerImpl::CountRefusalLocked(const Entry& entry) {
   ++refused_;
+  if (const std::string key = ReachedLimitLocked(entry.listener, entry.address); !key.empty()) {
+    state_->options.problems->Note(
+        state_->options.clock->Now(),
+        LimitProblem(
+            absl::StrCat("connections from ", entry.address), key,
+            "Close connections, or raise that limit with quorate configs. Clients get at most half of ulimit -n"),
+        key, [weak = weak_from_this(), listener = entry.listener, address = entry.address] {
+          const std::shared_ptr<ServerImpl> self = weak.lock();
+          if (self == nullptr) return false;
+          const MutexLock lock(self->mutex_);
+          return !self->ReachedLimitLocked(listener, address).empty();
+        });
+  }
   LogSink& sink = *state_->options.log_sink;
   if (!sink.Enabled(LogLevel::kWarning) || !state_->throttle.Allow("full " + entry.address, net::MonotonicNow()))
     return;

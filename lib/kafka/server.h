@@ -29,6 +29,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "base/metrics.h"
+#include "base/recent_problems.h"
 #include "base/response_budget.h"
 #include "config/node_defaults.h"
 #include "kafka/api_table.h"
@@ -72,6 +73,7 @@ struct ServerOptions {
   absl::Duration login_timeout = config::NodeDefaults().security.login_timeout;
   absl::Duration failed_login_delay = config::NodeDefaults().security.failed_login_delay;
   std::shared_ptr<security::RefusalLog> failed_logins = {};  // may be null
+  std::shared_ptr<RecentProblems> problems = std::make_shared<RecentProblems>();
   size_t login_frame_bytes_max = static_cast<size_t>(config::NodeDefaults().security.login_frame_bytes_max);
   // Returns true if a connection's listener and principal show that the peer could be another node. A null function
   // counts as true for every peer. If the result is true, the connection can get these privileges:

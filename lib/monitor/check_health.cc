@@ -159,6 +159,7 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin, HealthSeverity least)
   absl::Status answered = node::CheckAnswered("DescribeFeatures", features.status());
   if (topics.ok() && facts.leader.ok()) answered.Update(AddApplicationFacts(admin, *cluster, *topics, &facts));
   answered.Update(node::SurveyBrokers(admin, &facts));
+  if (is_quorate) answered.Update(node::SurveyControllers(admin, &facts));
   facts.now = SystemClock()->WallNow();
   std::vector<HealthProblem> problems = http::FindProblems(facts, least);
   // An error usually explains the missing answer. Without one, the answer may have held an error.

@@ -11,8 +11,13 @@
 #include "absl/strings/str_cat.h"
 #include "auth/node_tls.h"
 #include "base/utf8.h"
+#include "client/cluster_client.h"
+#include "client/factories.h"
+#include "kafka/handlers/backend.h"
+#include "monitor/node_problems.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
+#include "wire/messages/configs.h"
 
 namespace quorate::node {
 namespace {
@@ -32,6 +37,7 @@ absl::StatusOr<int64_t> SurveyConfigs(AdminClient& admin, NodeId broker, http::C
     if (config.key == "process.roles" && absl::StrContains(value, "controller")) {
       for (http::BrokerFacts& known : facts->brokers) known.is_controller |= known.id == broker;
     }
+    if (config.key == kNodeProblemsKey) AddNodeProblems(value, facts);
     if (config.key == kHeldPartitionKey) facts->held_partitions.push_back(value);
     if (config.key == kHangingCallKey) AddHangingCall(value, facts);
     if (config.key == kQuorumProblemKey) facts->unready_nodes.push_back(value);
@@ -125,6 +131,20 @@ absl::Status CheckAnswered(absl::string_view call, const absl::Status& result) {
                       reason == Reason::kOverloaded || reason == Reason::kShuttingDown || reason == Reason::kHalted ||
                       reason == Reason::kNoLeader;
   return passes ? absl::UnavailableError(absl::StrCat(call, " failed: ", result.message())) : absl::OkStatus();
+}
+
+absl::Status SurveyControllers(AdminClient& admin, http::ClusterFacts* facts) {
+  client::ClusterClient* const sender = client::ClusterClientOf(admin);
+  if (sender == nullptr) return absl::OkStatus();
+  wire::DescribeConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = static_cast<int8_t>(metadata::ConfigResourceType::kBroker);
+  resource.configuration_keys = std::vector<std::string>{kafka::OwnConfigs::kControllerProblemsKey};
+  const auto response =
+      sender->Send<wire::DescribeConfigsResponse>(request, client::Route::AnyNode(), client::Effect::kNone);
+  if (!response.ok() || response->results.empty()) return CheckAnswered("DescribeConfigs", response.status());
+  for (const auto& config : response->results.front().configs) AddNodeProblems(config.value.value_or(""), facts);
+  return absl::OkStatus();
 }
 
 absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {

@@ -37,6 +37,8 @@ inline constexpr char kDeclarationKeyPrefix[] = "quorate.declared.";
 //
 // Returns an error if `facts` is incomplete because a request got no answer.
 absl::Status SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
+// Likewise adds the problems that the dedicated controllers have found in themselves.
+absl::Status SurveyControllers(AdminClient& admin, http::ClusterFacts* facts);
 
 // Returns an error if the request `call` failed for a reason that passes. A server that lacks the request, or a user
 // who lacks the right, is no error: those checks are skipped.

@@ -8,10 +8,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "auth/issuer_problems.h"
 #include "auth/node_tls.h"
 #include "base/endpoint_text.h"
 #include "base/metrics_builder.h"
 #include "base/problem_list.h"
+#include "base/recent_problems.h"
 #include "base/utf8.h"
 #include "client/cluster_client.h"
 #include "config/dual_stack.h"
@@ -20,6 +22,7 @@
 #include "metadata/hosting.h"
 #include "monitor/in_sync.h"
 #include "monitor/member_parts.h"
+#include "monitor/node_problems.h"
 #include "net/tls_context.h"
 #include "quorate/cluster_name.h"
 #include "quorate/health.h"
@@ -56,6 +59,17 @@ std::vector<http::BrokerFacts> BrokersOf(const MetadataImage& image) {
   return brokers;
 }
 
+void AddHistoryFacts(const NodeStatus& status, NodeId leader, http::ClusterFacts* facts) {
+  if (leader != kNoNode && !status.quorum_problem.empty()) facts->unready_nodes = {status.quorum_problem};
+  if (!status.history_conflict.empty()) facts->history_conflicts = {status.history_conflict};
+}
+
+// The ISRs hide these errors until the next write or the next restart.
+bool HidesBehindIsrs(const HealthProblem& problem) {
+  return problem.severity == HealthSeverity::kError &&
+         (problem.kind == "disk_full" || problem.kind == "disk_offline" || problem.kind == "certificate_expiring");
+}
+
 int32_t FileMinIsr(const NodeOptions& options) {
   return static_cast<int32_t>(config::BrokerNumber(options.properties, "min.insync.replicas"));
 }
@@ -70,7 +84,7 @@ absl::Status Monitor::Start(bool has_sockets) {
     cluster_ = IsMadeFromText(cluster) ? ReadClusterName(dependencies_.files, options_.metadata_dir()).value_or("")
                                        : cluster.ToString();
     if (dependencies_.member != nullptr) cluster_ = dependencies_.member->cluster_name;
-    if (has_sockets && dependencies_.log_sink->Enabled(LogLevel::kWarning)) {
+    if (has_sockets && (!options_.is_broker || dependencies_.log_sink->Enabled(LogLevel::kWarning))) {
       watcher_ = dependencies_.executors->MakeSerial("quorate-monitor");
     }
   }
@@ -128,11 +142,52 @@ std::optional<Endpoint> Monitor::http_endpoint() const {
   return http_endpoint_;
 }
 
+// ---- Reports to others ----
+
+void Monitor::AddOwnConfigs(config::Values* configs) const {
+  const NodeStatus status = sources_.node->status();
+  if (!status.quorum_problem.empty()) configs->emplace(kQuorumProblemKey, status.quorum_problem);
+  if (!status.history_conflict.empty()) configs->emplace(kHistoryConflictKey, status.history_conflict);
+  if (dependencies_.member != nullptr) {
+    for (const HealthProblem& problem : dependencies_.member->topic_problems(*sources_.node->image())) {
+      configs->emplace(kDeclarationKeyPrefix + problem.kind, problem.message);
+    }
+  }
+  const std::vector<HealthProblem> problems = sources_.problems();
+  if (!problems.empty()) configs->emplace(kNodeProblemsKey, EncodeNodeProblems(options_.id, problems));
+}
+
+std::string Monitor::DescribeAsController() const {
+  http::ClusterFacts facts;
+  {
+    const MutexLock lock(mutex_);
+    facts = watched_;
+  }
+  facts.now = dependencies_.clock->WallNow();
+  const NodeStatus status = sources_.node->status();
+  AddHistoryFacts(status, status.leadership.leader, &facts);
+  std::vector<HealthProblem> problems = http::FindProblems(facts);
+  AppendProblems(sources_.problems(), &problems);
+  return EncodeNodeProblems(options_.id, problems);
+}
+
 // ---- Snapshots ----
+
+// Fails while a listener hasn't been able to admit its clients since the start, so that a rolling restart stops here
+// (K-B241). A cause that arises later may strike all nodes at once, and must not take their other listeners away.
+absl::Status Monitor::CheckAdmitsClients() const {
+  for (const http::CertificateFacts& certificate : sources_.certificates()) {
+    if (certificate.is_trust_store || certificate.not_after > started_at_) continue;
+    return absl::UnavailableError(absl::StrCat("the certificate of listener ", certificate.listener, " has expired"));
+  }
+  const std::string causes = WhatBlocks(IssuerProblems(options_), Blocks::kReadiness);
+  return causes.empty() ? absl::OkStatus() : absl::UnavailableError(causes);
+}
 
 absl::Status Monitor::Readiness(const NodeStatus& status) const {
   if (!status.fault.ok()) return status.fault;
   if (!status.running) return absl::UnavailableError("the node is starting");
+  if (absl::Status admits = CheckAdmitsClients(); !admits.ok()) return admits;
   if (status.leadership.leader == kNoNode) {
     return absl::UnavailableError(status.history_conflict.empty() ? "the quorum has no leader"
                                                                   : status.history_conflict);
@@ -161,12 +216,13 @@ absl::Status Monitor::InSync(http::SyncScope scope) {
   absl::Status in_sync =
       CheckInSync(options_.id, scope, FileMinIsr(options_), sources_.requests(), dependencies_.clock);
   if (!in_sync.ok() || scope != http::SyncScope::kCluster) return in_sync;
-  // The ISRs hide these errors until the next write or the next restart.
-  for (const HealthProblem& problem : TakeSnapshot(kSurveyTimeout).problems) {
-    if (problem.severity != HealthSeverity::kError) continue;
-    if (problem.kind == "disk_full" || problem.kind == "disk_offline" || problem.kind == "certificate_expiring") {
-      return absl::UnavailableError(problem.message);
-    }
+  const http::Snapshot snapshot = TakeSnapshot(kSurveyTimeout);
+  for (const HealthProblem& problem : snapshot.problems) {
+    if (HidesBehindIsrs(problem)) return absl::UnavailableError(problem.message);
+  }
+  for (const auto& [node, problem] : snapshot.facts.node_problems) {
+    if (problem.blocks != Blocks::kNothing)
+      return absl::UnavailableError(absl::StrCat("on node ", node.value(), ", ", problem.message));
   }
   return in_sync;
 }
@@ -176,8 +232,8 @@ http::ClusterFacts Monitor::OwnFacts(const NodeStatus& status, const QuorumDescr
   if (status.running && quorum.leader == kNoNode) {
     facts.leader = absl::UnavailableError(quorum.not_ready);
   }
-  if (quorum.leader != kNoNode && !status.quorum_problem.empty()) facts.unready_nodes = {status.quorum_problem};
-  if (!status.history_conflict.empty()) facts.history_conflicts = {status.history_conflict};
+  AddHistoryFacts(status, quorum.leader, &facts);
+  for (HealthProblem& problem : sources_.problems()) facts.node_problems.push_back({options_.id, std::move(problem)});
   if (quorum.role == ReplicaRole::kLeader) facts.quorum = quorum;
   const MemberParts* const member = dependencies_.member.get();
   if (member != nullptr && status.broker == BrokerState::kRunning) {
@@ -285,6 +341,9 @@ void Monitor::AddSurveyedFacts(http::Snapshot* snapshot) const {
   facts.damaged_leaders = survey_.damaged_leaders;
   facts.refusing_leaders = survey_.refusing_leaders;
   facts.held_partitions = survey_.held_partitions;
+  for (const http::NodeProblem& reported : survey_.node_problems) {
+    if (reported.node != options_.id) facts.node_problems.push_back(reported);
+  }
   if (facts.unready_nodes.empty()) facts.unready_nodes = survey_.unready_nodes;
   if (facts.history_conflicts.empty()) facts.history_conflicts = survey_.history_conflicts;
   if (facts.declaration_problems.empty()) facts.declaration_problems = survey_.declaration_problems;
@@ -328,6 +387,7 @@ void Monitor::Survey(const SurveyTarget& target, GroupScope scope) {
     facts.brokers = BrokersOf(*image);
     facts.partitions = PartitionsOf(*image);
     if (!stopped_ && target.problem.empty()) SurveyBrokers(*admin_, &facts).IgnoreError();
+    if (!stopped_ && facts.quorum.has_value()) SurveyControllers(*admin_, &facts).IgnoreError();
   }
   {
     const MutexLock lock(mutex_);
@@ -408,6 +468,11 @@ void Monitor::Watch() {
   constexpr int kIdleFactor = 20;  // pause for this multiple of the scan's duration, to limit CPU use
   const NodeStatus status = sources_.node->status();
   http::ClusterFacts facts = OwnFacts(status, sources_.node->DescribeQuorum());
+  {
+    const MutexLock lock(mutex_);
+    watched_.disks = facts.disks;
+    watched_.certificates = facts.certificates;
+  }
   const Instant began = dependencies_.clock->Now();
   if (status.active_controller) {
     const MetadataImagePtr image = sources_.node->image();

@@ -26,6 +26,7 @@
 
 #include "base/metrics.h"
 #include "base/mutex.h"
+#include "config/keys.h"
 #include "http/listener.h"
 #include "http/routes.h"
 #include "http/snapshot.h"
@@ -50,6 +51,8 @@ class Monitor {
     std::function<std::vector<http::CertificateFacts>()> certificates = {};
     std::function<void(MetricsBuilder*)> collect = {};
     std::function<std::vector<HealthProblem>()> shard_problems = {};  // may be null
+    // What the node's components have found. A problem that blocks anything fails /health/in-sync on every node.
+    std::function<std::vector<HealthProblem>()> problems = {};
   };
 
   // `options` and `dependencies` must outlive the monitor.
@@ -69,6 +72,10 @@ class Monitor {
   // waits up to `wait_max` longer. During this extra time, it doesn't wait for the facts about consumer groups.
   http::Snapshot TakeSnapshot(absl::Duration wait_max = absl::ZeroDuration(), GroupScope scope = GroupScope::kOwn);
   [[nodiscard]] std::optional<Endpoint> http_endpoint() const;
+  // Adds the read-only configs by which health checks learn of this node's problems.
+  void AddOwnConfigs(config::Values* configs) const;
+  // A dedicated controller's problems, in the text of node_problems.h. It doesn't wait for a disk.
+  [[nodiscard]] std::string DescribeAsController() const;
 
  private:
   struct LoggedProblem {
@@ -77,6 +84,7 @@ class Monitor {
   };
 
   [[nodiscard]] absl::Status Readiness(const NodeStatus& status) const;
+  [[nodiscard]] absl::Status CheckAdmitsClients() const;
   [[nodiscard]] absl::Status InSync(http::SyncScope scope);
   [[nodiscard]] http::ClusterFacts OwnFacts(const NodeStatus& status, const QuorumDescription& quorum) const;
   http::PartitionFacts PartitionsOf(const MetadataImage& image);
@@ -93,6 +101,7 @@ class Monitor {
   const NodeOptions& options_;
   const NodeDependencies& dependencies_;
   const Sources sources_;
+  const absl::Time started_at_ = dependencies_.clock->WallNow();
   std::atomic<bool> stopped_{false};  // set with the lock held
 
   mutable Mutex mutex_;
@@ -107,6 +116,7 @@ class Monitor {
   bool surveying_ QUORATE_GUARDED_BY(mutex_) = false;
   std::optional<Instant> survey_at_ QUORATE_GUARDED_BY(mutex_);
   http::ClusterFacts survey_ QUORATE_GUARDED_BY(mutex_);
+  http::ClusterFacts watched_ QUORATE_GUARDED_BY(mutex_);  // the disks and certificates of the last periodic check
   http::GroupSurvey groups_ QUORATE_GUARDED_BY(mutex_);
   std::optional<Instant> groups_at_ QUORATE_GUARDED_BY(mutex_);
   GroupScope groups_scope_ QUORATE_GUARDED_BY(mutex_) = GroupScope::kOwn;

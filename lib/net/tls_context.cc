@@ -187,11 +187,29 @@ bool SetClientKey(SSL* ssl, const KeyAndChain& own) {
   return ok;
 }
 
-std::vector<TlsContext::Expiry> ExpiriesOf(const OwnKeys& own, const std::vector<CertificatePtr>& trusted) {
+// Returns the authorities on which clients may depend. One that was renewed under its name, or expired long ago, is a
+// leftover. A large store is a bundle of public authorities, of which some are always about to expire.
+std::vector<const X509*> AuthoritiesOfClients(const std::vector<CertificatePtr>& trusted) {
+  constexpr absl::Duration kLeftoverAfter = absl::Hours(24 * 7);
+  std::vector<const X509*> authorities;
+  if (trusted.size() > kNamedAuthoritiesMax) return authorities;
+  for (const CertificatePtr& each : trusted) {
+    const auto renews = [&](const CertificatePtr& other) {
+      return X509_subject_name_cmp(other.get(), each.get()) == 0 && EndOf(other.get()) > EndOf(each.get());
+    };
+    if (EndOf(each.get()) + kLeftoverAfter > absl::Now() && std::ranges::none_of(trusted, renews))
+      authorities.push_back(each.get());
+  }
+  return authorities;
+}
+
+std::vector<TlsContext::Expiry> ExpiriesOf(const OwnKeys& own, const std::vector<CertificatePtr>& trusted,
+                                           TlsClientAuth client_auth) {
   std::vector<const KeyAndChain*> used = own.server;
   if (own.client != nullptr) used.push_back(own.client);
   std::vector<const X509*> links;
   std::vector<const X509*> authorities;
+  if (client_auth != TlsClientAuth::kNone) authorities = AuthoritiesOfClients(trusted);
   for (const KeyAndChain* const key : used) {
     for (const CertificatePtr& link : key->chain) links.push_back(link.get());
     if (const X509* const authority = AuthorityOf(*key, trusted)) authorities.push_back(authority);
@@ -359,7 +377,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Loaded::Wi
     return BadTlsOptions("clients would refuse the new certificate: its key usage must allow serverAuth");
   }
 
-  loaded->expiries = ExpiriesOf(own, *trusted);
+  loaded->expiries = ExpiriesOf(own, *trusted, options.client_auth);
   return std::shared_ptr<const Loaded>(std::move(loaded));
 }
 

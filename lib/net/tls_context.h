@@ -67,6 +67,7 @@ class TlsContext {
   // Returns the validity periods of up to two certificates:
   // * from the key's certificate chain, the certificate that expires first;
   // * from the trust store, the authority of that chain, or else the certificate that expires last.
+  //   With client authentication, a client's authority takes its place if it expires earlier.
   [[nodiscard]] std::vector<Expiry> Expiries() const;
 
  private:

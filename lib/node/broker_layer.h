@@ -62,6 +62,7 @@ class RecordPlane {
   virtual void Detach() = 0;
 
   [[nodiscard]] virtual std::vector<http::DiskFacts> DescribeDisks() const = 0;
+  [[nodiscard]] virtual std::vector<HealthProblem> Problems() const = 0;
   virtual void CollectMetrics(MetricsBuilder* out) const = 0;
   // The age of the oldest pending write.
   [[nodiscard]] virtual absl::Duration WriteAge() const = 0;

@@ -52,7 +52,12 @@ broker::ReplicasOptions ReplicasOptionsOf(const NodeOptions& options, const conf
   replicas.producer_state_bytes =
       static_cast<uint64_t>(config::BrokerNumber(properties, "quorate.producer.state.bytes"));
   if (replicas.producer_state_bytes == 0) replicas.producer_state_bytes = MemoryBudget::OfProcess().producers();
-  replicas.coordinator_state_bytes = MemoryBudget::OfProcess().coordinators();
+  replicas.coordinator_state_bytes =
+      static_cast<uint64_t>(config::BrokerNumber(properties, "quorate.coordinator.state.bytes"));
+  if (replicas.coordinator_state_bytes == 0)
+    replicas.coordinator_state_bytes = MemoryBudget::OfProcess().coordinators();
+  replicas.transactional_id_eviction =
+      absl::Milliseconds(config::BrokerNumber(properties, "quorate.transactional.id.eviction.ms"));
   replicas.producer_retry_window =
       absl::Milliseconds(config::BrokerNumber(properties, "quorate.producer.retry.window.ms"));
   replicas.fetch_sessions_max = static_cast<size_t>(options.broker.fetch_sessions_max);

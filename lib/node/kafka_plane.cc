@@ -107,6 +107,7 @@ void KafkaPlane::Start() {
   dependencies.damage = damage_;
   dependencies.contact = server_->contact();
   dependencies.metrics = metrics_;
+  dependencies.problems = server_->recent_problems();
   dependencies.controller = given_.controller;
   dependencies.producer_ids = server_->producer_ids();
   dependencies.channel = server_->channel();

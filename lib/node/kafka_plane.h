@@ -50,6 +50,7 @@ class KafkaPlane final : public RecordPlane {
   void Detach() override { replicas_.reset(); }
 
   [[nodiscard]] std::vector<http::DiskFacts> DescribeDisks() const override { return disk_report().DescribeDisks(); }
+  [[nodiscard]] std::vector<HealthProblem> Problems() const override { return journal_->Problems(); }
   void CollectMetrics(MetricsBuilder* out) const override;
   [[nodiscard]] absl::Duration WriteAge() const override { return journal_->WriteAge(); }
   [[nodiscard]] bool is_ahead_of_metadata() const override { return is_ahead_of_metadata_; }

@@ -61,6 +61,15 @@ class KeyRing final : public security::TokenVerifier {
     return CheckClaims(*claims, options_, clock_->WallNow());
   }
 
+  KeyState key_state() override {
+    const std::shared_ptr<const KeySet> keys = Keys();
+    const MutexLock lock(mutex_);
+    KeyState state{.has_keys = keys != nullptr && !keys->ids().empty(), .had_keys = had_keys_};
+    if (!problem_.empty())
+      state.failure = absl::StrCat("no keys from ", refresher_.client().shown_url(), ": ", problem_);
+    return state;
+  }
+
   void Stop() override {
     stopping_ = true;
     refresher_.Stop();
@@ -81,14 +90,19 @@ class KeyRing final : public security::TokenVerifier {
 
   absl::StatusOr<absl::Duration> Refresh() {
     const absl::Status status = Load();
+    std::string before;
+    {
+      const MutexLock lock(mutex_);
+      before = std::exchange(problem_, std::string(status.message()));
+    }
     if (status.ok()) {
-      if (!std::exchange(problem_, "").empty()) Log(LogLevel::kInfo, "oauth_keys_recovered", "");
+      if (!before.empty()) Log(LogLevel::kInfo, "oauth_keys_recovered", "");
       const bool is_file = refresher_.client().reads_file();
       return is_file ? std::min(options_.refresh_interval, kKeyFileInterval) : options_.refresh_interval;
     }
-    if (!stopping_ && std::exchange(problem_, std::string(status.message())) != status.message()) {
+    if (!stopping_ && before != status.message()) {
       Log(LogLevel::kWarning, "oauth_keys_failed",
-          absl::StrCat(" kept=", Keys() == nullptr ? "none" : "previous", " error=", QuotedText(problem_)));
+          absl::StrCat(" kept=", Keys() == nullptr ? "none" : "previous", " error=", QuotedText(status.message())));
     }
     return status;
   }
@@ -108,6 +122,7 @@ class KeyRing final : public security::TokenVerifier {
     {
       const MutexLock lock(mutex_);
       if (changed != nullptr) keys_ = changed;
+      had_keys_ = had_keys_ || !keys_->ids().empty();
       fetched_at_ = now;
     }
     if (changed == nullptr) return absl::OkStatus();
@@ -126,13 +141,13 @@ class KeyRing final : public security::TokenVerifier {
   Clock* const clock_;
   const std::shared_ptr<LogSink> log_sink_;
   std::atomic<bool> stopping_{false};
-  // Only the thread that fetches uses these two.
-  std::string text_;     // the source of `keys_`
-  std::string problem_;  // why the last fetch failed
+  std::string text_;  // the source of `keys_`; only the thread that fetches uses it
 
   Mutex mutex_;
   std::shared_ptr<const KeySet> keys_ QUORATE_GUARDED_BY(mutex_);
   Instant fetched_at_ QUORATE_GUARDED_BY(mutex_);
+  bool had_keys_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::string problem_ QUORATE_GUARDED_BY(mutex_);  // why the last fetch failed
 
   Refresher refresher_;
 };

@@ -114,6 +114,10 @@ class TokenFetcher final : public security::TokenSource {
     return token_.value;  // the server decides, because this machine's clock may be the wrong one
   }
   bool is_pending() override { return refresher_.IsPending(awaited_); }
+  absl::Status last_fetch() override {
+    const MutexLock lock(mutex_);
+    return failure_;
+  }
   void OnRefused() override { awaited_ = refresher_.Request(); }
 
   void Stop() override {

@@ -40,6 +40,12 @@ class TokenVerifier {
   virtual std::function<bool()> FetchKeyOf(absl::string_view token) = 0;
   // Fails with an IssuerFailure if there are no keys. Any other error refuses the token, and doesn't quote it.
   virtual absl::StatusOr<VerifiedToken> Verify(absl::string_view token) = 0;
+  struct KeyState {
+    bool has_keys = true;
+    bool had_keys = true;      // at some time since the start
+    std::string failure = {};  // of the last fetch
+  };
+  virtual KeyState key_state() { return {}; }
   // Ends the background work.
   virtual void Stop() = 0;
 };
@@ -51,6 +57,7 @@ class TokenSource {
   virtual absl::StatusOr<std::string> Current() = 0;
   // Returns true while the first token, or the successor of a refused one, is being fetched.
   virtual bool is_pending() = 0;
+  virtual absl::Status last_fetch() = 0;
   // Reports that a server has refused the current token, perhaps because the issuer has withdrawn its key.
   virtual void OnRefused() = 0;
   // Ends the background work.

@@ -90,6 +90,9 @@ class SaslAccounts : public std::enable_shared_from_this<SaslAccounts> {
   // Returns the user's credential. An unknown user gets a fake credential that no password matches.
   [[nodiscard]] ScramCredential CredentialOf(SaslMechanism mechanism, absl::string_view user) const;
 
+  // Hears of each failed login of a quorum or RPC connection. Set it before the accounts are shared; it may be null.
+  std::function<void(absl::string_view user, absl::string_view address)> on_node_refused;
+
  private:
   const SaslServerOptions options_;
   const ScramLookup lookup_;

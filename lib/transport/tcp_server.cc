@@ -185,6 +185,7 @@ absl::Status TcpServer::Session::Accept(absl::string_view token, absl::Duration 
     peer_ = std::move(peer);
   }
   if (purpose_ == TcpPurpose::kCalls) stream().SetFrameBytesMax(FrameBytesMax(purpose_));
+  if (purpose_ == TcpPurpose::kCalls && !accepted_.load()) stream().SetResponseBudget(server_.responses_);
   deadline_ = lifetime == absl::InfiniteDuration() ? INT64_MAX : (net::MonotonicNow() + lifetime).nanos();
   stream().Send(EncodeAccept({kTcpProtocolVersion, lifetime, token}));
   accepted_ = true;  // set last, so that Tick can't send a kPong before the kAccept
@@ -197,6 +198,8 @@ absl::Status TcpServer::Session::RefuseLogin(absl::string_view user, const absl:
   server_.Log(
       "login_failed", caller_.address,
       user.empty() ? std::string(cause) : absl::StrCat("as ", user.substr(0, kLoggedUserBytesMax), ": ", cause));
+  if (server_.requires_login() && server_.login_.accounts->on_node_refused != nullptr)
+    server_.login_.accounts->on_node_refused(user.substr(0, kLoggedUserBytesMax), caller_.address);
   refusal_delay_ = server_.login_.failure_delay;
   return why;
 }

@@ -21,6 +21,7 @@
 #include "absl/status/statusor.h"
 #include "base/memory_budget.h"
 #include "base/mutex.h"
+#include "base/response_budget.h"
 #include "net/byte_budget.h"
 #include "net/connection.h"
 #include "net/frame_stream.h"
@@ -147,6 +148,9 @@ class TcpServer {
   const std::shared_ptr<net::TlsContext> tls_;
   const std::shared_ptr<PeerDoor> door_ = std::make_shared<PeerDoor>();
   const std::shared_ptr<TcpServedCalls> calls_;
+  // Bounds the unsent responses of all connections together.
+  const std::shared_ptr<ResponseBudget> responses_ =
+      std::make_shared<ResponseBudget>(MemoryBudget::OfProcess().responses(), /*files_max=*/0);
   Login login_;
   bool enabled_;
   ExecutorFactory* const executors_;

@@ -29,6 +29,12 @@ foreach(script audit client_users directory_moves edited_settings link_outages l
   add_test(NAME operations_${script} COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py $<TARGET_FILE:quorate>)
   list(APPEND tests operations_${script})
 endforeach()
+if(QUORATE_CJOSE AND NOT QUORATE_SANITIZE)  # a sanitizer allows neither a memory limit nor a preloaded library
+  foreach(script memory_sums refusals)
+    add_test(NAME operations_${script} COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py $<TARGET_FILE:quorate>)
+    list(APPEND tests operations_${script})
+  endforeach()
+endif()
 set(far ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/far_brokers.py $<TARGET_FILE:quorate>)
 add_test(NAME operations_far_brokers COMMAND ${far} 5 30 150)
 add_test(NAME operations_far_brokers_long COMMAND ${far} 30 30 150)

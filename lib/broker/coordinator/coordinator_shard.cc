@@ -264,18 +264,35 @@ void CoordinatorShard<Kind>::RefreshRules() {
     coordinator_->SetBatchBytesMax(
         std::clamp(static_cast<size_t>(std::max<int64_t>(bytes, 0)), kGroupBatchBytesMin, kUncommittedBytesMax));
   }
-  // Shards on other threads may take the same room meanwhile, so each can exceed the budget by one request.
-  const uint64_t limit = context_->broker->options.coordinator_state_bytes;
-  const uint64_t others = context_->broker->coordinator_bytes.load(std::memory_order_relaxed) - counted_bytes_;
-  coordinator_->SetStateBytesMax(limit - std::min(others, limit));
+  const CoordinatorBudget& budget = *context_->broker->coordinators;
+  coordinator_->SetStateBytesMax(counted_bytes_ + counted_member_bytes_ + budget.Room(Kind::kState));
+  if constexpr (std::is_same_v<Kind, OfGroups>) {
+    coordinator_->SetMemberRoom({budget.Room(StateKind::kMembers), budget.RoomForKnownMembers()});
+  } else if constexpr (std::is_same_v<Kind, OfTransactions>) {
+    coordinator_->SetPressureBytes(budget.PressureAt(Kind::kState, counted_bytes_));
+  }
 }
 
 template <typename Kind>
-void CoordinatorShard<Kind>::CountState(uint64_t bytes) {
-  if (bytes == counted_bytes_) return;
-  // A negative difference wraps around, and so subtracts.
-  context_->broker->coordinator_bytes.fetch_add(bytes - std::exchange(counted_bytes_, bytes),
-                                                std::memory_order_relaxed);
+void CoordinatorShard<Kind>::CountState() {
+  CoordinatorBudget& budget = *context_->broker->coordinators;
+  if constexpr (std::is_same_v<Kind, OfGroups>) {
+    budget.Count(StateKind::kMembers, coordinator_ == nullptr ? 0 : coordinator_->member_bytes(),
+                 &counted_member_bytes_);
+  }
+  budget.Count(Kind::kState, coordinator_ == nullptr ? 0 : coordinator_->state_bytes() - counted_member_bytes_,
+               &counted_bytes_);
+}
+
+template <typename Kind>
+void CoordinatorShard<Kind>::ReportLimit(absl::string_view key) {
+  LogLimit(key);
+  const auto used = [budget = context_->broker->coordinators] {
+    return budget->used(Kind::kState) + (std::is_same_v<Kind, OfGroups> ? budget->used(StateKind::kMembers) : 0);
+  };
+  // The problem ends early once a quarter of the state is gone.
+  context_->broker->NoteLimit(Kind::kRefusedAtLimit, key == groups::kStateBytesLimit ? CoordinatorBudget::kKey : key,
+                              Kind::kLimitRemedy, [used, before = used()] { return used() >= before / 4 * 3; });
 }
 
 template <typename Kind>
@@ -298,7 +315,7 @@ void CoordinatorShard<Kind>::CarryOut(const Verification& verification) {
   const absl::Status broken = InvariantScope::Take();
   if (!broken.ok()) return Fail(wire::kCoordinatorNotAvailable, broken.message());
   QUORATE_INVARIANT(effects_.append.empty() || state_ == State::kActive, "records=", effects_.append.size());
-  if (coordinator_ != nullptr) CountState(coordinator_->state_bytes());
+  CountState();
   CarryOutEffects(std::exchange(effects_, {}), verification);
   ArmTimer();
 }
@@ -318,7 +335,7 @@ void CoordinatorShard<Kind>::RunAfterLog(Task task) {
 
 template <>
 void CoordinatorShard<OfGroups>::CarryOutEffects(groups::Effects effects, const Verification& verification) {
-  if (effects.limit_reached != nullptr) LogLimit(effects.limit_reached);
+  if (effects.limit_reached != nullptr) ReportLimit(effects.limit_reached);
   for (const groups::RebalanceStart& rebalance : effects.rebalances) {
     context_->broker->metrics->rebalances.Add();
     context_->broker->log_sink->Write(
@@ -353,7 +370,8 @@ template <>
 void CoordinatorShard<OfTransactions>::CarryOutEffects(transactions::Effects effects,
                                                        const Verification& /*verification*/) {
   if (effects.ids_limit_reached) LogLimit("transactional_ids");
-  if (effects.bytes_limit_reached) LogLimit(groups::kStateBytesLimit);
+  if (effects.has_evicted) LogLimit("idle_transactional_ids");
+  if (effects.bytes_limit_reached) ReportLimit(groups::kStateBytesLimit);
   for (const std::string& id : effects.timed_out) {
     context_->broker->log_sink->Write(LogLevel::kInfo, OfTransactions::kLogComponent,
                                       absl::StrCat("event=transaction_timed_out id=", QuotedText(id)));
@@ -374,6 +392,7 @@ void CoordinatorShard<OfTransactions>::CarryOutEffects(transactions::Effects eff
   for (size_t i = 0; i < effects.producer_ids_wanted; ++i) {
     context_->services.next_producer_id(
         InThisGeneration([](CoordinatorShard& shard, wire::ErrorCode error, int64_t id) {
+          shard.RefreshRules();
           shard.coordinator_->OnProducerId(shard.Now(), error == wire::kNone ? id : -1, &shard.effects_);
           shard.CarryOut();
         }));
@@ -382,7 +401,7 @@ void CoordinatorShard<OfTransactions>::CarryOutEffects(transactions::Effects eff
 
 template <>
 void CoordinatorShard<OfShares>::CarryOutEffects(shares::Effects effects, const Verification& /*verification*/) {
-  if (effects.bytes_limit_reached) LogLimit(groups::kStateBytesLimit);
+  if (effects.bytes_limit_reached) ReportLimit(groups::kStateBytesLimit);
   if (!effects.append.empty()) Append(MakeRecordBatch(effects.append, {}, context_->broker->WallMs()), std::nullopt);
   for (shares::Reply& reply : effects.responses) {
     SendAfterLog(reply.token, std::move(reply.response), reply.needs_leader_check);
@@ -573,7 +592,7 @@ void CoordinatorShard<Kind>::Drop(wire::ErrorCode error) {
   if (cancelled_ != nullptr) cancelled_->store(true, std::memory_order_relaxed);
   cancelled_.reset();
   coordinator_.reset();
-  CountState(0);
+  CountState();
   partition_.reset();
   effects_ = {};
   batches_ = {};

@@ -67,6 +67,9 @@ struct OfGroups {
   struct Services {};
 
   static constexpr absl::string_view kTopic = kGroupsTopic;
+  static constexpr StateKind kState = StateKind::kOffsets;
+  static constexpr absl::string_view kRefusedAtLimit = "new groups, members or offsets";
+  static constexpr absl::string_view kLimitRemedy = "stop spare consumers and delete unused groups";
   static constexpr absl::string_view kLogComponent = "groups";
   static constexpr absl::string_view kLostEvent = "group_records_lost";
   static constexpr absl::string_view kLostEffect =
@@ -105,6 +108,9 @@ struct OfTransactions {
   };
 
   static constexpr absl::string_view kTopic = kTransactionsTopic;
+  static constexpr StateKind kState = StateKind::kTransactions;
+  static constexpr absl::string_view kRefusedAtLimit = "new transactional ids or wide transactions";
+  static constexpr absl::string_view kLimitRemedy = "lower quorate.transactional.id.eviction.ms";
   static constexpr absl::string_view kLogComponent = "transactions";
   static constexpr absl::string_view kLostEvent = "transaction_records_lost";
   static constexpr absl::string_view kLostEffect =
@@ -128,6 +134,9 @@ struct OfShares {
   struct Services {};
 
   static constexpr absl::string_view kTopic = kShareStateTopic;
+  static constexpr StateKind kState = StateKind::kShares;
+  static constexpr absl::string_view kRefusedAtLimit = "new partitions of share groups";
+  static constexpr absl::string_view kLimitRemedy = "delete unused share groups";
   static constexpr absl::string_view kLogComponent = "shares";
   static constexpr absl::string_view kLostEvent = "share_records_lost";
   static constexpr absl::string_view kLostEffect =
@@ -271,8 +280,10 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   void Take(HeldRequest held);
   // Rereads the topic's settings and the free part of the broker's budget, which change while the coordinator runs.
   void RefreshRules();
-  // Makes `bytes` this shard's part of BrokerContext::coordinator_bytes.
-  void CountState(uint64_t bytes);
+  // Updates this shard's part of BrokerContext::coordinators.
+  void CountState();
+  // Logs a refusal, and reports it as a problem.
+  void ReportLimit(absl::string_view key);
   void LogLimit(absl::string_view key);
   void CarryOut(const Verification& verification = std::nullopt);
   // Specialized for each Kind.
@@ -310,6 +321,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   std::shared_ptr<std::atomic<bool>> cancelled_;             // cancels this generation's load and marker writes
   std::unique_ptr<typename Kind::Coordinator> coordinator_;  // set while active
   uint64_t counted_bytes_ = 0;                               // see CountState
+  uint64_t counted_member_bytes_ = 0;
   typename Kind::Effects effects_;
   std::vector<HeldRequest> held_;  // requests that wait for the log to load
   uint64_t last_token_ = 0;

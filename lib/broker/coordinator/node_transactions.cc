@@ -22,7 +22,8 @@ ShardContext<OfTransactions> MakeShardContext(const std::shared_ptr<BrokerContex
                                               const std::shared_ptr<MarkerWriter>& markers,
                                               const std::shared_ptr<ProducerIdPool>& producer_ids) {
   const transactions::Options options{.timeout_max = context->options.transaction_timeout_max,
-                                      .id_expiration = context->options.transactional_id_expiration};
+                                      .id_expiration = context->options.transactional_id_expiration,
+                                      .eviction_age = context->options.transactional_id_eviction};
   return {context,
           table,
           [options] { return std::make_unique<transactions::Coordinator>(options); },

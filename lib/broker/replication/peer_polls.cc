@@ -21,6 +21,31 @@ constexpr absl::Duration kPollIntervalMax = absl::Seconds(15);
 constexpr absl::Duration kLonelyWait = absl::Minutes(1);
 constexpr absl::Duration kClockWarningInterval = absl::Minutes(1);
 
+// Returns an empty string if the clock agrees with the other nodes'.
+std::string DescribeClockFault(const BrokerContext& context) {
+  const ExpiryClock& others = context.expiry_clock;
+  if (others.awaits_others()) return "no other node confirms the clock, so nothing expires by age";
+  const int64_t wall_ms = context.WallMs();
+  const Instant now = context.clock->Now();
+  if (const int64_t ahead_ms = others.AheadMs(wall_ms, now); ahead_ms > ExpiryClock::kAheadMaxMs)
+    return absl::StrCat("the clock is ", ahead_ms / 1000, " s ahead of the other nodes', so nothing expires by age");
+  const int64_t behind_ms = others.Stamp(wall_ms, now) - wall_ms;
+  return behind_ms > 0 ? absl::StrCat("the clock is ", behind_ms / 1000, " s behind the other nodes'") : "";
+}
+
+void NoteClockFault(const std::shared_ptr<BrokerContext>& context) {
+  std::string fault = DescribeClockFault(*context);
+  if (fault.empty()) return;
+  context->problems->Note(
+      context->clock->Now(),
+      {"clock_wrong", std::move(fault), "Synchronize the nodes' clocks, and let the brokers reach each other",
+       HealthSeverity::kWarning},
+      "", [weak = std::weak_ptr<BrokerContext>(context)] {
+        const std::shared_ptr<BrokerContext> alive = weak.lock();
+        return alive != nullptr && !DescribeClockFault(*alive).empty();
+      });
+}
+
 }  // namespace
 
 void PeerPolls::OnMetadata(const MetadataImage& image) {
@@ -141,6 +166,7 @@ void PeerPolls::SetClock() {
     for (const auto& [id, origin] : origins_) origins.push_back(origin);
     context_->expiry_clock.SetOthers(std::move(origins));
   }
+  if (!is_lonely || has_waited) NoteClockFault(context_);
   const int64_t ahead_ms = context_->expiry_clock.AheadMs(context_->WallMs(), now);
   const bool is_ahead = ahead_ms > ExpiryClock::kAheadMaxMs;
   if (now < warn_at_ || !(is_ahead || (has_waited && context_->expiry_clock.awaits_others()))) return;

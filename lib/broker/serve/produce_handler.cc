@@ -107,6 +107,11 @@ NewBatch ToStore(const wire::Batch& batch, const wire::AcceptedBatch& accepted, 
 // Counts a refused batch. Each error code is logged at most once every few seconds.
 void ReportRefusal(const BrokerContext& context, const PartitionTable& table,
                    const ProduceResponse::TopicProduceResponse& topic, const Slot& slot) {
+  if (slot.error_code == wire::kPolicyViolation) {
+    constexpr char kKey[] = "quorate.partition.producers.max";
+    context.problems->Note(context.clock->Now(),
+                           LimitProblem("new producers", kKey, "Raise that limit, or reuse producers"), kKey);
+  }
   const uint64_t batches = context.metrics->CountRefusal(slot.error_code, context.clock->Now());
   if (batches == 0) return;
   const MetadataImagePtr image = table.image();

@@ -141,10 +141,14 @@ wire::ErrorCode ShareDelivery::Admit(Request* request) {
       if (session == nullptr || !session->partitions.contains(id)) bytes += kSharePartitionBytes;
     }
   }
-  if (bytes > 0 && !HasMemoryFor(bytes)) return wire::kShareSessionLimitReached;
+  if (bytes > 0 && !HasMemoryFor(bytes)) {
+    broker_.NoteLimit("new share sessions", CoordinatorBudget::kKey, "stop some share consumers");
+    return wire::kShareSessionLimitReached;
+  }
   if (session == nullptr) {
     if (broker_.metrics->shares.sessions.fetch_add(1) >= broker_.options.share_sessions_max) {
       --broker_.metrics->shares.sessions;
+      broker_.NoteLimit("new share sessions", "group.share.max.share.sessions", "stop some share consumers");
       return wire::kShareSessionLimitReached;
     }
     session = sessions_[key] = std::make_shared<Session>();
@@ -492,7 +496,7 @@ void ShareDelivery::OnWritten(const std::vector<std::shared_ptr<SharePartition>>
 }
 
 bool ShareDelivery::HasMemoryFor(uint64_t bytes) const {
-  return broker_.coordinator_bytes.load(std::memory_order_relaxed) + bytes <= broker_.options.coordinator_state_bytes;
+  return bytes <= broker_.coordinators->Room(StateKind::kShares);
 }
 
 void ShareDelivery::CountMemory() {
@@ -501,9 +505,7 @@ void ShareDelivery::CountMemory() {
     bytes += std::max<uint64_t>(slot.sessions, 1) * kSharePartitionBytes;
     if (slot.partition != nullptr && slot.partition->window() != nullptr) bytes += slot.partition->window()->bytes();
   }
-  // A negative difference wraps around, and so subtracts.
-  if (bytes != counted_bytes_)
-    broker_.coordinator_bytes.fetch_add(bytes - std::exchange(counted_bytes_, bytes), std::memory_order_relaxed);
+  broker_.coordinators->Count(StateKind::kShares, bytes, &counted_bytes_);
 }
 
 void ShareDelivery::TakeTally(const PartitionId& id, shares::Window* window) {

@@ -93,8 +93,8 @@ void WarnOfSkippedChecks(const Context& context, AdminClient& admin) {
   const auto defaults = admin.DescribeConfigs({{ConfigResource::Type::kBroker, ""}});
   if (!defaults.ok() || defaults->empty() || !IsAccessDenied(defaults->front().status)) return;
   Warn(context,
-       "certificates, disk reserves and hanging transactions weren't checked, because this user lacks DESCRIBE_CONFIGS "
-       "on the cluster");
+       "the nodes' own problems, certificates, disk reserves and hanging transactions weren't checked, because this "
+       "user lacks DESCRIBE_CONFIGS on the cluster");
 }
 
 // Repeats `check` for as long as --wait says, and returns its last result.

@@ -42,6 +42,7 @@ Mover::Mover(const JournalOptions& options, CallGate* gate, PlacementFile* place
 void Mover::Request(const PartitionKey& key, DiskJournal* target) {
   {
     const MutexLock lock(mutex_);
+    failures_.erase(key);
     if (std::exchange(requests_[key], target) == target) return;
     if (placement_ != nullptr) placement_->SetMove(key, target->directory_id());
   }
@@ -50,6 +51,7 @@ void Mover::Request(const PartitionKey& key, DiskJournal* target) {
 
 void Mover::Cancel(const PartitionKey& key) {
   const MutexLock lock(mutex_);
+  failures_.erase(key);
   if (requests_.erase(key) > 0 && placement_ != nullptr) placement_->SetMove(key, std::nullopt);
 }
 
@@ -97,6 +99,21 @@ std::vector<Mover::Progress> Mover::Requests() const {
     all.push_back(has_begun ? *progress_ : Progress{key, target});
   }
   return all;
+}
+
+void Mover::NoteFailure(const PartitionKey& key, absl::string_view topic, absl::string_view cause) {
+  const MutexLock lock(mutex_);
+  failures_[key] = absl::StrCat("the move of ", topic, "-", key.partition, " to another directory has failed: ", cause);
+}
+
+std::vector<HealthProblem> Mover::Problems() const {
+  const MutexLock lock(mutex_);
+  if (failures_.empty()) return {};
+  const std::string more = failures_.size() > 1 ? absl::StrCat("; so have ", failures_.size() - 1, " more") : "";
+  return {HealthProblem{"move_failed", failures_.begin()->second + more,
+                        "Remove the cause, and repeat quorate reassign-partitions --execute; or name the replica's "
+                        "present directory there",
+                        HealthSeverity::kWarning}};
 }
 
 // ---- From one step to the next ----
@@ -346,6 +363,7 @@ void Mover::Abort(const absl::Status& cause) {
   if (is_stopping || absl::IsCancelled(cause)) {
     Log(LogLevel::kInfo, is_stopping ? "replica_move_postponed" : "replica_move_cancelled", "");
   } else {
+    NoteFailure(move.key, move.topic, cause.message());
     Log(LogLevel::kWarning, "replica_move_failed",
         absl::StrCat("cause=\"", ShownStatus(cause), "\" effect=\"the replica stays where it is\""));
   }

@@ -72,6 +72,9 @@ class Mover {
 
   [[nodiscard]] bool IsMoving(const PartitionKey& key) const;  // false while the request waits for its turn
   [[nodiscard]] std::vector<Progress> Requests() const;
+  // A failure is a problem until the next Request or Cancel for its partition.
+  void NoteFailure(const PartitionKey& key, absl::string_view topic, absl::string_view cause);
+  [[nodiscard]] std::vector<HealthProblem> Problems() const;
 
  private:
   using Step = void (Mover::*)();
@@ -139,6 +142,7 @@ class Mover {
 
   mutable Mutex mutex_;
   std::map<PartitionKey, DiskJournal*> requests_ QUORATE_GUARDED_BY(mutex_);
+  std::map<PartitionKey, std::string> failures_ QUORATE_GUARDED_BY(mutex_);
   std::optional<Progress> progress_ QUORATE_GUARDED_BY(mutex_);  // of move_
   int64_t rate_ QUORATE_GUARDED_BY(mutex_) = INT64_MAX;
   bool is_enabled_ QUORATE_GUARDED_BY(mutex_) = false;

@@ -140,6 +140,7 @@ class Settler {
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_; }
   // Returns an error if a problem with the partition's own directory prevents settling.
   [[nodiscard]] absl::Status CheckDirectory(const PartitionKey& key) const { return unusable_.Check(key); }
+  [[nodiscard]] absl::Status CheckDirectories() const { return unusable_.CheckAll(); }
   // Settles as many batches as possible within `limit`, so that the next start has little to read. Set `is_last` if the
   // journal stops after this call. The settler can then remove truncated batches from the segment files, because no
   // reader is left.

@@ -77,6 +77,9 @@ class SlicedCreation : public std::enable_shared_from_this<SlicedCreation> {
     if (error == wire::kNone || error == wire::kTopicAlreadyExists || error == wire::kRequestTimedOut) return;
     // Other causes pass, such as a lack of brokers, so the client must keep asking.
     if (error == wire::kPolicyViolation || error == wire::kInvalidTopicException) refused_[topic] = error;
+    // The remaining causes lie with the client, or have health rules of their own.
+    if (error == wire::kInvalidReplicationFactor || error == wire::kPolicyViolation)
+      NoteFailedCreation(backend_, topic, status.message());
     if (failures_++ == 0) first_failure_ = {topic, status};
   }
 
@@ -160,6 +163,17 @@ void WithCreationSettings(const Backend& backend, std::string topic,
 void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
                          AfterCreation then) {
   std::make_shared<SlicedCreation>(backend, call, std::move(creation), std::move(then))->SendSlice();
+}
+
+// All groups or transactions depend on an internal topic, so no other topic hides its failure.
+void NoteFailedCreation(const Backend& backend, const std::string& topic, absl::string_view why) {
+  backend.problems->Note(
+      backend.clock->Now(),
+      {"auto_create_failed", absl::StrCat("a client needs the topic ", topic, ", which can't be created: ", why),
+       "Start more brokers, correct the replication factor or the limit in the configuration, or create the topic with "
+       "quorate topics"},
+      IsInternalTopic(topic) ? topic : "",
+      [requests = backend.requests, topic] { return !requests->Image()->FindTopic(topic).has_value(); });
 }
 
 void LogFailedCreation(const Backend& backend, absl::string_view example, size_t count, absl::string_view why) {

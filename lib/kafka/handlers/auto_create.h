@@ -36,6 +36,8 @@ void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::C
 
 // Logs that `count` topics, among them `example`, weren't created.
 void LogFailedCreation(const Backend& backend, absl::string_view example, size_t count, absl::string_view why);
+// Reports the problem auto_create_failed, which ends when the topic exists.
+void NoteFailedCreation(const Backend& backend, const std::string& topic, absl::string_view why);
 
 }  // namespace quorate::kafka
 

@@ -21,6 +21,7 @@
 
 #include "absl/status/status.h"
 #include "base/log_levels.h"
+#include "base/recent_problems.h"
 #include "config/keys.h"
 #include "controller/requests.h"
 #include "kafka/api_table.h"
@@ -77,6 +78,10 @@ struct OwnConfigs {
   // Returns read-only configs that describe the certificates, such as their expiry dates. The function must be
   // thread-safe and quick.
   std::function<config::Values()> describe = nullptr;
+  // Yields the value of kControllerProblemsKey. That takes calls to other nodes, so DescribeConfigs returns the key
+  // only to a request that names nothing else, for the brokers' defaults.
+  std::function<void(absl::AnyInvocable<void(std::string) &&>)> ask_controllers = nullptr;
+  static constexpr char kControllerProblemsKey[] = "quorate.controller.problems";
 };
 
 using ShardMessagesHandler =
@@ -109,6 +114,7 @@ struct Backend {
   broker::ShareGroups* shares = nullptr;  // if null, this node offers no API for share groups
   // Set only on a broker without Kafka topics, which asks another for the settings of new topics (auto_create.h).
   ReplicaClient* record_hosts = nullptr;
+  std::shared_ptr<RecentProblems> problems = std::make_shared<RecentProblems>();
 };
 
 // The logged reason for closing a connection while Backend::redirects_clients returns true. An error response isn't

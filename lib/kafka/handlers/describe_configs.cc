@@ -80,6 +80,28 @@ DescribeConfigsResponse MakeResponse(const Backend& backend, const MetadataImage
   return response;
 }
 
+bool AsksForControllerProblems(const DescribeConfigsRequest& request) {
+  if (request.resources.size() != 1) return false;
+  const RequestedResource& only = request.resources.front();
+  return only.resource_type == static_cast<int8_t>(metadata::ConfigResourceType::kBroker) &&
+         only.resource_name.empty() &&
+         only.configuration_keys == std::vector<std::string>{OwnConfigs::kControllerProblemsKey};
+}
+
+void RelayControllerProblems(const Backend& backend, Reply<DescribeConfigsResponse> reply) {
+  backend.own_configs.ask_controllers([reply = std::move(reply)](std::string text) mutable {
+    DescribeConfigsResponse response;
+    auto& result = response.results.emplace_back();
+    result.resource_type = static_cast<int8_t>(metadata::ConfigResourceType::kBroker);
+    requests::ConfigState config;
+    config.key = OwnConfigs::kControllerProblemsKey;
+    config.value = std::move(text);
+    config.read_only = true;
+    result.configs.push_back(Show(config, {}));
+    std::move(reply)(std::move(response));
+  });
+}
+
 void Authorize(Ruling<wire::DescribeConfigsRequest>& r) {
   r.Each(&wire::DescribeConfigsRequest::resources, &wire::DescribeConfigsResponse::results,
          [&](const auto& item) { return r.Judge(kDescribeConfigs, ResourceOfConfig(item)); });
@@ -97,6 +119,8 @@ void ServeDescribeConfigs(const Backend& backend, ApiTable* table) {
   table->Serve<DescribeConfigsRequest>(
       {.needs = Authorize, .listeners = kAllListeners, .drop_repeats = DropRepeatedItems},
       [backend](const Call& call, DescribeConfigsRequest request, Reply<DescribeConfigsResponse> reply) {
+        if (backend.own_configs.ask_controllers != nullptr && AsksForControllerProblems(request))
+          return RelayControllerProblems(backend, std::move(reply));
         // Log levels are wanted most when the quorum is in trouble, and they don't depend on it.
         const auto is_logger = [](const auto& resource) { return resource.resource_type == kBrokerLoggerResource; };
         if (std::ranges::all_of(request.resources, is_logger))

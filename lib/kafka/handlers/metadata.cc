@@ -197,8 +197,9 @@ controller::CreateTopicsRequest AutoCreation(const config::Values& properties, s
 RefusedTopics TakeExcess(const Backend& backend, const MetadataImage& image, std::vector<std::string>* missing) {
   const size_t room = backend.auto_create_topics_max - std::min(image.topic_count(), backend.auto_create_topics_max);
   if (missing->size() > room) {
-    LogFailedCreation(backend, (*missing)[room], missing->size() - room,
-                      "the cluster has reached quorate.auto.create.topics.max");
+    constexpr absl::string_view kCause = "the cluster has reached quorate.auto.create.topics.max";
+    LogFailedCreation(backend, (*missing)[room], missing->size() - room, kCause);
+    NoteFailedCreation(backend, (*missing)[room], kCause);
   }
   RefusedTopics excess;
   for (; missing->size() > room; missing->pop_back())

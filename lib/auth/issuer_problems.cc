@@ -1,0 +1,47 @@
+#include "auth/issuer_problems.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "security/oauth_bearer.h"
+
+namespace quorate::node {
+namespace {
+
+// Keys and tokens live only in memory, so a node that restarts during the outage has none.
+HealthProblem IssuerOutage(const std::string& listener, absl::string_view failure) {
+  return {"issuer_unreachable", absl::StrCat("the listener ", listener, " gets ", failure),
+          "Bring the issuer back, or correct the listener's OAuth settings. Restart no other node until then",
+          HealthSeverity::kWarning, Blocks::kNextStop};
+}
+
+HealthProblem MissingIssuerKeys(const std::string& listener, const security::TokenVerifier::KeyState& keys) {
+  return {"issuer_keys_missing",
+          absl::StrCat("the listener ", listener, " refuses all tokens, because it has ",
+                       keys.failure.empty() ? "no usable key from its issuer" : keys.failure),
+          "Let the issuer publish its keys, or correct sasl.oauthbearer.jwks.endpoint.url. Restart no other node until "
+          "then",
+          HealthSeverity::kError, keys.had_keys ? Blocks::kNextStop : Blocks::kReadiness};
+}
+
+}  // namespace
+
+std::vector<HealthProblem> IssuerProblems(const NodeOptions& options) {
+  std::vector<HealthProblem> problems;
+  for (const auto& [name, listener] : options.security.listeners) {
+    if (listener.sasl.has_value() && listener.sasl->oauth.verifier != nullptr) {
+      const security::TokenVerifier::KeyState keys = listener.sasl->oauth.verifier->key_state();
+      if (!keys.has_keys) {
+        problems.push_back(MissingIssuerKeys(name, keys));
+      } else if (!keys.failure.empty()) {
+        problems.push_back(IssuerOutage(name, keys.failure));
+      }
+    }
+    if (!listener.login.has_value() || listener.login->oauth.source == nullptr) continue;
+    const absl::Status fetched = listener.login->oauth.source->last_fetch();
+    if (!fetched.ok()) problems.push_back(IssuerOutage(name, fetched.message()));
+  }
+  return problems;
+}
+
+}  // namespace quorate::node
