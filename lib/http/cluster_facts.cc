@@ -142,6 +142,11 @@ void CheckBrokers(const ClusterFacts& facts, Problems* problems) {
       problems->push_back({"broker_fenced", name + " is starting, stopping, down or cut off",
                            "If it is a worker that has ended, wait: the controller forgets it after two sessions "
                            "(broker.session.timeout.ms). Otherwise read its log"});
+    } else if (broker.fenced && facts.partitions.has_raft_topics && !facts.partitions.widest.contains(broker.id)) {
+      // Such a cluster replaces a lost instance by itself, and must then be healthy without an operator.
+      problems->push_back(
+          {"instance_absent", name + " is fenced, and no partition misses it",
+           absl::StrCat("If it is gone for good, run quorate cluster unregister --id ", broker.id.value())});
     } else if (broker.fenced) {
       problems->push_back(
           {"broker_fenced", name + " is fenced: it is down, cut off, or still starting",
@@ -293,6 +298,17 @@ void CheckWaitingPartitions(const PartitionFacts::Tally& waiting, Problems* prob
        "Wait until its session (broker.session.timeout.ms) and then its lease (quorate.lease.ms) have run out"});
 }
 
+void CheckMajorities(const std::map<std::string, PartitionFacts::Tally>& by_topic, Problems* problems) {
+  for (const auto& [topic, tally] : by_topic) {
+    problems->push_back(
+        {"partitions_without_majority",
+         absl::StrCat("no majority of voters has elected a leader for ", ExamplesOf(tally)),
+         absl::StrCat("Start the missing instances, or finish the topic's restore. If most disks of a partition are "
+                      "lost, run quorate partitions recover --topic ",
+                      topic, ", which may lose writes")});
+  }
+}
+
 void CheckFailingPartitions(const PartitionFacts::Tally& failing, Problems* problems) {
   if (failing.count == 0) return;
   problems->push_back(
@@ -346,6 +362,13 @@ HealthProblem DeclarationProblem(absl::string_view kind, std::string message) {
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr) {
   if (partition.leader == kNoNode) return PartitionHealth::kOffline;
   // During a reassignment, the new replicas don't count as missing.
+  if (min_isr == kMajorityOfVoters) {
+    // They can't stand in for an absent voter either, because the majority has grown with them.
+    const auto is_well = [&](NodeId id) {
+      return partition.InIsr(id) || std::ranges::count(partition.adding_replicas, id) > 0;
+    };
+    return std::ranges::all_of(partition.replicas, is_well) ? PartitionHealth::kOk : PartitionHealth::kUnderReplicated;
+  }
   const size_t replicas = partition.replicas.size() - partition.adding_replicas.size();
   if (partition.isr.size() >= replicas) return PartitionHealth::kOk;
   return std::cmp_less(partition.isr.size(), min_isr) ? PartitionHealth::kUnderMinIsr
@@ -353,6 +376,7 @@ PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr) {
 }
 
 int32_t MinIsrOf(const MetadataImage& image, const TopicId& topic, int32_t fallback) {
+  if (image.KindOf(topic) == TopicKind::kRaft) return kMajorityOfVoters;
   for (const ConfigMap* configs : {&image.TopicConfigs(topic), &image.ClusterConfigs()}) {
     const auto found = configs->find("min.insync.replicas");
     if (int32_t value = 0; found != configs->end() && absl::SimpleAtoi(found->second, &value)) return value;
@@ -392,7 +416,9 @@ void PartitionFacts::Add(absl::string_view topic, int32_t index, const Partition
     size_t& fewest = internal_replicas.try_emplace(std::string(topic), SIZE_MAX).first->second;
     fewest = std::min(fewest, partition.replicas.size());
   }
-  if (AwaitsImport(partition)) return Count(topic, index, partition, &awaiting_import);
+  const bool is_raft = min_isr == kMajorityOfVoters;
+  has_raft_topics |= is_raft;
+  if (!is_raft && AwaitsImport(partition)) return Count(topic, index, partition, &awaiting_import);
   const PartitionHealth health = HealthOf(partition, min_isr);
   if (health != PartitionHealth::kOffline && partition.replicas.size() == 1 && !unreplicated_topics.contains(topic)) {
     unreplicated_topics.emplace(topic);
@@ -401,6 +427,10 @@ void PartitionFacts::Add(absl::string_view topic, int32_t index, const Partition
   for (const NodeId replica : partition.replicas) {
     if (health != PartitionHealth::kOffline && partition.InIsr(replica)) continue;
     widest[replica] = std::max(widest[replica], partition.replicas.size() - partition.adding_replicas.size());
+  }
+  if (is_raft) {
+    return Count(topic, index, partition,
+                 health == PartitionHealth::kOffline ? &without_majority[std::string(topic)] : &under_replicated);
   }
   if (health == PartitionHealth::kUnderMinIsr) Count(topic, index, partition, &under_min_isr);
   Count(topic, index, partition, health == PartitionHealth::kOffline ? &offline : &under_replicated);
@@ -455,6 +485,7 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverit
   CheckBrokers(facts, &problems);
   CheckDisks(facts.disks, &problems);
   CheckPartitions(facts, &problems);
+  CheckMajorities(facts.partitions.without_majority, &problems);
   CheckFailingPartitions(facts.partitions.failing, &problems);
   CheckWaitingPartitions(facts.partitions.waiting, &problems);
   CheckLeaders(facts, &problems);

@@ -44,6 +44,7 @@ inline constexpr ProblemKind kProblemKinds[] = {
     {"history_conflict", HealthSeverity::kError},
     {"no_quorum", HealthSeverity::kError},
     {"partitions_offline", HealthSeverity::kError},
+    {"partitions_without_majority", HealthSeverity::kError},
     {"partitions_failing", HealthSeverity::kError},
     {"partitions_waiting", HealthSeverity::kError},
     {"import_pending", HealthSeverity::kError},
@@ -57,6 +58,11 @@ inline constexpr ProblemKind kProblemKinds[] = {
     {"auto_create_failed", HealthSeverity::kError},
     {"brokers_down", HealthSeverity::kError},
     {"data_plane_stuck", HealthSeverity::kError},
+    {"raft_replica_failed", HealthSeverity::kError},
+    {"raft_replica_hangs", HealthSeverity::kError},
+    {"raft_replica_unwell", HealthSeverity::kWarning},  // these two have the severity of their cause
+    {"raft_host_unwell", HealthSeverity::kWarning},
+    {"raft_replica_stray", HealthSeverity::kWarning},
     {"data_plane_hangs", HealthSeverity::kWarning},
     {"shard_failed", HealthSeverity::kWarning},
     {"broker_fenced", HealthSeverity::kWarning},
@@ -74,10 +80,14 @@ inline constexpr ProblemKind kProblemKinds[] = {
     {"topic_missing", HealthSeverity::kWarning},
     {"topic_differs", HealthSeverity::kNotice},
     {"node_login_failed", HealthSeverity::kNotice},
+    {"instance_absent", HealthSeverity::kNotice},
     {"no_brokers", HealthSeverity::kNotice},
     {"two_voters", HealthSeverity::kNotice},
     {"controller_not_voting", HealthSeverity::kNotice},
 };
+
+// The `min_isr` of a Raft topic, whose partitions need a majority instead.
+inline constexpr int32_t kMajorityOfVoters = -1;
 
 enum class PartitionHealth : uint8_t { kOk, kUnderReplicated, kUnderMinIsr, kOffline };
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr);
@@ -117,6 +127,8 @@ struct PartitionFacts {
   Tally awaiting_import = {};  // not included in `offline`
   Tally failing = {};          // applications' partitions that their leaders keep giving up
   Tally waiting = {};          // applications' partitions that wait for the lease or the session of a lost owner
+  std::map<std::string, Tally> without_majority = {};  // by Raft topic; not included in `offline`
+  bool has_raft_topics = false;
 };
 
 struct BrokerFacts {

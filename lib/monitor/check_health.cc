@@ -14,6 +14,7 @@
 #include "client/cluster_client.h"
 #include "client/factories.h"
 #include "http/cluster_facts.h"
+#include "metadata/hosting.h"
 #include "metadata/records.h"
 #include "monitor/cluster_survey.h"
 #include "quorate/health.h"
@@ -48,6 +49,7 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
   int32_t min_isr = 1;
   const auto set = topic.configs.find("min.insync.replicas");
   if (set != topic.configs.end() && !absl::SimpleAtoi(set->second, &min_isr)) min_isr = 1;
+  if (KindIn({topic.configs.begin(), topic.configs.end()}) == TopicKind::kRaft) min_isr = http::kMajorityOfVoters;
   for (const PartitionDescription& partition : topic.partitions) {
     PartitionInfo info{.replicas = partition.replicas, .isr = partition.isr, .leader = partition.leader};
     info.leader_epoch = partition.leader_epoch;
@@ -110,7 +112,7 @@ absl::Status AddApplicationFacts(AdminClient& admin, const ClusterDescription& c
                                  const std::vector<TopicDescription>& topics, http::ClusterFacts* facts) {
   std::set<std::string> of_applications;
   for (const TopicDescription& topic : topics) {
-    if (KindIn({topic.configs.begin(), topic.configs.end()}) != TopicKind::kRecords) of_applications.insert(topic.name);
+    if (metadata::HasShards(KindIn({topic.configs.begin(), topic.configs.end()}))) of_applications.insert(topic.name);
   }
   if (of_applications.empty()) return absl::OkStatus();
   client::ClusterClient* const sender = client::ClusterClientOf(admin);

@@ -84,7 +84,8 @@ absl::Status Monitor::Start(bool has_sockets) {
     cluster_ = IsMadeFromText(cluster) ? ReadClusterName(dependencies_.files, options_.metadata_dir()).value_or("")
                                        : cluster.ToString();
     if (dependencies_.member != nullptr) cluster_ = dependencies_.member->cluster_name;
-    if (has_sockets && (!options_.is_broker || dependencies_.log_sink->Enabled(LogLevel::kWarning))) {
+    const bool has_groups = dependencies_.member != nullptr && dependencies_.member->raft != nullptr;
+    if (has_sockets && (!options_.is_broker || has_groups || dependencies_.log_sink->Enabled(LogLevel::kWarning))) {
       watcher_ = dependencies_.executors->MakeSerial("quorate-monitor");
     }
   }
@@ -188,6 +189,10 @@ absl::Status Monitor::Readiness(const NodeStatus& status) const {
   if (!status.fault.ok()) return status.fault;
   if (!status.running) return absl::UnavailableError("the node is starting");
   if (absl::Status admits = CheckAdmitsClients(); !admits.ok()) return admits;
+  // Raft groups serve without the controllers.
+  const bool lacks_controllers = status.leadership.leader == kNoNode || !status.broker_problem.ok();
+  if (const auto serves = sources_.raft->Serves(); serves.has_value() && (!serves->ok() || lacks_controllers))
+    return *serves;
   if (status.leadership.leader == kNoNode) {
     return absl::UnavailableError(status.history_conflict.empty() ? "the quorum has no leader"
                                                                   : status.history_conflict);
@@ -233,6 +238,7 @@ http::ClusterFacts Monitor::OwnFacts(const NodeStatus& status, const QuorumDescr
     facts.leader = absl::UnavailableError(quorum.not_ready);
   }
   AddHistoryFacts(status, quorum.leader, &facts);
+  sources_.raft->Survey();
   for (HealthProblem& problem : sources_.problems()) facts.node_problems.push_back({options_.id, std::move(problem)});
   if (quorum.role == ReplicaRole::kLeader) facts.quorum = quorum;
   const MemberParts* const member = dependencies_.member.get();
@@ -283,6 +289,7 @@ http::Snapshot Monitor::TakeSnapshot(absl::Duration wait_max, GroupScope scope) 
   CollectCluster(snapshot, status, &metrics);
   CollectLag(snapshot.groups, options_.id, &metrics);
   snapshot.metrics = metrics.Take();
+  sources_.raft->AddMetrics(&snapshot.metrics);
   return snapshot;
 }
 
@@ -435,7 +442,9 @@ void Monitor::CollectCluster(const http::Snapshot& snapshot, const NodeStatus& s
   out->Gauge("quorate_topics", image.topic_count());
   out->Gauge("quorate_partitions", image.partition_count());
   if (!snapshot.is_stale) {
-    out->Gauge("quorate_partitions_offline", facts.partitions.offline.count);
+    int64_t offline = facts.partitions.offline.count;
+    for (const auto& [topic, tally] : facts.partitions.without_majority) offline += tally.count;
+    out->Gauge("quorate_partitions_offline", offline);
     out->Gauge("quorate_partitions_under_replicated", facts.partitions.under_replicated.count);
     out->Gauge("quorate_partitions_under_min_isr", facts.partitions.under_min_isr.count);
   }

@@ -35,6 +35,7 @@
 #include "monitor/survey_target.h"
 #include "quorate/admin_client.h"
 #include "quorate/node.h"
+#include "raft_topics/plane_health.h"
 #include "requests/requests.h"
 
 namespace quorate::node {
@@ -53,6 +54,7 @@ class Monitor {
     std::function<std::vector<HealthProblem>()> shard_problems = {};  // may be null
     // What the node's components have found. A problem that blocks anything fails /health/in-sync on every node.
     std::function<std::vector<HealthProblem>()> problems = {};
+    raft_topics::PlaneHealth* raft = nullptr;  // never null
   };
 
   // `options` and `dependencies` must outlive the monitor.

@@ -42,6 +42,8 @@ class TransactionCoordinators;
 }  // namespace quorate::broker
 
 namespace quorate::wire {
+struct RaftReplicasRequest;
+struct RaftReplicasResponse;
 struct ShardMessagesRequest;
 struct ShardMessagesResponse;
 }  // namespace quorate::wire
@@ -86,6 +88,7 @@ struct OwnConfigs {
 
 using ShardMessagesHandler =
     std::function<void(wire::ShardMessagesRequest, absl::AnyInvocable<void(wire::ShardMessagesResponse) &&>)>;
+using RaftReplicasHandler = std::function<void(wire::RaftReplicasRequest, requests::Done<wire::RaftReplicasResponse>)>;
 
 // The objects that these pointers refer to must outlive the ApiTable.
 struct Backend {
@@ -115,6 +118,7 @@ struct Backend {
   // Set only on a broker without Kafka topics, which asks another for the settings of new topics (auto_create.h).
   ReplicaClient* record_hosts = nullptr;
   std::shared_ptr<RecentProblems> problems = std::make_shared<RecentProblems>();
+  RaftReplicasHandler raft_replicas = nullptr;  // null if this node serves no Raft topic
 };
 
 // The logged reason for closing a connection while Backend::redirects_clients returns true. An error response isn't
