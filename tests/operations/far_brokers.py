@@ -6,46 +6,16 @@ Relays delay the bytes between the nodes, and limit each connection: those of br
 100. The nodes have default settings.
 """
 
-import queue
 import random
-import socket
 import sys
-import threading
 import time
-from contextlib import suppress
 
 from confluent_kafka import Producer
-from links import LinkedNodes, Relay
+from links import FarRelay, LinkedNodes
 from monitoring import metrics
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 PARTITIONS = 6
-
-
-class FarRelay(Relay):
-    round_trip_s = 0.0
-
-    def copy(self, source: socket.socket, sink: socket.socket, caller: int) -> None:
-        bytes_per_s = 1_250_000 if caller == IDS[-1] else 12_500_000
-        under_way: queue.SimpleQueue[tuple[float, bytes] | None] = queue.SimpleQueue()
-
-        def deliver() -> None:
-            with suppress(OSError):
-                sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                while part := under_way.get():
-                    time.sleep(max(part[0] - time.monotonic(), 0))
-                    sink.sendall(part[1])
-                sink.shutdown(socket.SHUT_WR)
-
-        deliverer = threading.Thread(target=deliver, daemon=True)
-        deliverer.start()
-        sent_at = time.monotonic() + self.round_trip_s  # TCP's handshake
-        with suppress(OSError):
-            while data := source.recv(1 << 15):
-                sent_at = max(sent_at, time.monotonic()) + len(data) / bytes_per_s
-                under_way.put((sent_at + self.round_trip_s / 2, data))
-        under_way.put(None)
-        deliverer.join()
 
 
 class FarNodes(LinkedNodes):

@@ -4,6 +4,7 @@ A relay needs no privileges, and is harsher than a firewall: it delivers held by
 connection since.
 """
 
+import queue
 import random
 import re
 import socket
@@ -60,6 +61,34 @@ class Relay:
                 sink.sendall(data)
         with suppress(OSError):
             sink.shutdown(socket.SHUT_WR)
+
+
+class FarRelay(Relay):
+    """Delays the bytes, and limits each connection: those of broker 3 to 10 Mbit/s, and the others to 100."""
+
+    round_trip_s = 0.0
+
+    def copy(self, source: socket.socket, sink: socket.socket, caller: int) -> None:
+        bytes_per_s = 1_250_000 if caller == IDS[-1] else 12_500_000
+        under_way: queue.SimpleQueue[tuple[float, bytes] | None] = queue.SimpleQueue()
+
+        def deliver() -> None:
+            with suppress(OSError):
+                sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                while part := under_way.get():
+                    time.sleep(max(part[0] - time.monotonic(), 0))
+                    sink.sendall(part[1])
+                sink.shutdown(socket.SHUT_WR)
+
+        deliverer = threading.Thread(target=deliver, daemon=True)
+        deliverer.start()
+        sent_at = time.monotonic() + self.round_trip_s  # TCP's handshake
+        with suppress(OSError):
+            while data := source.recv(1 << 15):
+                sent_at = max(sent_at, time.monotonic()) + len(data) / bytes_per_s
+                under_way.put((sent_at + self.round_trip_s / 2, data))
+        under_way.put(None)
+        deliverer.join()
 
 
 class LinkedNodes(Nodes):
