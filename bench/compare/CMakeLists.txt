@@ -25,6 +25,8 @@ quorate_optimize_lightly(compare)
 
 add_executable(groups_host groups/groups_host.cc)
 target_link_libraries(groups_host PRIVATE quorate::multiraft quorate_build_flags)
+add_executable(topic_host groups/topic_host.cc)
+target_link_libraries(topic_host PRIVATE quorate::cluster quorate::service quorate_build_flags)
 add_executable(budgets_host groups/budgets_host.cc)
 target_link_libraries(budgets_host PRIVATE quorate::multiraft quorate_build_flags)
 
@@ -51,5 +53,8 @@ if(QUORATE_BUILD_TESTS)
     "quorate='$<TARGET_FILE:groups_host>'" --groups 100 --seconds 0.2 --idle 0)
   add_test(NAME bench_budgets COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/groups/budgets.py
     $<TARGET_FILE:budgets_host> --groups 30 --mib 4 --ignore resident_mib computing)
-  set_tests_properties(bench_compare bench_groups bench_budgets PROPERTIES LABELS bench TIMEOUT 300 PROCESSORS 2)
+  add_test(NAME bench_raft_topic COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/groups/raft_topic.py
+    $<TARGET_FILE:groups_host> $<TARGET_FILE:topic_host> --groups 6 --callers 8 --seconds 0.2 --idle 0 --trials 1)
+  set_tests_properties(bench_compare bench_groups bench_budgets bench_raft_topic
+    PROPERTIES LABELS bench TIMEOUT 300 PROCESSORS 2)
 endif()
