@@ -13,6 +13,11 @@
 //   if (quorate::ShardPtr shard = (*member)->ShardFor("jobs", key)) { /* this instance owns the key */ }
 //   (*member)->RunUntilSignalled();
 //
+// A topic with `state_machines` instead of a data plane keeps sharded state (docs/manual/sharded-state.md):
+//
+//   options.topics = {{.name = "carts", .partitions = 64, .replicas = 3, .state_machines = MakeCarts}};
+//   auto result = (*member)->Write("carts", key, record);
+//
 // Pass the same options at every start. A new cluster begins once all of `members` run.
 //
 // A data plane must be thread-safe: each partition's calls come in order, but those of different partitions may run at
@@ -40,10 +45,13 @@
 #include "quorate/log_sink.h"
 #include "quorate/member_service.h"
 #include "quorate/node.h"
+#include "quorate/sharded_state.h"
 #include "quorate/storage_adapters.h"
 #include "quorate/tls.h"
 
 namespace quorate {
+
+struct QuorumHostOptions;  // quorate/quorum_host.h
 
 // A topic that an instance serves. The instance creates it if it is missing at the start. An existing topic stays as it
 // is, and a difference is the problem `topic_differs`.
@@ -55,6 +63,15 @@ struct DeclaredTopic {
   TopicKind kind = TopicKind::kOwnership;
   std::optional<absl::Duration> lease = {};  // quorate.lease.ms
   std::map<std::string, std::string> configs = {};
+  // Instead of `data_plane`, `kind` and `lease`: each partition is a Raft group, with one of these on each replica.
+  ReplicaFactory state_machines = {};
+  // Changes the options of each such replica before it opens, such as `validate` and `snapshots`.
+  std::function<void(QuorumOptions& options)> configure_group = {};
+};
+
+struct KeyedWriteOptions {
+  absl::Duration timeout = absl::Seconds(5);  // over all attempts; positive and finite
+  bool frees_space = false;                   // Proposal::frees_space
 };
 
 struct ClusterListenerOptions {
@@ -75,7 +92,7 @@ struct ClusterMemberOptions {
   std::vector<DeclaredTopic> topics = {};
 
   ClusterListenerOptions listener = {};
-  // Where other instances, OwnerClient and the commands reach this instance. Without a host: its host in `members`, or
+  // Where other instances, clients and the commands reach this instance. Without a host: its host in `members`, or
   // else the local address from which it reaches the controllers. Without a port: any free one.
   Endpoint address = {};
   std::optional<Endpoint> data_plane_endpoint = {};  // as in NodeOptions
@@ -91,6 +108,8 @@ struct ClusterMemberOptions {
   absl::Duration join_timeout = absl::Minutes(1);
   // Changes the node's other options, such as timeouts, SASL and the authorizer, once Open has derived them.
   std::function<void(NodeOptions& options)> configure = {};
+  // Changes the budgets and timeouts that this instance's replicas of topics with state machines share.
+  std::function<void(QuorumHostOptions& options)> configure_host = {};
 };
 
 class ClusterMember {
@@ -122,6 +141,25 @@ class ClusterMember {
   // As QuorumMember::RunUntilSignalled: waits for SIGTERM or SIGINT, and calls Shutdown. Returns the cause of a halt,
   // or else Shutdown's error about a call that hangs.
   absl::Status RunUntilSignalled(absl::Duration shutdown_deadline = absl::Minutes(1));
+
+  // ---- Topics with state machines, on any instance. The key only chooses the partition (PartitionOfKey). A call
+  // follows elections and moves until its timeout. `done` runs once, on the thread "quorate-keys" or inside this call
+  // or the stop. It must not block, and its exception halts the instance. The forms without it block, and fail with
+  // kRefused inside a `done`.
+  using KeyedDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
+
+  // Replicates the record exactly once, and returns what Apply left as its result. After an error, OutcomeOf says
+  // whether the record may still take effect. Writes that overlap may be applied in any order.
+  absl::StatusOr<std::string> Write(absl::string_view topic, absl::string_view key, std::string record,
+                                    const KeyedWriteOptions& options = {});
+  virtual void Write(absl::string_view topic, absl::string_view key, std::string record,
+                     const KeyedWriteOptions& options, KeyedDone done);
+
+  // Returns what the state machine's Query answers, once it has every write that had completed before this call.
+  absl::StatusOr<std::string> Query(absl::string_view topic, absl::string_view key, std::string question,
+                                    absl::Duration timeout = absl::Seconds(5));
+  virtual void Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout,
+                     KeyedDone done);
 };
 
 }  // namespace quorate

@@ -16,6 +16,8 @@
 // Two ways to the leader, with the same answers: over one stream, on which many proposals share a message; or by one
 // unary call each, for where streams aren't welcome. The stream takes a fraction of the CPU.
 //
+// With `topic`, the servers are ClusterMembers, and each call names a key (docs/manual/sharded-state.md).
+//
 // Every callback runs exactly once, on a thread of the client's or - when the answer is known at once - inside the
 // call. It must not block. At most `window` calls may be open; more are refused with kOverloaded. Thread-safe.
 #ifndef QUORATE_PROPOSAL_CLIENT_H_
@@ -30,6 +32,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/environment.h"
 #include "quorate/quorum_node.h"
@@ -64,6 +67,9 @@ struct ProposalClientOptions {
   // If set, only this cluster's servers take the calls, even if another cluster takes over an address. It is
   // QuorumMemberOptions::cluster_name, or a ClusterId's text. The servers need release 0.5.
   std::string cluster_name = {};
+  // A topic with state machines. `servers` are then addresses in ClusterMemberOptions::members, or any instance's
+  // `address`. Proposals always apply exactly once. Leave `mode`, `forwarding` and `group` as they are.
+  std::string topic = {};
 };
 
 struct ProposeOptions {
@@ -72,6 +78,10 @@ struct ProposeOptions {
   bool idempotent = false;
   // Only in this epoch (Proposal::expected_epoch).
   std::optional<Epoch> expected_epoch = std::nullopt;
+  // Chooses the partition. Set it if, and only if, the client has a topic.
+  std::optional<std::string> key = std::nullopt;
+  // The records make the state smaller, so a full disk doesn't refuse them (Proposal::frees_space).
+  bool frees_space = false;
 };
 
 struct ReadAnswer {
@@ -93,6 +103,9 @@ class ProposalClient {
   // Linearizable; on the node that proposals go to. An empty query is a barrier.
   virtual void Read(std::string query, absl::Duration timeout,
                     absl::AnyInvocable<void(absl::StatusOr<ReadAnswer>) &&> done) = 0;
+  // Instead of Read, for a client with a topic: as ClusterMember::Query.
+  virtual void ReadByKey(absl::string_view key, absl::string_view query, absl::Duration timeout,
+                         absl::AnyInvocable<void(absl::StatusOr<ReadAnswer>) &&> done);
 
   // Answers everything that is open (kShuttingDown; not applied, or unknown if it was on its way) and refuses the
   // rest. When it returned no callback runs any more. Idempotent. Not from a callback.

@@ -23,6 +23,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -37,6 +38,7 @@
 #include "quorate/node.h"
 #include "quorate/node_options.h"
 #include "quorate/record.h"
+#include "quorate/sharded_state.h"
 
 namespace quorate {
 
@@ -66,6 +68,9 @@ struct TestClusterOptions {
   // Keys and values of server.properties for every node; `configure` runs afterwards. The keys for ids, listeners,
   // directories and security are refused. Keys without effect cause a warning from the log's component "config".
   std::vector<std::pair<std::string, std::string>> properties = {};
+  // DeclaredTopic::state_machines by topic name. CreateTopic makes such a topic one of Raft groups.
+  // Call it with WriteByKey and QueryByKey, or with a ProposalClient at the bootstrap servers.
+  std::map<std::string, ReplicaFactory> state_machines = {};
 };
 
 // The APIs whose requests can be made to fail. The values are Kafka's API keys.
@@ -172,6 +177,16 @@ class TestCluster {
   // contains all replicas that are on running nodes, and no other replicas. An isolated node counts as not running.
   // After a timeout, the error says what is still out of sync.
   virtual absl::Status WaitUntilInSync() { return Unimplemented(); }
+
+  // ClusterMember::Write and ClusterMember::Query on node `id`, for TestClusterOptions::state_machines.
+  virtual absl::StatusOr<std::string> WriteByKey(int /*id*/, const std::string& /*topic*/, const std::string& /*key*/,
+                                                 const std::string& /*record*/) {
+    return Unimplemented();
+  }
+  virtual absl::StatusOr<std::string> QueryByKey(int /*id*/, const std::string& /*topic*/, const std::string& /*key*/,
+                                                 const std::string& /*question*/) {
+    return Unimplemented();
+  }
 
  private:
   static absl::Status Unimplemented() {

@@ -1,9 +1,10 @@
-// ClusterMember: a node with a TopicRouter as its data plane, and with DeclaredTopics.
+// ClusterMember: a node with a TopicRouter as its data plane, with DeclaredTopics and a KeyService.
 #include "quorate/cluster_member.h"
 
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <atomic>
 #include <future>
 #include <system_error>
 #include <utility>
@@ -19,12 +20,14 @@
 #include "monitor/member_parts.h"
 #include "net/local_address.h"
 #include "node/declared_topics.h"
+#include "node/key_service.h"
 #include "node/member_start.h"
 #include "node/open_node.h"
 #include "node/topic_router.h"
 #include "quorate/cluster_name.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "raft_topics/plane_health.h"
 #include "service/run_until_signalled.h"
 #include "shards/shard_table.h"
 
@@ -33,6 +36,12 @@ namespace node {
 namespace {
 
 constexpr absl::Duration kMemberPoll = absl::Milliseconds(25);
+
+void PauseMemberPoll() {
+  Mutex mutex;
+  const MutexLock lock(mutex);
+  CondVar().WaitFor(mutex, kMemberPoll);
+}
 
 // A worker's copy of the metadata log. The node destroys the stores first.
 class WorkerDirectory final : public DataDirectory {
@@ -64,6 +73,7 @@ class RunningMember final : public ClusterMember {
   absl::Status Start(MemberPlan plan) {
     const std::string listener = config::InterBrokerListener(plan.node);
     parts_ = MakeParts(plan);
+    for (const DeclaredTopic& topic : plan.topics) topic_names_.push_back(topic.name);
     plan.dependencies.member = parts_;
     plan.dependencies.data_plane = router_.get();
     if (plan.is_worker) plan.dependencies.directory = std::make_unique<WorkerDirectory>(plan);
@@ -87,14 +97,32 @@ class RunningMember final : public ClusterMember {
   [[nodiscard]] std::vector<HealthProblem> Problems() const override {
     std::vector<HealthProblem> problems = parts_->shard_problems();
     for (HealthProblem& problem : topics_->Problems(*node_->image())) problems.push_back(std::move(problem));
+    raft_topics::PlaneHealth replicas(parts_->raft.get());
+    replicas.Survey();
+    for (HealthProblem& problem : replicas.Problems()) problems.push_back(std::move(problem));
+    const absl::Status closed = has_overrun_ ? parts_->raft->AwaitClosed(clock_->Now()) : absl::OkStatus();
+    if (!closed.ok()) {
+      problems.push_back({.kind = std::string(shards::kPlaneHangs),
+                          .message = std::string(closed.message()),
+                          .remedy = "End the process"});
+    }
     return problems;
   }
 
   absl::Status WaitUntilReady(absl::Duration timeout) override {
     const Instant began = SystemClock()->Now();
-    const auto left = [&] { return timeout - (SystemClock()->Now() - began); };
-    if (absl::Status usable = node_->WaitUntilQuorumUsable(timeout); !usable.ok()) return usable;
-    Mutex mutex;
+    const auto left = [&] { return std::max(timeout - (SystemClock()->Now() - began), absl::ZeroDuration()); };
+    while (parts_->raft != nullptr && LacksControllers()) {
+      if (ServesStoredTopics()) return absl::OkStatus();
+      if (left() <= absl::ZeroDuration()) {
+        if (node_->status().leadership.leader != kNoNode) break;
+        return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
+                         absl::StrCat(node_->DescribeQuorum().not_ready, "; waited ", ShownDuration(timeout)));
+      }
+      PauseMemberPoll();
+    }
+    if (absl::Status usable = node_->WaitUntilQuorumUsable(parts_->raft == nullptr ? timeout : left()); !usable.ok())
+      return usable;
     while (true) {
       if (absl::Status running = node_->WaitUntilBrokerRunning(left()); !running.ok()) return running;
       std::string awaited = node_->status().quorum_problem;
@@ -104,23 +132,52 @@ class RunningMember final : public ClusterMember {
         return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
                          absl::StrCat(awaited, "; waited ", ShownDuration(timeout)));
       }
-      const MutexLock lock(mutex);
-      CondVar().WaitFor(mutex, kMemberPoll);
+      PauseMemberPoll();
     }
   }
 
-  absl::Status Shutdown(absl::Duration deadline) override { return node_->Shutdown(deadline); }
+  absl::Status Shutdown(absl::Duration deadline) override {
+    absl::Status stopped = node_->Shutdown(deadline);
+    if (parts_->raft != nullptr && ReasonOf(stopped) == Reason::kDeadlineExceeded) has_overrun_ = true;
+    return stopped;
+  }
+
+  void Write(absl::string_view topic, absl::string_view key, std::string record, const KeyedWriteOptions& options,
+             KeyedDone done) override {
+    keys_->Write(topic, key, std::move(record), options, std::move(done));
+  }
+  void Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout,
+             KeyedDone done) override {
+    keys_->Query(topic, key, std::move(question), timeout, std::move(done));
+  }
+  [[nodiscard]] raft_topics::Plane* raft_plane() const { return parts_->raft.get(); }
 
  private:
+  [[nodiscard]] bool LacksControllers() const {
+    const NodeStatus status = node_->status();
+    const bool is_registered = status.leadership.leader != kNoNode && status.broker == BrokerState::kRunning;
+    return status.running && status.fault.ok() && !is_registered;
+  }
+
+  // False if the instance also declares a data plane's topic, because that does need the controllers.
+  [[nodiscard]] bool ServesStoredTopics() const {
+    const auto is_stored = [this](const std::string& name) { return parts_->raft->FindTopic(name).has_value(); };
+    return node_->status().leadership.leader == kNoNode && std::ranges::all_of(topic_names_, is_stored) &&
+           raft_topics::PlaneHealth(parts_->raft.get()).Serves() == absl::OkStatus();
+  }
+
   std::shared_ptr<MemberParts> MakeParts(const MemberPlan& plan) {
     auto parts = std::make_shared<MemberParts>();
     parts->cluster_name = plan.cluster_name;
     parts->is_worker = plan.is_worker;
     if (plan.is_worker) parts->features.push_back({std::string(metadata::kWorkerFeature)});
-    parts->features.push_back({std::string(metadata::kDeclaringFeature)});
-    for (const DeclaredTopic& topic : plan.topics) {
-      parts->features.push_back({absl::StrCat(metadata::kTopicFeaturePrefix, topic.name)});
-    }
+    DeclareTopics(plan.topics, plan.configure_host, parts.get());
+    keys_ = KeyService::Attach({.self = id_,
+                                .cluster = plan.cluster,
+                                .controllers = plan.Controllers(),
+                                .clock = clock_,
+                                .executors = plan.dependencies.executors,
+                                .member = parts.get()});
     router_ = std::make_shared<TopicRouter>(plan.topics, [owner = parts.get()] { return owner->image(); });
     parts->plane = router_;
     parts->topic_problems = [topics = topics_](const MetadataImage& image) { return topics->Problems(image); };
@@ -139,6 +196,9 @@ class RunningMember final : public ClusterMember {
   const std::shared_ptr<DeclaredTopics> topics_;
   std::shared_ptr<TopicRouter> router_;
   std::shared_ptr<MemberParts> parts_;
+  std::shared_ptr<KeyService> keys_;
+  std::vector<std::string> topic_names_;
+  std::atomic<bool> has_overrun_ = false;  // the deadline of a Shutdown with state machines
   Endpoint address_;
   std::unique_ptr<Node> node_;
   const std::unique_ptr<Executor> creator_;  // ends before the node
@@ -178,6 +238,8 @@ absl::StatusOr<std::unique_ptr<ClusterMember>> StartMember(MemberPlan plan) {
   return member;
 }
 
+raft_topics::Plane* RaftPlaneOf(ClusterMember& member) { return static_cast<RunningMember&>(member).raft_plane(); }
+
 }  // namespace node
 
 absl::StatusOr<std::unique_ptr<ClusterMember>> ClusterMember::Open(ClusterMemberOptions options) {
@@ -206,6 +268,28 @@ absl::Status ClusterMember::RunUntilSignalled(absl::Duration shutdown_deadline) 
   // The leases cover a hand-over that fails, but a call that hangs would block the destructor.
   if (std::ranges::count(Problems(), std::string(shards::kPlaneHangs), &HealthProblem::kind) > 0) fault.Update(stopped);
   return fault;
+}
+
+absl::StatusOr<std::string> ClusterMember::Write(absl::string_view topic, absl::string_view key, std::string record,
+                                                 const KeyedWriteOptions& options) {
+  return node::KeyService::Wait(
+      [&](KeyedDone done) { Write(topic, key, std::move(record), options, std::move(done)); });
+}
+
+absl::StatusOr<std::string> ClusterMember::Query(absl::string_view topic, absl::string_view key, std::string question,
+                                                 absl::Duration timeout) {
+  return node::KeyService::Wait(
+      [&](KeyedDone done) { Query(topic, key, std::move(question), timeout, std::move(done)); });
+}
+
+void ClusterMember::Write(absl::string_view /*topic*/, absl::string_view /*key*/, std::string /*record*/,
+                          const KeyedWriteOptions& /*options*/, KeyedDone done) {
+  if (done) std::move(done)(absl::UnimplementedError("this subclass of ClusterMember lacks Write"));
+}
+
+void ClusterMember::Query(absl::string_view /*topic*/, absl::string_view /*key*/, std::string /*question*/,
+                          absl::Duration /*timeout*/, KeyedDone done) {
+  if (done) std::move(done)(absl::UnimplementedError("this subclass of ClusterMember lacks Query"));
 }
 
 }  // namespace quorate

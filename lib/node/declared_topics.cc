@@ -11,7 +11,9 @@
 #include "controller/topics.h"
 #include "http/cluster_facts.h"
 #include "metadata/hosting.h"
+#include "metadata/raft_groups.h"
 #include "quorate/limits.h"
+#include "raft_topics/plane.h"
 
 namespace quorate::node {
 namespace {
@@ -25,9 +27,28 @@ constexpr int kOtherRecordsPerTopic = 2;  // its own, and the term of a deleted 
 constexpr absl::Duration kDeclarationTimeout = absl::Seconds(10);
 constexpr absl::Duration kDeclarationPause = absl::Milliseconds(500);
 
+TopicKind DeclaredKind(const NewTopic& topic) { return KindIn({topic.configs.begin(), topic.configs.end()}); }
+
+int32_t RecordsPerPartition(const NewTopic& topic) {
+  return DeclaredKind(topic) == TopicKind::kRaft ? metadata::kRecordsPerRaftPartition : 1;
+}
+
+// Returns an empty text if the declaration says clearly who serves the topic.
+absl::string_view FindServerFault(const DeclaredTopic& topic, bool is_worker) {
+  if (topic.state_machines == nullptr) {
+    if (topic.kind == TopicKind::kRaft || topic.configure_group != nullptr) return "state_machines is not set";
+    return topic.data_plane == nullptr ? "data_plane is not set, nor is state_machines" : "";
+  }
+  if (topic.data_plane != nullptr || topic.lease.has_value() || topic.kind == TopicKind::kReplicated) {
+    return "state_machines takes the place of data_plane, kind and lease";
+  }
+  return is_worker ? "state_machines needs an id and storage.path; a worker calls the topic without declaring it" : "";
+}
+
 NewTopic NewTopicOf(const DeclaredTopic& declared) {
   NewTopic topic{declared.name, declared.partitions, declared.replicas, {}, declared.configs};
   topic.configs[std::string(kDataPlaneKey)] = declared.kind == TopicKind::kReplicated ? "replicated" : "ownership";
+  if (declared.state_machines != nullptr) topic.configs[std::string(kDataPlaneKey)] = "raft";
   if (declared.lease.has_value()) {
     const absl::Duration lease = absl::Ceil(*declared.lease, absl::Milliseconds(1));
     topic.configs[std::string(kLeaseKey)] = absl::StrCat(absl::ToInt64Milliseconds(lease));
@@ -69,22 +90,36 @@ void CheckDeclaredTopics(const std::vector<DeclaredTopic>& topics, bool is_worke
     if (const absl::Status bad = controller::CheckTopicName(topic.name); !bad.ok()) refuse(bad.message());
     if (topic.name.size() > kDeclaredNameBytesMax) refuse("the name has more than ", kDeclaredNameBytesMax, " bytes");
     if (!names.insert(topic.name).second) refuse("it is declared twice");
-    if (topic.partitions < 1 || topic.partitions > kDeclaredPartitionsMax) {
-      refuse("partitions is ", topic.partitions, ", allowed are 1 to ", kDeclaredPartitionsMax);
+    const NewTopic wanted = NewTopicOf(topic);
+    const int32_t partitions_max = kDeclaredPartitionsMax / RecordsPerPartition(wanted);
+    if (topic.partitions < 1 || topic.partitions > partitions_max) {
+      refuse("partitions is ", topic.partitions, ", allowed are 1 to ", partitions_max);
     }
-    if (topic.replicas < 1 || std::cmp_greater(topic.replicas, limits::kReplicasMax)) {
-      refuse("replicas is ", topic.replicas, ", allowed are 1 to ", limits::kReplicasMax);
+    const int32_t replicas_max =
+        topic.state_machines != nullptr ? metadata::kRaftReplicasMax : int32_t{limits::kReplicasMax};
+    if (topic.replicas < 1 || topic.replicas > replicas_max) {
+      refuse("replicas is ", topic.replicas, ", allowed are 1 to ", replicas_max);
     }
-    if (topic.data_plane == nullptr) refuse("data_plane is not set");
+    if (const absl::string_view fault = FindServerFault(topic, is_worker); !fault.empty()) refuse(fault);
     if (topic.kind == TopicKind::kRecords) refuse("a topic of Kafka records needs a Node");
     if (topic.kind == TopicKind::kReplicated && is_worker) refuse("a replicated topic needs an id and storage.path");
     if (topic.configs.contains(std::string(kDataPlaneKey))) refuse("set kind instead of ", kDataPlaneKey);
     if (topic.configs.contains(std::string(kLeaseKey)) && topic.lease.has_value()) refuse("the lease is set twice");
-    const NewTopic wanted = NewTopicOf(topic);
     const absl::Status configs =
         config::CheckTopicConfigs(config::Values(wanted.configs.begin(), wanted.configs.end()));
     if (!configs.ok()) refuse(configs.message());
   }
+}
+
+void DeclareTopics(const std::vector<DeclaredTopic>& topics, std::function<void(QuorumHostOptions&)> configure_host,
+                   MemberParts* member) {
+  raft_topics::PlaneOptions raft{.configure_host = std::move(configure_host)};
+  member->features.push_back({std::string(metadata::kDeclaringFeature)});
+  for (const DeclaredTopic& topic : topics) {
+    member->features.push_back({absl::StrCat(metadata::kTopicFeaturePrefix, topic.name)});
+    if (topic.state_machines != nullptr) raft.topics[topic.name] = {topic.state_machines, topic.configure_group};
+  }
+  if (!raft.topics.empty()) member->raft = raft_topics::Plane::Make(std::move(raft));
 }
 
 DeclaredTopics::DeclaredTopics(NodeId self, const std::vector<DeclaredTopic>& topics) : self_(self) {
@@ -112,15 +147,22 @@ bool DeclaredTopics::CreateMissing(Node& node, Instant now) {
     NoteSeen(*node.image());
     if (unseen_.empty()) return false;
     if (is_asking_ || now < ask_again_at_) return true;
-    is_asking_ = true;
     ask_again_at_ = now + kDeclarationPause;
     // The controller refuses a request as a whole if it takes too many records. The rest follows in later rounds.
     int64_t records = 0;
     for (const NewTopic& topic : wanted_) {
       if (!unseen_.contains(topic.name)) continue;
-      records += topic.partitions + std::ssize(topic.configs) + kOtherRecordsPerTopic;
+      // The restored metadata may be older than the topic, and a new one would show its clients an empty state.
+      if (DeclaredKind(topic) == TopicKind::kRaft && node.image()->has_unconfirmed_recovery()) {
+        unseen_[topic.name] = absl::FailedPreconditionError("the recovery of the controllers isn't confirmed");
+        continue;
+      }
+      records +=
+          int64_t{topic.partitions} * RecordsPerPartition(topic) + std::ssize(topic.configs) + kOtherRecordsPerTopic;
       if (missing.empty() || records <= kDeclaredPartitionsMax) missing.push_back(topic);
     }
+    if (missing.empty()) return true;
+    is_asking_ = true;
   }
   node.CreateTopics(std::move(missing), /*validate_only=*/false, kDeclarationTimeout,
                     [self = shared_from_this()](const absl::StatusOr<std::vector<TopicResult>>& results) {
@@ -154,7 +196,7 @@ std::vector<HealthProblem> DeclaredTopics::Problems(const MetadataImage& image) 
       problems.back().blocks = Blocks::kReadiness;
     } else if (!topic.has_value()) {
       problems.push_back(http::DeclarationProblem(http::kTopicMissing, subject + "was deleted"));
-    } else if (image.KindOf(topic->id) != KindIn({wanted.configs.begin(), wanted.configs.end()})) {
+    } else if (image.KindOf(topic->id) != DeclaredKind(wanted)) {
       // A Kafka client may have auto-created the name. No change of configs turns it into the declared topic.
       problems.push_back(http::DeclarationProblem(
           http::kTopicMissing, subject + "exists as a topic of another kind; delete that, or declare another name"));

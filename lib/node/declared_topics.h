@@ -16,12 +16,17 @@
 
 #include "absl/status/status.h"
 #include "base/mutex.h"
+#include "monitor/member_parts.h"
 #include "quorate/cluster_member.h"
 
 namespace quorate::node {
 
 // Adds a sentence for each declaration that can't be right.
 void CheckDeclaredTopics(const std::vector<DeclaredTopic>& topics, bool is_worker, std::vector<std::string>* problems);
+
+// Adds the declarations to the registration, and makes the plane of the topics with state machines.
+void DeclareTopics(const std::vector<DeclaredTopic>& topics, std::function<void(QuorumHostOptions&)> configure_host,
+                   MemberParts* member);
 
 class DeclaredTopics : public std::enable_shared_from_this<DeclaredTopics> {
  public:

@@ -138,7 +138,8 @@ absl::StatusOr<MemberPlan> PlanMember(ClusterMemberOptions options, NodeDependen
                     .cluster = *cluster,
                     .topics = std::move(options.topics),
                     .is_worker = options.id == kNoNode,
-                    .join_timeout = options.join_timeout};
+                    .join_timeout = options.join_timeout,
+                    .configure_host = std::move(options.configure_host)};
 }
 
 std::vector<Endpoint> MemberPlan::Controllers() const {

@@ -11,6 +11,7 @@
 #ifndef QUORATE_NODE_MEMBER_START_H_
 #define QUORATE_NODE_MEMBER_START_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -20,6 +21,10 @@
 #include "absl/time/time.h"
 #include "quorate/cluster_member.h"
 #include "quorate/node.h"
+
+namespace quorate::raft_topics {
+class Plane;
+}  // namespace quorate::raft_topics
 
 namespace quorate::node {
 
@@ -31,6 +36,7 @@ struct MemberPlan {
   std::vector<DeclaredTopic> topics = {};
   bool is_worker = false;
   absl::Duration join_timeout = {};
+  std::function<void(QuorumHostOptions& options)> configure_host = {};
 
   [[nodiscard]] std::vector<Endpoint> Controllers() const;  // never empty
 };
@@ -49,6 +55,8 @@ absl::StatusOr<std::unique_ptr<WorkerIdRequest>> RequestWorkerId(
     const MemberPlan& plan, absl::AnyInvocable<void(absl::StatusOr<NodeId>) &&> done);
 
 absl::StatusOr<std::unique_ptr<ClusterMember>> StartMember(MemberPlan plan);
+// For a member from StartMember or Open. Null if it declares no topic with state machines.
+raft_topics::Plane* RaftPlaneOf(ClusterMember& member);
 
 }  // namespace quorate::node
 

@@ -27,7 +27,9 @@ bool GoesWithoutLease(const ConfigMap& configs) {
 
 TopicRouter::TopicRouter(const std::vector<DeclaredTopic>& topics, std::function<MetadataImagePtr()> image)
     : image_(std::move(image)) {
-  for (const DeclaredTopic& topic : topics) planes_[topic.name] = topic.data_plane;
+  for (const DeclaredTopic& topic : topics) {
+    if (topic.data_plane != nullptr) planes_[topic.name] = topic.data_plane;
+  }
 }
 
 ShardPtr TopicRouter::ShardFor(absl::string_view topic, absl::string_view key) const {

@@ -28,15 +28,16 @@
 #include "base/voter_check.h"
 #include "net/tls_context.h"
 #include "quorate/cluster_name.h"
-#include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorate/transport_adapters.h"
+#include "service/call_errors.h"
 #include "service/gate.h"
 #include "service/leader_poll.h"
 #include "service/proposal_codec.h"
 #include "service/proposal_link.h"
 #include "service/server_watch.h"
+#include "service/topic_client.h"
 #include "transport/byte_stream.h"
 
 namespace quorate {
@@ -46,6 +47,7 @@ using service::AnswerDone;
 using service::ProposalLink;
 using service::ProposedDone;
 using service::ServerWatch;
+using service::WithOutcome;
 
 constexpr absl::Duration kSweepInterval = absl::Milliseconds(20);
 constexpr absl::Duration kPauseMin = absl::Milliseconds(5);
@@ -81,6 +83,7 @@ struct Call {
   TargetPtr under_way;  // where the present attempt is; null between attempts
   int attempts = 0;
   bool may_have_applied = false;
+  bool met_full_disk = false;
   absl::Status last_error;
   std::optional<ProposalId> id;  // changed only between attempts
   std::list<std::shared_ptr<Call>>::iterator place;
@@ -95,6 +98,8 @@ struct Try {
   CallPtr call;
   TargetPtr target;
   int number = 0;
+  // An older server ends the shared stream at this mark. So only the attempts after a kDiskFull carry it.
+  bool frees_space = false;
 };
 
 // What a sweep has decided with the mutex held, and does without it.
@@ -109,15 +114,12 @@ bool IsDialable(const Endpoint& endpoint) { return !endpoint.host.empty() && end
 std::optional<Epoch> EpochOf(const Proposed& proposed) { return proposed.epoch; }
 std::optional<Epoch> EpochOf(const ReadAnswer&) { return std::nullopt; }
 
-uint32_t MillisLeft(absl::Duration left) {
-  return static_cast<uint32_t>(std::clamp<int64_t>(absl::ToInt64Milliseconds(left), 1, UINT32_MAX));
+absl::Status KeyWithoutTopic() {
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a key needs ProposalClientOptions::topic");
 }
 
-absl::Status WithOutcome(const absl::Status& status, Outcome outcome, absl::string_view remark) {
-  StatusDetail detail = DetailOf(status).value_or(StatusDetail());
-  if (detail.outcome == outcome && remark.empty()) return status;  // a host's own error keeps its code
-  detail.outcome = outcome;
-  return MakeError(detail, absl::StrCat(status.message(), remark));
+uint32_t MillisLeft(absl::Duration left) {
+  return static_cast<uint32_t>(std::clamp<int64_t>(absl::ToInt64Milliseconds(left), 1, UINT32_MAX));
 }
 
 class ProposalClientImpl final : public ProposalClient {
@@ -235,25 +237,8 @@ void ProposalClientImpl::Begin(CallPtr call) {
 
 absl::Status ProposalClientImpl::Admit(const CallPtr& call) {
   const absl::Duration timeout = call->options.timeout;
-  if (timeout <= absl::ZeroDuration() || timeout == absl::InfiniteDuration()) {
-    return MakeError(
-        Reason::kInvalidArgument, Outcome::kNotApplied,
-        absl::StrCat("a timeout of ", absl::FormatDuration(timeout), " was given; it must be positive and finite"));
-  }
-  if (call->records.empty()) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a proposal needs at least one record");
-  }
-  if (call->bytes > limits::kProposalBytesMax) {
-    return MakeError(
-        Reason::kTooLarge, Outcome::kNotApplied,
-        absl::StrCat(call->bytes, " bytes were given; at most ", limits::kProposalBytesMax, " can go at once"));
-  }
-  // A server can't decode such a proposal, and would end the stream that the other calls share.
-  if (call->records.size() > limits::kBatchRecordsMax) {
-    return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                     absl::StrCat(call->records.size(), " records were given; at most ", limits::kBatchRecordsMax,
-                                  " can go at once"));
-  }
+  if (absl::Status bad = service::CheckCall(call->records.size(), call->bytes, timeout); !bad.ok()) return bad;
+  if (call->options.key.has_value()) return KeyWithoutTopic();
   call->deadline = options_.clock->Now() + timeout;
   const std::lock_guard<std::mutex> lock(mutex_);
   if (closed_) return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the client was closed");
@@ -356,6 +341,7 @@ void ProposalClientImpl::Attempt(const CallPtr& call) {
     if (!closed_ && !call->done) {
       attempt.target = call->under_way = target_;
       attempt.number = ++call->attempts;
+      attempt.frees_space = call->options.frees_space && call->met_full_disk;
       id = call->id;
       if (rpc_ == nullptr && target_->link == nullptr) {
         target_->link =
@@ -383,7 +369,8 @@ void ProposalClientImpl::AttemptByStream(const Try& attempt, absl::Duration left
     taken = link->Read(call->records.front(), MillisLeft(left), &done);
   } else {
     ProposedDone done = [this, attempt](absl::StatusOr<Proposed> result) { OnResult(attempt, std::move(result)); };
-    taken = link->Propose(call->records, MillisLeft(left), call->options.expected_epoch, id, &done);
+    taken = link->Propose(call->records, MillisLeft(left), call->options.expected_epoch, id, &done, {},
+                          attempt.frees_space);
   }
   if (!taken) {
     OnResult<Proposed>(attempt, MakeError(Reason::kUnreachable, Outcome::kNotApplied,
@@ -407,6 +394,7 @@ void ProposalClientImpl::AttemptByUnaryCall(const Try& attempt, absl::Duration l
   proposal.timeout_ms = MillisLeft(left);
   proposal.expected_epoch = call->options.expected_epoch;
   proposal.proposal_id = id;
+  proposal.frees_space = attempt.frees_space;
   const std::vector<absl::string_view> records(call->records.begin(), call->records.end());
   rpc_->Call(target, service::MethodOf(options_.group, "Propose"),
              service::EncodePropose(proposal, records, !options_.forwarding), left + kUnaryGrace,
@@ -439,6 +427,7 @@ void ProposalClientImpl::EndAttempt(Call* call, const absl::Status& status) {
   call->under_way = nullptr;
   // A success counts too, because Close or the deadline may still answer the call first.
   call->may_have_applied |= (status.ok() || OutcomeOf(status) == Outcome::kUnknown) && !call->is_read;
+  call->met_full_disk |= ReasonOf(status) == Reason::kDiskFull;
   call->last_error = status;
 }
 
@@ -458,7 +447,9 @@ bool ProposalClientImpl::MayRepeat(const Call& call, const absl::Status& error) 
 
 void ProposalClientImpl::OnFailure(const Try& attempt, const absl::Status& error) {
   const CallPtr& call = attempt.call;
-  if (ReasonOf(error) == Reason::kSessionExpired && LeaveExpiredSession(call)) {
+  const bool lacked_mark = ReasonOf(error) == Reason::kDiskFull && OutcomeOf(error) == Outcome::kNotApplied &&
+                           call->options.frees_space && !attempt.frees_space;
+  if (lacked_mark || (ReasonOf(error) == Reason::kSessionExpired && LeaveExpiredSession(call))) {
     return executor_->Post([this, call] { Attempt(call); });
   }
   if (!MayRepeat(*call, error)) return Fail(call, error);
@@ -709,6 +700,11 @@ ProposalClient::Counters ProposalClientImpl::counters() const {
 
 }  // namespace
 
+void ProposalClient::ReadByKey(absl::string_view /*key*/, absl::string_view /*query*/, absl::Duration /*timeout*/,
+                               AnswerDone done) {
+  if (done) std::move(done)(KeyWithoutTopic());
+}
+
 absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::Create(ProposalClientOptions options) {
   std::string problem;
   if (options.servers.empty()) problem = "servers is empty; at least one node must be known";
@@ -719,10 +715,15 @@ absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::Create(ProposalC
   if (options.connect_timeout <= absl::ZeroDuration() || options.connect_timeout == absl::InfiniteDuration()) {
     problem = "connect_timeout must be positive and finite";
   }
+  if (!options.topic.empty() &&
+      (options.mode != ProposalMode::kStream || options.forwarding || !options.group.empty())) {
+    problem = "a client with a topic calls each partition's leader itself, so it takes no mode, forwarding or group";
+  }
   if (!problem.empty()) return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, problem);
   if (absl::Status bad = service::CheckGroup(options.group); !bad.ok()) return bad;
+  absl::StatusOr<ClusterId> cluster = ClusterId();
   if (!options.cluster_name.empty()) {
-    const absl::StatusOr<ClusterId> cluster = ParseClusterId(options.cluster_name);
+    cluster = ParseClusterId(options.cluster_name);
     if (!cluster.ok()) return cluster.status();
     options.group = service::GroupInCluster(options.group, *cluster);
   }
@@ -733,6 +734,7 @@ absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::Create(ProposalC
   }
   if (options.clock == nullptr) options.clock = SystemClock();
   if (options.executors == nullptr) options.executors = ThreadExecutorFactory();
+  if (!options.topic.empty()) return service::NewTopicClient(options, *cluster);
   return std::make_unique<ProposalClientImpl>(std::move(options));
 }
 

@@ -33,6 +33,7 @@ constexpr ProposalFields kStreamFields{V(1), B(2), V(3), V(4), kAbsent, B(6)};
 constexpr ProposalFields kUnaryFields{kAbsent, B(1), V(2), V(3), V(4), kAbsent};
 
 constexpr uint32_t kProposalIdField = 5;  // in both
+constexpr uint32_t kFreesSpaceField = 7;  // likewise
 
 bool ParseProposalId(absl::string_view bytes, ProposalId* id) {
   WireReader in(bytes);
@@ -82,6 +83,8 @@ bool ParseProposal(absl::string_view bytes, const ProposalFields& fields, Stream
       proposal.expected_epoch = Epoch(static_cast<int32_t>(in.TakeVarint(INT32_MAX)));
     } else if (key == B(kProposalIdField)) {
       if (!ParseProposalId(in.TakeBytes(), &proposal.proposal_id.emplace())) in.Fail();
+    } else if (key == V(kFreesSpaceField)) {
+      proposal.frees_space = in.TakeVarint(1) == 1;
     } else if (key == fields.proposer) {
       proposal.proposer = in.TakeBytes();
     } else if (key == fields.no_forwarding) {
@@ -248,7 +251,8 @@ void AppendStreamProposal(const WireProposal& proposal, absl::Span<const absl::s
   const std::string proposal_id = ProposalIdField(proposal.proposal_id);
   const size_t proposer = proposal.proposer.empty() ? 0 : BytesFieldSize(proposal.proposer.size());
   const size_t size = VarintFieldSize(proposal.id) + RepeatedSize(records) + VarintFieldSize(proposal.timeout_ms) +
-                      EpochFieldSize(proposal.expected_epoch) + proposal_id.size() + proposer;
+                      EpochFieldSize(proposal.expected_epoch) + proposal_id.size() + proposer +
+                      VarintFieldSize(proposal.frees_space ? 1 : 0);
   AppendBytesPrefix(1, size, out);
   AppendVarintField(1, proposal.id, out);
   for (const absl::string_view record : records) AppendBytesField(2, record, out);
@@ -256,6 +260,7 @@ void AppendStreamProposal(const WireProposal& proposal, absl::Span<const absl::s
   AppendEpochField(4, proposal.expected_epoch, out);
   out->append(proposal_id);
   if (proposer > 0) AppendBytesField(6, proposal.proposer, out);
+  AppendVarintField(kFreesSpaceField, proposal.frees_space ? 1 : 0, out);
 }
 
 void AppendStreamRead(const WireRead& read, std::string* out) {
@@ -278,6 +283,7 @@ std::string EncodePropose(const WireProposal& proposal, absl::Span<const absl::s
   AppendEpochField(3, proposal.expected_epoch, &out);
   AppendVarintField(4, no_forwarding ? 1 : 0, &out);
   out.append(ProposalIdField(proposal.proposal_id));
+  AppendVarintField(kFreesSpaceField, proposal.frees_space ? 1 : 0, &out);
   return out;
 }
 

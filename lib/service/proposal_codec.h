@@ -39,6 +39,7 @@ struct WireProposal {
   std::optional<Epoch> expected_epoch;
   std::optional<ProposalId> proposal_id = {};
   absl::string_view proposer = {};  // of a forwarded one; only on streams
+  bool frees_space = false;
 };
 
 struct WireRead {

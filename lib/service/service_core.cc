@@ -10,6 +10,7 @@
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "security/principal.h"
+#include "service/call_errors.h"
 #include "service/service_session.h"
 
 namespace quorate::service {
@@ -219,6 +220,7 @@ void ServiceCore::ProposeHere(uint64_t id, Submission submission) {
   proposal.expected_epoch = submission.expected_epoch;
   proposal.timeout = submission.timeout;
   proposal.id = submission.proposal_id;
+  proposal.frees_space = submission.frees_space;
   options_.node->Propose(std::move(proposal), [self = shared_from_this(), id](absl::StatusOr<Proposed> result) {
     self->Finish(id, std::move(result));
   });
@@ -238,7 +240,7 @@ void ServiceCore::Forward(uint64_t id, Submission submission, absl::string_view 
   // On a plain connection this member is anonymous itself, and the leader may be of an earlier release.
   if (!options_.tls.has_value()) proposer = {};
   if (link != nullptr && link->Propose(submission.records, Millis(submission.timeout), submission.expected_epoch,
-                                       submission.proposal_id, &done, proposer)) {
+                                       submission.proposal_id, &done, proposer, submission.frees_space)) {
     return;
   }
   StatusDetail detail;
@@ -370,15 +372,6 @@ void ServiceCore::Read(std::string query, absl::Duration timeout, absl::string_v
         self->AnswerQuery(id, std::move(query), std::move(barrier));
       });
   gate_.Leave();
-}
-
-// An error that the host made itself says nothing of what it means to a client, which then takes it for a broken
-// connection and asks again until its deadline. A query's error is an answer: asking again won't change it.
-absl::Status AsAnswer(absl::Status error) {
-  if (DetailOf(error).has_value()) return error;
-  MakeError(Reason::kRefused, Outcome::kNotApplied, "")
-      .ForEachPayload([&error](absl::string_view url, const absl::Cord& detail) { error.SetPayload(url, detail); });
-  return error;
 }
 
 // The query is a stale read after the barrier: it sees at least what that stands for, and says what it reflects.

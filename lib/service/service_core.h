@@ -43,6 +43,7 @@ struct Submission {
   // Both are read only during Submit. `proposer` is the principal in whose name the caller forwards, or empty.
   absl::string_view caller = {};
   absl::string_view proposer = {};
+  bool frees_space = false;
 };
 
 class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {

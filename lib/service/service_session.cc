@@ -78,7 +78,7 @@ size_t ServiceSession::SubmitFrom(size_t first) {
     const bool fits = proposal.timeout_ms == head.timeout_ms && proposal.expected_epoch == head.expected_epoch &&
                       group.bytes + proposal.bytes <= kGroupBytesMax && head.record_count > 0 &&
                       proposal.record_count > 0 && !head.proposal_id.has_value() && !proposal.proposal_id.has_value() &&
-                      proposal.proposer == head.proposer;
+                      proposal.proposer == head.proposer && proposal.frees_space == head.frees_space;
     if (next > first && !fits) break;
     const auto records = request_.RecordsOf(proposal);
     for (const absl::string_view record : records) submission.records.emplace_back(record);
@@ -93,6 +93,7 @@ size_t ServiceSession::SubmitFrom(size_t first) {
   submission.may_forward = !request_.no_forwarding;
   submission.caller = principal_;
   submission.proposer = head.proposer;
+  submission.frees_space = head.frees_space;
   core_->Submit(std::move(submission),
                 [self = shared_from_this(), group = std::move(group)](absl::StatusOr<Proposed> result) {
                   self->Answer(group, std::move(result));

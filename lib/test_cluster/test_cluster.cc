@@ -16,7 +16,10 @@
 #include "base/random_uuid.h"
 #include "base/voter_check.h"
 #include "broker/coordinator/coordinators.h"
+#include "metadata/hosting.h"
 #include "net/resolver.h"
+#include "node/declared_topics.h"
+#include "node/key_service.h"
 #include "quorate/cluster_name.h"
 #include "quorate/file_system.h"
 #include "quorate/status.h"
@@ -245,6 +248,18 @@ absl::Status BadNode(int id, absl::string_view why) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("node ", id, " ", why));
 }
 
+// Unlike a ClusterMember, the node also takes the topics that it hasn't declared.
+std::shared_ptr<node::MemberParts> PartsForMachines(const std::map<std::string, ReplicaFactory>& state_machines) {
+  std::vector<DeclaredTopic> topics;
+  topics.reserve(state_machines.size());
+  for (const auto& [name, factory] : state_machines) topics.push_back({.name = name, .state_machines = factory});
+  auto parts = std::make_shared<node::MemberParts>();
+  node::DeclareTopics(topics, nullptr, parts.get());
+  std::erase(parts->features, FeatureRange{std::string(metadata::kDeclaringFeature)});
+  parts->topic_problems = [](const MetadataImage&) { return std::vector<HealthProblem>(); };
+  return parts;
+}
+
 class Cluster final : public TestCluster {
  public:
   explicit Cluster(TestClusterOptions options) : given_(std::move(options)), files_(PosixFileSystem()) {}
@@ -292,6 +307,16 @@ class Cluster final : public TestCluster {
     return MoveCoordinator(node::LeaderMover::KeyType::kTransaction, kTransactionStateTopic, transactional_id, id);
   }
   absl::Status WaitUntilInSync() override;
+  absl::StatusOr<std::string> WriteByKey(int id, const std::string& topic, const std::string& key,
+                                         const std::string& record) override {
+    return CallByKey(
+        id, [&](auto& keys, auto done) { keys.Write(topic, key, record, {given_.start_timeout}, std::move(done)); });
+  }
+  absl::StatusOr<std::string> QueryByKey(int id, const std::string& topic, const std::string& key,
+                                         const std::string& question) override {
+    return CallByKey(
+        id, [&](auto& keys, auto done) { keys.Query(topic, key, question, given_.start_timeout, std::move(done)); });
+  }
 
  private:
   struct Member {
@@ -300,8 +325,10 @@ class Cluster final : public TestCluster {
     std::shared_ptr<HeldPorts> network;
     std::shared_ptr<DataPlane> plane;  // guarded by mutex_; outlives `node`
     std::unique_ptr<Node> node;        // guarded by mutex_
-    ClusterId cluster;                 // guarded by mutex_; set at the node's first start
-    bool is_wiped = false;             // guarded by mutex_; true from WipeDisk until the node is a voter again
+    ClusterId cluster;
+    bool is_wiped = false;  // guarded by mutex_; true from WipeDisk until the node is a voter again
+
+    std::shared_ptr<node::KeyService> keys;  // guarded by mutex_; of the node's last start
   };
 
   [[nodiscard]] bool IsMember(int id) const { return id >= 1 && id <= given_.nodes; }
@@ -317,6 +344,8 @@ class Cluster final : public TestCluster {
   TakenNode TakeNode(int id);
   [[nodiscard]] std::string PlaneDirectory(int id) const { return absl::StrCat(directory_, "/data-plane-", id); }
   absl::Status CheckRunning(int id);
+  absl::StatusOr<std::string> CallByKey(int id,
+                                        absl::FunctionRef<void(node::KeyService&, node::KeyService::Done)> call);
   absl::Status SetIsolated(int id, bool isolated);
   ReachableImages Reachable();
   // Counts the nodes that can still vote, which are those whose disk isn't wiped. The node `except` isn't counted.
@@ -384,6 +413,7 @@ absl::Status Cluster::Prepare() {
   for (int id = 1; id <= given_.nodes; ++id) {
     Member& member = members_.emplace_back();
     member.network = std::make_shared<HeldPorts>(NewGrpcNodeNetwork(given_.log_sink));
+    member.cluster = kept_cluster.empty() ? cluster : ParseClusterId(kept_cluster).value_or(cluster);
     NodeOptions& options = member.options = *shared;
     options.id = NodeId(id);
     options.is_broker = options.is_controller = true;
@@ -449,13 +479,20 @@ absl::Status Cluster::Launch(int id) {
     plane = given_.data_plane(id, PlaneDirectory(id));
     dependencies.data_plane = plane.get();
   }
+  std::shared_ptr<node::KeyService> keys;
+  if (!given_.state_machines.empty()) {
+    dependencies.member = PartsForMachines(given_.state_machines);
+    dependencies.member->cluster_name = member.cluster.ToString();
+    keys = node::KeyService::Attach({options.id, member.cluster, options.bootstrap_servers, SystemClock(),
+                                     ThreadExecutorFactory(), dependencies.member.get()});
+  }
   absl::StatusOr<std::unique_ptr<Node>> node = Node::Create(std::move(options), std::move(dependencies));
   if (!node.ok()) return node.status();
   if (absl::Status started = (*node)->Start(); !started.ok()) return started;
   const std::lock_guard<std::mutex> lock(mutex_);
   member.plane = std::move(plane);
   member.node = *std::move(node);
-  member.cluster = member.node->status().cluster_id;
+  member.keys = std::move(keys);
   return absl::OkStatus();
 }
 
@@ -551,6 +588,16 @@ absl::Status Cluster::WipeDisk(int id) {
 
 absl::Status Cluster::CheckRunning(int id) {
   return node(id) != nullptr ? absl::OkStatus() : BadNode(id, IsMember(id) ? "is down" : "doesn't exist");
+}
+
+absl::StatusOr<std::string> Cluster::CallByKey(
+    int id, absl::FunctionRef<void(node::KeyService&, node::KeyService::Done)> call) {
+  if (absl::Status running = CheckRunning(id); !running.ok()) return running;
+  std::unique_lock<std::mutex> lock(mutex_);
+  const std::shared_ptr<node::KeyService> keys = MemberOf(id).keys;
+  lock.unlock();
+  if (keys == nullptr) return BadNode(id, "has no TestClusterOptions::state_machines");
+  return node::KeyService::Wait([&](node::KeyService::Done done) { call(*keys, std::move(done)); });
 }
 
 absl::Status Cluster::SetIsolated(int id, bool isolated) {
@@ -700,6 +747,7 @@ absl::Status Cluster::CreateTopic(NewTopic topic) {
   };
   const auto response = std::make_shared<Response>();
   const std::string name = topic.name;
+  if (given_.state_machines.contains(name)) topic.configs.emplace(kDataPlaneKey, "raft");
   up.front()->CreateTopics({std::move(topic)}, false, given_.start_timeout,
                            [response](absl::StatusOr<std::vector<TopicResult>> results) {
                              const std::lock_guard<std::mutex> lock(response->mutex);

@@ -23,6 +23,7 @@ v1::StreamRequest SomeRequest() {
     proposal->add_records("value " + std::to_string(id));
     proposal->add_records("");
     proposal->set_timeout_ms(static_cast<uint32_t>(id));
+    proposal->set_frees_space(id == 300);
     if (id == 1) proposal->set_expected_epoch(0);
     if (id == 300) proposal->set_expected_epoch(INT32_MAX);
   }
@@ -67,6 +68,7 @@ TEST_CASE("Unary requests and answers agree with protobuf") {
   propose.set_timeout_ms(1234);
   propose.set_expected_epoch(5);
   propose.set_no_forwarding(true);
+  propose.set_frees_space(true);
   // What is decoded points into the bytes.
   const std::string propose_bytes = propose.SerializeAsString();
   StreamRequest request;

@@ -20,6 +20,7 @@
 #include "support/catch.h"
 #include "support/process.h"
 #include "support/temp_dir.h"
+#include "support/wait.h"
 
 namespace quorate::member_options_test {
 namespace {
@@ -223,6 +224,29 @@ TEST_CASE("The stderr sink writes whole lines from its level on, and survives a 
   std::signal(SIGPIPE, handler);
   for (const int descriptor : {saved, ends[1]}) close(descriptor);
   CHECK_THAT(text, Contains("Z ERROR [raft] event=loud\n") && !Contains("quiet"));
+}
+
+TEST_CASE("A remote client frees space on a full disk, also through a follower") {
+  Site site;
+  std::vector<std::unique_ptr<QuorumMember>> members;
+  for (const int id : {1, 2}) {
+    QuorumMemberOptions options = site.Options(id, 2);
+    options.quorum.disk_reserve_bytes = uint64_t{1} << 60;
+    options.clients.emplace();
+    members.push_back(QuorumMember::Open(std::move(options)).value());
+  }
+  for (const ProposalMode mode : {ProposalMode::kStream, ProposalMode::kUnary}) {
+    for (const int id : {1, 2}) {
+      const Endpoint server{"", "127.0.0.1", static_cast<uint16_t>(site.ports[id])};
+      const auto client = ProposalClient::Create({.servers = {server}, .mode = mode, .forwarding = true}).value();
+      const auto propose = [&](bool frees_space) {
+        const ProposeOptions options{.timeout = kLongWait, .idempotent = true, .frees_space = frees_space};
+        return Await<absl::StatusOr<Proposed>>([&](auto done) { client->Propose("x", options, std::move(done)); });
+      };
+      REQUIRE(testing::WaitUntil([&] { return ReasonOf(propose(false).status()) == Reason::kDiskFull; }, kLongWait));
+      CHECK(propose(true).status().ToString() == "OK");
+    }
+  }
 }
 
 }  // namespace

@@ -1,0 +1,250 @@
+#include "node/key_service.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "auth/access_control.h"
+#include "base/utf8.h"
+#include "metadata/hosting.h"
+#include "quorate/blocking.h"
+#include "quorate/kafka_errors.h"
+#include "quorum/guarded.h"
+#include "service/call_errors.h"
+#include "service/proposal_codec.h"
+
+namespace quorate::node {
+namespace {
+
+using service::KeyRequest;
+
+absl::Status InstanceStopped() {
+  return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the instance has stopped");
+}
+
+// A query changes nothing, so its exception needn't halt the replica.
+absl::StatusOr<Proposed> AskMachine(const ReplicaMachine& machine, Offset offset, absl::string_view question) {
+  if (machine.query == nullptr) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "the topic answers no queries: its factory must return a pointer to a class that has a public "
+                     "method Query(absl::string_view)");
+  }
+  absl::StatusOr<std::string> answer;
+  const auto ask = [&] {
+    answer = machine.query(question);
+    return absl::OkStatus();
+  };
+  if (absl::Status threw = quorum::Guarded("the query", ask, Reason::kRefused); !threw.ok()) return threw;
+  if (!answer.ok()) return service::AsAnswer(answer.status());
+  Proposed result{.base_offset = offset};
+  result.results.push_back(*std::move(answer));
+  return result;
+}
+
+absl::StatusOr<std::string> EncodeKeyResult(const absl::StatusOr<Proposed>& result) {
+  if (!result.ok()) return result.status();
+  return service::EncodeProposed(*result);
+}
+
+void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, KeyRequest request, RpcReply reply) {
+  if (request.kind == KeyRequest::Kind::kLeader) return std::move(reply)(service::EncodeLeader(replica->leader()));
+  if (request.kind == KeyRequest::Kind::kWrite) {
+    return node.Propose(std::move(request.proposal),
+                        [reply = std::move(reply)](const absl::StatusOr<Proposed>& result) mutable {
+                          std::move(reply)(EncodeKeyResult(result));
+                        });
+  }
+  auto answer = [replica, question = std::move(request.proposal.records.front()),
+                 reply = std::move(reply)](const absl::StatusOr<Offset>& barrier) mutable {
+    if (!barrier.ok()) return std::move(reply)(barrier.status());
+    std::move(reply)(EncodeKeyResult(AskMachine(replica->machine(), *barrier, question)));
+  };
+  node.ReadBarrier(request.proposal.timeout, std::move(answer));
+}
+
+}  // namespace
+
+std::shared_ptr<KeyService> KeyService::Attach(Parts parts) {
+  MemberParts* const member = parts.member;
+  auto keys = std::make_shared<KeyService>(std::move(parts));
+  member->serve_calls = [keys](InstancePort port) { keys->Serve(std::move(port)); };
+  member->stop_calls = [keys] { keys->Stop(); };
+  return keys;
+}
+
+void KeyService::Serve(InstancePort port) {
+  port_ = std::move(port);
+  for (RpcServer* server : port_.servers) {
+    server->Handle(service::kKeyMethod, [self = shared_from_this()](const RpcRequest& remote, RpcReply reply) {
+      absl::StatusOr<KeyRequest> request = service::DecodeKeyRequest(remote.payload);
+      if (!request.ok()) return std::move(reply)(request.status());
+      // The wire has whole milliseconds, and a node refuses a timeout of 0 as invalid.
+      request->proposal.timeout = std::max(remote.timeout, absl::Milliseconds(1));
+      self->OnRequest(*std::move(request), &remote, std::move(reply));
+    });
+  }
+}
+
+void KeyService::Stop() {
+  gate_.CloseAndWait();
+  port_.make_client = nullptr;
+  std::unique_ptr<service::KeyRouter> router;  // ends its calls after the lock is released
+  const MutexLock lock(mutex_);
+  router.swap(router_);
+}
+
+// ---- The application's calls ----
+
+void KeyService::Write(absl::string_view topic, absl::string_view key, std::string record,
+                       const KeyedWriteOptions& options, Done done) {
+  service::KeyCall call{.topic = std::string(topic), .key = std::string(key), .timeout = options.timeout};
+  call.records.push_back(std::move(record));
+  call.frees_space = options.frees_space;
+  Call(std::move(call), std::move(done));
+}
+
+void KeyService::Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout,
+                       Done done) {
+  service::KeyCall call{.topic = std::string(topic), .key = std::string(key), .is_query = true, .timeout = timeout};
+  call.records.push_back(std::move(question));
+  Call(std::move(call), std::move(done));
+}
+
+absl::StatusOr<std::string> KeyService::Wait(absl::FunctionRef<void(Done)> call) {
+  if (!service::KeyRouter::RunsHere()) return Await<absl::StatusOr<std::string>>(call);
+  return MakeError(
+      Reason::kRefused, Outcome::kNotApplied,
+      "a blocking call inside a callback would wait for its own thread; use the form that takes a callback");
+}
+
+void KeyService::Call(service::KeyCall call, Done done) {
+  if (!done) done = [](const absl::StatusOr<std::string>&) {};
+  if (!gate_.Enter()) return std::move(done)(InstanceStopped());
+  call.done = [this, done = std::move(done)](absl::StatusOr<Proposed> result) mutable {
+    // The callback is also destroyed in there, because it may hold the last reference to the member.
+    port_.run_callback([&] {
+      if (!result.ok()) return std::exchange(done, nullptr)(result.status());
+      std::exchange(done, nullptr)(std::move(result->results.front()));
+    });
+  };
+  if (const absl::StatusOr<service::KeyRouter*> router = Router(); router.ok()) {
+    (*router)->Call(std::move(call));
+  } else {
+    std::move(call.done)(router.status());
+  }
+  gate_.Leave();
+}
+
+absl::StatusOr<service::KeyRouter*> KeyService::Router() {
+  const MutexLock lock(mutex_);
+  if (router_ != nullptr) return router_.get();
+  service::KeyRouterParts parts{.clock = parts_.clock,
+                                .executors = parts_.executors,
+                                .rpc = port_.make_client(),
+                                .servers = parts_.controllers,
+                                .cluster = parts_.cluster,
+                                .self = parts_.self,
+                                .listener = port_.listener};
+  if (parts.rpc == nullptr) {
+    return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "no thread or descriptor is left for calls by key");
+  }
+  parts.serve_here = [this](KeyRequest request, RpcReply reply) {
+    OnRequest(std::move(request), nullptr, std::move(reply));
+  };
+  absl::StatusOr<std::unique_ptr<service::KeyRouter>> made = service::KeyRouter::Create(std::move(parts));
+  if (!made.ok()) return made.status();
+  router_ = *std::move(made);
+  return router_.get();
+}
+
+// ---- The routers' requests ----
+
+void KeyService::OnRequest(KeyRequest request, const RpcRequest* remote, RpcReply reply) {
+  if (!gate_.Enter()) return std::move(reply)(InstanceStopped());
+  absl::Status status = remote == nullptr ? absl::OkStatus() : Authorize(request, *remote);
+  if (status.ok()) status = Handle(std::move(request), &reply);
+  gate_.Leave();
+  if (!status.ok()) std::move(reply)(std::move(status));
+}
+
+absl::Status KeyService::Authorize(const KeyRequest& request, const RpcRequest& remote) const {
+  // This comes first, because a router takes a refusal by the ACLs for final.
+  if (!request.cluster.is_zero() && request.cluster != parts_.cluster) {
+    return MakeError(Reason::kWrongCluster, Outcome::kNotApplied, "the server belongs to another cluster");
+  }
+  const security::Authorizer* const authorizer = port_.access->authorizer().get();
+  if (authorizer == nullptr) return absl::OkStatus();
+  CallContext context;
+  context.principal = remote.principal;
+  context.client_address = remote.peer;
+  const security::Access access = authorizer->AccessOf(context, "CallByKey");
+  if (request.from_instance) return access.Check(AclOperation::kClusterAction, security::Resource::Cluster());
+  AclOperation operation = AclOperation::kDescribe;
+  if (request.kind == KeyRequest::Kind::kWrite) operation = AclOperation::kWrite;
+  if (request.kind == KeyRequest::Kind::kQuery) operation = AclOperation::kRead;
+  return access.Check(operation, security::Resource::Topic(request.topic));
+}
+
+absl::Status KeyService::Handle(KeyRequest request, RpcReply* reply) const {
+  const absl::StatusOr<raft_topics::KnownTopic> topic = FindTopic(request.topic);
+  if (request.kind == KeyRequest::Kind::kRoutes) {
+    if (topic.ok()) std::move (*reply)(service::EncodeKeyRoutes(RoutesOf(*topic)));
+    return topic.status();
+  }
+  if (!topic.ok()) return topic.status();
+  // M-222: the ACLs have judged the name, so the id must be that name's.
+  const bool may_be_here = topic->id.value() == request.topic_id && parts_.member->raft != nullptr;
+  const PartitionId id{topic->id, request.partition};
+  const raft_topics::ReplicaPtr replica = may_be_here ? parts_.member->raft->Find(id) : nullptr;
+  const auto call = [&](QuorumNode& node) { CallReplica(replica, node, std::move(request), std::move(*reply)); };
+  if (replica != nullptr && replica->Use(call)) return absl::OkStatus();
+  return MakeError(
+      Reason::kNotLeader, Outcome::kNotApplied,
+      absl::StrCat("node ", parts_.self.value(), " has no open replica of ", topic->name, "-", id.partition));
+}
+
+// The plane's answer comes first, because the image is old or empty after a restart without controllers.
+absl::StatusOr<raft_topics::KnownTopic> KeyService::FindTopic(const std::string& name) const {
+  if (parts_.member->raft != nullptr) {
+    if (auto known = parts_.member->raft->FindTopic(name); known.has_value()) return *std::move(known);
+  }
+  const MetadataImagePtr image = parts_.member->image();
+  const std::optional<TopicInfo> topic = image->FindTopic(name);
+  if (!topic.has_value() || topic->partition_count == 0) {
+    const StatusDetail later{.reason = Reason::kNoLeader,
+                             .outcome = Outcome::kNotApplied,
+                             .kafka_error = kafka_errors::kUnknownTopicOrPartition};
+    return MakeError(later, absl::StrCat("node ", parts_.self.value(), " knows no topic ", QuotedText(name)));
+  }
+  if (image->KindOf(topic->id) != TopicKind::kRaft) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     absl::StrCat("the topic ", name, " has no state machines, so it takes no calls by key"));
+  }
+  return raft_topics::KnownTopic{.id = topic->id, .name = name, .partitions = topic->partition_count};
+}
+
+service::KeyRoutes KeyService::RoutesOf(const raft_topics::KnownTopic& topic) const {
+  service::KeyRoutes routes{.cluster = parts_.cluster, .topic_id = topic.id.value()};
+  if (parts_.member->raft != nullptr) routes.hosts = parts_.member->raft->Hosts();
+  routes.hosts[parts_.self] = port_.address;
+  routes.replicas.resize(static_cast<size_t>(topic.partitions));
+  const MetadataImagePtr image = parts_.member->image();
+  if (!image->FindTopic(topic.id).has_value()) return routes;
+  routes.version = {image->provenance().epoch, image->provenance().end};
+  image->ForEachBroker([&](const BrokerInfo& broker) {
+    if (!metadata::CanHost(broker, TopicKind::kRaft)) return true;
+    for (const BrokerEndpoint& endpoint : broker.endpoints) {
+      if (endpoint.address.listener == port_.listener) routes.hosts.emplace(broker.id, endpoint.address);
+    }
+    return true;
+  });
+  image->ForEachPartition(topic.id, [&](const PartitionId& id, const PartitionInfo& partition) {
+    if (id.partition >= topic.partitions) return false;
+    std::vector<NodeId>& replicas = routes.replicas[static_cast<size_t>(id.partition)] = partition.replicas;
+    std::rotate(replicas.begin(), std::ranges::find(replicas, partition.leader), replicas.end());
+    return true;
+  });
+  return routes;
+}
+
+}  // namespace quorate::node

@@ -1,0 +1,72 @@
+// File: node/key_service.h
+//
+// An instance's two ends of the calls by key (docs/internals/calls-by-key.md). It serves the attempts that routers send
+// to its replicas, and has a router for the application's own calls. It never forwards another's call, so the ACLs
+// always judge the caller itself.
+//
+// Thread-safe once the node has started.
+#ifndef QUORATE_NODE_KEY_SERVICE_H_
+#define QUORATE_NODE_KEY_SERVICE_H_
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "base/mutex.h"
+#include "monitor/member_parts.h"
+#include "quorate/cluster_member.h"
+#include "raft_topics/plane.h"
+#include "service/gate.h"
+#include "service/key_router.h"
+
+namespace quorate::node {
+
+class KeyService : public std::enable_shared_from_this<KeyService> {
+ public:
+  using Done = ClusterMember::KeyedDone;
+  struct Parts {
+    NodeId self = kNoNode;
+    ClusterId cluster = {};
+    std::vector<Endpoint> controllers = {};
+    Clock* clock = nullptr;
+    ExecutorFactory* executors = nullptr;
+    MemberParts* member = nullptr;
+  };
+
+  // Makes a service that starts and stops with the member's node.
+  static std::shared_ptr<KeyService> Attach(Parts parts);
+  explicit KeyService(Parts parts) : parts_(std::move(parts)) {}
+
+  // As in ClusterMember.
+  void Write(absl::string_view topic, absl::string_view key, std::string record, const KeyedWriteOptions& options,
+             Done done);
+  void Query(absl::string_view topic, absl::string_view key, std::string question, absl::Duration timeout, Done done);
+  // Waits for the one of them that `call` makes.
+  static absl::StatusOr<std::string> Wait(absl::FunctionRef<void(Done)> call);
+
+ private:
+  void Serve(InstancePort port);
+  void Stop();
+  void Call(service::KeyCall call, Done done);
+  absl::StatusOr<service::KeyRouter*> Router();
+  // `remote` is null for this instance's own request.
+  void OnRequest(service::KeyRequest request, const RpcRequest* remote, RpcReply reply);
+  [[nodiscard]] absl::Status Authorize(const service::KeyRequest& request, const RpcRequest& remote) const;
+  // Takes `reply` unless it returns an error.
+  absl::Status Handle(service::KeyRequest request, RpcReply* reply) const;
+  [[nodiscard]] absl::StatusOr<raft_topics::KnownTopic> FindTopic(const std::string& name) const;
+  [[nodiscard]] service::KeyRoutes RoutesOf(const raft_topics::KnownTopic& topic) const;
+
+  const Parts parts_;
+  InstancePort port_;
+  service::Gate gate_;  // around each use of the pointers in these two
+  Mutex mutex_;
+  // The first call makes it, so an instance that makes none pays for no thread.
+  std::unique_ptr<service::KeyRouter> router_ QUORATE_GUARDED_BY(mutex_);
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_KEY_SERVICE_H_

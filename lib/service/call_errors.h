@@ -1,0 +1,58 @@
+// File: service/call_errors.h
+//
+// The errors that calls to one quorum and calls by key have in common.
+//
+// Any thread may call the functions.
+#ifndef QUORATE_SERVICE_CALL_ERRORS_H_
+#define QUORATE_SERVICE_CALL_ERRORS_H_
+
+#include "absl/status/status.h"
+#include "absl/strings/cord.h"
+#include "absl/strings/str_cat.h"
+#include "quorate/limits.h"
+#include "quorate/status.h"
+
+namespace quorate::service {
+
+// Refuses a call that no server could take.
+inline absl::Status CheckCall(size_t records, size_t bytes, absl::Duration timeout) {
+  if (timeout <= absl::ZeroDuration() || timeout == absl::InfiniteDuration()) {
+    return MakeError(
+        Reason::kInvalidArgument, Outcome::kNotApplied,
+        absl::StrCat("a timeout of ", absl::FormatDuration(timeout), " was given; it must be positive and finite"));
+  }
+  if (records == 0) {
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a proposal needs at least one record");
+  }
+  if (bytes > limits::kProposalBytesMax) {
+    return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
+                     absl::StrCat(bytes, " bytes were given; at most ", limits::kProposalBytesMax, " can go at once"));
+  }
+  // A server can't decode such a proposal, and would end the stream that the other calls share.
+  if (records > limits::kBatchRecordsMax) {
+    return MakeError(
+        Reason::kTooLarge, Outcome::kNotApplied,
+        absl::StrCat(records, " records were given; at most ", limits::kBatchRecordsMax, " can go at once"));
+  }
+  return absl::OkStatus();
+}
+
+inline absl::Status WithOutcome(const absl::Status& status, Outcome outcome, absl::string_view remark) {
+  StatusDetail detail = DetailOf(status).value_or(StatusDetail());
+  if (detail.outcome == outcome && remark.empty()) return status;  // a host's own error keeps its code
+  detail.outcome = outcome;
+  return MakeError(detail, absl::StrCat(status.message(), remark));
+}
+
+// Marks the error of an application's query as its answer. Without a detail, a client would take the error for a broken
+// connection, and ask again until its deadline.
+inline absl::Status AsAnswer(absl::Status error) {
+  if (DetailOf(error).has_value()) return error;
+  MakeError(Reason::kRefused, Outcome::kNotApplied, "")
+      .ForEachPayload([&error](absl::string_view url, const absl::Cord& detail) { error.SetPayload(url, detail); });
+  return error;
+}
+
+}  // namespace quorate::service
+
+#endif  // QUORATE_SERVICE_CALL_ERRORS_H_
