@@ -1,7 +1,7 @@
 quorate_add_to_layer(consensus hello_quorum many_groups replicated_sqlite test_your_state_machine)
 if(QUORATE_GRPC)
   quorate_add_to_layer(consensus durable_counter)
-  quorate_add_to_layer(cluster embedded_service partitioned_workers replicated_kv sharded_kv tickets)
+  quorate_add_to_layer(cluster embedded_service partitioned_workers replicated_kv sharded_kv sharded_store tickets)
   quorate_add_to_layer(broker billing custom_adapters embedded_kafka three_node_cluster)
 endif()
 quorate_use_precompiled_in(quorate_common_headers .)

@@ -1,0 +1,12 @@
+# To build this example against an installed quorate: cmake -S . -B build -DCMAKE_PREFIX_PATH=/opt/quorate
+if(NOT PROJECT_NAME STREQUAL "quorate")
+  cmake_minimum_required(VERSION 3.25)
+  project(sharded_store LANGUAGES CXX)
+  find_package(quorate REQUIRED COMPONENTS cluster service)
+elseif(NOT TARGET quorate_cluster)
+  return()
+endif()
+add_executable(sharded_store server.cc)
+target_link_libraries(sharded_store PRIVATE quorate::cluster $<TARGET_NAME_IF_EXISTS:quorate_build_flags>)
+add_executable(sharded_store_client client.cc)
+target_link_libraries(sharded_store_client PRIVATE quorate::service $<TARGET_NAME_IF_EXISTS:quorate_build_flags>)

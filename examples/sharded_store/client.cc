@@ -1,0 +1,52 @@
+// The store's client. An input line "KEY TEXT" appends, and a line "KEY" only reads. Both print the key's value.
+#include <iostream>
+#include <string>
+
+#include "quorate/blocking.h"
+#include "quorate/proposal_client.h"
+#include "quorate/quorum_member.h"
+
+namespace {
+
+absl::StatusOr<std::string> Call(quorate::ProposalClient& client, const std::string& line) {
+  const std::string key = line.substr(0, line.find(' '));
+  const absl::Duration timeout = absl::Minutes(1);
+  if (key == line) {
+    const auto read = quorate::Await<absl::StatusOr<quorate::ReadAnswer>>(
+        [&](auto done) { client.ReadByKey(key, /*query=*/key, timeout, std::move(done)); });
+    if (!read.ok()) return read.status();
+    return read->answer;
+  }
+  const quorate::ProposeOptions options{.timeout = timeout, .key = key};
+  const auto written = quorate::Await<absl::StatusOr<quorate::Proposed>>(
+      [&](auto done) { client.Propose(line, options, std::move(done)); });
+  if (!written.ok()) return written.status();
+  return written->results.front();
+}
+
+absl::Status Run(const std::string& list) {
+  const auto members = quorate::ParseMembers(list);
+  if (!members.ok()) return members.status();
+  quorate::ProposalClientOptions options{.cluster_name = "store", .topic = "values"};
+  for (const quorate::Voter& member : *members) options.servers.push_back(member.endpoints.front());
+  const auto client = quorate::ProposalClient::Create(options);
+  if (!client.ok()) return client.status();
+  for (std::string line; std::getline(std::cin, line);) {
+    const absl::StatusOr<std::string> value = Call(**client, line);
+    if (!value.ok()) return value.status();
+    std::cout << *value << '\n';
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  if (argc != 2) {
+    std::cerr << "usage: echo 'KEY [TEXT]' | sharded_store_client MEMBERS\n";
+    return 2;
+  }
+  const absl::Status status = Run(argv[1]);
+  if (!status.ok()) std::cerr << status.message() << '\n';
+  return status.ok() ? 0 : 1;
+}
