@@ -179,6 +179,11 @@ bool Store::HasLostMajority(const PartitionId& id) {
   return lacks_majority(founders);
 }
 
+bool Store::LacksInstances(const PartitionId& id) const {
+  return std::ssize(metadata::StayingReplicas(*image_->FindPartition(id.topic, id.partition))) >
+         std::ranges::count(instances_, false, &StoreInstance::is_gone);
+}
+
 std::string Store::Deviation(const PartitionId& id) {
   const PartitionInfo partition = *image_->FindPartition(id.topic, id.partition);
   const std::map<NodeId, QuorumDescription>& views = views_[id];
@@ -209,7 +214,7 @@ void Store::AwaitAssignments() {
   Require("reaches-assignment", [this] {
     for (const PartitionId& id : Partitions()) {
       const std::string deviation = Deviation(id);
-      if (deviation.empty() || ledger_.At(id).is_topic_deleted || HasLostMajority(id)) continue;
+      if (deviation.empty() || ledger_.At(id).is_topic_deleted || HasLostMajority(id) || LacksInstances(id)) continue;
       const PartitionInfo partition = *image_->FindPartition(id.topic, id.partition);
       std::string text = absl::StrCat("group ", raft_topics::GroupOf(id).ToString(), " on ",
                                       NodesText(metadata::StayingReplicas(partition)), ": ", deviation);

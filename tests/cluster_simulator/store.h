@@ -28,13 +28,15 @@ class Store {
 
   // Runs, and restarts the instances that stop, until `problem` returns "".
   void Require(const std::string& property, absl::FunctionRef<std::string()> problem);
-  // Each of these two heals first. The second passes over the partitions that have lost their majority.
+  // Each of these two heals first. The second passes over the partitions that need the operator.
   void AwaitControllers();
   void AwaitAssignments();
   // Writes to the partition through `instance`, and then reads it, each until it succeeds.
   void RequireService(const std::string& property, const PartitionId& id, StoreInstance& instance);
   // Whether lost disks have left the partition without a majority. All instances must be running.
   bool HasLostMajority(const PartitionId& id);
+  // Whether it is assigned more replicas than there are instances left, so that none can be rebuilt.
+  [[nodiscard]] bool LacksInstances(const PartitionId& id) const;
   // Names a replica of a former topic that is neither deleted nor reported as a stray.
   std::string Leftover();
 

@@ -1,7 +1,6 @@
 #include "cluster_simulator/store_events.h"
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -41,6 +40,7 @@ class StoreEvents {
     RequireTopic();
     store_.AwaitAssignments();
     RecoverPartitions();
+    ShrinkPartitions();
     store_.set_traffic(false);
     store_.Require("leaves-nothing", [this] { return store_.Leftover(); });
     for (const PartitionId& id : store_.Partitions()) store_.RequireService("writable", id, store_.At(AnyHosts(1)[0]));
@@ -144,19 +144,37 @@ class StoreEvents {
 
   // ---- The operator ----
 
+  void Assign(const PartitionId& id, std::optional<std::vector<int32_t>> hosts) {
+    PartitionHistory partition;
+    partition.topic = kStoreTopic;
+    partition.id = id;
+    admin_.Reassign(partition, std::move(hosts));
+  }
+
+  // A recovery of the controllers adopts all voters of a move that it interrupts.
+  void ShrinkPartitions() {
+    for (const PartitionId& id : store_.Partitions()) {
+      if (report_.failed() || !store_.LacksInstances(id)) continue;
+      report_.Count("partitions shrunk");
+      store_.Require("recovers", [&] {
+        if (!store_.LacksInstances(id)) return "";
+        Assign(id, AnyHosts(3));
+        return "a partition can't be reassigned";
+      });
+      store_.AwaitAssignments();
+    }
+  }
+
   void Reassign(bool cancels) {
     store_.Observe();
     for (const PartitionId& id : store_.Partitions()) {
       if (id.partition > 0 && random_.Below(2) == 0) continue;
-      PartitionHistory partition;
-      partition.topic = kStoreTopic;
-      partition.id = id;
       const std::vector<int32_t> hosts = AnyHosts(Pick(random_, {1u, 2u, 3u, 3u, 3u, 3u, 3u, 3u, 3u, 4u}));
       store_.ledger().OnAssigned(hosts.size());
-      admin_.Reassign(partition, hosts);
+      Assign(id, hosts);
       if (!cancels) continue;
       Pause({0, 100, 200, 400});
-      admin_.Reassign(partition, std::nullopt);
+      Assign(id, std::nullopt);
     }
   }
 
