@@ -34,8 +34,9 @@ class ClusterDisks {
   // Takes a snapshot of the node's log, up to the node's high watermark.
   void TakeSnapshot(int id);
   bool SnapshotFails() {
-    return nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().snapshot_fault_permille);
+    return nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().snapshot_fault_permille) && !is_healed_;
   }
+  void Heal() { is_healed_ = true; }
 
  private:
   absl::Duration DiskTime();
@@ -43,6 +44,7 @@ class ClusterDisks {
 
   ClusterNodes& nodes_;
   CoreDriver& driver_;
+  bool is_healed_ = false;
 };
 
 }  // namespace quorate::raft

@@ -173,6 +173,7 @@ void Live(uint64_t seed, Totals& totals) {
   }
   cluster.network().HealLinks();
   cluster.network().KeepFormerAddresses();
+  cluster.disks().Heal();
   for (int p : paused) cluster.Resume(p);
   for (int id = 1; id <= nodes; ++id) {
     if (!cluster.alive(id)) cluster.Start(id);
