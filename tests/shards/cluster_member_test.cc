@@ -12,6 +12,7 @@
 #include "shards/planes.h"
 #include "support/process.h"
 #include "support/temp_dir.h"
+#include "support/wait.h"
 #include "test_cluster/test_security.h"
 
 namespace quorate::shards_test {
@@ -228,7 +229,7 @@ TEST_CASE("A call that hangs stays named, and only the destructor waits for it",
   struct HangingPlane : TallyPlane {
     void OnAcquired(const ShardPtr& /*shard*/) override {
       ++owned;
-      while (hangs) absl::SleepFor(absl::Milliseconds(5));
+      testing::WaitUntil([this] { return !hangs; }, absl::Minutes(5));
     }
     std::atomic<bool> hangs = true;
   } hanging;

@@ -112,8 +112,8 @@ std::vector<Ban> Bans() {
        {"lib", "tests", "examples"},
        // These commands poll a remote cluster.
        {"lib/base/", "lib/net/", "lib/transport/", "lib/cli/admin/replica_moves.cc", "lib/cli/admin/directory_moves.cc",
-        "lib/cli/migrate/target_cluster.cc", "lib/cli/server/health_command.cc", "tests/support/wait.cc",
-        "tests/transport/", "tests/tidy/", "examples/replicated_sqlite/client.cc",
+        "lib/cli/migrate/target_cluster.cc", "lib/cli/server/health_command.cc", "lib/monitor/check_health.cc",
+        "tests/support/wait.cc", "tests/transport/", "tests/tidy/", "examples/replicated_sqlite/client.cc",
         "tests/multiraft/sick_host.cc"},  // its delays are the fault
        "wait for a condition with a deadline (tests/support/wait.h), or use virtual time"},
   };
