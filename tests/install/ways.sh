@@ -158,6 +158,8 @@ main=$root/tests/install/$linked/main.cc arguments=()
 if [[ $linked == service ]]; then
   main=$root/examples/durable_counter/durable_counter.cc
   arguments=(data "$(python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])')")
+elif [[ $linked == member ]]; then
+  arguments=(data)
 elif [[ $linked == cluster ]]; then
   main=$root/examples/partitioned_workers/partitioned_workers.cc arguments=(--help)
 fi
