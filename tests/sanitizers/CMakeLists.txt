@@ -68,7 +68,8 @@ else()
 endif()
 
 set(suite short_suite_broker)
-set(threaded_node_stems cluster_member host metadata_applier open_node publisher_hub real_node test_cluster)
+set(threaded_node_stems cluster_member host keyed_calls metadata_applier open_node publisher_hub raft_plane real_node
+                        test_cluster)
 short_test(kafka test_kafka ONLY ${kafka_stems})
 short_test(http test_kafka ONLY ${http_stems} ${oauth_stems})
 if(QUORATE_SANITIZE MATCHES "thread")
