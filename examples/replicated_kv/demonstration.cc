@@ -1,6 +1,5 @@
 // Runs three members as child processes, and takes the disk of each in turn.
 #include <fcntl.h>
-#include <poll.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -17,6 +16,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "client.h"
 #include "commands.h"
 #include "quorate/system.h"
@@ -65,7 +65,7 @@ absl::Status AwaitReady(Client& client, const std::string& id) {
   while (true) {
     const absl::Status ready = client.Run("status " + id).status();
     if (ready.ok() || q::SystemClock()->Now() >= deadline) return ready;
-    poll(nullptr, 0, /*timeout=*/20);
+    absl::SleepFor(absl::Milliseconds(20));
   }
 }
 

@@ -13,7 +13,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "base/mutex.h"
+#include "absl/time/clock.h"
 #include "base/retry.h"
 #include "base/text.h"
 #include "base/voter_check.h"
@@ -110,13 +110,7 @@ bool NeedsBroker(const Route& route) {
   return route.kind != Route::Kind::kAnyNode && route.kind != Route::Kind::kController;
 }
 
-void WaitUntil(Instant until) {
-  Mutex mutex;
-  CondVar never;
-  const MutexLock lock(mutex);
-  while (never.WaitFor(mutex, until - SystemClock()->Now())) {
-  }
-}
+void SleepUntil(Instant until) { absl::SleepFor(until - SystemClock()->Now()); }
 
 Server ServerAt(int32_t id, const std::string& host, int32_t port, Instant deadline) {
   return {.endpoint = {"", host, static_cast<uint16_t>(port)}, .id = NodeId(id), .deadline = deadline};
@@ -303,7 +297,7 @@ absl::Status ClusterClient::TryServers(const Route& route, Effect effect, const 
     if ((!route.retries && all_had_their_try) || unsuitable == endpoints.size()) return GiveUp(errors, deadline, false);
     if (!all_had_their_try) probe_timeout *= 2;
     // Every server has failed, so back off before trying them all again.
-    WaitUntil(std::min(SystemClock()->Now() + delay, deadline.at));
+    SleepUntil(std::min(SystemClock()->Now() + delay, deadline.at));
   }
 }
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/mutex.h"
+#include "absl/time/clock.h"
 #include "http/cluster_facts.h"
 
 namespace quorate::node {
@@ -89,8 +89,6 @@ absl::Status CheckSpareVoters(const QuorumDescription& quorum, const MetadataIma
 absl::Status AwaitSpareVoters(const MetadataImage& image, requests::Requests* requests, Clock* clock) {
   const Instant deadline = clock->Now() + kLeaderTimeout;
   std::optional<absl::Time> since;
-  Mutex mutex;
-  const MutexLock lock(mutex);
   while (true) {
     const auto quorum = AwaitLeader<QuorumDescription>(clock, [&](const CallContext& context, auto done) {
       requests->Call(requests::DescribeQuorumRequest(), context, std::move(done));
@@ -104,7 +102,7 @@ absl::Status AwaitSpareVoters(const MetadataImage& image, requests::Requests* re
     AwaitLeader<requests::FreshImage>(clock, [&](const CallContext& context, auto done) {
       requests->FreshImage(context, std::move(done));
     }).IgnoreError();
-    CondVar().WaitFor(mutex, kFetchPoll);
+    absl::SleepFor(kFetchPoll);
   }
 }
 

@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "base/host_handle.h"
 #include "base/mutex.h"
 #include "base/threads.h"
@@ -221,15 +222,13 @@ class ThreadedHost final : public QuorumHost {
   absl::Status DrainFor(absl::Duration timeout, bool needs_successor) {
     const Instant deadline = SystemClock()->Now() + std::min(timeout, absl::Hours(24));
     host_->SetDraining(true);
-    Mutex mutex;
-    const MutexLock lock(mutex);
     while (host_->leaders() > 0 && (!needs_successor || host_->has_successor())) {
       if (SystemClock()->Now() >= deadline) {
         return MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
                          absl::StrCat("this host still leads ", host_->leaders(), " groups after ",
                                       absl::FormatDuration(timeout), "; a group needs another voter that may lead"));
       }
-      CondVar().WaitFor(mutex, kDrainPoll);
+      absl::SleepFor(kDrainPoll);
     }
     return absl::OkStatus();
   }

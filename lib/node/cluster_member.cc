@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/mutex.h"
+#include "absl/time/clock.h"
 #include "base/problem_list.h"
 #include "base/text.h"
 #include "base/threads.h"
@@ -36,12 +36,6 @@ namespace node {
 namespace {
 
 constexpr absl::Duration kMemberPoll = absl::Milliseconds(25);
-
-void PauseMemberPoll() {
-  Mutex mutex;
-  const MutexLock lock(mutex);
-  CondVar().WaitFor(mutex, kMemberPoll);
-}
 
 // A worker's copy of the metadata log. The node destroys the stores first.
 class WorkerDirectory final : public DataDirectory {
@@ -119,7 +113,7 @@ class RunningMember final : public ClusterMember {
         return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
                          absl::StrCat(node_->DescribeQuorum().not_ready, "; waited ", ShownDuration(timeout)));
       }
-      PauseMemberPoll();
+      absl::SleepFor(kMemberPoll);
     }
     if (absl::Status usable = node_->WaitUntilQuorumUsable(parts_->raft == nullptr ? timeout : left()); !usable.ok())
       return usable;
@@ -132,7 +126,7 @@ class RunningMember final : public ClusterMember {
         return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
                          absl::StrCat(awaited, "; waited ", ShownDuration(timeout)));
       }
-      PauseMemberPoll();
+      absl::SleepFor(kMemberPoll);
     }
   }
 

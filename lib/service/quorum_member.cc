@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "base/mutex.h"
 #include "base/problem_list.h"
 #include "quorate/status.h"
@@ -202,11 +203,7 @@ absl::Status AwaitBarrier(QuorumNode& node, Instant deadline) {
 }
 
 // The node announces no change of its readiness, so WaitUntilReady polls.
-void PauseBetweenPolls() {
-  Mutex mutex;
-  const MutexLock lock(mutex);
-  CondVar().WaitFor(mutex, absl::Milliseconds(5));
-}
+constexpr absl::Duration kReadinessPoll = absl::Milliseconds(5);
 
 }  // namespace
 
@@ -225,7 +222,7 @@ absl::Status QuorumMember::WaitUntilReady(absl::Duration timeout) {
                        absl::StrCat("member ", description.self.id.value(), " isn't ready after ",
                                     absl::FormatDuration(timeout), ": ", cause));
     }
-    PauseBetweenPolls();
+    absl::SleepFor(kReadinessPoll);
   }
 }
 

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <csignal>
 
+#include "absl/time/clock.h"
 #include "base/mutex.h"
 #include "base/problem_list.h"
 #include "quorate/quorum_member.h"
@@ -42,10 +43,9 @@ class StopSignalCatcher {
     sigaction(SIGINT, &on_int_, nullptr);
   }
 
-  // A handler can't notify a condition variable, so this waits for all of `time`.
-  bool ComesWithin(absl::Duration time) {
-    const MutexLock lock(mutex_);
-    pause_.WaitFor(mutex_, time);
+  // A handler can't notify a condition variable, so this sleeps for all of `time`.
+  static bool ComesWithin(absl::Duration time) {
+    absl::SleepFor(time);
     return has_come_;
   }
 
@@ -56,7 +56,6 @@ class StopSignalCatcher {
   static inline struct sigaction on_int_ = {};
   static inline std::atomic<bool> has_come_ = false;
   sigset_t mask_ = {};
-  CondVar pause_;
 };
 
 bool HasEnded(const QuorumDescription& member) {
@@ -67,8 +66,8 @@ bool HasEnded(const QuorumDescription& member) {
 }  // namespace
 
 void service::AwaitStopSignal(absl::FunctionRef<bool()> has_ended) {
-  StopSignalCatcher signal;
-  while (!signal.ComesWithin(absl::Milliseconds(50)) && !has_ended()) {
+  const StopSignalCatcher catcher;
+  while (!StopSignalCatcher::ComesWithin(absl::Milliseconds(50)) && !has_ended()) {
   }
 }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "base/random_uuid.h"
 #include "base/voter_check.h"
 #include "broker/coordinator/coordinators.h"
@@ -644,12 +645,9 @@ int Cluster::CountVoters(bool reachable_only, int except) {
 
 absl::Status Cluster::Await(absl::FunctionRef<std::string()> problem) const {
   const Instant deadline = SystemClock()->Now() + given_.start_timeout;
-  Mutex mutex;
-  CondVar never;
-  const MutexLock lock(mutex);
   for (std::string text = problem(); !text.empty(); text = problem()) {
     if (SystemClock()->Now() >= deadline) return TookTooLong(text, given_.start_timeout);
-    never.WaitFor(mutex, kConditionCheckInterval);
+    absl::SleepFor(kConditionCheckInterval);
   }
   return absl::OkStatus();
 }

@@ -107,13 +107,19 @@ std::vector<Ban> Bans() {
        {"lib/cli/"},
        "give each a statement of its own: gcc and clang don't agree which comes first, and a seed must"},
       {"a sleep",
-       {"sleep", "Sleep"},
-       std::regex(R"(\b(sleep_for|sleep_until|usleep|nanosleep|SleepFor|sleep)\s*\()"),
+       {"sleep", "Sleep", "CondVar", "poll"},
+       std::regex(
+           R"(\b(sleep_for|sleep_until|usleep|nanosleep|SleepFor|sleep)\s*\(|\bCondVar(\(\)\.|\{\}\.| never\b)|\bpoll\(nullptr)"),
        {"lib", "tests", "examples"},
-       // These commands poll a remote cluster.
-       {"lib/base/", "lib/net/", "lib/transport/", "lib/cli/admin/replica_moves.cc", "lib/cli/admin/directory_moves.cc",
-        "lib/cli/migrate/target_cluster.cc", "lib/cli/server/health_command.cc", "lib/monitor/check_health.cc",
-        "tests/support/wait.cc", "tests/transport/", "tests/tidy/", "examples/replicated_sqlite/client.cc",
+       {"lib/base/", "lib/net/", "lib/transport/", "tests/support/wait.cc", "tests/transport/", "tests/tidy/",
+        // These poll a remote cluster, or back off from it.
+        "lib/cli/admin/replica_moves.cc", "lib/cli/admin/directory_moves.cc", "lib/cli/migrate/target_cluster.cc",
+        "lib/cli/server/health_command.cc", "lib/monitor/check_health.cc", "lib/monitor/in_sync.cc",
+        "lib/raft_topics/admin/topic_backup.cc", "lib/client/cluster_client.cc", "examples/replicated_sqlite/client.cc",
+        "examples/replicated_kv/demonstration.cc",
+        // These block their caller, and poll a state whose changes nothing announces.
+        "lib/multiraft/quorum_host.cc", "lib/node/cluster_member.cc", "lib/service/quorum_member.cc",
+        "lib/service/run_until_signalled.cc", "lib/test_cluster/test_cluster.cc",
         "tests/multiraft/sick_host.cc"},  // its delays are the fault
        "wait for a condition with a deadline (tests/support/wait.h), or use virtual time"},
   };
@@ -164,6 +170,9 @@ TEST_CASE("The bans find what they are about", "[tidy]") {
   CHECK(banned("  assert(a < b);") == "an assertion;");
   CHECK(banned("static_assert(sizeof(a) == 4); QUORATE_INVARIANT(a < b);").empty());
   CHECK(banned("std::this_thread::sleep_for(d);") == "a sleep;");
+  CHECK(banned("CondVar().WaitFor(mutex, d);") == "a sleep;");
+  CHECK(banned("  CondVar never;") == "a sleep;");
+  CHECK(banned("poll(nullptr, 0, 20);") == "a sleep;");
   CHECK(banned("  absl::MutexLock lock(&mutex_);") == "a lock of Abseil;");
   CHECK(banned("  absl::Notification answered;") == "a lock of Abseil;");
   CHECK(banned("if (x) throw std::runtime_error(y);") == "a throw;");

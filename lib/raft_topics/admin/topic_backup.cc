@@ -8,8 +8,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
 #include "base/crc32c.h"
-#include "base/mutex.h"
 #include "client/errors.h"
 #include "quorate/metadata.h"
 #include "quorate/system.h"
@@ -39,12 +39,6 @@ struct BackupIndex {
 template <typename... Parts>
 absl::Status TopicBackupError(Reason reason, const Parts&... parts) {
   return MakeError(reason, Outcome::kNotApplied, absl::StrCat(parts...));
-}
-
-void PauseBetweenPolls(absl::Duration pause) {
-  Mutex mutex;
-  const MutexLock lock(mutex);
-  CondVar().WaitFor(mutex, pause);
 }
 
 std::string BackupOfPartition(const std::string& directory, int32_t partition) {
@@ -108,7 +102,7 @@ absl::Status DownloadFrom(AdminClient& admin, NodeId instance, wire::RaftReplica
     status = quorum::WriteBackupPart(files, folder, static_cast<uint64_t>(request.position), part);
     if (response->complete) break;
     request.position += std::ssize(part.state);
-    if (part.state.empty()) PauseBetweenPolls(std::exchange(pause, std::min(2 * pause, kBackupPollMax)));
+    if (part.state.empty()) absl::SleepFor(std::exchange(pause, std::min(2 * pause, kBackupPollMax)));
   }
   return status;
 }
@@ -123,7 +117,7 @@ absl::Status DownloadPartition(AdminClient& admin, TopicDescription* topic, int3
             ? TopicBackupError(Reason::kNoLeader, "it has no leader")
             : DownloadFrom(admin, leader, DeskRequest(wire::kDownloadBackup, topic->topic_id, index), files, folder);
     if (status.ok() || attempt == kDownloadAttempts) return status;
-    PauseBetweenPolls(kDownloadBackoff);
+    absl::SleepFor(kDownloadBackoff);
     absl::StatusOr<TopicDescription> renewed = DescribeRaftTopic(admin, topic->name);
     if (!renewed.ok()) return renewed.status();
     if (renewed->topic_id != topic->topic_id || renewed->partitions.size() != topic->partitions.size())
@@ -203,7 +197,7 @@ absl::Status UploadTo(AdminClient& admin, NodeId instance, wire::RaftReplicasReq
 
 absl::Status AwaitRestored(AdminClient& admin, const TopicDescription& created, absl::Duration timeout) {
   size_t fewest = SIZE_MAX;
-  for (Instant progressed_at;; PauseBetweenPolls(kBackupPollMax)) {
+  for (Instant progressed_at;; absl::SleepFor(kBackupPollMax)) {
     absl::StatusOr<TopicDescription> topic = DescribeRaftTopic(admin, created.name);
     if (!topic.ok()) return topic.status();
     if (topic->topic_id != created.topic_id)
