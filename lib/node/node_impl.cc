@@ -279,7 +279,10 @@ Monitor::Sources NodeImpl::SourcesForMonitor() {
   };
   sources.problems = [this] {
     std::vector<HealthProblem> problems;
-    UseEngine([&](quorum::Engine& /*engine*/) { problems = data_->Problems(); });
+    UseEngine([&](quorum::Engine& /*engine*/) {
+      problems = data_->Problems();
+      if (shards_ != nullptr) AppendProblems(shards_->OverdueWaits(), &problems);
+    });
     AppendProblems(raft_health_.Problems(), &problems);
     return problems;
   };
@@ -326,7 +329,11 @@ void NodeImpl::MakeShards() {
   parts.halt = [this](absl::Status why) { HaltBecause(std::move(why)); };
   std::shared_ptr<shards::ShardTable> table = shards::ShardTable::Make(std::move(parts));
   if (dependencies_.member != nullptr) {
-    dependencies_.member->shard_problems = [shards = table.get()] { return shards->Problems(); };
+    dependencies_.member->shard_problems = [shards = table.get()] {
+      std::vector<HealthProblem> problems = shards->Problems();
+      AppendProblems(shards->OverdueWaits(), &problems);
+      return problems;
+    };
   }
   const std::lock_guard<std::mutex> lock(life_);
   shards_ = std::move(table);

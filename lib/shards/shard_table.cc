@@ -21,6 +21,9 @@ constexpr absl::Duration kLastCallMax = absl::Seconds(1);
 constexpr absl::Duration kHandOverPoll = absl::Milliseconds(2);
 // The manual asks a follower for an acknowledgement about every second.
 constexpr absl::Duration kFollowerSilenceMin = absl::Seconds(2);
+constexpr absl::Duration kReleasePatience = absl::Seconds(2);
+// After its last renewal, a drain may still use up the default lease.
+constexpr absl::Duration kDrainPatience = absl::Seconds(5);
 
 }  // namespace
 
@@ -343,6 +346,10 @@ std::vector<HealthProblem> ShardTable::Problems() const {
   return problems;
 }
 
+std::vector<HealthProblem> ShardTable::OverdueWaits() const {
+  return is_stopped_ ? std::vector<HealthProblem>() : waits_.Problems(parts_.clock->Now());
+}
+
 void ShardTable::CollectMetrics(MetricsBuilder* out) const {
   out->Gauge("quorate_shards_led", led_.load());
   out->Gauge("quorate_shards_waiting", std::max<int64_t>(claimed_ - led_, 0));
@@ -453,7 +460,20 @@ void ShardTable::Reconcile(const PartitionId& id) {
   if (!entry.is_calling) TakeStep(id, entry, info);
   SendReleases(id, entry);
   const bool is_empty = entry.shard == nullptr && !entry.is_calling && !entry.has_log && entry.former_claims.empty();
-  if (!is_needed && is_empty && entry.promised_until <= parts_.clock->Now()) entries_.erase(found);
+  const bool is_over = !is_needed && is_empty && entry.promised_until <= parts_.clock->Now();
+  is_over || !known.has_value() ? waits_.End(id) : UpdateWait(id, entry);
+  if (is_over) entries_.erase(found);
+}
+
+// The former owner knows when it has stopped serving. Its successor must allow for a drain.
+void ShardTable::UpdateWait(const PartitionId& id, const Entry& entry) {
+  const bool withholds = entry.led_term.has_value() &&
+                         image_->state().terms().ending().Contains(metadata::TermId{id, *entry.led_term}) &&
+                         (entry.shard == nullptr || !entry.shard->HoldsLease(absl::ZeroDuration()));
+  const bool awaits = entry.claim.has_value() && entry.claim->epoch != entry.led_term && !IsFree(id, entry);
+  if (!withholds && !awaits) return waits_.End(id);
+  const absl::Duration patience = withholds ? kReleasePatience : parts_.drain_max + kDrainPatience;
+  waits_.Note(id, entry.topic->name, parts_.clock->Now() + patience);
 }
 
 // Here `info` is also given if this node is no replica, because it names the successor.
@@ -644,6 +664,7 @@ void ShardTable::BeginShard(const PartitionId& id, Entry& entry, const Partition
   const auto shard = entry.shard = std::make_shared<HostedShard>(context_, id, entry.topic, epoch_, info, entry.memory,
                                                                  image_->FindBroker(info.leader));
   entry.hands_over = false;
+  if (shard->leads()) entry.led_term = shard->token();
   ++(shard->leads() ? led_ : followed_);
   if (entry.claim.has_value()) entry.claim->may_release = false;
   UpdateShard(entry, &info);

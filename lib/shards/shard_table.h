@@ -33,6 +33,7 @@
 #include "shards/lease_renewer.h"
 #include "shards/messenger.h"
 #include "shards/shard_failures.h"
+#include "shards/shard_waits.h"
 #include "shards/term_keeper.h"
 
 namespace quorate::shards {
@@ -81,6 +82,8 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   [[nodiscard]] std::string DescribeHang() const;
   // The first few of the data plane's present problems.
   [[nodiscard]] std::vector<HealthProblem> Problems() const;
+  // What the whole cluster should hear of: partitions that have waited too long for a lease.
+  [[nodiscard]] std::vector<HealthProblem> OverdueWaits() const;
   void CollectMetrics(MetricsBuilder* out) const;
   // Runs `done` once, when the application has released all that the controller has moved away.
   void AwaitHandOvers(Instant deadline, absl::AnyInvocable<void(absl::Status) &&> done);
@@ -118,6 +121,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
     std::vector<Claim> former_claims;  // whose successors wait for a release
     std::shared_ptr<HostedShard> shard;
     std::shared_ptr<LogMemory> memory;  // of a replicated partition
+    std::optional<int32_t> led_term;    // of the last shard that led
     bool is_calling = false;            // a callback is queued or runs
     bool hands_over = false;            // OnHandOver was called for `shard`
     bool has_log = false;               // the application may have stored something
@@ -169,6 +173,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   void UpdateShard(Entry& entry, const PartitionInfo* info);
   void WatchSilence(Entry& entry);
   void UpdateResignation(const PartitionId& id, Entry& entry, const PartitionInfo* info);
+  void UpdateWait(const PartitionId& id, const Entry& entry);
   void TakeStep(const PartitionId& id, Entry& entry, const PartitionInfo* info);
   void EndShard(const PartitionId& id, Entry& entry);
   void HandOver(const PartitionId& id, Entry& entry);
@@ -220,6 +225,7 @@ class ShardTable final : public node::LogSource, public std::enable_shared_from_
   bool is_working_ = false;
   Executor::TimerId lease_timer_ = Executor::kNoTimer;
   std::vector<ShutdownWait> shutdown_waits_;
+  ShardWaits waits_;
 };
 
 }  // namespace quorate::shards

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <filesystem>
 #include <future>
+#include <stdexcept>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
@@ -289,6 +290,45 @@ TEST_CASE("Health reports the partitions of a lost owner, and not those that dra
     controller = ReadyMember(mailer.Member(1));
     CHECK_THAT(HealthAt(*controller, "CONTROLLER"), waits);
   }
+}
+
+TEST_CASE("Health reports a wait for the lease of an owner that stays unfenced", "[cluster_member]") {
+  struct FaultyPlane : TallyPlane {
+    void OnHandOver(const ShardPtr& shard, Task release) override {
+      if (shard->id().partition == 0) return std::move(release)();
+      kept.set_value(std::move(release));
+    }
+    void OnLost(const ShardPtr& shard) override {
+      if (shard->id().partition == 0) throw std::runtime_error("the job can't be stopped");
+    }
+    std::promise<Task> kept;
+  } plane;
+  std::future<Task> release = plane.kept.get_future();
+  TallyPlane sound;
+  // Only the former owner knows of the exception. Only the successor reports a drain that takes too long.
+  const bool is_drain_overdue = GENERATE(false, true);
+  CAPTURE(is_drain_overdue);
+  Mailer mailer;
+  mailer.configure = [is_drain_overdue](NodeOptions& options) {
+    options.data_plane_drain = absl::Minutes(is_drain_overdue ? 0 : 10);
+  };
+  const MemberPtr owner = ReadyMember(mailer.Member(1, {plane.Serves("jobs", 2)}));
+  REQUIRE(Soon([&] { return plane.owned == 2; }));
+  const MemberPtr successor = ReadyMember(mailer.Worker({sound.Serves("jobs", 2)}));
+  const std::unique_ptr<AdminClient> admin = *AdminClient::CreateTcp({.servers = {owner->address()}});
+  for (const int partition : {1, 0}) RequireOk(Move(*admin, partition, successor->id().value()));
+  const auto reports = [&](const ClusterMember& member, const std::string& partitions) {
+    const auto waits = matchers::Contains("no instance serves " + partitions);
+    return Soon([&] { return waits.match(ProblemsText(member)) && waits.match(HealthAt(*owner, "PLAINTEXT")); });
+  };
+  REQUIRE(reports(*owner, "jobs-0"));
+  if (is_drain_overdue) {
+    REQUIRE(reports(*successor, "jobs-0 (and 1 more)"));
+    release.get()();
+    REQUIRE(Soon([&] { return sound.owned == 1; }));
+  }
+  CHECK(Soon([&] { return !matchers::Contains("1 more").match(ProblemsText(*successor)); }));
+  CHECK_THAT(HealthAt(*owner, "PLAINTEXT"), matchers::Contains("serves jobs-0") && !matchers::Contains("1 more"));
 }
 
 TEST_CASE("ClusterMember::Open names each wrong option", "[cluster_member]") {
