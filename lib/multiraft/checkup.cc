@@ -9,12 +9,14 @@
 
 namespace quorate::multiraft {
 
-Vitals Checkup::Beat(int64_t upkeep_beats) {
+Vitals Checkup::Beat(Instant now, int64_t upkeep_beats) {
   TimeWrites();
   TimeApplyThreads();
+  const absl::Duration task_wait = std::max(upkeep_beats, apply_wait_.beats()) * beat_;
+  TimeStarvation(now, task_wait);
   const std::vector<Witness> peers = parts_.links->Witnesses();
   sickness_.Beat({.write = write_wait_.beats() * beat_,
-                  .task = std::max(upkeep_beats, apply_wait_.beats()) * beat_,
+                  .task = task_wait,
                   .last_write = last_write_beats_ * beat_,
                   .common_hang = TimeCommonHang()},
                  peers, [this] { return LeadsReplaceably(); });
@@ -71,10 +73,22 @@ void Checkup::TimeWrites() {
 void Checkup::TimeApplyThreads() {
   if (is_probing_) return apply_wait_.Beat(probes_);
   const uint64_t sent = parts_.links->messages_sent();
-  if (std::exchange(messages_sent_, sent) == sent) return apply_wait_.Beat(0);  // an idle host wakes no thread
+  const bool is_idle = std::exchange(messages_sent_, sent) == sent && parts_.ports->applying == 0;
+  if (is_idle) return apply_wait_.Beat(0);  // an idle host wakes no thread
   apply_wait_.Beat(++probes_);
   is_probing_ = true;
   apply_.Post([this] { is_probing_ = false; });
+}
+
+void Checkup::TimeStarvation(Instant now, absl::Duration task_wait) {
+  const MutexLock lock(mutex_);
+  starvation_.Beat(beat_, task_wait + (now - std::exchange(beaten_at_, now).value_or(now)));
+}
+
+// A process that was frozen may be asked before its next heartbeat.
+absl::Duration Checkup::Starvation(Instant now) const {
+  const MutexLock lock(mutex_);
+  return std::max(starvation_.peak(), now - beaten_at_.value_or(now));
 }
 
 void Checkup::TimeStateMachines(Instant now) {

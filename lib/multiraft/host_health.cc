@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/metrics_builder.h"
+#include "multiraft/hung_groups.h"
 #include "quorum/engine.h"
 
 namespace quorate::multiraft {
@@ -19,6 +20,8 @@ constexpr int kSurveyReuse = 9;
 constexpr absl::Duration kSurveyAgeMax = absl::Seconds(2);
 constexpr absl::Duration kSickWaitMax = absl::Seconds(3);
 constexpr absl::Duration kAnyWaitMax = absl::Seconds(10);
+// Just below the default timeout of a call.
+constexpr absl::Duration kApplyWaitMax = absl::Seconds(4);
 
 // A member's remedies name the commands of a single quorum.
 constexpr std::pair<absl::string_view, const char*> kRemediesOnHost[] = {
@@ -30,7 +33,15 @@ constexpr std::pair<absl::string_view, const char*> kRemediesOnHost[] = {
     {"history_conflict", "Decide which history to keep. Call DeleteGroup on the other hosts, and MoveGroup to them"},
 };
 
-std::vector<HealthProblem> ProblemsOfGroup(GroupPort* port, const HostDescription& host, size_t voters_min) {
+// The age includes the wait for a thread, which is the host's problem and not the group's.
+bool HangsInApply(const QuorumDescription& group, const HostSurvey::Parts& parts) {
+  const absl::Duration age = AgeOfApply(group);
+  return age >= std::max(kApplyWaitMax, parts.options->host_timeout) &&
+         Sickness::IsMuchLonger(age, parts.checkup->Starvation(parts.options->storage.clock->Now()));
+}
+
+std::vector<HealthProblem> ProblemsOfGroup(GroupPort* port, const HostDescription& host,
+                                           const HostSurvey::Parts& parts) {
   std::optional<QuorumDescription> group = port != nullptr ? port->Describe() : std::nullopt;
   const auto ends = [](const HealthProblem& problem) { return problem.kind == kStoppingProblem; };
   if (!group.has_value() || !group->fault.ok() || std::ranges::any_of(group->problems, ends)) {
@@ -47,6 +58,14 @@ std::vector<HealthProblem> ProblemsOfGroup(GroupPort* port, const HostDescriptio
   if (group->role == ReplicaRole::kFollower && std::ranges::none_of(group->voters, is_down)) {
     std::erase_if(problems, [](const HealthProblem& problem) { return problem.kind == "voter_unreachable"; });
   }
+  if (!group->apply_stalled && HangsInApply(*group, parts)) {
+    problems.push_back({"apply_hangs",
+                        absl::StrCat("its state machine has applied none of the waiting records for ",
+                                     absl::ToInt64Seconds(group->apply_age), "s"),
+                        "Find what the state machine or a callback waits for, or restart this process",
+                        HealthSeverity::kError, Blocks::kNextStop});
+  }
+  const size_t voters_min = parts.options->voters_min;
   const size_t voters = group->voters.size();
   // A replica that catches up passes through voter sets that have ended long ago.
   if (group->not_ready.empty() && voters < std::min(voters_min, host.peers.size() + 1)) {
@@ -116,8 +135,7 @@ HostHealth HostSurvey::SurveyGroups(const HostDescription& host) const {
   size_t unready = 0;
   for (const ClusterId& group : groups) {
     bool is_ready = true;
-    for (const HealthProblem& problem :
-         ProblemsOfGroup(parts_.ports->Find(group).get(), host, parts_.options->voters_min)) {
+    for (const HealthProblem& problem : ProblemsOfGroup(parts_.ports->Find(group).get(), host, parts_)) {
       is_ready = is_ready && problem.blocks < Blocks::kReadiness;
       std::vector<ClusterId>& affected = health.groups[problem.kind];
       if (affected.empty() || affected.back() != group) affected.push_back(group);

@@ -14,6 +14,7 @@
 
 #include "base/mutex.h"
 #include "base/problem_list.h"
+#include "multiraft/checkup.h"
 #include "multiraft/group_catalog.h"
 #include "multiraft/group_port.h"
 #include "quorate/quorum_host.h"
@@ -29,6 +30,7 @@ class HostSurvey {
     Ports* ports = nullptr;
     const GroupCatalog* catalog = nullptr;
     const ProblemList* raised = nullptr;
+    const Checkup* checkup = nullptr;
   };
   explicit HostSurvey(Parts parts) : parts_(parts) { parts_.ports->metrics = &metrics_; }
 

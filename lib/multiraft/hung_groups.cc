@@ -6,24 +6,18 @@
 #include <memory>
 #include <vector>
 
-#include "quorum/engine.h"
+#include "quorate/quorum_node.h"
 
 namespace quorate::multiraft {
 namespace {
 
 constexpr size_t kSampledGroupsMax = 64;
 
-// A group that waits for its turn to read the log, or loads a snapshot, doesn't hang.
-absl::Duration AgeOfApply(GroupPort& port) {
-  absl::Duration age;
-  port.WithEngine([&](quorum::Engine& engine) {
-    const QuorumDescription group = engine.Describe();
-    if (group.applied_end >= group.snapshot.end) age = group.apply_age;
-  });
-  return age;
-}
-
 }  // namespace
+
+absl::Duration AgeOfApply(const QuorumDescription& group) {
+  return group.applied_end >= group.snapshot.end ? group.apply_age : absl::ZeroDuration();
+}
 
 absl::Duration AgeOfCommonHang(const Ports& ports, Instant now) {
   if (ports.applying < 2) return absl::ZeroDuration();
@@ -34,7 +28,8 @@ absl::Duration AgeOfCommonHang(const Ports& ports, Instant now) {
   const size_t stride = 1 + suspects.size() / kSampledGroupsMax;
   std::vector<absl::Duration> ages;
   for (size_t i = 0; i < suspects.size(); i += stride) {
-    if (const absl::Duration age = AgeOfApply(*suspects[i]); age >= kShortestHang) ages.push_back(age);
+    const absl::Duration age = AgeOfApply(suspects[i]->Describe().value_or(QuorumDescription()));
+    if (age >= kShortestHang) ages.push_back(age);
   }
   if (ages.size() < 2) return absl::ZeroDuration();
 

@@ -11,6 +11,9 @@ namespace quorate::multiraft {
 
 inline constexpr absl::Duration kShortestHang = absl::Milliseconds(500);
 
+// A group that waits for its turn to read the log, or loads a snapshot, doesn't hang.
+absl::Duration AgeOfApply(const QuorumDescription& group);
+
 // How long at least two state machines have hung, while fewer groups than hang have applied anything. Zero if there are
 // none. It waits for the strands of some groups.
 absl::Duration AgeOfCommonHang(const Ports& ports, Instant now);

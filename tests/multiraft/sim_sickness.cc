@@ -185,6 +185,43 @@ class Ward {
     CheckNoProblem(5, "two of five busy groups hang");
     for (int host = 0; host < world_.host_count(); ++host) Hang(host, 3);
     CheckNoProblem(3, "the same groups hang everywhere");
+    CheckHangIsNamed();
+  }
+
+  void ExpectHung(const std::vector<ClusterId>& groups, absl::string_view when) {
+    Host& host = *world_.hosts[patient_].host;
+    if (host.survey().Health(host.Describe()).groups["apply_hangs"] != groups)
+      world_.Fail(absl::StrCat("apply_hangs is wrong ", when));
+  }
+
+  void CheckHangIsNamed() {
+    const auto begin_call = [this] {
+      EndHangs();
+      world_.RunFor(absl::Seconds(10));
+      ExpectHung({}, "after the call has returned");
+      Hang(patient_, 1);
+      world_.Write(0, [](bool) {});
+    };
+    begin_call();
+    world_.RunFor(absl::Seconds(3));
+    ExpectHung({}, "during a slow call");
+    world_.RunFor(absl::Seconds(2));
+    ExpectHung({world_.groups[0].id}, "when the callers time out");
+
+    SimHost& sim = world_.hosts[patient_];
+    for (simulator::Machine* const starved : {&sim.appliers.at(SimHost::kPool), sim.machine.get()}) {
+      begin_call();
+      world_.RunFor(absl::Milliseconds(500));
+      starved->Pause();
+      world_.RunFor(absl::Seconds(8));
+      ExpectHung({}, "on a starved host");
+      starved->Resume();
+      world_.RunFor(absl::Milliseconds(500));
+      ExpectHung({}, "before a starved host has caught up");
+      world_.RunFor(absl::Seconds(5));
+      ExpectHung({world_.groups[0].id}, "after a starved host has caught up");
+    }
+    EndHangs();
   }
 
   void CheckNoProblem(int busy, absl::string_view when) {

@@ -163,6 +163,10 @@ void World::Start(int host) {
   parts.options.log_sink = parts.options.storage.log_sink = std::make_shared<SimLog>(this, host);
   parts.options.storage.files = sim.files.get();
   sim.executors->others = sim.machine->executors();
+  if (has_appliers_) {
+    const auto pool = sim.appliers.try_emplace(SimHost::kPool, &scheduler, host, random.Next(), simulator::Latencies());
+    sim.executors->pool = pool.first->second.executors();
+  }
   parts.options.storage.executors = sim.executors.get();
   parts.options.storage.clock = sim.machine->clock();
   parts.transport = network->MakeTransport(host, MemberAt(host).endpoints.front());

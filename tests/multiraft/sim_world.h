@@ -31,13 +31,17 @@ struct OpenReplica {
 // Gives the next group's apply thread to a machine of its own, which a run can pause.
 struct SplitExecutors final : ExecutorFactory {
   std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+    if (name == "quorate-watch" && pool != nullptr) return pool->MakeSerial(name);
     return (name == "quorate-apply" && apply != nullptr ? apply : others)->MakeSerial(name);
   }
   ExecutorFactory* apply = nullptr;
+  ExecutorFactory* pool = nullptr;  // for the host's own tasks that queue with the state machines
   ExecutorFactory* others = nullptr;
 };
 
 struct SimHost {
+  static constexpr int kPool = -1;  // in `appliers`
+
   std::unique_ptr<testing::SimFileSystem> files;
   std::unique_ptr<simulator::Machine> machine;
   std::map<int, simulator::Machine> appliers;  // by group, with Shape::has_appliers

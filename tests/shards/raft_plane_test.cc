@@ -255,12 +255,18 @@ TEST_CASE("A replica of an unknown topic stays until the operator lets it go", "
   CHECK_FALSE(std::filesystem::exists(tally.Path(2, "delete-strays")));
 }
 
-TEST_CASE("Shutdown returns although a state machine hangs", "[raft_plane]") {
+TEST_CASE("Health names a state machine that hangs, and Shutdown returns all the same", "[raft_plane]") {
   Tally tally(1);
   CHECK(tally.Count(2) == "1");
   tally.flaws[2] = Tally::Flaw::kApplyHangs;
   tally.at(2).Write("t", "key", "x", {.timeout = absl::Seconds(60)}, nullptr);
-  REQUIRE(Soon([&] { return tally.plane(2).Find(tally.id())->Describe()->apply_age > absl::Milliseconds(300); }));
+  REQUIRE(Soon([&] { return !tally.at(2).Problems().empty(); }));
+  const std::unique_ptr<AdminClient> admin = *AdminClient::CreateTcp({.servers = {tally.at(2).address()}});
+  const auto names_hang = [](const HealthProblem& problem) {
+    return problem.severity == HealthSeverity::kError && absl::StartsWith(problem.message, "on node 2, t-0: ") &&
+           absl::EndsWith(problem.message, "(apply_hangs)");
+  };
+  CHECK(Soon([&] { return std::ranges::any_of(CheckHealth(*admin), names_hang); }));
   CHECK_THAT(tally.at(2).Shutdown(absl::ZeroDuration()).ToString(), matchers::Contains("hasn't returned"));
 }
 
