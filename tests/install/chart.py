@@ -30,7 +30,9 @@ VARIANTS = ("replicas=3", SECURED, "replicas=1,controllers=1,antiAffinity=prefer
 REFUSED = ("replicas=2", "replica=5", "tls.clientAuth=required", "external.type=LoadBalancer", r"config.log\.dirs=/x",
            r"tls.secret=x,config.ssl\.client\.auth=required", "external.type=NodePort,external.firstNodePort=65534",
            "config.a b=1", "config.a=9223372036854775807", "racks={a},rackLabel=b", "hold={a}",
-           r"podLabels.app\.kubernetes\.io/name=a", "extraEnv[0].name=CLUSTER_ID")
+           r"podLabels.app\.kubernetes\.io/name=a", "extraEnv[0].name=CLUSTER_ID",
+           "extraEnv[0].name=KAFKA_CFG_LISTENERS", "tls.secret=x,extraEnv[0].name=KAFKA_SSL_CLIENT_AUTH",
+           "sasl.secret=x,extraEnv[0].name=KAFKA_SUPER_USERS")
 # Load makes the client retry at once. These are librdkafka's defaults.
 CLIENT_DEFAULTS = ("retry.backoff.ms=100", "reconnect.backoff.ms=100", "reconnect.backoff.max.ms=10000",
                    "topic.metadata.refresh.fast.interval.ms=250", "topic.metadata.refresh.interval.ms=300000")

@@ -5,6 +5,7 @@
 It needs root but no image. helm, kubectl, etcd, kube-apiserver and kube-controller-manager must be in the PATH.
 """
 
+import hashlib
 import json
 import os
 import subprocess
@@ -73,8 +74,13 @@ def breaking_changes(folder: Path) -> None:
         report_ready(ordinal)
     for values, refusal in (("controllers=1", "the voters are"), ("clusterId=x", "clusterId must stay"),
                             ("fullnameOverride=x", "empty volumes"), ("tls.secret=", "on or off"),
-                            ("sasl.secret=other", "node-password"), ("tls.secret=other", "authorities")):
+                            ("sasl.secret=other", "node-password"), ("tls.secret=other", "authorities"),
+                            ("storage.className=fast", "can't change storage.className")):
         upgrade(values, refusal)
+    upgrade("replicas=5")
+    upgrade("replicas=3", "decommissioned")
+    upgrade(f"replicas=3,forceChange={next_revision()}")
+    await_down()
     put_secret("own", {"node-password": "edited", "ca.crt": old})
     upgrade("podLabels.step=a", "node-password")
     upgrade("sasl.secret=both,tls.caSecret=both")
@@ -124,7 +130,10 @@ def larger_volumes() -> None:
     upgrade("storage.size=20Gi", "--cascade=orphan")
     run("kubectl", "delete", "statefulset", "mail-quorate", "--cascade=orphan")
     upgrade("storage.size=20Gi,clusterId=x", "clusterId must stay")
+    report("mail-quorate-1", conditions=[{"type": "Ready", "status": "False"}])
+    upgrade("storage.size=20Gi,podLabels.step=f", "mail-quorate-1 isn't ready")
     upgrade("storage.size=20Gi")
+    report_ready(1)
     run("kubectl", "rollout", "status", "statefulset/mail-quorate")
     require([pod["metadata"]["uid"] for pod in pods()] == before, "a pod was replaced")
 
@@ -153,16 +162,25 @@ def rollback_check(box: Sandbox) -> None:
             self.send_response_only(503 if int(self.connection.getsockname()[0][-1]) in down else 200)
             self.end_headers()
 
-    for ordinal in range(3):
+    for ordinal in range(4):
         box.names.set(f"mail-quorate-{ordinal}.{DOMAIN}", f"127.0.0.1{ordinal}")
     (container,) = template_of("Job", render("mail"))["spec"]["containers"]
     script = "sleep() { SECONDS=$((SECONDS + 40)); ((SECONDS < 300)) || exit 2; }\n" + container["command"][-1]
+    own = [f"{prefix}{each['name']}={each['value']}"
+           for each in container["env"] if "value" in each for prefix in ("", "RUNNING_")]
+    digest = f"RUNNING_DIGEST={hashlib.sha256(b'a').hexdigest()}"
+    cases: tuple[tuple[tuple[int, ...], list[str], int], ...] = (
+        ((), [], 0), ((2,), [], 0), ((1,), [], 2), ((0, 2), [], 2),
+        ((), ["RUNNING_IDENTITY=b"], 1), ((), ["RUNNING_STORAGE=b"], 1),
+        ((), ["RUNNING_REPLICAS=4"], 1), ((3,), ["RUNNING_REPLICAS=4"], 0),
+        ((), ["HOLD=1"], 1), ((), ["RUNNING_HOLD=1"], 0),
+        ((), [digest, "PASSWORD=b"], 1), ((), [digest, "PASSWORD=a\n"], 0))
     with ThreadingHTTPServer(("", 9404), Probe) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        for down, identity, wanted in (((), "a", 0), ((2,), "a", 0), ((1,), "a", 2), ((0, 2), "a", 2), ((), "b", 1)):
-            result = subprocess.run(["env", "IDENTITY=a", f"RUNNING_IDENTITY={identity}", "bash", "-ec", script],
+        for down, variables, wanted in cases:
+            result = subprocess.run(["env", *own, *variables, "bash", "-ec", script],
                                     capture_output=True, timeout=TIMEOUT_S, check=False)
-            require(result.returncode == wanted, f"with {down} down: {result.returncode} {result.stdout!r}")
+            require(result.returncode == wanted, f"{down} down, {variables}: {result.returncode} {result.stdout!r}")
         server.shutdown()
 
 

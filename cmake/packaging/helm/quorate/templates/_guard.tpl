@@ -55,22 +55,23 @@
 {{- end }}
 
 {{/*
-Takes the running StatefulSet. Yields a line for each pod that is down, or is about to be. After a change of the template,
-Kubernetes stops the last pod at once, without a look at the others.
+Takes the root, the number of pods and their StatefulSet, if any. Yields a line for each pod that is down, or is about to be.
+After a change of the template, Kubernetes stops the last pod at once, without a look at the others.
 */}}
 {{- define "quorate.unsettled" -}}
-{{- $set := . }}
-{{- range until (int .spec.replicas) }}
-  {{- $name := printf "%s-%d" $set.metadata.name . }}
-  {{- $pod := lookup "v1" "Pod" $set.metadata.namespace $name }}
+{{- $root := first . }}
+{{- $set := last . }}
+{{- range until (index . 1) }}
+  {{- $name := printf "%s-%d" (include "quorate.name" $root) . }}
+  {{- $pod := lookup "v1" "Pod" $root.Release.Namespace $name }}
   {{- $is_ready := false }}
   {{- range dig "status" "conditions" list $pod }}
     {{- $is_ready = or $is_ready (and (eq .type "Ready") (eq .status "True")) }}
   {{- end }}
   {{- if or (not $is_ready) (dig "metadata" "deletionTimestamp" "" $pod) }}
 * {{ $name }} isn't ready.
-  {{- else if or (ne (int $set.status.observedGeneration) (int $set.metadata.generation))
-    (ne (get $pod.metadata.labels "controller-revision-hash") (get $set.status "updateRevision")) }}
+  {{- else if and $set (or (ne (int $set.status.observedGeneration) (int $set.metadata.generation))
+    (ne (get $pod.metadata.labels "controller-revision-hash") (get $set.status "updateRevision"))) }}
 * {{ $name }} awaits its restart.
   {{- end }}
 {{- end }}
@@ -81,10 +82,20 @@ Kubernetes stops the last pod at once, without a look at the others.
 {{- $name := include "quorate.name" . }}
 {{- $revision := .Release.Revision }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $kubectl := print "kubectl -n " .Release.Namespace }}
 {{- $breaks := "" }}
 {{- /* The pods run without their StatefulSet while the volumes grow. */}}
-{{- with ($set | dig "spec" "template" dict | default (lookup "v1" "Pod" .Release.Namespace (print $name "-0"))).spec }}
+{{- $state := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-state") | dig "data" dict }}
+{{- $replicas := $set | dig "spec" "replicas" ($state.replicas | default .Values.replicas) | int }}
+{{- $running := $set | dig "spec" "template" dict }}
+{{- range until $replicas }}
+  {{- $running = or $running (lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $name .)) }}
+{{- end }}
+{{- with $running.spec }}
   {{- $breaks = include "quorate.breaks" (list $ .) }}
+  {{- if lt (int $.Values.replicas) $replicas }}
+    {{- $breaks = printf "%s\n* replicas must stay %d, unless the brokers from %d on are decommissioned: they stop at once." $breaks $replicas (int $.Values.replicas) }}
+  {{- end }}
 {{- else }}
   {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
     {{- if deepEqual .spec.selector.matchLabels (include "quorate.selector" $ | fromYaml) }}
@@ -96,12 +107,18 @@ Kubernetes stops the last pod at once, without a look at the others.
   {{- fail (printf "this upgrade would break the cluster:%s\nTo apply it all the same, add --set forceChange=%d" $breaks $revision) }}
 {{- end }}
 {{- if ne (dig "metadata" "annotations" "quorate/storage-size" .Values.storage.size $set) .Values.storage.size }}
-  {{- fail (printf "Kubernetes can't change storage.size in place. Grow each pod's claim, run `kubectl delete statefulset %s --cascade=orphan`, and repeat this upgrade" $name) }}
+  {{- fail (printf "Kubernetes can't change storage.size in place. Grow each pod's claim, run `%s delete statefulset %s --cascade=orphan`, and repeat this upgrade" $kubectl $name) }}
 {{- end }}
-{{- $restarts := ne (dig "metadata" "annotations" "checksum/pod" "" $set) (include "quorate.pod" . | sha256sum) }}
-{{- if and $set $restarts (ne (int .Values.forceRestart) $revision) }}
-  {{- with include "quorate.unsettled" $set }}
-    {{- fail (printf "this upgrade could stop a second pod:%s\nWait for `kubectl rollout status statefulset/%s`. If this upgrade is the repair, add --set forceRestart=%d" . $name $revision) }}
+{{- range dig "spec" "volumeClaimTemplates" list $set }}
+  {{- if ne (get .spec "storageClassName") ($.Values.storage.className | default "") }}
+    {{- fail (printf "Kubernetes can't change storage.className in place. To use it for new claims, run `%s delete statefulset %s --cascade=orphan`, and repeat this upgrade" $kubectl $name) }}
+  {{- end }}
+{{- end }}
+{{- $restarts := ne (dig "metadata" "annotations" "checksum/pod" (get $state "pod") $set) (include "quorate.pod" . | sha256sum) }}
+{{- if and .Release.IsUpgrade $running $restarts (ne (int .Values.forceRestart) $revision) }}
+  {{- with include "quorate.unsettled" (list . $replicas $set) }}
+    {{- $remedy := empty $set | ternary "Change only the storage first" (printf "Wait for `%s rollout status statefulset/%s`" $kubectl $name) }}
+    {{- fail (printf "this upgrade could stop a second pod:%s\n%s. If this upgrade is the repair, add --set forceRestart=%d" . $remedy $revision) }}
   {{- end }}
 {{- end }}
 {{- end }}

@@ -74,11 +74,6 @@ securityContext:
 {{- fail (printf "the chart sets %s itself: remove it from podLabels" $label) }}
 {{- end }}
 {{- end }}
-{{- range .Values.extraEnv }}
-{{- if regexMatch "^(KAFKA_(CFG_|KRAFT_)?)?CLUSTER_ID$|^KAFKA_(CFG_)?(NODE_ID|PROCESS_ROLES|CONTROLLER_QUORUM_VOTERS|LOG_DIRS)$" .name }}
-{{- fail (printf "the chart decides %s itself: remove it from extraEnv" .name) }}
-{{- end }}
-{{- end }}
 {{- if gt (list .Values.racks .Values.rackLabel (get .Values.config "broker.rack") | compact | len) 1 }}
 {{- fail "set only one of racks, rackLabel and config's broker.rack" }}
 {{- end }}

@@ -38,6 +38,17 @@
   "quorate.sasl.scram.excluded.users" "admin,node") }}
 {{- end }}
 
+{{- /* A variable wins over the file, but not over a listener's own key. */}}
+{{- range .Values.extraEnv }}
+{{- if regexMatch "^KAFKA_|^CLUSTER_ID$" .name }}
+{{- $key := regexReplaceAll "^KAFKA_(CFG_|KRAFT_)?|_FILE$" .name "" | lower | replace "_" "." }}
+{{- if or (eq $key "cluster.id") (hasKey $own $key) (hasKey $own (print "listener.name.client." ($key | replace "tls." "ssl.")))
+  (and $.Values.sasl.secret (regexMatch "^(super|client|inter.broker|controller).(user|password)s?$" $key)) }}
+{{- fail (printf "the chart decides %s itself: remove it from extraEnv, and see the values config, tls and sasl" .name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- $keys := merge (dict) $defaults $own }}
 {{- range $key, $value := .Values.config }}
 {{- if hasKey $own $key }}

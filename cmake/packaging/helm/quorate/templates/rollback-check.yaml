@@ -27,7 +27,15 @@ spec:
           resources: {limits: {cpu: 100m, memory: 64Mi}}
           env:
             - {name: IDENTITY, value: {{ include "quorate.identity" . | quote }}}
-            {{- range list "identity" "replicas" }}
+            - {name: STORAGE, value: {{ toJson .Values.storage | quote }}}
+            - {name: HOLD, value: {{ join "\n" .Values.hold | quote }}}
+            {{- with .Values.sasl.secret }}
+            - name: PASSWORD
+              valueFrom: {secretKeyRef: {name: {{ . | quote }}, key: node-password, optional: true}}
+            - name: RUNNING_DIGEST
+              valueFrom: {secretKeyRef: {name: {{ $name }}-state, key: node-password-digest, optional: true}}
+            {{- end }}
+            {{- range list "identity" "replicas" "storage" "hold" }}
             - name: RUNNING_{{ upper . }}
               valueFrom: {configMapKeyRef: {name: {{ $name }}-state, key: {{ . }}, optional: true}}
             {{- end }}
@@ -35,20 +43,27 @@ spec:
             - bash
             - -ec
             - |
-              if [[ ${RUNNING_IDENTITY:-$IDENTITY} != "$IDENTITY" ]]; then
-                echo "This rollback would break the cluster: '$RUNNING_IDENTITY' would become '$IDENTITY'."
-                exit 1
-              fi
-              is_in_sync() {
+              refuse() { echo "This rollback would $1." && exit 1; }
+              [[ ${RUNNING_IDENTITY:-$IDENTITY} == "$IDENTITY" ]] ||
+                refuse "break the cluster: '$RUNNING_IDENTITY' would become '$IDENTITY'"
+              [[ -z $RUNNING_DIGEST || $(printf %s "$PASSWORD" | tr -d '\r\n' | sha256sum) == "$RUNNING_DIGEST "* ]] ||
+                refuse "break the cluster: its secret lacks the running pods' node-password"
+              [[ ${RUNNING_STORAGE:-$STORAGE} == "$STORAGE" ]] ||
+                refuse "fail half-way: Kubernetes can't change the storage from $RUNNING_STORAGE to $STORAGE. Upgrade to the old settings instead"
+              [[ -z $HOLD || $HOLD == "$RUNNING_HOLD" ]] || refuse "hold pods again: choose a revision without hold"
+              passes() {
                 timeout 10 bash -c 'exec 3<>"/dev/tcp/$0/9404" &&
-                  printf "GET /health/in-sync?scope=node HTTP/1.1\r\n\r\n" >&3 && read -r _ code _ <&3 && [[ $code == 200 ]]' \
-                  "{{ $name }}-$1.{{ include "quorate.domain" . }}" 2>/dev/null
+                  printf "GET /health/$1 HTTP/1.1\r\n\r\n" >&3 && read -r _ code _ <&3 && [[ $code == 200 ]]' \
+                  "{{ $name }}-$1.{{ include "quorate.domain" . }}" "$2" 2>/dev/null
               }
               # The rollback removes the pods beyond its own number.
+              for ((id = {{ .Values.replicas }}; id < RUNNING_REPLICAS; ++id)); do
+                if passes $id live; then refuse "remove the running broker $id: decommission it, and lower replicas first"; fi
+              done
               last=$((${RUNNING_REPLICAS:={{ .Values.replicas }}} < {{ .Values.replicas }} ? RUNNING_REPLICAS - 1 : {{ .Values.replicas }} - 1))
               while sleep 1; do
                 down=
-                for ((id = 0; id <= last; ++id)); do is_in_sync $id || down+=" $id"; done
+                for ((id = 0; id <= last; ++id)); do passes $id 'in-sync?scope=node' || down+=" $id"; done
                 if [[ $down != "${before-unknown}" ]]; then
                   echo "Pods that aren't in sync:${down:- none}"
                   before=$down since=$SECONDS

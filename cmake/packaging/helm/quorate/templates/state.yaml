@@ -8,6 +8,8 @@ data:
   hold: {{ join "\n" .Values.hold | quote }}
   replicas: {{ .Values.replicas | quote }}
   identity: {{ include "quorate.identity" . | quote }}
+  storage: {{ toJson .Values.storage | quote }}
+  pod: {{ include "quorate.pod" . | sha256sum | quote }}
 {{- with .Values.sasl.secret }}
 ---
 # The digest of the password with which the pods have started.
