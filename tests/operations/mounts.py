@@ -125,7 +125,11 @@ def check_unread_configuration(folder: Path) -> None:
     image = Image(folder / "samples")
     for path in ("etc/quorate/server", "mnt/shared/config/server", "mnt/shared/config/broker", "etc/kafka/client"):
         image.write(f"{path}.properties", f"# {path}\n")
+    image.write("mnt/shared/config/broker.properties", "listener.security.protocol.map=SSL:SSL,SASL_SSL:SASL_SSL\n")
     image.start("var/lib/quorate", "broker.properties")
+    for line in ("sasl.enabled.mechanisms=PLAIN", "listeners=SSL://:9092"):
+        image.write("mnt/shared/config/kraft/server.properties", line)
+        require("kraft/server" in refusal("server", "--env", **image.variables), f"an open sample hides {line}")
 
 
 def check_kafkas_data(folder: Path) -> None:

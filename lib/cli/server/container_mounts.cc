@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "cli/common/client_properties.h"
 #include "cli/common/context.h"
 
 namespace quorate::cli {
@@ -40,6 +41,15 @@ constexpr char kPackageFolder[] = "/etc/quorate";
 
 bool IsWithin(absl::string_view path, absl::string_view directory) {
   return absl::ConsumePrefix(&path, directory) && (path.empty() || path.front() == '/');
+}
+
+// Kafka's samples name every protocol in listener.security.protocol.map, so that key tells nothing.
+bool MaySecure(FileSystem* files, const std::string& path) {
+  const absl::StatusOr<std::vector<ClientProperty>> properties = ReadClientProperties(files, path);
+  return !properties.ok() || std::ranges::any_of(*properties, [](const ClientProperty& property) {
+    const std::string text = absl::AsciiStrToLower(property.key == "listeners" ? property.value : property.key);
+    return absl::StrContains(text, "sasl") || absl::StrContains(text, "ssl") || absl::StrContains(text, "authorizer");
+  });
 }
 
 std::vector<std::string> DirectoriesIn(const ContainerMounts::Properties& properties, const std::string& key) {
@@ -112,13 +122,14 @@ absl::StatusOr<std::vector<std::string>> ContainerMounts::CheckUnreadConfigs(con
     folders.emplace_back(kPackageFolder);
   }
   const auto is_read = [&](const std::string& path) { return text.ok() && ReadFile(files_, path) == text; };
+  const auto may_secure = [&](const std::string& path) { return MaySecure(files_, path); };
   std::vector<std::string> warnings;
   for (const std::string& folder : folders) {
     std::vector<std::string> unread = ConfigsIn(root_ + folder);
     const bool has_config = std::erase_if(unread, is_read) > 0;
     if (unread.empty()) continue;
     const std::string paths = absl::StrJoin(unread, ", ");
-    if (!has_config) {
+    if (!has_config || (!may_secure(config) && std::ranges::any_of(unread, may_secure))) {
       return absl::InvalidArgumentError(absl::StrCat(
           "a configuration that may restrict access would stay unread: ", paths, ". Remove it, mount it as ",
           kConfigFolders[0], "/", kConfigName, ", or name the file to read, as in quorate server --env FILE"));

@@ -28,7 +28,7 @@ class ContainerMounts {
   // Returns the path of the mounted server.properties, or an empty string. Fails if there are two.
   [[nodiscard]] absl::StatusOr<std::string> FindConfig() const;
   // Fails if there is a configuration other than `config`, the result of FindConfig. Those in the same folder cause
-  // only the returned warnings.
+  // only the returned warnings, unless they have security settings and `config` has none.
   [[nodiscard]] absl::StatusOr<std::vector<std::string>> CheckUnreadConfigs(const std::string& config) const;
 
   // Adds log.dirs to `overrides`, unless the user has chosen directories there or in `file`. Returns warnings about
