@@ -1,5 +1,7 @@
 #include "auth/listed_users.h"
 
+#include <algorithm>
+#include <array>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -42,6 +44,12 @@ ScramCredential WithPassword(const ScramCredential& form, ScramMechanism mechani
                              form.iterations);
 }
 
+// Release 0.4 took a variable's line end for a part of its last password.
+bool HasPasswordWithLineEnd(const ScramCredential& stored, ScramMechanism mechanism, const std::string& password) {
+  const auto ends_with = [&](const char* end) { return stored == WithPassword(stored, mechanism, password + end); };
+  return !ends_with("") && std::ranges::any_of(std::array{"\n", "\r\n", "\r"}, ends_with);
+}
+
 // Nodes that create a user at the same time must agree on its salt.
 ScramCredential FormOfNewUser(const ClusterId& cluster, const ListedUsers::Key& key) {
   return security::MakeDecoy(cluster.ToString(), static_cast<SaslMechanism>(key.second), key.first, {});
@@ -73,8 +81,22 @@ absl::StatusOr<std::shared_ptr<ListedUsers>> ListedUsers::Open(const NodeOptions
         users->entries_.erase(key);
     }
   }
+  if (!users->has_notes_) {
+    if (absl::Status noted = users->NoteFormattedUsers(); !noted.ok()) return noted;
+  }
   if (users->entries_.empty()) users.reset();
   return users;
+}
+
+// A first start may find no quorum. The formatted users still enter the cluster later, whatever the list says by then.
+absl::Status ListedUsers::NoteFormattedUsers() const {
+  std::vector<ScramUser> notes = parts_.formatted;
+  std::erase_if(notes, [&](const ScramUser& user) {
+    const auto found = entries_.find({user.name, user.mechanism});
+    return found == entries_.end() ||
+           user.credential != WithPassword(user.credential, user.mechanism, found->second.password);
+  });
+  return notes.empty() ? absl::OkStatus() : WriteUsersFile(parts_.files, parts_.directory, kListedUsersName, notes);
 }
 
 std::optional<ScramCredential> ListedUsers::InForce(const Key& key, const ScramCredential& stored) const {
@@ -94,7 +116,12 @@ controller::AlterScramUsersRequest ListedUsers::NextChanges(const MetadataImage&
     const ScramCredential* const stored = image.state().scram().table()->Find(key.first, key.second);
     // A node without notes can't tell a new user from one whose credentials an admin has deleted.
     const bool is_due = stored == nullptr ? has_notes_ && !entry.noted.has_value() : InForce(key, *stored) != *stored;
-    if (is_due) request.changes.push_back({key.first, key.second, entry.wanted});
+    if (is_due) {
+      request.changes.push_back({key.first, key.second, entry.wanted});
+    } else if (stored != nullptr && !has_notes_ && parts_.formatted.empty() &&
+               HasPasswordWithLineEnd(*stored, key.second, entry.password)) {
+      request.changes.push_back({key.first, key.second, WithPassword(*stored, key.second, entry.password)});
+    }
   }
   return request;
 }
@@ -132,7 +159,8 @@ absl::Status ListedUsers::WriteNotes(const MetadataImage& image) const {
     if (!entry.wanted.has_value()) continue;
     notes.push_back({key.first, key.second, *entry.wanted});
     const ScramCredential* const stored = image.state().scram().table()->Find(key.first, key.second);
-    if (stored == nullptr || entry.noted == entry.wanted) continue;
+    // Each node formats with salts of its own, and the cluster takes those of one.
+    if (stored == nullptr || (entry.noted == entry.wanted && parts_.formatted.empty())) continue;
     if (*stored == WithPassword(*stored, key.second, entry.password)) {
       notes.back().credential = *stored;
     } else if (!has_failed_) {
@@ -158,6 +186,7 @@ absl::Status FollowListedUsers(Node* node, const NodeOptions& options, const Nod
       ListedUsers::Open(options, {.files = dependencies.files,
                                   .directory = users->directory(),
                                   .cluster = dependencies.directory->identity().cluster_id,
+                                  .formatted = users->formatted(),
                                   .log_sink = dependencies.log_sink,
                                   .image = [node] { return node->image(); },
                                   .alter = std::move(alter)});

@@ -18,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -42,6 +43,7 @@ class ListedUsers final : public MetadataPublisher, public std::enable_shared_fr
     FileSystem* files = nullptr;
     std::string directory = {};  // empty: the node keeps no files
     ClusterId cluster = {};
+    std::vector<ScramUser> formatted = {};  // ScramUsers::formatted
     std::shared_ptr<LogSink> log_sink = {};
     std::function<MetadataImagePtr()> image = {};
     Alter alter = {};
@@ -63,6 +65,7 @@ class ListedUsers final : public MetadataPublisher, public std::enable_shared_fr
     std::optional<ScramCredential> wanted = {};  // with the noted salt, if there is one
   };
 
+  [[nodiscard]] absl::Status NoteFormattedUsers() const;
   void Advance();
   [[nodiscard]] controller::AlterScramUsersRequest NextChanges(const MetadataImage& image) const;
   void OnAltered(const absl::StatusOr<controller::AlterScramUsersResponse>& response);

@@ -3,6 +3,8 @@
     client_users.py PROGRAM
 """
 
+import base64
+import hashlib
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -97,8 +99,42 @@ def check_line_ends(folder: Path) -> None:
         node.expect("app", "hush", admitted=True)
 
 
+def check_stored_line_end(folder: Path) -> None:
+    """Release 0.4 stored a password with its line end, and kept no notes."""
+    node = Node(folder / "stored-end")
+    users = []
+    for mechanism in SCRAM:
+        salted = base64.b64encode(hashlib.pbkdf2_hmac(f"sha{mechanism[-3:]}", b"hush\n", b"salt", 4096)).decode()
+        users.append(f'--add-scram={mechanism}=[name=app,salt="c2FsdA==",saltedpassword="{salted}",iterations=4096]')
+    Nodes.run("env", *map("=".join, node.variables.items()), PROGRAM, "storage", "format", "--env", "-tshop", *users)
+    with running(node.folder / "log", "server", "--env", **node.variables) as process:
+        await_line(process, node.folder / "log", READY)
+        node.expect("app", r"hush\n", admitted=True)
+    with node.serving("app", "hush\n"):
+        node.expect("app", "hush", admitted=True)
+    with node.serving("", ""):
+        node.expect("app", "hush", admitted=False)
+
+
+def check_edit_before_the_quorum(folder: Path) -> None:
+    """The first start formats the users, but lacks a voter."""
+    node, other = Node(folder / "early"), Node(folder / "late")
+    voters = {"KAFKA_CONTROLLER_QUORUM_VOTERS": f"{node.voters},2{other.voters[1:]}"}
+    node.variables |= voters
+    other.variables |= voters | {"KAFKA_NODE_ID": "2"}
+    for each in (node, other):
+        with running(each.folder / "log", "server", "--env", KAFKA_CLIENT_USERS="app,sample",
+                     KAFKA_CLIENT_PASSWORDS="a,b", **each.variables):
+            wait_until("the node is formatted", (each.folder / "data/meta.properties").exists)
+    with (running(other.folder / "log", "server", "--env", KAFKA_CLIENT_USERS="app", KAFKA_CLIENT_PASSWORDS="a",
+                  **other.variables), node.serving("app", "a")):
+        wait_until("the user is gone", lambda: "sample" not in node.configs("--describe", "--entity-type", "users"), 30)
+        node.expect("app", "a", admitted=True)
+
+
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="quorate-users-") as directory:
-        for check in (check_edits, check_rolling_restart, check_line_ends):
+        for check in (check_edits, check_rolling_restart, check_line_ends, check_stored_line_end,
+                      check_edit_before_the_quorum):
             check(Path(directory))
             print(f"{check.__name__} passed")
