@@ -13,10 +13,11 @@
 #include "base/utf8.h"
 #include "client/cluster_client.h"
 #include "client/factories.h"
-#include "kafka/handlers/backend.h"
+#include "metadata/records.h"
 #include "monitor/node_problems.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
+#include "requests/controller_problems_key.h"
 #include "wire/messages/configs.h"
 
 namespace quorate::node {
@@ -139,7 +140,7 @@ absl::Status SurveyControllers(AdminClient& admin, http::ClusterFacts* facts) {
   wire::DescribeConfigsRequest request;
   auto& resource = request.resources.emplace_back();
   resource.resource_type = static_cast<int8_t>(metadata::ConfigResourceType::kBroker);
-  resource.configuration_keys = std::vector<std::string>{kafka::OwnConfigs::kControllerProblemsKey};
+  resource.configuration_keys = std::vector<std::string>{requests::kControllerProblemsKey};
   const auto response =
       sender->Send<wire::DescribeConfigsResponse>(request, client::Route::AnyNode(), client::Effect::kNone);
   if (!response.ok() || response->results.empty()) return CheckAnswered("DescribeConfigs", response.status());

@@ -83,7 +83,6 @@ struct OwnConfigs {
   // Yields the value of kControllerProblemsKey. That takes calls to other nodes, so DescribeConfigs returns the key
   // only to a request that names nothing else, for the brokers' defaults.
   std::function<void(absl::AnyInvocable<void(std::string) &&>)> ask_controllers = nullptr;
-  static constexpr char kControllerProblemsKey[] = "quorate.controller.problems";
 };
 
 using ShardMessagesHandler =

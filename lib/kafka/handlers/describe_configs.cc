@@ -15,6 +15,7 @@
 #include "kafka/handlers/errors.h"
 #include "kafka/handlers/repeats.h"
 #include "kafka/ruling.h"
+#include "requests/controller_problems_key.h"
 #include "wire/errors.h"
 #include "wire/messages/configs.h"
 
@@ -85,7 +86,7 @@ bool AsksForControllerProblems(const DescribeConfigsRequest& request) {
   const RequestedResource& only = request.resources.front();
   return only.resource_type == static_cast<int8_t>(metadata::ConfigResourceType::kBroker) &&
          only.resource_name.empty() &&
-         only.configuration_keys == std::vector<std::string>{OwnConfigs::kControllerProblemsKey};
+         only.configuration_keys == std::vector<std::string>{requests::kControllerProblemsKey};
 }
 
 void RelayControllerProblems(const Backend& backend, Reply<DescribeConfigsResponse> reply) {
@@ -94,7 +95,7 @@ void RelayControllerProblems(const Backend& backend, Reply<DescribeConfigsRespon
     auto& result = response.results.emplace_back();
     result.resource_type = static_cast<int8_t>(metadata::ConfigResourceType::kBroker);
     requests::ConfigState config;
-    config.key = OwnConfigs::kControllerProblemsKey;
+    config.key = requests::kControllerProblemsKey;
     config.value = std::move(text);
     config.read_only = true;
     result.configs.push_back(Show(config, {}));
