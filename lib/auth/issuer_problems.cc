@@ -24,6 +24,14 @@ HealthProblem MissingIssuerKeys(const std::string& listener, const security::Tok
           HealthSeverity::kError, keys.had_keys ? Blocks::kNextStop : Blocks::kReadiness};
 }
 
+// A wrong clock or setting refuses every token. But so it looks when a single client has a stale one, hence a notice.
+HealthProblem RefusedClaims(const std::string& listener, absl::string_view refusal) {
+  return {"clients_refused",
+          absl::StrCat("the listener ", listener, " has refused the last token that its issuer signed: ", refusal),
+          "If that client is entitled, check this node's clock, and the expected issuer, audience and claims",
+          HealthSeverity::kNotice};
+}
+
 }  // namespace
 
 std::vector<HealthProblem> IssuerProblems(const NodeOptions& options) {
@@ -36,6 +44,7 @@ std::vector<HealthProblem> IssuerProblems(const NodeOptions& options) {
       } else if (!keys.failure.empty()) {
         problems.push_back(IssuerOutage(name, keys.failure));
       }
+      if (!keys.refusal.empty()) problems.push_back(RefusedClaims(name, keys.refusal));
     }
     if (!listener.login.has_value() || listener.login->oauth.source == nullptr) continue;
     const absl::Status fetched = listener.login->oauth.source->last_fetch();

@@ -77,6 +77,9 @@ struct BrokerContext : ReplicationContext {
   std::shared_ptr<RemoteRequests> remote;        // null without a channel to other brokers
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
+  // The time to store with something that expires (ExpiryClock::Stamp).
+  [[nodiscard]] int64_t StampMs(int64_t wall_ms) const { return expiry_clock.Stamp(wall_ms, clock->Now()); }
+  [[nodiscard]] int64_t StampMs() const { return StampMs(WallMs()); }
   // The time for every decision to delete something because of its age.
   [[nodiscard]] int64_t ExpiryMs() const {
     const int64_t wall_ms = WallMs();

@@ -514,7 +514,7 @@ void Partition::OpenLog() {
 }
 
 void Partition::ReadLog() {
-  ReadStoredLog(context_->journal, key(), context_->WallMs(), context_->producers->partition_capacity(),
+  ReadStoredLog(context_->journal, key(), context_->StampMs(), context_->producers->partition_capacity(),
                 [self = shared_from_this(), generation = generation_](absl::StatusOr<partition::StoredLog> log) {
                   self->Enter([&partition = *self, generation, log = std::move(log)]() mutable {
                     if (generation == partition.generation_) partition.OnLogRead(std::move(log));

@@ -66,6 +66,8 @@ struct TransactionalProducer {
 
 // Stands for Options::state_bytes_max in Effects::limit_reached.
 inline constexpr char kStateBytesLimit[] = "coordinator_memory";
+// Likewise for Options::batch_bytes_max, if a whole group has outgrown it.
+inline constexpr char kBatchBytesLimit[] = "max.message.bytes";
 
 // The actions that a coordinator's owner must carry out after an event, that is, after one call to the coordinator.
 struct Effects {

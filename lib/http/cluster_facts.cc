@@ -188,16 +188,19 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
 void CheckCertificates(const ClusterFacts& facts, Problems* problems) {
   for (const CertificateFacts& certificate : facts.certificates) {
     const absl::Duration left = certificate.not_after - facts.now;
-    if (!net::ExpiresSoon(certificate.not_before, certificate.not_after, facts.now)) continue;
+    const bool is_early = certificate.IsEarly(facts.now);
+    if (!is_early && !net::ExpiresSoon(certificate.not_before, certificate.not_after, facts.now)) continue;
+    const char* const ends = left > absl::ZeroDuration() ? " expires at " : " expired at ";
     problems->push_back(
         {"certificate_expiring",
          absl::StrCat(certificate.is_trust_store ? "the CA certificate" : "the certificate", " of listener ",
                       certificate.listener, " on node ", certificate.node.value(),
-                      left > absl::ZeroDuration() ? " expires at " : " expired at ",
-                      absl::FormatTime("%Y-%m-%d %H:%M UTC", certificate.not_after, absl::UTCTimeZone())),
+                      is_early ? " isn't valid until " : ends,
+                      absl::FormatTime("%Y-%m-%d %H:%M UTC", is_early ? certificate.not_before : certificate.not_after,
+                                       absl::UTCTimeZone())),
          "Replace the key store or trust store file; the node loads the new file within seconds, or logs why it "
          "can't",
-         /*is_error=*/left <= absl::ZeroDuration()});
+         /*is_error=*/is_early || left <= absl::ZeroDuration()});
   }
 }
 
@@ -464,9 +467,10 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts, HealthSeverit
              "Grant the user DESCRIBE on the cluster and on all topics"}};
   }
   if (!facts.leader.ok()) {
-    problems.push_back({"no_quorum", absl::StrCat("the quorum has no leader: ", Cause(facts.leader)),
-                        "Start a majority of the controllers, and check that they can reach each other; if a majority "
-                        "has lost its disks, use quorate storage recover-quorum"});
+    problems.push_back(
+        {"no_quorum", absl::StrCat("the quorum has no leader: ", Cause(facts.leader)),
+         "Start a majority of the controllers, and check that they can reach each other; if a majority "
+         "has lost its disks, use quorate storage recover-quorum, or quorate member recover for a ClusterMember"});
   }
   if (facts.quorum.has_value()) CheckVoters(*facts.quorum, &problems);
   if (!facts.history_conflicts.empty()) {

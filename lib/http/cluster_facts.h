@@ -55,6 +55,7 @@ inline constexpr ProblemKind kProblemKinds[] = {
     {"records_refused", HealthSeverity::kError},
     {"issuer_keys_missing", HealthSeverity::kError},
     {"limit_reached", HealthSeverity::kError},
+    {"listener_missing", HealthSeverity::kError},
     {"auto_create_failed", HealthSeverity::kError},
     {"brokers_down", HealthSeverity::kError},
     {"data_plane_stuck", HealthSeverity::kError},
@@ -75,10 +76,12 @@ inline constexpr ProblemKind kProblemKinds[] = {
     {"certificate_expiring", HealthSeverity::kWarning},  // an error once it has expired
     {"issuer_unreachable", HealthSeverity::kWarning},
     {"clock_wrong", HealthSeverity::kWarning},
+    {"replicas_lost", HealthSeverity::kWarning},
     {"move_failed", HealthSeverity::kWarning},
     {"recovery_unconfirmed", HealthSeverity::kWarning},
     {"topic_missing", HealthSeverity::kWarning},
     {"topic_differs", HealthSeverity::kNotice},
+    {"clients_refused", HealthSeverity::kNotice},
     {"node_login_failed", HealthSeverity::kNotice},
     {"instance_absent", HealthSeverity::kNotice},
     {"no_brokers", HealthSeverity::kNotice},
@@ -161,6 +164,9 @@ struct CertificateFacts {
   bool is_trust_store = false;
   absl::Time not_before = {};
   absl::Time not_after = {};
+
+  // A trust store may hold an authority ahead of its time. The margin allows for the issuer's clock.
+  [[nodiscard]] bool IsEarly(absl::Time now) const { return !is_trust_store && not_before > now + absl::Minutes(5); }
 };
 
 // A problem that one node has found in itself. Its message doesn't name the node.

@@ -1,6 +1,7 @@
 # journal: stores all partitions' records, in a shared write-ahead log and in segments in Kafka's format.
 quorate_room(journal
   SOURCES disk_journal.cc free_space.cc file_names.cc placement_file.cc routing_journal.cc stored_routes.cc
+          decompression_turn.cc
           catalog/catalog.cc catalog/catalog_file.cc catalog/change.cc catalog/damaged_ranges.cc
           catalog/extent.cc catalog/partition_log.cc compaction/compaction_pass.cc compaction/compactor.cc
           import/kafka_files.cc import/log_copy.cc

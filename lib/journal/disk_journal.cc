@@ -314,7 +314,7 @@ std::vector<HealthProblem> DiskJournal::Problems() const {
   if (const absl::Status full = CheckAppend(); ReasonOf(full) == Reason::kDiskFull) {
     problems.push_back({"records_refused", std::string(full.message()),
                         "Enlarge the disk, delete topics, or lower their retention. If space is free, check the "
-                        "inodes, the quota and ulimit -n",
+                        "inodes, the quota, ulimit -n, and any disk behind a partition's symbolic link",
                         HealthSeverity::kError, Blocks::kNextStop});
   }
   if (const absl::Status unusable = settler_->CheckDirectories(); !unusable.ok()) {

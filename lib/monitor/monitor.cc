@@ -178,8 +178,10 @@ std::string Monitor::DescribeAsController() const {
 // (K-B241). A cause that arises later may strike all nodes at once, and must not take their other listeners away.
 absl::Status Monitor::CheckAdmitsClients() const {
   for (const http::CertificateFacts& certificate : sources_.certificates()) {
-    if (certificate.is_trust_store || certificate.not_after > started_at_) continue;
-    return absl::UnavailableError(absl::StrCat("the certificate of listener ", certificate.listener, " has expired"));
+    const bool is_early = certificate.IsEarly(dependencies_.clock->WallNow());
+    if (!is_early && (certificate.is_trust_store || certificate.not_after > started_at_)) continue;
+    return absl::UnavailableError(absl::StrCat("the certificate of listener ", certificate.listener,
+                                               is_early ? " isn't valid yet" : " has expired"));
   }
   const std::string causes = WhatBlocks(IssuerProblems(options_), Blocks::kReadiness);
   return causes.empty() ? absl::OkStatus() : absl::UnavailableError(causes);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "base/utf8.h"
 #include "journal/file_names.h"
+#include "node/lost_replicas.h"
 #include "quorate/status.h"
 #include "quorate/storage_adapters.h"
 #include "storage/directory_hold.h"
@@ -70,6 +71,7 @@ absl::Status CheckFormerLogDirs(const LogDirs::Directory& metadata, const LogDir
                                         LogDirsPath(metadata), " and start again\""));
     const absl::StatusOr<std::vector<journal::KnownPartition>> logs = UsedLogsIn(path, id, metadata.id, common);
     if (!logs.ok()) {
+      if (absl::Status listed = SuspectReplicasOf(id, common.files, metadata.path); !listed.ok()) return listed;
       common.log_sink->Write(LogLevel::kWarning, "node",
                              absl::StrCat("event=directory_given_up path=", QuotedText(path),
                                           " cause=", QuotedText(logs.status().message()),

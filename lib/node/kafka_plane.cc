@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/metrics_builder.h"
+#include "base/recent_problems.h"
 #include "broker/replicas.h"
 #include "config/keys.h"
 #include "groups/coordinator.h"
@@ -88,6 +89,7 @@ absl::Status KafkaPlane::Open() {
   if (records->offline > 0 && failed >= directories_.size()) {
     Fail(MakeError(Reason::kStorage, Outcome::kNotApplied, "every directory in log.dirs is offline"));
   }
+  lost_ = std::make_unique<LostReplicas>(given_.files, given_.options->metadata_dir(), records->is_blank);
   unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
@@ -211,6 +213,7 @@ bool KafkaPlane::OnCaughtUp(const MetadataImage& image) {
       Fail(std::move(ahead));
       return false;
     }
+    lost_->Judge(given_.options->id, *given_.requests->Image(), stored);
   }
   const bool was_caught_up = caught_up_.exchange(true);
   // Running with an offline directory needs a minimum quorate.version. The cluster's version is unknown at startup, so
@@ -223,6 +226,12 @@ bool KafkaPlane::OnCaughtUp(const MetadataImage& image) {
   }
   if (!was_caught_up && failed_directories_ > 0) ReportFailedDirectories();
   return true;
+}
+
+std::vector<HealthProblem> KafkaPlane::Problems() const {
+  std::vector<HealthProblem> problems = journal_->Problems();
+  AppendProblems(lost_->Problems(), &problems);
+  return problems;
 }
 
 void KafkaPlane::StopServing(absl::Duration limit) {

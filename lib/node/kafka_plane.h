@@ -15,6 +15,7 @@
 #include "broker/replicas.h"
 #include "node/broker_layer.h"
 #include "node/log_dirs.h"
+#include "node/lost_replicas.h"
 #include "node/protocol_server.h"
 #include "node/record_access.h"
 #include "reports/disk_report.h"
@@ -50,7 +51,7 @@ class KafkaPlane final : public RecordPlane {
   void Detach() override { replicas_.reset(); }
 
   [[nodiscard]] std::vector<http::DiskFacts> DescribeDisks() const override { return disk_report().DescribeDisks(); }
-  [[nodiscard]] std::vector<HealthProblem> Problems() const override { return journal_->Problems(); }
+  [[nodiscard]] std::vector<HealthProblem> Problems() const override;
   void CollectMetrics(MetricsBuilder* out) const override;
   [[nodiscard]] absl::Duration WriteAge() const override { return journal_->WriteAge(); }
   [[nodiscard]] bool is_ahead_of_metadata() const override { return is_ahead_of_metadata_; }
@@ -71,6 +72,7 @@ class KafkaPlane final : public RecordPlane {
   // overwrite its records. To prevent that, OnMetadata fails the plane and ignores further metadata.
   std::atomic<bool> refuses_directories_{false};
   std::shared_ptr<broker::LogDoubts> doubts_;
+  std::unique_ptr<LostReplicas> lost_;
   std::vector<std::unique_ptr<File>> locks_;  // the lock files of log.dirs
   std::shared_ptr<broker::DamageRelay> damage_;
   const std::shared_ptr<broker::BrokerMetrics> metrics_;

@@ -331,6 +331,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
     journal.create = !*had_journal;
     journals.push_back(journal);
   }
+  records.is_blank = dirs->unavailable.empty() && std::ranges::all_of(journals, &journal::JournalOptions::create);
   journal::RoutingOptions routing{.placement_path = options.metadata_dir()};
   if (environment.allows_offline) routing.required = metadata_directory;
   for (const LogDirs::Unavailable& directory : dirs->unavailable) {

@@ -61,6 +61,7 @@ struct RecordsDirectory {
   std::vector<std::unique_ptr<File>> locks;  // the lock files of log.dirs; they must outlive the journal
   std::unique_ptr<journal::Journal> journal;
   std::vector<journal::UnlistedPartition> unlisted;  // partition directories on disk that the journal doesn't know
+  bool is_blank = false;                             // no directory had a journal
 };
 
 // The objects that these fields point to must outlive the journal.

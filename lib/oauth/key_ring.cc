@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/mutex.h"
+#include "base/recent_problems.h"
 #include "base/utf8.h"
 #include "net/monotonic.h"
 #include "oauth/jwt.h"
@@ -54,19 +55,30 @@ class KeyRing final : public security::TokenVerifier {
     const absl::StatusOr<std::string> id = KeyIdOf(token);
     if (!id.ok()) return id.status();
     const std::shared_ptr<const KeySet> keys = Keys();
-    if (keys == nullptr || !keys->Contains(*id)) refresher_.Request();  // not every caller can wait for FetchKeyOf
-    if (keys == nullptr) return security::IssuerFailure("the issuer's keys haven't arrived, or are too old");
-    const absl::StatusOr<std::string> claims = keys->SignedClaims(token);
-    if (!claims.ok()) return claims.status();
-    return CheckClaims(*claims, options_, clock_->WallNow());
+    const absl::StatusOr<std::string> claims =
+        keys == nullptr ? security::IssuerFailure("the issuer's keys haven't arrived, or are too old")
+                        : keys->SignedClaims(token);
+    if (!claims.ok()) {
+      // Not every caller can wait for FetchKeyOf, and some issuers keep the id when they replace a key.
+      refresher_.Request();
+      return claims.status();
+    }
+    absl::StatusOr<security::VerifiedToken> verified = CheckClaims(*claims, options_, clock_->WallNow());
+    const Instant now = clock_->Now();
+    const MutexLock lock(mutex_);
+    verdict_ = verified.status();
+    judged_at_ = now;
+    return verified;
   }
 
   KeyState key_state() override {
     const std::shared_ptr<const KeySet> keys = Keys();
+    const Instant now = clock_->Now();
     const MutexLock lock(mutex_);
     KeyState state{.has_keys = keys != nullptr && !keys->ids().empty(), .had_keys = had_keys_};
     if (!problem_.empty())
       state.failure = absl::StrCat("no keys from ", refresher_.client().shown_url(), ": ", problem_);
+    if (now - judged_at_ < RecentProblems::kLapse) state.refusal = std::string(verdict_.message());
     return state;
   }
 
@@ -147,7 +159,9 @@ class KeyRing final : public security::TokenVerifier {
   std::shared_ptr<const KeySet> keys_ QUORATE_GUARDED_BY(mutex_);
   Instant fetched_at_ QUORATE_GUARDED_BY(mutex_);
   bool had_keys_ QUORATE_GUARDED_BY(mutex_) = false;
-  std::string problem_ QUORATE_GUARDED_BY(mutex_);  // why the last fetch failed
+  std::string problem_ QUORATE_GUARDED_BY(mutex_);   // why the last fetch failed
+  absl::Status verdict_ QUORATE_GUARDED_BY(mutex_);  // on the claims of the last token with a valid signature
+  Instant judged_at_ QUORATE_GUARDED_BY(mutex_);
 
   Refresher refresher_;
 };

@@ -44,6 +44,7 @@ class TokenVerifier {
     bool has_keys = true;
     bool had_keys = true;      // at some time since the start
     std::string failure = {};  // of the last fetch
+    std::string refusal = {};  // of the last token with a valid signature, if that was recent
   };
   virtual KeyState key_state() { return {}; }
   // Ends the background work.

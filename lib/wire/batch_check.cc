@@ -1,7 +1,6 @@
 #include "wire/batch_check.h"
 
 #include <algorithm>
-#include <mutex>
 #include <utility>
 
 #include "absl/numeric/int128.h"
@@ -107,19 +106,6 @@ BatchError CheckRecords(const BatchHeader& header, absl::string_view records, co
           std::move(findings->bad)};
 }
 
-// A small batch can expand to hundreds of megabytes, and every network thread may get one. So batches that expand far
-// beyond their request's size take turns. `turn` must be held for as long as `decompressor` has the memory.
-absl::StatusOr<absl::string_view> DecompressInTurn(Compression codec, absl::string_view compressed, size_t max,
-                                                   Decompressor* decompressor, std::unique_lock<std::mutex>* turn) {
-  static auto* const turns = new std::mutex;  // never destroyed, since I/O threads may run during the exit
-  constexpr size_t kUsualRatio = 5;
-  const size_t usual_max = std::max(size_t{16} << 20, compressed.size() * kUsualRatio);
-  absl::StatusOr<absl::string_view> plain = decompressor->Run(codec, compressed, std::min(max, usual_max));
-  if (max <= usual_max || !absl::IsResourceExhausted(plain.status())) return plain;
-  *turn = std::unique_lock(*turns);
-  return decompressor->Run(codec, compressed, max);
-}
-
 BatchError DecompressionError(const absl::Status& status) {
   // The broker lacks memory, and the batch may be valid. Producers retry after NOT_ENOUGH_REPLICAS, and the leader
   // keeps their later batches in order. KAFKA_STORAGE_ERROR would also make the leader hand over the partition.
@@ -155,13 +141,12 @@ BatchError TakeProducedBatch(std::optional<absl::string_view> records, int16_t v
 BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_ms, AcceptedBatch* accepted) {
   if (BatchError error = CheckHeader(batch, rules); !error.ok()) return error;
   const auto codec = static_cast<Compression>(batch.header.codec());
-  std::unique_lock<std::mutex> turn;
   Decompressor decompressor;
   absl::string_view plain = batch.records();
   if (codec != Compression::kNone) {
     const size_t max =
         DecompressedBytesMax(plain.size(), rules.max_decompressed_message_bytes, rules.decompression_ratio_max);
-    const absl::StatusOr<absl::string_view> result = DecompressInTurn(codec, plain, max, &decompressor, &turn);
+    const absl::StatusOr<absl::string_view> result = decompressor.Run(codec, plain, max);
     if (!result.ok()) return DecompressionError(result.status());
     plain = *result;
   }

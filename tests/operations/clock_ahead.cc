@@ -12,3 +12,11 @@ extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
   if (path != nullptr && access(path, F_OK) == 0) time->tv_sec += 86'400;
   return result;
 }
+
+// NOLINTNEXTLINE: likewise
+extern "C" time_t time(time_t* out) noexcept {
+  timespec now{};
+  clock_gettime(CLOCK_REALTIME, &now);
+  if (out != nullptr) *out = now.tv_sec;
+  return now.tv_sec;
+}

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -263,8 +264,31 @@ def journalled_data(node: Single) -> None:
         node.expect(values)
 
 
+def full_journal(node: Single) -> None:
+    """The data directory's own disk has room, so only the journal knows why it refuses records."""
+    node.settings[1] |= {"quorate.data.journal.bytes": 64 << 20, "quorate.data.flush": "none"}
+    with node.mounted("-t", "tmpfs", "-o", "size=2m", "tmpfs") as disk:
+        values = node.begin()
+        shutil.move(node.home / "t-0", disk)
+        (node.home / "t-0").symlink_to(disk / "t-0")
+        node.up()
+        command = [node.program, "health", "--bootstrap-server", node.servers, "--output", "json"]
+
+        def is_reported() -> bool:
+            found = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False).stdout
+            return all(part in found for part in ("records_refused", "can't be written to segments", "symbolic link"))
+
+        with ThreadPoolExecutor() as pool:
+            written = pool.submit(node.write, b"b", 160, 500_000)
+            wait_until("the health check names the journal", is_reported, 30)
+            node.run("mount", "-o", "remount,size=200m", disk)
+            node.expect(values + written.result())
+        node.tool("health", "--wait", 30)
+
+
 CASES = (hard_linked_backup, backup_of_running_node, segments_removed_by_hand, partition_on_another_disk,
-         directory_removed_by_hand, linked_disk_absent, topic_in_lower_layer, stray_in_lower_layer, journalled_data)
+         directory_removed_by_hand, linked_disk_absent, topic_in_lower_layer, stray_in_lower_layer, journalled_data,
+         full_journal)
 
 
 def main() -> None:

@@ -5,15 +5,13 @@
 
 import gzip
 import select
-import socket
 import struct
 import sys
 from contextlib import suppress
 from pathlib import Path
 
-from bare_calls import connect
-from bare_client import BareClient, array, produce_request, sized, text
-from nodes import TIMEOUT_S, require, wait_until
+from bare_client import BareClient, array, call, open_calls, produce_request, sized, text
+from nodes import require, wait_until
 from refusals import NOTICE_S, Single, run_cases
 
 CAP = ["prlimit", f"--data={512 << 20}"]  # each of the sums then has 64 MiB
@@ -23,19 +21,30 @@ def peak_mib(nodes: Single) -> int:
     return int(Path(f"/proc/{nodes.processes[1].pid}/status").read_text().partition("VmHWM:")[2].split()[0]) >> 10
 
 
+def varint(number: int) -> bytes:
+    """Returns the zigzag encoding of a number from 2^20 to 2^27."""
+    return bytes(2 * number >> shift & 127 | (128 if shift < 21 else 0) for shift in (0, 7, 14, 21))
+
+
 def decompression(nodes: Single) -> None:
+    nodes.wrapper = ["env", "MALLOC_MMAP_THRESHOLD_=131072"]  # each thread would otherwise keep what it has freed
     nodes.restart({"num.network.threads": 4, "quorate.decompression.ratio.max": 2000})
-    request = produce_request("mail", codec=1, records=gzip.compress(bytes(10 << 20)) * 8)
+    size = 80 << 20
+    head = varint(size + 9) + b"\0\0\0\1" + varint(size)
+    record = gzip.compress(head) + gzip.compress(bytes(size // 8)) * 8 + gzip.compress(b"\0")
+    produce = produce_request("mail", codec=1, records=record)
+    look_up_time = struct.pack(">i", -1) + array([text("mail") + array([struct.pack(">iq", 0, 1)])])
     clients = [BareClient(nodes.broker_ports[1]) for _ in range(4)]
     before = peak_mib(nodes)
-    require(clients[0].error(0, 3, request, -22) in (2, 87), "the batch wasn't decompressed and found invalid")
+    require(clients[0].error(0, 3, produce, -22) == 0, "the batch is refused")
     alone = peak_mib(nodes) - before
-    for client in clients:
-        client.send(0, 3, request)
-    for client in clients:
-        client.receive()
-    together = peak_mib(nodes) - before
-    require(together < 2.5 * alone, f"one batch takes {alone} MiB, and four take {together}")
+    for requests in ([(0, 3, produce)] * 4, [(0, 3, produce)] + [(2, 1, look_up_time)] * 3):
+        for client, request in zip(clients, requests, strict=True):
+            client.send(*request)
+        for client in clients:
+            client.receive()
+        together = peak_mib(nodes) - before
+        require(together < 2 * alone, f"one batch takes {alone} MiB, and four take {together} (API {requests[-1][0]})")
 
 
 def waiting_requests(nodes: Single) -> None:
@@ -48,19 +57,6 @@ def waiting_requests(nodes: Single) -> None:
         client.send(11, 1, text("g" * 30_000) + struct.pack(">iih", 100_000, 100_000, 0) + text("any") + protocols)
     nodes.await_problem("limit_reached", "waiting requests", "give the node more memory")
     wait_until("a usual client is served", lambda: usual.produce("mail") == usual.commit("usual", "mail") == 0)
-
-
-def open_calls(port: int) -> socket.socket:
-    """lib/transport/tcp_frames.h describes the protocol."""
-    connection = connect(port)
-    connection.sendall(b"\x89QUORUMC" + sized(b"\1\1\0"))
-    require(connection.recv(100)[4:5] == b"\3", "the port doesn't accept calls")
-    return connection
-
-
-def call(method: str, payload: bytes) -> bytes:
-    name = f"/quorate.v1.Admin/{method}".encode()
-    return sized(struct.pack("<BQIH", 8, 1, int(1000 * TIMEOUT_S), len(name)) + name + payload)
 
 
 def field(number: int, value: bytes) -> bytes:

@@ -3,7 +3,7 @@
     refusals.py PROGRAM [CASE...]
 
 `quorate health` must name each with a remedy. After that remedy, the client is served and the cluster is healthy.
-monitoring.py, probes.py and reporting.py do the same for lost nodes, replicas and disks.
+monitoring.py, probes.py, reporting.py and file_systems.py do the same for lost nodes, replicas, disks and journals.
 """
 
 import json
@@ -13,6 +13,7 @@ import shutil
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Callable
 from functools import partial
 from http.client import HTTPConnection
@@ -20,7 +21,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
 from bare_calls import connect, serves_kafka
-from bare_client import BareClient, sized
+from bare_client import BareClient, call, open_calls, produce_request, sized
 from nodes import TIMEOUT_S, Nodes, free_ports, require, three_nodes, wait_until
 from secured import issue
 from tokens import Key, session_ms
@@ -96,6 +97,15 @@ def first_refused(attempt: Callable[[int], int]) -> int:
     return refused
 
 
+def a_day_ahead(nodes: Single, switch: Path) -> list[str]:
+    """Returns the prefix of a command whose clock is a day ahead while `switch` exists."""
+    library = nodes.folder / "clock.so"
+    if not library.exists():
+        nodes.run(os.environ.get("CXX", "c++"), "-shared", "-fPIC", "-o", library,
+                  Path(__file__).with_name("clock_ahead.cc"))
+    return ["env", f"LD_PRELOAD={library}", f"CLOCK_AHEAD_WHILE={switch}"]
+
+
 def limits(nodes: Single) -> None:
     attempts: dict[str, tuple[int, Callable[[BareClient, int], int]]] = {
         "quorate.coordinator.offsets.max": (1, lambda client, number: client.commit("old", "mail", number)),
@@ -127,6 +137,25 @@ def group_sizes(nodes: Single) -> None:
     for key in keys:
         nodes.await_problem("limit_reached", key, "Raise")
     require(join(nodes.restart(dict.fromkeys(keys, 2)), 2) == {0}, "raising the limits doesn't help")
+    nodes.await_health()
+
+
+def large_groups(nodes: Single) -> None:
+    limit = partial(nodes.tool, "configs", "--alter", "--topic", "__consumer_offsets", "--add-config")
+    client = nodes.restart({})
+    require(client.assign("large", 2 << 20) == 10, "an assignment is larger than its batch")
+    nodes.await_problem("limit_reached", "max.message.bytes", "quorate configs")
+    limit("max.message.bytes=4000000")
+    nodes.await_health()
+    require(client.assign("as-large", 2 << 20) == 0, "raising the limit doesn't help")
+    # With the consumer protocol, the members get no error, only no partitions.
+    limit("max.message.bytes=4096")
+    nodes.tool("topics", "--alter", "--topic", "mail", "--partitions", 1200)
+    client = nodes.restart({})
+    require(client.join_by_heartbeat(1, False) == 0 and len(client.last) < 1200, "the member has its partitions")
+    nodes.await_problem("limit_reached", "max.message.bytes", "quorate configs")
+    limit("max.message.bytes=4000000")
+    wait_until("the member has partitions", lambda: client.join_by_heartbeat(1, False) == 0 and len(client.last) > 1200)
     nodes.await_health()
 
 
@@ -178,6 +207,22 @@ def auto_creation(nodes: Single) -> None:
         require(client.look_up(key), "the topic is still unknown")
 
 
+def missing_listener(nodes: Single) -> None:
+    nodes.restart({})
+    nodes.add_broker(4)
+    nodes.tool("topics", "--create", "--topic", "far", "--replica-assignment", 4)
+    nodes.restart(nodes.client_listener("PLAINTEXT"))
+    client, led = BareClient(nodes.client_port), bytes(6) + (4).to_bytes(4) + (1).to_bytes(4)
+    require(client.look_up("far") and led not in client.last, "a leader without the listener is shown")
+    nodes.await_problem("listener_missing", "broker 4", "Add CLIENT")
+    nodes.stop(4)
+    listeners = f"{nodes.config(4)['listeners']},CLIENT://127.0.0.1:{free_ports(1)[0]}"
+    nodes.settings[4] = nodes.settings[1] | {"listeners": listeners}
+    nodes.start(4)
+    nodes.await_health()
+    require(client.look_up("far") and led in client.last, "adding the listener doesn't help")
+
+
 def issuer(nodes: Single) -> None:
     key = Key(nodes.folder, "first")
     keys, is_down = json.dumps({"keys": [key.published()]}).encode(), threading.Event()
@@ -208,6 +253,52 @@ def issuer(nodes: Single) -> None:
     nodes.await_health()
     nodes.await_probes(200, 200, 200)
     require(session_ms(nodes.client_port, key.token("ann")) is not None, "the token is still refused")
+    nodes.restart({f"{endpoint}.refresh.ms": 3_600_000})
+    nodes.await_probes(200, 200, 200)
+    key = Key(nodes.folder, key.name)
+    keys, token = json.dumps({"keys": [key.published()]}).encode(), key.token("ann")
+    wait_until("a new key with the old id works", lambda: session_ms(nodes.client_port, token) is not None, NOTICE_S)
+
+
+def oauth_listener(nodes: Single, key: Key) -> dict[str, object]:
+    (nodes.folder / "keys").write_text(json.dumps({"keys": [key.published()]}))
+    return nodes.client_listener("SASL_PLAINTEXT") | {
+        "sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.oauthbearer.expected.audience": "kafka",
+        "sasl.oauthbearer.expected.issuer": "https://issuer",
+        "sasl.oauthbearer.jwks.endpoint.url": f"file:{nodes.folder}/keys"}
+
+
+def own_token(nodes: Single) -> None:
+    key, token = Key(nodes.folder, "first"), nodes.folder / "token"
+    token.write_text(key.token("node", 2))
+    nodes.restart(oauth_listener(nodes, key) | {
+        "inter.broker.listener.name": "CLIENT", "sasl.mechanism.inter.broker.protocol": "OAUTHBEARER",
+        "sasl.oauthbearer.token.endpoint.url": f"file:{token}"})
+    token.unlink()
+    nodes.await_problem("issuer_unreachable", "no token from", "Bring the issuer back")
+    nodes.await_probes(200, 200, 503)
+    token.write_text(key.token("node"))
+    nodes.await_health()
+    nodes.await_probes(200, 200, 200)
+
+
+def clients_ahead(nodes: Single) -> None:
+    """A single node can't tell whether its own clock is behind."""
+    key, cleared = Key(nodes.folder, "first"), 'notices{kind="clients_refused"} 0'
+    client = nodes.restart(oauth_listener(nodes, key))
+    require(session_ms(nodes.client_port, key.token("ann")[:-8] + "A" * 8) is None, "a wrong signature is accepted")
+    forged = nodes.get("/metrics")[1]
+    require(session_ms(nodes.client_port, key.token("ann", iat=time.time() + 300)) is None, "an early token works")
+    nodes.await_problem("clients_refused", "isn't valid yet", "clock")
+    require(cleared in forged, "a stranger can raise the notice")
+    require(session_ms(nodes.client_port, key.token("ann")) is not None, "a timely token is refused")
+    require(cleared in nodes.get("/metrics")[1], "the notice outlasts a login")
+    early = partial(client.error, 0, 3, produce_request("mail", ahead_s=7200), -22)
+    require(early() == 32, "an early record is accepted")
+    nodes.await_problem("clients_refused", "timestamp", "message.timestamp.after.max.ms")
+    nodes.tool("configs", "--alter", "--topic", "mail", "--add-config", "message.timestamp.after.max.ms=8000000")
+    wait_until("the record is accepted", lambda: early() == 0)
+    nodes.await_health()
 
 
 def node_login(nodes: Single) -> None:
@@ -226,8 +317,8 @@ def certificates(nodes: Single) -> None:
     for name in ("others", "clients", "node"):
         issue(folder, name, None)
 
-    def store(name: str, first: str, certificate: str, days: int) -> None:
-        signed = nodes.run("openssl", "x509", "-in", folder / f"{certificate}.crt", "-days", days,
+    def store(name: str, first: str, certificate: str, days: int, *prefix: str) -> None:
+        signed = nodes.run(*prefix, "openssl", "x509", "-in", folder / f"{certificate}.crt", "-days", days,
                            "-signkey", folder / f"{certificate}.key")
         (folder / "next").write_text((folder / first).read_text() + signed)
         (folder / "next").replace(folder / name)
@@ -246,6 +337,12 @@ def certificates(nodes: Single) -> None:
     nodes.await_problem("certificate_expiring", "the CA certificate of listener CLIENT", "trust store")
     store_trust(20)
     nodes.await_health()
+    store_key(20, *a_day_ahead(nodes, folder))
+    nodes.restart({})
+    nodes.await_problem("certificate_expiring", "isn't valid until", "Replace the key store")
+    nodes.await_probes(503, 503, 503)
+    store_key(20)
+    nodes.await_health()
 
 
 def unusable_directory(nodes: Single) -> None:
@@ -257,6 +354,31 @@ def unusable_directory(nodes: Single) -> None:
     (nodes.data(1) / "blocked-0").unlink()
     nodes.await_health()
     wait_until("records are accepted", lambda: client.produce("blocked") == 0)
+
+
+def lost_directory(nodes: Single) -> None:
+    """Broker 4 has both topics, but only `alone` has no other replica."""
+    first, second = nodes.folder / "first", nodes.folder / "second"
+    nodes.restart({"broker.session.timeout.ms": 3000, "broker.heartbeat.interval.ms": 200})
+    nodes.format_options = ["--ignore-formatted"]
+    nodes.settings[1] |= {"log.dirs": f"{first},{second}"}
+    nodes.add_broker(4)
+    nodes.tool("configs", "--alter", "--broker", 4, "--add-config", f"cordoned.log.dirs={first}")
+    client = BareClient(nodes.broker_ports[4])
+    for topic, replicas in (("alone", "4"), ("copied", "4:1")):
+        nodes.tool("topics", "--create", "--topic", topic, "--replica-assignment", replicas)
+    wait_until("records are accepted", lambda: client.produce("alone") == client.produce("copied") == 0)
+    for lost in ([second], [first, second]):
+        for directories in (lost, []):  # the problem outlasts a restart
+            nodes.stop(4)
+            for directory in directories:
+                shutil.rmtree(directory)
+            nodes.format(4)
+            nodes.start(4)
+            nodes.wait_until_ready()
+            nodes.await_problem("replicas_lost", "of alone-0 has", f"delete the list {first}/lost-replicas")
+        (first / "lost-replicas").unlink()
+        nodes.await_health()
 
 
 def failed_move(nodes: Single) -> None:
@@ -281,17 +403,20 @@ def failed_move(nodes: Single) -> None:
 
 
 def wrong_clock(nodes: Single) -> None:
-    library, switch = nodes.folder / "clock.so", nodes.folder / "ahead"
-    nodes.run(os.environ.get("CXX", "c++"), "-shared", "-fPIC", "-o", library,
-              Path(__file__).with_name("clock_ahead.cc"))
-    nodes.restart({"log.retention.check.interval.ms": 500})
-    nodes.wrapper = ["env", f"LD_PRELOAD={library}", f"CLOCK_AHEAD_WHILE={switch}"]
-    switch.touch()
+    switch = nodes.folder / "ahead"
+    nodes.wrapper = a_day_ahead(nodes, switch)
+    client = nodes.restart({"log.retention.check.interval.ms": 500, "producer.id.expiration.ms": 600_000})
+    nodes.tool("topics", "--create", "--topic", "brief", "--partitions", 1, "--config", "retention.ms=600000")
+    nodes.wrapper = a_day_ahead(nodes, nodes.folder)
     nodes.add_broker(4)
     nodes.await_problem("clock_wrong", "s behind", "Synchronize")
     nodes.await_problem("clock_wrong", "s ahead", "Synchronize")
-    switch.unlink()
+    require(client.produce("mail", 7) == client.produce("brief") == 0, "a slow clock refuses records")
+    switch.touch()
     nodes.await_health()
+    wait_until("a day has passed", lambda: "brief:0:1" in nodes.tool("get-offsets", "--topic", "brief", "--time", -2))
+    require(client.produce("mail", 7) == 0 and "mail:0:1" in nodes.tool("get-offsets", "--topic", "mail"),
+            "correcting the clock has expired a producer, so its retry is stored twice")
 
 
 def dedicated_controller(nodes: Single) -> None:
@@ -309,6 +434,29 @@ def dedicated_controller(nodes: Single) -> None:
     nodes.await_health()
 
 
+def controller_rights(nodes: Single) -> None:
+    """A dedicated controller tells its problems only to callers that have CLUSTER_ACTION."""
+    port = nodes.controller_ports[1]
+    nodes.settings[1] |= {"process.roles": "controller", "listeners": f"CONTROLLER://127.0.0.1:{port}",
+                          "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                          "allow.everyone.if.no.acl.found": "true"}
+    nodes.format(1)
+    nodes.start(1)
+    nodes.wait_until_ready()
+
+    def is_denied() -> bool:
+        with open_calls(port) as connection:
+            connection.sendall(call("DescribeProblems", nodes.cluster_id.encode(), "Controller"))
+            return b"authorization failed" in connection.recv(1000).lower()
+
+    grant = partial(nodes.run, nodes.program, "acls", "--bootstrap-controller", f"127.0.0.1:{port}", "--add",
+                    "--cluster", "--allow-principal", "User:ANONYMOUS")
+    grant("--operation", "Alter", "--operation", "AlterConfigs")
+    wait_until("an admin is refused", is_denied, NOTICE_S)
+    grant("--operation", "ClusterAction")
+    wait_until("a node is answered", lambda: not is_denied(), NOTICE_S)
+
+
 def run_cases(program: str, cases: list[Callable[[Single], None]], chosen: list[str]) -> None:
     by_name = {case.__name__: case for case in cases}
     for name in chosen or by_name:
@@ -318,6 +466,7 @@ def run_cases(program: str, cases: list[Callable[[Single], None]], chosen: list[
 
 
 if __name__ == "__main__":
-    run_cases(sys.argv[1], [limits, group_sizes, idle_ids, unused_offsets, connections, auto_creation, node_login,
-                            issuer, certificates, unusable_directory, failed_move, wrong_clock, dedicated_controller],
-              sys.argv[2:])
+    run_cases(sys.argv[1], [limits, group_sizes, large_groups, idle_ids, unused_offsets, connections, auto_creation,
+                            missing_listener, node_login, issuer, own_token, clients_ahead, certificates,
+                            unusable_directory, lost_directory, failed_move, wrong_clock, dedicated_controller,
+                            controller_rights], sys.argv[2:])

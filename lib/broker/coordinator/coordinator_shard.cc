@@ -37,6 +37,22 @@ constexpr absl::Duration kLimitLogInterval = absl::Seconds(30);
 // coordinator might be unable to write the batch that deletes a group.
 constexpr size_t kGroupBatchBytesMin = 4096;
 
+// The problem ends as soon as the topic allows more than `bytes_max`.
+void NoteLargeGroup(const BrokerContext& broker, std::weak_ptr<PartitionTable> table, const TopicId& topic,
+                    int64_t bytes_max) {
+  auto holds = [table = std::move(table), topic, bytes_max] {
+    const std::shared_ptr<PartitionTable> alive = table.lock();
+    if (alive == nullptr) return false;
+    const std::optional<partition::Settings> settings = alive->SettingsIn(*alive->image(), topic);
+    return settings.has_value() && settings->max_message_bytes <= bytes_max;
+  };
+  broker.problems->Note(
+      broker.clock->Now(),
+      LimitProblem("a large group's members or assignments", "max.message.bytes of __consumer_offsets",
+                   "Raise that topic's limit with quorate configs, or split the group"),
+      groups::kBatchBytesLimit, std::move(holds));
+}
+
 NewBatch OwnedBatch(std::string built) {
   auto bytes = std::make_shared<std::string>(std::move(built));
   NewBatch batch;
@@ -177,8 +193,7 @@ CoordinatorShard<Kind>::CoordinatorShard(std::shared_ptr<const ShardContext<Kind
 template <typename Kind>
 auto CoordinatorShard<Kind>::Now() const -> typename Kind::Now {
   const BrokerContext& broker = *context_->broker;
-  const Instant now = broker.clock->Now();
-  return {now, broker.expiry_clock.Stamp(broker.WallMs(), now), broker.ExpiryMs()};
+  return {broker.clock->Now(), broker.StampMs(), broker.ExpiryMs()};
 }
 
 // ---- Metadata changes ----
@@ -287,6 +302,8 @@ void CoordinatorShard<Kind>::CountState() {
 template <typename Kind>
 void CoordinatorShard<Kind>::ReportLimit(absl::string_view key) {
   LogLimit(key);
+  if (key == groups::kBatchBytesLimit)
+    return NoteLargeGroup(*context_->broker, context_->table, id_.topic, rules_->settings.max_message_bytes);
   const auto used = [budget = context_->broker->coordinators] {
     return budget->used(Kind::kState) + (std::is_same_v<Kind, OfGroups> ? budget->used(StateKind::kMembers) : 0);
   };
@@ -528,7 +545,7 @@ void CoordinatorShard<Kind>::Append(NewBatch batch, const Verification& verifica
   // watermark to pass the batch.
   partition::Write write;
   write.acks = 0;
-  write.wall_ms = context_->broker->WallMs();
+  write.wall_ms = context_->broker->StampMs();
   write.verification = verification;
   write.coordinator_of_epoch = leader_epoch_;
   batches_.Add(batch);

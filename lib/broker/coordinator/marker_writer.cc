@@ -241,7 +241,8 @@ void MarkerWriter::WriteOne(const std::string& topic, int32_t index, const group
     return std::move(done)(wire::kUnsupportedVersion, {});
   partition::Write write;
   write.deadline = context_->clock->Now() + context_->options.request_timeout;
-  write.wall_ms = context_->WallMs();
+  const int64_t wall_ms = context_->WallMs();
+  write.wall_ms = context_->StampMs(wall_ms);
   // The partition holds this callback while the marker waits for its replicas, so the reference must be weak.
   auto finish = [weak = std::weak_ptr(found.partition), reports = position.has_value(), done = std::move(done)](
                     wire::ErrorCode error, Offset /*base*/) mutable {
@@ -253,9 +254,9 @@ void MarkerWriter::WriteOne(const std::string& topic, int32_t index, const group
     });
   };
   found.partition->Do([target = found.partition, groups = topic == kGroupsTopic ? groups_ : nullptr, marker, position,
-                       write,
+                       write, wall_ms,
                        finish = std::move(finish)](partition::Replica& replica, partition::Effects* out) mutable {
-    NewBatch batch = MakeMarkerBatch(marker, write.wall_ms);
+    NewBatch batch = MakeMarkerBatch(marker, wall_ms);
     wire::ErrorCode error = replica.CheckLeader(-1);
     if (error == wire::kNone) error = replica.producers().CheckEpochs(batch.info);
     if (error == wire::kNone && position.has_value() && !IsCurrent(*position, marker, *target, replica)) {

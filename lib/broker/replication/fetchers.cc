@@ -665,7 +665,7 @@ void Fetchers::Deliver(Delivery delivery, bool copies) {
     const Instant now = self->context_->clock->Now();
     response.batches = batches.infos;
     const bool may_report = is_repeated && replica.NextFetch(now) == requested;
-    const size_t taken = replica.OnFetched(now, requested, response, self->context_->WallMs(), out);
+    const size_t taken = replica.OnFetched(now, requested, response, self->context_->StampMs(), out);
     const bool is_stored = taken > 0 || out->repair.has_value();
     if (may_report && !is_stored && !out->compare && out->log.empty())
       partition.ReportRejection(requested, batches.infos.empty() ? nullptr : &batches.infos.front());

@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "broker/batch_walk.h"
 #include "broker/replicas.h"
+#include "journal/decompression_turn.h"
 #include "journal/journal.h"
 #include "wire/errors.h"
 #include "wire/messages/log_offsets.h"
@@ -48,8 +49,8 @@ absl::Status VisitRecordsFrom(const wire::BatchHeader& header, const BatchWalk& 
                               absl::FunctionRef<bool(const FoundOffset&)> visit) {
   std::string batch;
   if (!walk.ReadBatch(&batch).ok()) return absl::OkStatus();
-  std::string memory;
-  const absl::StatusOr<absl::string_view> records = wire::DecompressRecords({header, batch}, &memory);
+  journal::PlainRecords plain;
+  const absl::StatusOr<absl::string_view> records = plain.Decompress({header, batch});
   if (!records.ok()) return absl::IsUnavailable(records.status()) ? records.status() : absl::OkStatus();
   wire::RecordReader reader(*records);
   while (const std::optional<wire::RecordView> record = reader.Next()) {

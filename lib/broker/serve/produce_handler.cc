@@ -11,6 +11,7 @@
 #include "broker/batch_walk.h"
 #include "broker/coordinator/transaction_verifier.h"
 #include "broker/serve/leader_hints.h"
+#include "journal/decompression_turn.h"
 #include "metadata/version_gate.h"
 #include "partition/batch_info.h"
 #include "wire/batch_check.h"
@@ -111,6 +112,15 @@ void ReportRefusal(const BrokerContext& context, const PartitionTable& table,
     constexpr char kKey[] = "quorate.partition.producers.max";
     context.problems->Note(context.clock->Now(),
                            LimitProblem("new producers", kKey, "Raise that limit, or reuse producers"), kKey);
+  }
+  if (slot.error_code == wire::kInvalidTimestamp) {
+    // This is only a notice, because the fault may be one producer's.
+    context.problems->Note(
+        context.clock->Now(),
+        {"clients_refused", "records are refused, because their timestamps are too far from this node's clock",
+         "Synchronize the clocks, or raise message.timestamp.after.max.ms or before.max.ms. event=produce_refused "
+         "names the topic",
+         HealthSeverity::kNotice});
   }
   const uint64_t batches = context.metrics->CountRefusal(slot.error_code, context.clock->Now());
   if (batches == 0) return;
@@ -372,15 +382,16 @@ void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>&
   write.flush_deadline = call.flush_deadline;
   write.follows_refusal = refused_.active() && refused_.HasPredecessor(context_->clock->Now(), place(), sent.header);
   write.producers_max = static_cast<size_t>(rules.settings.producers_max);
-  write.wall_ms = context_->WallMs();
-  wire::BatchError error = wire::CheckBatch(sent, rules.batch, write.wall_ms, &accepted);
+  const int64_t wall_ms = context_->WallMs();
+  write.wall_ms = context_->StampMs(wall_ms);
+  wire::BatchError error = journal::CheckBatchInTurn(sent, rules.batch, wall_ms, &accepted);
   if (error.ok() && static_cast<int64_t>(accepted.header.size()) > rules.settings.segment_bytes) {
     error = {wire::kRecordListTooLarge, "the batch is larger than segment.bytes", {}};
   }
   write.refused = error.code;
   NewBatch to_store;
   if (error.ok()) {
-    if (rules.batch.log_append_time) slot->log_append_time_ms = write.wall_ms;
+    if (rules.batch.log_append_time) slot->log_append_time_ms = wall_ms;
     to_store = ToStore(sent, accepted, call.frame, pending->copies);
     if (to_store.bytes == sent.bytes.data()) pending->pins_frame = true;
     part->records = static_cast<uint64_t>(accepted.header.records_count);

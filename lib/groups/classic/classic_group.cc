@@ -121,6 +121,7 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
   // several protocols, and metadata_bytes() counts its metadata for all of them. The record stores the metadata for
   // only one protocol, so metadata_bytes() is an overestimate. The factor 4 allows for that.
   const bool too_much = known == nullptr && members_.metadata_bytes() > 4 * event.RecordBytesMax();
+  if (too_much) event.out.limit_reached = kBatchBytesLimit;
   return too_much ? wire::kGroupMaxSizeReached : wire::kNone;
 }
 

@@ -124,6 +124,7 @@ void ClassicRebalance::TakeAssignment(Event* event, const wire::SyncGroupRequest
   }
   SetState(*event, ClassicState::kStable);
   if (!Log(event)) {
+    event->out.limit_reached = kBatchBytesLimit;
     for (auto& [id, member] : members_) members_.RefuseSync(event, &member, wire::kMessageTooLarge);
     return Rebalance(event, "the assignment is too large");
   }

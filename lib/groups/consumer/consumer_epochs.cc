@@ -260,7 +260,10 @@ void ConsumerEpochs::AssignIfDue(Event* event) {
   retries_assignment_ = !fits && event->appended_bytes > 0;
   if (retries_assignment_) return alarm_->WakeAt(event->now.time);
   next_target_ = event->now.time + event->SettingsOf(members_.group_id()).consumer.assignment_interval;
-  if (!fits) return;
+  if (!fits) {
+    event->out.limit_reached = kBatchBytesLimit;
+    return;
+  }
   at = 0;
   for (auto& [member_id, member] : members_) members_.SetTarget(event, &member, std::move(targets[at++]));
   LogTargetEpoch(event);

@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "base/invariant.h"
+#include "journal/decompression_turn.h"
 #include "journal/errors.h"
 #include "journal/file_names.h"
 #include "journal/segments/log_segment.h"
@@ -455,8 +456,8 @@ std::optional<int64_t> NewDeleteHorizon(const CleaningTimes& times) {
 
 bool VisitRecords(const wire::Batch& batch, absl::FunctionRef<void(const wire::RecordView&, int64_t offset)> visit,
                   bool* lacks_memory) {
-  std::string memory;
-  const absl::StatusOr<absl::string_view> bytes = wire::DecompressRecords(batch, &memory);
+  PlainRecords plain;
+  const absl::StatusOr<absl::string_view> bytes = plain.Decompress(batch);
   if (lacks_memory != nullptr) *lacks_memory = absl::IsUnavailable(bytes.status());
   if (!bytes.ok()) return false;
   wire::RecordReader reader(*bytes);
@@ -469,8 +470,8 @@ bool VisitRecords(const wire::Batch& batch, absl::FunctionRef<void(const wire::R
 BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::string_view key, int64_t offset)> is_newest,
                      bool keep_empty, const CleaningTimes& times, std::string* out) {
   if (batch.header.records_count == 0) return keep_empty ? BatchFate::kAsItIs : BatchFate::kGone;
-  std::string memory;
-  const absl::StatusOr<absl::string_view> bytes = wire::DecompressRecords(batch, &memory);
+  PlainRecords plain;
+  const absl::StatusOr<absl::string_view> bytes = plain.Decompress(batch);
   if (!bytes.ok()) return absl::IsUnavailable(bytes.status()) ? BatchFate::kNoMemory : BatchFate::kAsItIs;
   std::optional<std::vector<wire::RecordView>> records = ReadRecords(*bytes);
   if (!records.has_value()) return BatchFate::kAsItIs;

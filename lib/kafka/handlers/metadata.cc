@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "absl/strings/str_cat.h"
 #include "config/option_fields.h"
 #include "controller/topics.h"
 #include "kafka/handlers/auto_create.h"
@@ -102,6 +103,34 @@ bool HostsNoRecords(const MetadataImage& image, NodeId node) {
   return broker != nullptr && !metadata::CanHost(*broker, TopicKind::kRecords);
 }
 
+bool LacksListener(const MetadataImage& image, NodeId node, absl::string_view listener) {
+  const BrokerInfo* const broker = image.FindBroker(node);
+  const auto is_it = [&](const BrokerEndpoint& endpoint) { return endpoint.address.listener == listener; };
+  return broker != nullptr && !broker->fenced && std::ranges::none_of(broker->endpoints, is_it);
+}
+
+// A health check on another listener sees these partitions' leaders. Brokers may differ in their listeners on purpose,
+// so it takes a client that asks for such a topic to make that a problem.
+void NoteMissingListener(const Backend& backend, const MetadataImage& image, const Call& call,
+                         const MetadataResponse::Topic& topic) {
+  for (const MetadataResponse::Partition& shown : topic.partitions) {
+    if (shown.error_code == wire::kNone) continue;
+    const std::optional<PartitionInfo> partition = image.FindPartition(TopicId(topic.topic_id), shown.partition_index);
+    if (!partition.has_value() || !LacksListener(image, partition->leader, call.context.listener)) continue;
+    const std::string listener(call.context.listener);
+    const NodeId leader = partition->leader;
+    return backend.problems->Note(
+        backend.clock->Now(),
+        {"listener_missing",
+         absl::StrCat("clients of the listener ", listener, " can't use the topic ", topic.name.value_or(""),
+                      ", because broker ", leader.value(), " lacks that listener"),
+         absl::StrCat("Add ", listener, " to that broker's listeners and advertised.listeners, and restart it")},
+        listener, [requests = backend.requests, leader, listener] {
+          return LacksListener(*requests->Image(), leader, listener);
+        });
+  }
+}
+
 MetadataResponse MakeResponse(const Backend& backend, const MetadataImage& image, const Call& call,
                               const MetadataRequest& request) {
   const ListenerView view(image, call);
@@ -133,6 +162,7 @@ MetadataResponse MakeResponse(const Backend& backend, const MetadataImage& image
   } else {
     for (const MetadataRequest::Topic& requested : *request.topics) {
       response.topics.push_back(ShowRequested(image, view, requested, call));
+      if (call.software != Software::kQuorate) NoteMissingListener(backend, image, call, response.topics.back());
     }
   }
   if (request.include_topic_authorized_operations) {
