@@ -5,6 +5,7 @@
 
 import json
 import re
+import subprocess
 import sys
 
 from ledger import TOPIC, Client, Instances, ledger
@@ -115,7 +116,28 @@ def lost_replicas(instances: Instances, client: Client) -> None:
     client.check()
 
 
-SCENARIOS = {each.__name__: each for each in (probes, restore, lost_majority, lost_replicas)}
+def lost_controllers(instances: Instances, client: Client) -> None:
+    """The commands get only the addresses in `members`, as by default no other one is fixed."""
+    instances.servers = ",".join(f"127.0.0.1:{port}" for port in instances.controller_ports.values())
+    move_first_partition(instances, 1, 2, 4)
+    wait_until("the survivors have all writes", lambda: {
+        len({replica["logEnd"] for replica in each["replicas"]}) for each in instances.partitions()} == {1})
+    instances.kill(4, 1)
+    instances.wipe(2, 3)
+    recover = [instances.program, "member", "recover", str(instances.data(4))]
+    plan = subprocess.run(recover, capture_output=True, text=True, check=True)
+    require("node 4 isn't a voter" in plan.stderr, f"no warning: {plan}")
+    instances.run(*recover[:-1], instances.data(1), "--execute")
+    instances.start(*IDS)
+    wait_until("all controllers vote", lambda: len(json.loads(instances.quorum_status()["CurrentVoters"])) == len(IDS))
+    instances.expect(0, "no longer registered", "cluster", "unregister", "--id", 4)
+    wait_until("the groups wait", lambda: {each["state"] for each in instances.partitions()} == {"no_majority"})
+    instances.expect(0, "continues on instance 1", "partitions", "recover", *TOPIC, "--execute")
+    instances.expect(0, "are confirmed", "cluster", "confirm-recovery")
+    client.check()
+
+
+SCENARIOS = {each.__name__: each for each in (probes, restore, lost_majority, lost_controllers, lost_replicas)}
 
 if __name__ == "__main__":
     for scenario in sys.argv[3:] or SCENARIOS:

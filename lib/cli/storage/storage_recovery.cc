@@ -80,7 +80,11 @@ absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args,
   return survivors;
 }
 
-// The best log comes first.
+bool IsStoredVoter(const StoredQuorum& stored) {
+  return std::ranges::any_of(stored.voters, [&](const Voter& voter) { return voter.key.Matches(stored.replica); });
+}
+
+// The best log comes first. Among equals that is a voter's, because an observer needs other options before it can lead.
 absl::StatusOr<std::vector<Survivor>> InspectMembers(const std::vector<std::string>& paths, const RecoveryArgs& args,
                                                      const Context& context) {
   std::vector<Survivor> members;
@@ -95,8 +99,9 @@ absl::StatusOr<std::vector<Survivor>> InspectMembers(const std::vector<std::stri
     members.push_back({.storage = storage, .stored = *stored});
     members.back().options.id = stored->replica.id;
   }
-  std::stable_sort(members.begin(), members.end(),
-                   [](const Survivor& a, const Survivor& b) { return a.stored.log_end > b.stored.log_end; });
+  std::stable_sort(members.begin(), members.end(), [](const Survivor& a, const Survivor& b) {
+    return std::pair(a.stored.log_end, IsStoredVoter(a.stored)) > std::pair(b.stored.log_end, IsStoredVoter(b.stored));
+  });
   return members;
 }
 
@@ -140,9 +145,7 @@ void PrintLogLoss(absl::string_view what, const std::vector<Survivor>& survivors
     *context.out << ", which the missing voters (" << VoterIdsText(missing) << ") may have committed";
   *context.out << ".\n";
   // An observer that is ahead of all these voters shows that they are backups, or lack a voter's records.
-  const bool best_votes =
-      std::ranges::any_of(best.voters, [&](const Voter& voter) { return voter.key.Matches(best.replica); });
-  if (missing.size() * 2 < best.voters.size() && best_votes && !HasAcceptedLoss(survivors)) {
+  if (missing.size() * 2 < best.voters.size() && IsStoredVoter(best) && !HasAcceptedLoss(survivors)) {
     Warn(context,
          "these directories are a majority of the voters. Unless they are backups or report a history conflict, no "
          "recovery is needed: just start these nodes");
@@ -318,6 +321,10 @@ int RunMemberRecovery(const std::vector<std::string>& paths, const RecoveryArgs&
   if (args.rejoin_epoch == 0) {
     PrintSurvivors(*members, out);
     PrintLogLoss("data", *members, context);
+    if (const StoredQuorum& best = members->front().stored; !IsStoredVoter(best)) {
+      Warn(context, absl::StrCat("node ", best.replica.id.value(),
+                                 " isn't a voter. To continue from its log, list it in the option members everywhere"));
+    }
     if (!args.execute) {
       out << "\nNo quorum was formed. Compare all survivors, then add --execute on the machine with the best log.\n";
       return kExitOk;

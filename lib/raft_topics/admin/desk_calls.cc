@@ -19,7 +19,8 @@ absl::StatusOr<TopicDescription> DescribeRaftTopic(AdminClient& admin, const std
   if (!topic.status.ok()) return topic.status;
   if (KindIn({topic.configs.begin(), topic.configs.end()}) != TopicKind::kRaft) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     absl::StrCat("the partitions of ", name, " aren't Raft groups"));
+                     absl::StrCat("the partitions of ", name, " aren't Raft groups",
+                                  topic.configs.empty() ? ", or this user lacks DESCRIBE_CONFIGS on the topic" : ""));
   }
   return std::move(topic);
 }
