@@ -673,6 +673,11 @@ absl::Status Cluster::MoveLeader(const TopicPartition& partition, int id) {
                    [&](const auto& each) { return FindByName(*each.second, partition).has_value(); })) {
     return MakeKafkaError(kafka_errors::kUnknownTopicOrPartition, absl::StrCat("there is no ", name));
   }
+  if (given_.state_machines.contains(partition.topic)) {
+    return MakeError(
+        Reason::kInvalidArgument, Outcome::kNotApplied,
+        absl::StrCat(name, " is a Raft group, and elects its own leader: stop or isolate the present one"));
+  }
   return Await([&]() -> std::string {
     const ReachableImages images = Reachable();
     const auto has_moved = [&](const ReachableImages::value_type& each) {

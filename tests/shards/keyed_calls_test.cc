@@ -201,6 +201,7 @@ TEST_CASE("A TestCluster runs state machines beside Kafka's topics", "[keyed_cal
   RequireOk(cluster->WaitUntilInSync());
   RequireOk(cluster->CreateTopic({.name = "mail", .partitions = 1, .replication_factor = 3}));
   CHECK_THAT(Shown(cluster->WriteByKey(1, "mail", "key", "record")), Contains("has no state machines"));
+  CHECK(ReasonOf(cluster->MoveLeader({"counts", 0}, 2)) == Reason::kInvalidArgument);
   RequireOk(cluster->Isolate(2));
   CHECK(Shown(cluster->WriteByKey(1, "counts", "key", "record")) == "2");
 }
