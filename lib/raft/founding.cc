@@ -52,7 +52,10 @@ void FoundingSurvey::AskAll() {
 
 void FoundingSurvey::PeerConnected(NodeId peer) {
   const auto question = questions_.find(peer);
-  if (question != questions_.end()) SendProbe(state_.outbox, FoundingQuestion{peer, question->second.request_id});
+  if (question == questions_.end()) return;
+  // A host answers for a deleted replica, and then says that it is gone. Each answer thus looks like a new connection.
+  if (state_.config.links_are_monitored && question->second.answer == Answer::kHeardOfHistory) return;
+  SendProbe(state_.outbox, FoundingQuestion{peer, question->second.request_id});
 }
 
 void FoundingSurvey::On(const Message& message, const ProbeResponse& response) {
@@ -107,7 +110,10 @@ bool FoundingSurvey::Decide() {
   if (state_.is_restoring()) return false;
   if (state_.config.founding == Founding::kAll ? !all_answered : voters < MajorityOf(state_.voters_in_force().size()))
     return false;
-  wait_until_ = std::min(wait_until_, state_.now + state_.timing.FoundingWait());
+  absl::Duration wait = state_.timing.FoundingWait();
+  // A host lengthens its groups' timeouts, but a founder that runs answers as soon as ever.
+  if (state_.config.links_are_monitored) wait = std::min(wait, Timing(QuorumTimeouts(), state_.random).FoundingWait());
+  wait_until_ = std::min(wait_until_, state_.now + wait);
   return state_.now >= wait_until_;
 }
 

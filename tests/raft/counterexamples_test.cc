@@ -133,6 +133,37 @@ TEST_CASE("M-42: empty voters found at once if all answer, and a majority only a
   CHECK((quorum.node(1).now - Instant() < timeouts.election + timeouts.fetch) == all);
 }
 
+TEST_CASE("M-200: a host's long timeouts don't prolong a majority's wait for a founder", "[raft]") {
+  constexpr absl::Duration kFetch = absl::Seconds(6);
+  ScriptedQuorum quorum(3, Founding::kMajority);
+  for (const int id : {1, 2}) {
+    quorum.node(id).config.links_are_monitored = true;
+    quorum.node(id).config.timeouts.fetch = kFetch;
+    quorum.Restart(id);
+  }
+  REQUIRE(quorum.Elect(1, {1, 2}));
+  CHECK(quorum.node(1).now - Instant() < kFetch);
+}
+
+TEST_CASE("A founder doesn't ask again at once when a deleted replica's host has answered", "[raft]") {
+  ScriptedQuorum quorum(3);
+  quorum.node(1).config.links_are_monitored = true;
+  quorum.Restart(1);
+  quorum.withholds = [](const Message& message) {
+    return Carries<ProbeResponse>(message) && message.to.id == NodeId(1);
+  };
+  REQUIRE(quorum.RunUntil({1, 2}, [&] { return !quorum.withheld.empty(); }));
+  Message answer = quorum.withheld.back();
+  answer.standing = Standing{.blank = true, .heard_of_history = true};
+  quorum.Deliver(answer);
+  quorum.withheld.clear();
+  quorum.core(1).PeerConnected(quorum.node(1).now, NodeId(2));
+  quorum.Deliver(answer);
+  quorum.Run({1, 2}, absl::ZeroDuration());
+  CHECK(quorum.withheld.empty());
+  CHECK(quorum.RunUntil({1, 2}, [&] { return !quorum.withheld.empty(); }));
+}
+
 TEST_CASE("M-42: an empty majority waits for the silent voter, and ignores old answers", "[raft]") {
   ScriptedQuorum quorum(3);
   FoundWithoutNode3(quorum);
