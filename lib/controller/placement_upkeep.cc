@@ -104,7 +104,7 @@ void PlacementUpkeep::RunTimers(Instant now, const Sessions& sessions, Draft& dr
   histories_.OnTime(now, sessions, draft);
   refusals_.OnTime(now, config_, draft);
   if (absent_.Update(draft.image(), now) || draft.size() > 0) pass_due_ = std::max(now, pause_end_);
-  absent_.Rebuild(draft);
+  absent_.Rebuild(now, draft);
   // The timers run once more after a look at the groups, so that a stream of reports causes only one look per interval.
   const bool looks_at_groups = groups_may_move_;
   if (looks_at_groups && draft.size() == 0 && now >= pause_end_) {

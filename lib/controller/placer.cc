@@ -264,8 +264,9 @@ NodeId Placer::ChooseLeader(const PartitionId& id, const ReplicaList& replicas, 
   return BestLeader(TopicOf(id.topic), id, replicas, acceptable);
 }
 
-NodeId Placer::ChooseReplica(const PartitionId& id, const ReplicaList& others) {
-  return BestReplica(TopicOf(id.topic), others, [&](NodeId node) { return IsInService(hosts_[node]); });
+NodeId Placer::ChooseReplica(const PartitionId& id, const ReplicaList& others, const ReplicaList& shunned) {
+  return BestReplica(TopicOf(id.topic), others,
+                     [&](NodeId node) { return IsInService(hosts_[node]) && std::ranges::count(shunned, node) == 0; });
 }
 
 // ---- The balance ----------------------------------------------------------------------------------------------------

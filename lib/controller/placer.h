@@ -37,8 +37,8 @@ class Placer {
   ReplicaList PlaceNew(absl::string_view name, TopicKind kind, int32_t count, const ReplicaList& usable);
   // The best leader among the topic's `acceptable` hosts, or kNoNode.
   NodeId ChooseLeader(const PartitionId& id, const ReplicaList& replicas, Acceptable acceptable);
-  // The best running node to join the replicas `others`, or kNoNode.
-  NodeId ChooseReplica(const PartitionId& id, const ReplicaList& others);
+  // The best running node to join the replicas `others`, or kNoNode. It is none of `shunned`.
+  NodeId ChooseReplica(const PartitionId& id, const ReplicaList& others, const ReplicaList& shunned = {});
 
   struct Move {
     PartitionId id;

@@ -40,6 +40,7 @@ class GroupBalance {
       while (HasRoom() && MoveOneReplica(topic)) {
       }
     }
+    EvenOutTotals(topics);
   }
 
  private:
@@ -54,6 +55,7 @@ class GroupBalance {
     std::vector<Group> movable = {};
     std::map<NodeId, std::vector<size_t>> held = {};         // indexes into `movable`
     std::map<std::pair<NodeId, NodeId>, size_t> tried = {};  // by giver and taker: how many of the giver's groups
+    std::map<NodeId, int> shares = {};                       // for EvenOutTotals: Load::of_topic
   };
 
   Topic ReadTopic(const TopicId& id) {
@@ -137,13 +139,58 @@ class GroupBalance {
     const std::vector<Load> loads = SortedLoads(topic);
     for (const Load& taker : loads) {
       if (!MayGain(taker)) continue;
-      for (size_t i = loads.size(); i-- > 0;) {
-        const Load& giver = loads[i];
-        const int gap = giver.of_topic - taker.of_topic;
-        // A topic's odd replicas even out the totals, or a new node would get nothing of many small topics.
-        if (gap < 1 || (gap == 1 && giver.total - taker.total < 2)) break;
-        if (MoveBetween(topic, giver.node, taker.node)) return true;
+      for (size_t i = loads.size(); i-- > 0 && loads[i].of_topic - taker.of_topic >= 2;) {
+        if (MoveBetween(topic, loads[i].node, taker.node)) return true;
       }
+    }
+    return false;
+  }
+
+  // The topics' odd replicas even out the totals, or a new node would get nothing of many small topics. The fullest
+  // node gives first, whatever the topic, so that none has to take back what it has given.
+  void EvenOutTotals(std::vector<Topic>& topics) {
+    std::map<NodeId, Load> hosts;
+    for (Topic& topic : topics) {
+      for (const Load& load : draft_.placer().GroupLoads(topic.id)) {
+        topic.shares[load.node] = load.of_topic;
+        hosts[load.node] = load;
+      }
+    }
+    std::vector<Load> loads;
+    loads.reserve(hosts.size());
+    for (const auto& [node, load] : hosts) loads.push_back(load);
+    while (HasRoom() && MoveOddReplica(topics, loads)) {
+    }
+  }
+
+  bool MoveOddReplica(std::vector<Topic>& topics, std::vector<Load>& loads) {
+    std::ranges::sort(loads, {}, [](const Load& load) { return std::pair(load.total, load.node); });
+    ptrdiff_t sum = 0;
+    for (const Load& load : loads) sum += load.total;
+    bool one_waits = false;
+    for (Load& taker : loads) {
+      // A node that has its share would only pass the replica on to the one that waits.
+      if (one_waits && (taker.total + 1) * std::ssize(loads) > sum) break;
+      one_waits = one_waits || !MayGain(taker);
+      if (!MayGain(taker)) continue;
+      for (size_t i = loads.size(); i-- > 0 && loads[i].total - taker.total >= 2;) {
+        if (!MoveOddBetween(topics, loads[i].node, taker.node)) continue;
+        --loads[i].total;
+        ++taker.total;
+        return true;
+      }
+    }
+    return false;
+  }
+
+  bool MoveOddBetween(std::vector<Topic>& topics, NodeId giver, NodeId taker) {
+    for (size_t& tried = topics_tried_[{giver, taker}]; tried < topics.size(); ++tried) {
+      std::map<NodeId, int>& shares = topics[tried].shares;
+      const bool has_more = shares.contains(giver) && shares.contains(taker) && shares[giver] > shares[taker];
+      if (!has_more || !MoveBetween(topics[tried], giver, taker)) continue;
+      --shares[giver];
+      ++shares[taker];
+      return true;
     }
     return false;
   }
@@ -163,8 +210,9 @@ class GroupBalance {
   const BalancePace pace_;
   Draft& draft_;
   const MetadataImage& image_;
-  absl::flat_hash_map<NodeId, size_t> racks_;  // numbered, because they are compared very often; 0: none
-  absl::flat_hash_map<NodeId, int> copies_;    // in progress, by their target
+  absl::flat_hash_map<NodeId, size_t> racks_;                 // numbered, because they are compared very often; 0: none
+  absl::flat_hash_map<NodeId, int> copies_;                   // in progress, by their target
+  std::map<std::pair<NodeId, NodeId>, size_t> topics_tried_;  // by giver and taker
 };
 
 }  // namespace

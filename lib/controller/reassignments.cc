@@ -152,7 +152,8 @@ absl::Status AlterReassignment(const AlterReassignmentsRequest::Partition& reque
   std::optional<PartitionInfo> info = draft.image().FindPartition(topic->id, requested.partition);
   if (!info) return MakeKafkaError(kUnknownTopicOrPartition, absl::StrCat("There is no partition ", name, "."));
   const ReassignedPartition partition{{topic->id, requested.partition}, *std::move(info), std::move(name)};
-  if (draft.image().KindOf(topic->id) == TopicKind::kRaft &&
+  // A cancellation may come earlier: it keeps the voters that the restored replication factor would remove.
+  if (requested.replicas.has_value() && draft.image().KindOf(topic->id) == TopicKind::kRaft &&
       !metadata::IsAssignmentInForce(draft.image(), partition.id))
     return partition.Refuse(
         "must wait until the quorum recovery is confirmed, and its Raft group has reported its voters");

@@ -21,8 +21,8 @@ bool IsActiveNode(const MetadataImage& image, NodeId node) {
   return broker != nullptr && broker->active();
 }
 
-// Replaces a restored assignment by the voters (M-212). The group may be caught between two steps, which must not
-// change its replication factor for good.
+// Replaces a restored assignment by the voters (M-212). The group may be caught amid a move, so their number says
+// nothing about the wish, and the restored replication factor stays.
 void AdoptVoters(const ReplicaList& voters, PartitionInfo& partition) {
   const ReplicaList restored = StayingReplicas(partition);
   ReplicaList missing = NodesBeside(restored, voters);
@@ -30,10 +30,8 @@ void AdoptVoters(const ReplicaList& voters, PartitionInfo& partition) {
   std::erase_if(partition.replicas, [&](NodeId node) { return !ListsNode(voters, node) && !ListsNode(missing, node); });
   for (const NodeId voter : NodesBeside(voters, partition.replicas)) partition.replicas.push_back(voter);
   partition.adding_replicas = std::move(missing);
-  partition.removing_replicas.clear();
-  // One voter more survives no more failures if it makes their number even, so it is taken for the half of a move.
-  if (voters.size() == restored.size() + 1 && voters.size() % 2 == 0)
-    partition.removing_replicas.push_back(partition.replicas.back());
+  // The restored replicas that stay come first.
+  partition.removing_replicas.assign(partition.replicas.begin() + std::ssize(restored), partition.replicas.end());
 }
 
 // Ends a reassignment that the voters have carried out (M-211).

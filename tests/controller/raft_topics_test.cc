@@ -34,6 +34,11 @@ class RaftFleet : public Fleet {
     REQUIRE(created.status.ok());
     return {created.id, 0};
   }
+  absl::Status Cancel() {
+    AlterReassignmentsRequest cancel;
+    cancel.partitions = {{"t", 0, std::nullopt}};
+    return Take(controller().AlterReassignments(cancel, ctx()))->partitions.at(0).status;
+  }
 
   wire::ReportGroupsRequest ReportOf(const PartitionId& id, int leader, int epoch, const ReplicaList& voters) {
     wire::ReportGroupsRequest request;
@@ -61,12 +66,13 @@ class RaftFleet : public Fleet {
     return is_news;
   }
 
-  // Every group reaches its assignment. Returns the number of copies.
-  int Obey() {
+  // Every group reaches its assignment, unless that names `unable`. Returns the number of copies.
+  int Obey(NodeId unable = kNoNode) {
     Draft draft(image(), end());
     int copies = 0;
     metadata::PlacementOf(*image()).groups().ForEach([&](const PartitionId& id, const metadata::RaftGroupRecord&) {
       const ReplicaList voters = metadata::StayingReplicas(At(id));
+      if (std::ranges::count(voters, unable) > 0) return true;
       const NodeId leader = *std::ranges::find_if(voters, [&](NodeId node) { return IsActive(*image(), node); });
       copies += static_cast<int>(At(id).adding_replicas.size());
       return ReportGroups(ReportOf(id, leader.value(), 1, voters), TestConfig(), draft).ok();
@@ -193,9 +199,7 @@ TEST_CASE("A Raft partition's reassignment ends when its voters have changed (M-
     CHECK(fleet.At(id).adding_replicas.empty());
   }
   SECTION("cancelled") {
-    AlterReassignmentsRequest cancel;
-    cancel.partitions = {{"t", 0, std::nullopt}};
-    REQUIRE(fleet.Take(fleet.controller().AlterReassignments(cancel, fleet.ctx()))->partitions.at(0).status.ok());
+    REQUIRE(fleet.Cancel().ok());
     CHECK_FALSE(fleet.Deliver(delayed));
     CHECK(fleet.At(id).removing_replicas == Nodes({4}));
     fleet.Report(id, 1, 1, Nodes({1, 2, 3}));
@@ -225,7 +229,12 @@ TEST_CASE("After a quorum recovery, a group's voters replace its assignment (M-2
     return metadata::StayingReplicas(fleet.At(id));
   };
   SECTION("moved") { CHECK(wanted_after({3, 4, 5}) == Nodes({3, 4, 5})); }
-  SECTION("grown") { CHECK(wanted_after({1, 2, 3, 4, 5}).size() == 5); }
+  SECTION("amid a move of several replicas") { CHECK(wanted_after({1, 2, 3, 4, 5}) == Nodes({1, 2, 3})); }
+  SECTION("grown, and kept by the operator") {
+    wanted_after({1, 2, 3, 4, 5});
+    REQUIRE(fleet.Cancel().ok());
+    CHECK(wanted_after({1, 2, 3, 4, 5}).size() == 5);
+  }
   SECTION("amid a move") { CHECK(wanted_after({2, 3, 4, 5}) == Nodes({2, 3, 4})); }
   SECTION("short of a voter") { CHECK(wanted_after({3, 5}) == Nodes({1, 3, 5})); }
   CHECK(metadata::IsAssignmentInForce(*fleet.image(), id) == confirms_first);
@@ -235,7 +244,8 @@ TEST_CASE("After a quorum recovery, a group's voters replace its assignment (M-2
 
 TEST_CASE("New nodes get their share of Raft replicas, with few copies", "[raft_topics]") {
   RaftFleet fleet(4);
-  const int topics = GENERATE(1, 4, 40);
+  const int topics = GENERATE(1, 4, 8, 40);
+  CAPTURE(topics);
   for (int t = 0; t < topics; ++t) fleet.Groups(absl::StrCat("t", t), 40 / topics);
   CHECK(fleet.Converge() == 0);
   CHECK(fleet.Spread() <= 2);
@@ -244,8 +254,7 @@ TEST_CASE("New nodes get their share of Raft replicas, with few copies", "[raft_
   fleet.Run(10);
   CHECK(fleet.Held().back() == 16);
   fleet.Elect();
-  // Topics are balanced one after another, so an odd replica may move between two old nodes.
-  CHECK(fleet.Converge() <= (topics == 1 ? 40 : 42));
+  CHECK(fleet.Converge() == 40);
   CHECK(fleet.Held() == std::vector<int>(6, 20));
   CHECK(fleet.controller().NextDeadline() > fleet.now());
 }
@@ -278,6 +287,28 @@ TEST_CASE("An absent node's Raft replicas are rebuilt, also those that it was ju
   fleet.Run(15);
   fleet.Converge();
   CHECK(fleet.Held() == std::vector<int>{15, 15, 15, 15, 0});
+}
+
+TEST_CASE("Rebuilds leave a node that completes no copy, unless it is the only choice", "[raft_topics]") {
+  ControllerConfig config = RebuildsAfterAMinute();
+  config.leader_balance_interval = absl::InfiniteDuration();
+  RaftFleet fleet(3, config);
+  fleet.Groups("t", 70);
+  fleet.Crash(3);
+  fleet.Obey();
+  fleet.AddHost(4);
+  fleet.Run(70);
+  CHECK(fleet.Held().back() == 64);
+  fleet.Run(60);
+  CHECK(fleet.Held().back() == 70);
+  fleet.AddHost(5);
+  // Slow copies get more time on their next node.
+  fleet.Run(100);
+  CHECK(fleet.Held().back() == 64);
+  fleet.Obey(NodeId(4));
+  fleet.Run(2);
+  fleet.Obey(NodeId(4));
+  CHECK(fleet.Held() == std::vector<int>{70, 70, 0, 0, 70});
 }
 
 TEST_CASE("A rebalance unpins Raft partitions, and begins all their moves", "[raft_topics]") {

@@ -9,6 +9,7 @@
 // Assumes that the group itself is correct, which elections.pml and founding.pml check: it has one committed voter set,
 // and at most one change under way, which an election may drop. Any majority of empty founders founds, without hearing
 // of a history or of the controller's last report, which allows the most foundings. Any voter with the records may lead.
+// The return to the restored replication factor after a recovery is a reassignment, and isn't modelled apart.
 //
 // Bounds: N nodes, of which the set FOUNDERS is the first assignment. MOVES reassignments, each to the set TARGET or
 // back. WIPES lost disks, DELETIONS of the topic (0 or 1), and RECOVERIES of the controllers.
