@@ -77,7 +77,6 @@ Fate FateOf(const MetadataImage& image, bool is_current, const StoredReplica& re
     if (!may_delete) return Fate::kWait;
     return replica.topic->state == KnownTopic::State::kDeleted ? Fate::kDelete : Fate::kStray;
   }
-  if (replica.is_removed && may_delete) return Fate::kDelete;
   const metadata::RaftGroupRecord* const group = metadata::FindRaftGroup(image, replica.id);
   if (group == nullptr) return Fate::kOpen;
   const PartitionInfo partition = *image.FindPartition(replica.id.topic, replica.id.partition);
@@ -85,8 +84,10 @@ Fate FateOf(const MetadataImage& image, bool is_current, const StoredReplica& re
   // M-203: the group was recovered without this replica, which could form the old majority again with others.
   if (replica.reach.end > Offset(0) && group->epoch.value() - replica.reach.epoch.value() >= raft::kLeftBehindEpochGap)
     return lives_elsewhere ? Fate::kSetAside : Fate::kWait;
+  if (replica.is_removed && may_delete) return Fate::kDelete;
   // A replica that can't run never reads its removal.
-  if (replica.has_failed && lives_elsewhere && !partition.HasReplica(replica.node)) return Fate::kStray;
+  if (replica.has_failed && lives_elsewhere && !partition.HasReplica(replica.node))
+    return replica.reach == LogPosition() ? Fate::kDelete : Fate::kStray;
   return Fate::kOpen;
 }
 

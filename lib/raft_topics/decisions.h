@@ -41,7 +41,7 @@ struct Step {
 // M-201. The next change toward `wanted`, if one is possible now. `failures` makes the additions take turns.
 std::optional<Step> NextStep(const GroupView& group, const ReplicaList& wanted, size_t failures = 0);
 
-// M-202. `image` is current. `saw_deletion`: this process has applied the record that deleted the topic.
+// M-202. `image` is current. `saw_deletion`: this process has seen the topic leave the metadata.
 KnownTopic::State StateOf(const MetadataImage& image, const KnownTopic& topic, bool saw_deletion);
 
 struct StoredReplica {
@@ -59,7 +59,7 @@ enum class Fate : uint8_t {
   kWait,   // closed, until the metadata say more
   kStray,  // closed, until the operator decides
   kDelete,
-  kSetAside,  // deleted, but its snapshots and its database are kept
+  kSetAside,  // deleted, but its log, its snapshots and its database are kept
 };
 
 // M-202, M-203.

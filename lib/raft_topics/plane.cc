@@ -276,9 +276,12 @@ void HostedPlane::Tick(uint64_t number) {
 
 void HostedPlane::Apply(const MetadataImagePtr& image, const MetadataDelta& delta) {
   const bool was_current = context_.is_current();
-  context_.image = image;
+  const MetadataImagePtr before = std::exchange(context_.image, image);
+  // A snapshot lists no deletions. But two images with the same registration are of one history.
+  const bool continues = delta.everything && was_current && context_.is_current();
   for (const KnownTopic& topic : context_.known.topics) {
-    if (std::ranges::count(delta.topics_deleted, topic.id, &MetadataDelta::Topic::id) > 0 ||
+    if ((continues && before->FindTopic(topic.id).has_value() && !image->FindTopic(topic.id).has_value()) ||
+        std::ranges::count(delta.topics_deleted, topic.id, &MetadataDelta::Topic::id) > 0 ||
         std::ranges::count(delta.topics_transient, topic.id) > 0) {
       deleted_.insert(topic.id);
     }

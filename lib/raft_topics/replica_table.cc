@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
 #include "metadata/raft_groups.h"
+#include "quorate/log_repair.h"
 #include "quorum/guarded.h"
 #include "storage/layout.h"
 
@@ -26,6 +27,20 @@ std::string NameOf(const ReplicaInfo& info) {
 std::string ParentOf(const std::string& path) { return path.substr(0, path.rfind('/')); }
 
 absl::Status TableStopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node is stopping"); }
+
+// Writes the log's readable batches to `path`, one after the other. The name isn't synced.
+absl::Status ExportBatches(LogStore& log, FileSystem& files, const std::string& path) {
+  const absl::StatusOr<std::unique_ptr<File>> file = files.Open(path, OpenMode::kOpenOrCreate);
+  if (!file.ok()) return file.status();
+  uint64_t end = 0;
+  const auto write = [&](const Batch& batch) {
+    return (*file)->WriteAt(std::exchange(end, end + batch.size()), {batch.bytes().view()});
+  };
+  absl::Status status = log.repair()->Survey(write).status();
+  // A copy that has filled the disk must give the room back to the other groups.
+  status.Update((*file)->Truncate(status.ok() ? end : 0));
+  return status.ok() ? (*file)->Sync() : status;
+}
 
 }  // namespace
 
@@ -107,8 +122,8 @@ void ReplicaTable::Review(const ClusterId& group) {
   }
   if (slot.fate == Fate::kWait || slot.fate == Fate::kStray) return;
   if (slot.fate == before && context_.clock->Now() < slot.retry_at) return;
-  const std::string folder = catalog.FolderOf(group, stored->directory);
   if (slot.fate == Fate::kOpen) {
+    const std::string folder = catalog.FolderOf(group, stored->directory);
     slot.has_halted = false;
     return Run(group, slot, [this, info = slot.info, folder](Done done) { std::move(done)(Open(info, folder)); });
   }
@@ -116,8 +131,8 @@ void ReplicaTable::Review(const ClusterId& group) {
   context_.Log(keeps ? LogLevel::kWarning : LogLevel::kInfo,
                absl::StrCat("event=", keeps ? "replica_set_aside" : "replica_deleted", " partition=\"",
                             NameOf(slot.info), "\" group=", group.ToString()));
-  Run(group, slot, [this, group, folder, keeps](Done done) {
-    if (absl::Status kept = keeps ? SetAside(folder) : absl::OkStatus(); !kept.ok()) return std::move(done)(kept);
+  Run(group, slot, [this, group, keeps](Done done) {
+    if (absl::Status kept = keeps ? SetAside(group) : absl::OkStatus(); !kept.ok()) return std::move(done)(kept);
     context_.host->catalog().Delete(group, std::move(done));
   });
 }
@@ -290,16 +305,19 @@ void ReplicaTable::Close(const PartitionId& id) {
   replica->Close();
 }
 
-absl::Status ReplicaTable::SetAside(const std::string& folder) const {
+// M-203: the shared log may have the last copy of acknowledged writes, so the folder takes the group's part with it.
+absl::Status ReplicaTable::SetAside(const ClusterId& group) const {
+  const absl::StatusOr<multiraft::GroupCatalog::Stores> stores = context_.host->catalog().TakeStores(group);
+  if (!stores.ok()) return stores.status();
   FileSystem& files = *context_.files;
-  const std::string aside = storage::JoinPath(context_.path, "set-aside");
-  const std::string target = aside + folder.substr(ParentOf(folder).size());
-  // A crash may have come between the move and the deletion.
-  if (!files.Exists(folder).value_or(true) || files.Exists(target).value_or(false)) return absl::OkStatus();
-  absl::Status status = files.CreateDirectories(aside);
-  if (status.ok()) status = files.SyncDirectory(context_.path);
+  const std::string& folder = stores->folder;
+  std::string target = folder + ".set-aside";
+  // After a crash between the move and the deletion, the replica may have run again.
+  while (files.Exists(target).value_or(false)) target += ".set-aside";
+  absl::Status status = files.CreateDirectories(folder);
+  if (status.ok()) status = ExportBatches(*stores->log, files, storage::JoinPath(folder, "batches"));
+  if (status.ok()) status = files.SyncDirectory(folder);
   if (status.ok()) status = files.Rename(folder, target);
-  if (status.ok()) status = files.SyncDirectory(aside);
   return status.ok() ? files.SyncDirectory(ParentOf(folder)) : status;
 }
 

@@ -87,7 +87,7 @@ class ReplicaTable {
   // On a worker.
   absl::Status Open(ReplicaInfo info, const std::string& folder);
   void Close(const PartitionId& id);
-  absl::Status SetAside(const std::string& folder) const;
+  absl::Status SetAside(const ClusterId& group) const;
 
   const Context& context_;
   const std::function<void(const PartitionId&)> on_change_;

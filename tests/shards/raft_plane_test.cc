@@ -6,12 +6,14 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "metadata/image_builder.h"
 #include "multiraft/host.h"
 #include "node/member_start.h"
 #include "quorate/system.h"
 #include "raft_topics/decisions.h"
 #include "raft_topics/known.h"
 #include "shards/planes.h"
+#include "storage/layout.h"
 #include "support/process.h"
 #include "support/temp_dir.h"
 
@@ -115,8 +117,8 @@ class Tally {
     return std::ranges::count(plane(id).Problems(), kind, &HealthProblem::kind) > 0;
   }
 
-  std::string Count(int id) {
-    const absl::StatusOr<std::string> count = at(id).Write("t", "key", "x", {.timeout = absl::Seconds(60)});
+  std::string Count(int id, const std::string& record = "x") {
+    const absl::StatusOr<std::string> count = at(id).Write("t", "key", record, {.timeout = absl::Seconds(60)});
     return count.value_or(count.status().ToString());
   }
   void Assign(std::optional<ReplicaList> replicas) {
@@ -238,6 +240,58 @@ TEST_CASE("A sole replica's lost folder founds nothing, until the loss is accept
   RequireOk(tally.Recover(2, true));
   CHECK(tally.Count(2) == "1");
   CHECK(Soon([&] { return tally.partition().leader == NodeId(2); }));
+}
+
+TEST_CASE("A replica that has missed its group's recovery is set aside with its log (M-203)", "[raft_plane]") {
+  Tally tally(1);
+  CHECK(tally.Count(2, "the last copy") == "1");
+  const std::string name = std::filesystem::directory_iterator(tally.Path(2, "groups"))->path().filename();
+  RequireOk(tally.at(2).Shutdown(absl::Seconds(60)));
+  tally.Start(3);
+  RequireOk(tally.Recover(3, true));
+  REQUIRE(Soon([&] { return tally.partition().leader == NodeId(3); }));
+  tally.Start(2);
+  const std::string folder = tally.Path(2, "groups/" + name + ".set-aside");
+  REQUIRE(Soon([&] { return tally.partition().InIsr(NodeId(2)); }));
+  CHECK(tally.Count(2) == "1");
+  // A start removes the folders of deleted replicas.
+  tally.Kill(2);
+  tally.Start(2);
+  std::string records;
+  Bytes rest = Bytes::FromString(storage::ReadFile(PosixFileSystem(), folder + "/batches", 1u << 20).value());
+  while (rest.size() > 0) {
+    const Batch batch = Batch::Parse(rest).value();
+    for (const absl::string_view record : batch.Records()) absl::StrAppend(&records, record);
+    rest = rest.Slice(batch.size(), rest.size());
+  }
+  CHECK(absl::StrContains(records, "the last copy"));
+}
+
+TEST_CASE("A running instance deletes a topic that a snapshot of the metadata lacks", "[raft_plane]") {
+  Tally tally(1);
+  tally.Kill(1);
+  const MetadataImagePtr image = tally.at(2).node()->image();
+  metadata::ImageBuilder builder(image);
+  RequireOk(builder.Replay(metadata::RemoveTopicRecord{tally.id().topic}));
+  MetadataDelta snapshot;
+  snapshot.everything = true;
+  const MetadataImagePtr without = std::move(builder).Build(image->provenance()).image;
+  // The controller's last records may still arrive.
+  REQUIRE(Soon([&] {
+    tally.plane(2).OnMetadata(without, snapshot);
+    return !tally.Stores(2) || tally.Reports(2, "raft_replica_stray");
+  }));
+  CHECK_FALSE(tally.Stores(2));
+}
+
+TEST_CASE("A failed replica that is no longer assigned is kept only if it has stored something", "[raft_plane]") {
+  Tally tally(1);
+  const MetadataImagePtr image = tally.at(1).node()->image();
+  const KnownTopic topic{tally.id().topic, "t", 1};
+  StoredReplica replica{.node = NodeId(3), .topic = &topic, .id = tally.id(), .has_failed = true};
+  CHECK(FateOf(*image, true, replica) == Fate::kDelete);
+  replica.reach.epoch = Epoch(1);
+  CHECK(FateOf(*image, true, replica) == Fate::kStray);
 }
 
 TEST_CASE("A replica of an unknown topic stays until the operator lets it go", "[raft_plane]") {
