@@ -36,7 +36,7 @@ cluster_simulator_test(_moves 1 2,3 --moves --twice)
 cluster_simulator_test(_far 1..12 13..50 --far --twice)
 cluster_simulator_test(_workers 3..22 23..100,150,406,1005 --workers)
 cluster_simulator_test(_workers_determinism 1,2 3..10 --workers --twice)
-cluster_simulator_test(_raft 2..9 10..40 --raft)
+cluster_simulator_test(_raft 2..9 10..40,143,362,527,576 --raft)
 cluster_simulator_test(_raft_determinism 1 2..4 --raft --twice)
 
 if(NOT QUORATE_SANITIZE)

@@ -168,8 +168,13 @@ bool Store::HasLostMajority(const PartitionId& id) {
   const QuorumDescription* const best = BestView(id);
   const auto lacks_majority = [&](const std::vector<ReplicaKey>& voters) {
     const auto is_lost = [&](const ReplicaKey& voter) { return ledger_.IsLost(voter); };
-    const auto lost = static_cast<size_t>(std::ranges::count_if(voters, is_lost));
-    return lost > 0 && 2 * lost >= voters.size();
+    // A founder that has missed the founding can't complete a majority before it has caught up (guarantees.md).
+    const auto is_missing = [&](const ReplicaKey& voter) {
+      const auto view = views_[id].find(voter.id);
+      return is_lost(voter) || (best != nullptr && view != views_[id].end() && view->second.log_end == Offset(0) &&
+                                voter.directory == At(voter.id.value()).groups_disk());
+    };
+    return std::ranges::any_of(voters, is_lost) && 2 * std::ranges::count_if(voters, is_missing) >= std::ssize(voters);
   };
   if (lacks_majority(VoterKeysIn(group.last_led))) return true;
   if (best != nullptr) return lacks_majority(VoterKeysIn(*best));
@@ -179,17 +184,13 @@ bool Store::HasLostMajority(const PartitionId& id) {
   return lacks_majority(founders);
 }
 
-bool Store::LacksInstances(const PartitionId& id) const {
-  return std::ssize(metadata::StayingReplicas(*image_->FindPartition(id.topic, id.partition))) >
-         std::ranges::count(instances_, false, &StoreInstance::is_gone);
-}
-
 std::string Store::Deviation(const PartitionId& id) {
   const PartitionInfo partition = *image_->FindPartition(id.topic, id.partition);
   const std::map<NodeId, QuorumDescription>& views = views_[id];
   const auto leader = views.find(partition.leader);
   if (leader == views.end() || leader->second.role != ReplicaRole::kLeader) return "the metadata don't name a leader";
   if (!partition.adding_replicas.empty() || !partition.removing_replicas.empty()) return "it is being moved";
+  if (!ledger_.WasAssigned(partition.replicas.size())) return "nobody has asked for that number of replicas";
   if (partition.isr.size() != partition.replicas.size()) return "its ISR is " + NodesText(partition.isr);
   const std::vector<ReplicaKey> voters = VoterKeysIn(leader->second);
   if (voters.size() != partition.replicas.size() || leader->second.committed_voters.has_value())
@@ -214,7 +215,7 @@ void Store::AwaitAssignments() {
   Require("reaches-assignment", [this] {
     for (const PartitionId& id : Partitions()) {
       const std::string deviation = Deviation(id);
-      if (deviation.empty() || ledger_.At(id).is_topic_deleted || HasLostMajority(id) || LacksInstances(id)) continue;
+      if (deviation.empty() || ledger_.At(id).is_topic_deleted || HasLostMajority(id)) continue;
       const PartitionInfo partition = *image_->FindPartition(id.topic, id.partition);
       std::string text = absl::StrCat("group ", raft_topics::GroupOf(id).ToString(), " on ",
                                       NodesText(metadata::StayingReplicas(partition)), ": ", deviation);

@@ -35,8 +35,6 @@ class Store {
   void RequireService(const std::string& property, const PartitionId& id, StoreInstance& instance);
   // Whether lost disks have left the partition without a majority. All instances must be running.
   bool HasLostMajority(const PartitionId& id);
-  // Whether it is assigned more replicas than there are instances left, so that none can be rebuilt.
-  [[nodiscard]] bool LacksInstances(const PartitionId& id) const;
   // Names a replica of a former topic that is neither deleted nor reported as a stray.
   std::string Leftover();
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster_simulator/admin.h"
 #include "cluster_simulator/store.h"
+#include "metadata/raft_groups.h"
 #include "quorate/quorum_recovery.h"
 
 namespace quorate::cluster_simulator {
@@ -40,7 +41,6 @@ class StoreEvents {
     RequireTopic();
     store_.AwaitAssignments();
     RecoverPartitions();
-    ShrinkPartitions();
     store_.set_traffic(false);
     store_.Require("leaves-nothing", [this] { return store_.Leftover(); });
     for (const PartitionId& id : store_.Partitions()) store_.RequireService("writable", id, store_.At(AnyHosts(1)[0]));
@@ -151,18 +151,11 @@ class StoreEvents {
     admin_.Reassign(partition, std::move(hosts));
   }
 
-  // A recovery of the controllers adopts all voters of a move that it interrupts.
-  void ShrinkPartitions() {
-    for (const PartitionId& id : store_.Partitions()) {
-      if (report_.failed() || !store_.LacksInstances(id)) continue;
-      report_.Count("partitions shrunk");
-      store_.Require("recovers", [&] {
-        if (!store_.LacksInstances(id)) return "";
-        Assign(id, AnyHosts(3));
-        return "a partition can't be reassigned";
-      });
-      store_.AwaitAssignments();
-    }
+  // A cancellation would then ask for all the voters that a recovery has found, however many they are.
+  bool IsBeingAdopted(const PartitionId& id) {
+    if (!metadata::IsAssignmentInForce(store_.image(), id)) return true;
+    const PartitionInfo partition = *store_.image().FindPartition(id.topic, id.partition);
+    return !store_.ledger().WasAssigned(partition.replicas.size() - partition.adding_replicas.size());
   }
 
   void Reassign(bool cancels) {
@@ -171,8 +164,9 @@ class StoreEvents {
       if (id.partition > 0 && random_.Below(2) == 0) continue;
       const std::vector<int32_t> hosts = AnyHosts(Pick(random_, {1u, 2u, 3u, 3u, 3u, 3u, 3u, 3u, 3u, 4u}));
       store_.ledger().OnAssigned(hosts.size());
+      const bool goes_back = cancels && !IsBeingAdopted(id);
       Assign(id, hosts);
-      if (!cancels) continue;
+      if (!goes_back) continue;
       Pause({0, 100, 200, 400});
       Assign(id, std::nullopt);
     }

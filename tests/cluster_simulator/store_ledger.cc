@@ -132,7 +132,7 @@ void StoreLedger::OnReplica(const PartitionId& id, const QuorumDescription& view
     group.last_led = view;
     group.is_led = true;
     // A new disk gets its seat only after the old one's removal.
-    if (lost_.empty() && view.voters.size() < voters_min_)
+    if (lost_.empty() && view.voters.size() < *factors_.begin())
       report_->Violate("keeps-voters", absl::StrCat(group.name, " has only ", view.voters.size(), " voters"));
   }
   if (view.history.is_zero() || view.history == group.history) return;

@@ -5,7 +5,6 @@
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_STORE_LEDGER_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_STORE_LEDGER_H_
 
-#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <set>
@@ -51,13 +50,14 @@ class StoreLedger {
     is_paused_ = true;
   }
   void OnConfirming() { is_paused_ = false; }
-  void OnAssigned(size_t replicas) { voters_min_ = std::min(voters_min_, replicas); }
+  void OnAssigned(size_t replicas) { factors_.insert(replicas); }
   void OnReplica(const PartitionId& id, const QuorumDescription& view);
   // Call it after OnReplica for all open replicas. `is_gone` is false for a replica whose instance doesn't run.
   void CheckDeletions(absl::FunctionRef<bool(const PartitionId&, const ReplicaKey&)> is_gone);
   // `disk` has the directory id by which the metadata name a founder.
   void OnDiskLost(const ReplicaKey& disk);
 
+  [[nodiscard]] bool WasAssigned(size_t replicas) const { return factors_.contains(replicas); }
   [[nodiscard]] bool IsLost(const ReplicaKey& replica) const { return lost_.contains(replica); }
   [[nodiscard]] const std::map<PartitionId, Group>& groups() const { return groups_; }
   Group& At(const PartitionId& id);
@@ -75,7 +75,7 @@ class StoreLedger {
   std::set<ReplicaKey> lost_;
   int recoveries_ = 0;
   bool is_paused_ = false;
-  size_t voters_min_ = 3;  // the smallest assignment so far
+  std::set<size_t> factors_ = {3};  // the sizes of all assignments so far
 };
 
 }  // namespace quorate::cluster_simulator
