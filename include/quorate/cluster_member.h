@@ -88,7 +88,7 @@ struct ClusterMemberOptions {
   // `storage.path` is a *worker*: it stores nothing, gets a new id at each start, and takes only ownership topics.
   NodeId id = kNoNode;
   FileStorageOptions storage = {};  // only path, segment_bytes and files
-  // The instance gets partitions of these topics only. One with an id may have none.
+  // The instance gets partitions of these topics only. One that only calls Write and Query needs none.
   std::vector<DeclaredTopic> topics = {};
 
   ClusterListenerOptions listener = {};

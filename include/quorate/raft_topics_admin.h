@@ -44,6 +44,7 @@ struct RaftPartitionDescription {
   State state = State::kNoRecords;
   std::vector<RaftReplicaDescription> replicas = {};  // the best log first
   NodeId survivor = kNoNode;                          // the instance on which a recovery would continue
+  bool survivor_has_left = false;                     // the partition has moved off it, so its state can be of any age
 };
 
 // Asks every instance that isn't fenced for its replicas, assigned or not. Fails if one doesn't respond.

@@ -35,6 +35,7 @@ class HostSurvey {
   explicit HostSurvey(Parts parts) : parts_(parts) { parts_.ports->metrics = &metrics_; }
 
   void NoteStopping() { is_stopping_ = true; }
+  [[nodiscard]] bool is_stopping() const { return is_stopping_; }
   [[nodiscard]] std::vector<HealthProblem> OwnProblems(const HostDescription& host) const;
   // These two wait for each group's strand.
   HostHealth Health(const HostDescription& host);

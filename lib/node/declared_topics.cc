@@ -12,6 +12,7 @@
 #include "http/cluster_facts.h"
 #include "metadata/hosting.h"
 #include "metadata/raft_groups.h"
+#include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "raft_topics/plane.h"
 
@@ -56,6 +57,15 @@ NewTopic NewTopicOf(const DeclaredTopic& declared) {
   return topic;
 }
 
+absl::Status CheckTimeToCreate(const NewTopic& topic, const MetadataImage& image) {
+  if (DeclaredKind(topic) != TopicKind::kRaft) return absl::OkStatus();
+  // The restored metadata may be older than the topic, and a new one would show its clients an empty state.
+  if (image.has_unconfirmed_recovery())
+    return absl::FailedPreconditionError("the recovery of the controllers isn't confirmed");
+  // An older controller would only call the topic's kind invalid.
+  return metadata::RequireQuorateVersion(image, kQuorateVersionRaftTopics, "A topic of Raft groups");
+}
+
 std::vector<std::string> DifferencesFrom(const NewTopic& wanted, const TopicInfo& topic, const MetadataImage& image) {
   std::vector<std::string> differences;
   if (topic.partition_count != wanted.partitions) {
@@ -78,7 +88,6 @@ std::vector<std::string> DifferencesFrom(const NewTopic& wanted, const TopicInfo
 }  // namespace
 
 void CheckDeclaredTopics(const std::vector<DeclaredTopic>& topics, bool is_worker, std::vector<std::string>* problems) {
-  if (topics.empty() && is_worker) problems->emplace_back("topics is empty, so this worker would get no work");
   if (topics.size() > kDeclaredTopicsMax) {
     problems->push_back(absl::StrCat("topics has ", topics.size(), " entries, allowed are ", kDeclaredTopicsMax));
   }
@@ -152,9 +161,8 @@ bool DeclaredTopics::CreateMissing(Node& node, Instant now) {
     int64_t records = 0;
     for (const NewTopic& topic : wanted_) {
       if (!unseen_.contains(topic.name)) continue;
-      // The restored metadata may be older than the topic, and a new one would show its clients an empty state.
-      if (DeclaredKind(topic) == TopicKind::kRaft && node.image()->has_unconfirmed_recovery()) {
-        unseen_[topic.name] = absl::FailedPreconditionError("the recovery of the controllers isn't confirmed");
+      if (absl::Status early = CheckTimeToCreate(topic, *node.image()); !early.ok()) {
+        unseen_[topic.name] = std::move(early);
         continue;
       }
       records +=

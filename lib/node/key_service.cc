@@ -46,17 +46,24 @@ absl::StatusOr<std::string> EncodeKeyResult(const absl::StatusOr<Proposed>& resu
   return service::EncodeProposed(*result);
 }
 
+// A node without a leader names the remedies of a single quorum, which here would recover the controllers.
+absl::Status AsErrorOfPartition(const absl::Status& error) {
+  if (ReasonOf(error) != Reason::kNoLeader) return error;
+  return MakeError(DetailOf(error).value_or(StatusDetail()), "its replica knows no leader; see quorate health");
+}
+
 void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, KeyRequest request, RpcReply reply) {
   if (request.kind == KeyRequest::Kind::kLeader) return std::move(reply)(service::EncodeLeader(replica->leader()));
   if (request.kind == KeyRequest::Kind::kWrite) {
     return node.Propose(std::move(request.proposal),
                         [reply = std::move(reply)](const absl::StatusOr<Proposed>& result) mutable {
+                          if (!result.ok()) return std::move(reply)(AsErrorOfPartition(result.status()));
                           std::move(reply)(EncodeKeyResult(result));
                         });
   }
   auto answer = [replica, question = std::move(request.proposal.records.front()),
                  reply = std::move(reply)](const absl::StatusOr<Offset>& barrier) mutable {
-    if (!barrier.ok()) return std::move(reply)(barrier.status());
+    if (!barrier.ok()) return std::move(reply)(AsErrorOfPartition(barrier.status()));
     std::move(reply)(EncodeKeyResult(AskMachine(replica->machine(), *barrier, question)));
   };
   node.ReadBarrier(request.proposal.timeout, std::move(answer));
@@ -178,6 +185,8 @@ absl::Status KeyService::Authorize(const KeyRequest& request, const RpcRequest& 
   context.principal = remote.principal;
   context.client_address = remote.peer;
   const security::Access access = authorizer->AccessOf(context, "CallByKey");
+  // The ACLs load only with the controllers, and a leader without them locks its partitions' clients out.
+  if (!access.readiness().ok() && parts_.member->raft != nullptr) parts_.member->raft->YieldUntilCurrent();
   if (request.from_instance) return access.Check(AclOperation::kClusterAction, security::Resource::Cluster());
   AclOperation operation = AclOperation::kDescribe;
   if (request.kind == KeyRequest::Kind::kWrite) operation = AclOperation::kWrite;

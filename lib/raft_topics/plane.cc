@@ -39,6 +39,7 @@ class HostedPlane final : public Plane {
 
   [[nodiscard]] ReplicaPtr Find(const PartitionId& id) const override { return replicas_.Find(id); }
   [[nodiscard]] std::vector<ReplicaPtr> Replicas() const override { return replicas_.All(); }
+  [[nodiscard]] size_t unopened() const override { return replicas_.unopened(); }
   [[nodiscard]] std::vector<HealthProblem> Problems() const override { return replicas_.Problems(); }
   [[nodiscard]] std::string path() const override { return context_.path; }
   [[nodiscard]] DirectoryId disk() const override { return disk_; }
@@ -67,6 +68,12 @@ class HostedPlane final : public Plane {
   void Recover(const PartitionId& id, bool accept_loss, Done done) override {
     PostCall(std::move(done),
              [this, id, accept_loss](Done own) { replicas_.Recover(id, accept_loss, std::move(own)); });
+  }
+
+  void YieldUntilCurrent() override {
+    Post([this] {
+      if (!context_.is_current() && !std::exchange(yields_, true)) host_->SetDraining(true);
+    });
   }
 
   absl::Status Open(Parts parts) override;
@@ -166,6 +173,7 @@ class HostedPlane final : public Plane {
   std::set<TopicId> deleted_;        // known topics whose deletion this process has applied
   std::set<PartitionId> unfounded_;  // these wait for their backups, or for room in the host
   std::vector<Draining> drains_;
+  bool yields_ = false;
   std::future<void> flushed_;
 
   mutable Mutex mutex_;
@@ -300,6 +308,7 @@ void HostedPlane::Apply(const MetadataImagePtr& image, const MetadataDelta& delt
 
 void HostedPlane::ReadAll() {
   if (!context_.is_current()) return;
+  if (std::exchange(yields_, false)) host_->SetDraining(host_->survey().is_stopping());
   Learn();
   for (const KnownTopic& topic : context_.known.topics) {
     const SendScope one_write;

@@ -74,6 +74,8 @@ class Plane {
   // ---- For calls and tools ----
   [[nodiscard]] virtual ReplicaPtr Find(const PartitionId& id) const = 0;  // null unless it is open
   [[nodiscard]] virtual std::vector<ReplicaPtr> Replicas() const = 0;      // by id
+  // Counts the replicas that should be open, but have failed or are still opening. It lags by half a second.
+  [[nodiscard]] virtual size_t unopened() const = 0;
   // The topic that had this declared name when the metadata were last current.
   [[nodiscard]] virtual std::optional<KnownTopic> FindTopic(absl::string_view name) const = 0;
   [[nodiscard]] virtual std::optional<PartitionId> FindPartition(const ClusterId& group) const = 0;
@@ -85,6 +87,8 @@ class Plane {
   // Closes the replica, makes it its group's only voter (QuorumHost::RecoverGroup), and opens it again.
   // With `accept_loss`, an empty or missing replica begins the partition anew.
   virtual void Recover(const PartitionId& id, bool accept_loss, Done done) = 0;
+  // Lets other hosts lead until this node's metadata are current.
+  virtual void YieldUntilCurrent() = 0;
 
   // ---- For the node ----
   // The port of the last run in the node's `directory`, or 0. Other hosts look for this one there.

@@ -67,16 +67,16 @@ std::vector<HealthProblem> PlaneHealth::Problems() const {
 std::optional<absl::Status> PlaneHealth::Serves() const {
   if (plane_ == nullptr) return std::nullopt;
   const std::vector<ReplicaPtr> replicas = plane_->Replicas();
-  if (replicas.empty()) return std::nullopt;
+  const size_t all = replicas.size() + plane_->unopened();
+  if (all == 0) return std::nullopt;
   const std::shared_ptr<multiraft::Host> host = plane_->host();
-  if (host == nullptr || host->Describe().draining) return absl::UnavailableError("this instance is stopping");
-  const auto unready = std::ranges::count_if(replicas, [](const ReplicaPtr& replica) {
+  if (host == nullptr || host->survey().is_stopping()) return absl::UnavailableError("this instance is stopping");
+  const auto ready = static_cast<size_t>(std::ranges::count_if(replicas, [](const ReplicaPtr& replica) {
     const std::optional<QuorumDescription> own = replica->Describe();
-    return !own.has_value() || !own->not_ready.empty();
-  });
-  if (2 * unready <= std::ssize(replicas)) return absl::OkStatus();
-  return absl::UnavailableError(
-      absl::StrCat(unready, " of this instance's ", replicas.size(), " replicas aren't ready"));
+    return own.has_value() && own->not_ready.empty();
+  }));
+  if (2 * ready >= all) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat(all - ready, " of this instance's ", all, " replicas aren't ready"));
 }
 
 // The host's other families have the names of the node's own, which describe the controllers' quorum.

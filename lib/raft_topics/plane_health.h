@@ -26,7 +26,7 @@ class PlaneHealth {
 
   void Survey();
   [[nodiscard]] std::vector<HealthProblem> Problems() const;  // the plane's, and those of the last survey
-  // OK if at least half of the open replicas serve. Nullopt if none is open.
+  // OK if at least half of the replicas serve; strays don't count. Nullopt if there is none.
   [[nodiscard]] std::optional<absl::Status> Serves() const;
   void AddMetrics(Metrics* metrics) const;
 

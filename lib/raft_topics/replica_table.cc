@@ -63,6 +63,11 @@ std::vector<HealthProblem> ReplicaTable::Problems() const {
   return problems_;
 }
 
+size_t ReplicaTable::unopened() const {
+  const MutexLock lock(mutex_);
+  return unopened_;
+}
+
 bool ReplicaTable::Stores(const KnownTopic& topic) {
   return std::ranges::any_of(
       slots_, [&](const auto& slot) { return PartitionOf(slot.first, topic.id, topic.partitions).has_value(); });
@@ -171,7 +176,9 @@ void ReplicaTable::RenewProblems() {
     ++kinds.try_emplace(problem.kind, problem, 0).first->second.second;
   };
   const Instant now = context_.clock->Now();
+  size_t unopened = 0;
   for (const auto& [group, slot] : slots_) {
+    if (slot.fate == Fate::kOpen && !slot.is_open) ++unopened;
     const auto about = [&info = slot.info](absl::string_view what) {
       return absl::StrCat("the replica of ", NameOf(info), what);
     };
@@ -190,6 +197,7 @@ void ReplicaTable::RenewProblems() {
     }
   }
   const MutexLock lock(mutex_);
+  unopened_ = unopened;
   problems_.clear();
   for (auto& [kind, found] : kinds) {
     if (found.second > 1) absl::StrAppend(&found.first.message, " (and ", found.second - 1, " more)");

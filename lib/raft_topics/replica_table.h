@@ -32,6 +32,7 @@ class ReplicaTable {
   [[nodiscard]] ReplicaPtr Find(const PartitionId& id) const;
   [[nodiscard]] std::vector<ReplicaPtr> All() const;
   [[nodiscard]] std::vector<HealthProblem> Problems() const;
+  [[nodiscard]] size_t unopened() const;
 
   void OnEvent(const GroupEvent& event, const DirectoryId& life);  // `life` is the replica's directory id
   // The metadata have changed.
@@ -96,6 +97,7 @@ class ReplicaTable {
   mutable CondVar idle_;
   std::map<PartitionId, ReplicaPtr> open_ QUORATE_GUARDED_BY(mutex_);
   std::vector<HealthProblem> problems_ QUORATE_GUARDED_BY(mutex_);
+  size_t unopened_ QUORATE_GUARDED_BY(mutex_) = 0;
   size_t jobs_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool is_closing_ QUORATE_GUARDED_BY(mutex_) = false;
 

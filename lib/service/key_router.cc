@@ -158,6 +158,8 @@ class KeyRouterImpl final : public KeyRouter {
   void Finish(uint64_t number, absl::StatusOr<Proposed> result);
   void Expire(uint64_t number);
   void Sweep();
+  void ShedStuckCalls(Instant now);
+  bool IsHalfFree();
 
   static KeyRequest RequestTo(const Partition& partition, KeyRequest::Kind kind);
   template <typename Then>
@@ -176,6 +178,7 @@ class KeyRouterImpl final : public KeyRouter {
   std::atomic<uint64_t> sent_ = 0;
   std::atomic<uint64_t> retries_ = 0;
   std::atomic<uint64_t> redirects_ = 0;
+  std::atomic<bool> is_crowded_ = false;  // from a refusal by the window until no call is stuck
 
   Mutex closing_;  // held by Close
   Mutex mutex_;
@@ -211,6 +214,7 @@ absl::Status KeyRouterImpl::Admit(KeyCall* call) {
   const MutexLock lock(mutex_);
   if (is_closed_) return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the client was closed");
   if (admitted_ >= parts_.window || admitted_bytes_ + bytes > parts_.window_bytes) {
+    is_crowded_ = true;
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                      absl::StrCat(admitted_, " calls with ", admitted_bytes_, " bytes have no answer yet (limits: ",
                                   parts_.window, " calls, ", parts_.window_bytes, " bytes)"));
@@ -421,6 +425,7 @@ void KeyRouterImpl::Sweep() {
   for (const uint64_t number : late) {
     if (open_.contains(number)) Expire(number);
   }
+  if (is_crowded_.exchange(false)) ShedStuckCalls(now);
   for (auto& [name, topic] : topics_) {
     if (!topic.unrouted.empty()) LookUp(&topic);
   }
@@ -429,6 +434,31 @@ void KeyRouterImpl::Sweep() {
   });
   is_sweeping_ = !open_.empty();
   if (is_sweeping_) inbox_->Post([this] { Sweep(); }, now + kKeySweep);
+}
+
+// The calls to one partition without a majority would fill the window, and so lock all other partitions out.
+void KeyRouterImpl::ShedStuckCalls(Instant now) {
+  const auto is_long = [now](std::optional<Instant> since) { return now - since.value_or(now) >= kLongTrouble; };
+  std::vector<uint64_t> stuck;
+  for (const auto& [number, call] : open_) {
+    if (call.opens_session() || call.partition == nullptr) continue;
+    const bool is_silent = is_long(call.partition->silent_since);
+    if (!is_silent && !is_long(call.partition->failing_since)) continue;
+    is_crowded_ = true;
+    // A refusal that is on its way gives the write a known outcome.
+    if (is_silent || !call.may_have_applied()) stuck.push_back(number);
+  }
+  for (; !stuck.empty() && !IsHalfFree(); stuck.pop_back()) {
+    const Partition& partition = *open_.at(stuck.back()).partition;
+    Finish(stuck.back(), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                                   absl::StrCat(partition.topic->name, "-", partition.index,
+                                                " gives no results, and too many calls are open")));
+  }
+}
+
+bool KeyRouterImpl::IsHalfFree() {
+  const MutexLock lock(mutex_);
+  return admitted_ <= parts_.window / 2 && admitted_bytes_ <= parts_.window_bytes / 2;
 }
 
 void KeyRouterImpl::Close() {

@@ -175,6 +175,23 @@ TEST_CASE_METHOD(Routed, "A failed write by key says whether it may still apply"
   CHECK(OutcomeOf(Write()) == Outcome::kNotApplied);
 }
 
+TEST_CASE_METHOD(Routed, "The calls to a stuck partition leave room for others", "[key_router]") {
+  REQUIRE(Write().ok());
+  const bool is_frozen = GENERATE(false, true);
+  (is_frozen ? servers->frozen : servers->dead) = {1, 2, 3};
+  Begin();
+  Begin();
+  executor.RunFor(absl::Seconds(3));
+  CHECK(!result.has_value());
+  CHECK_THAT(std::string(Write().message()), Contains("have no answer yet"));
+  result.reset();
+  CHECK_THAT(std::string(End().message()), Contains("carts-0 gives no results"));
+  CHECK(OutcomeOf(*result) == (is_frozen ? Outcome::kUnknown : Outcome::kNotApplied));
+  CHECK_THAT(std::string(Write().message()), Contains("carts-0 gives no results"));
+  result.reset();
+  CHECK(ReasonOf(End()) == Reason::kDeadlineExceeded);
+}
+
 TEST_CASE("Malformed calls by key and routes are refused", "[key_router]") {
   KeyRequest request{.kind = KeyRequest::Kind::kQuery, .topic = "carts"};
   CHECK(!service::DecodeKeyRequest(service::EncodeKeyRequest(request)).ok());

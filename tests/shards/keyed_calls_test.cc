@@ -4,14 +4,19 @@
 #include <future>
 #include <stdexcept>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "node/member_start.h"
 #include "quorate/blocking.h"
 #include "quorate/cluster_member.h"
 #include "quorate/proposal_client.h"
+#include "raft_topics/plane.h"
+#include "raft_topics/plane_health.h"
 #include "service/key_codec.h"
 #include "shards/planes.h"
 #include "support/process.h"
 #include "support/temp_dir.h"
+#include "test_cluster/test_security.h"
 
 namespace quorate::keyed_calls_test {
 namespace {
@@ -111,6 +116,64 @@ TEST_CASE_METHOD(Counters, "Calls by key apply once through a crash, and need no
     CHECK(Shown(members[3]->Query("counts", key, key, kPatience)) == "22");
     CHECK(Shown(WriteFrom(*late, key)) == "23");
   }
+
+  for (const size_t id : {2U, 3U, 4U}) members.at(id).reset();
+  ClusterMember& alone = Open(Options(2, 3));
+  CHECK(Soon([&] {
+    return absl::StrContains(Shown(alone.Write("counts", "a", "a", {absl::Milliseconds(30)})), "see quorate health");
+  }));
+}
+
+TEST_CASE_METHOD(Counters, "A worker without topics calls by key", "[keyed_calls]") {
+  Open(Options(1, 1));
+  const auto worker = ClusterMember::Open({.cluster_name = "counters", .members = Options(1).members});
+  RequireOk(worker.status());
+  RequireOk((*worker)->WaitUntilReady(kPatience));
+  CHECK(Shown((*worker)->Write("counts", "a", "a", {kPatience})) == "1");
+}
+
+TEST_CASE_METHOD(Counters, "An instance whose replicas can't open isn't ready", "[keyed_calls]") {
+  is_stuck = true;
+  ClusterMemberOptions options = Options(1, 1);
+  options.topics[0].state_machines = [this](const ReplicaInfo& replica) {
+    return is_stuck ? nullptr : MakeCounts(replica);
+  };
+  const raft_topics::PlaneHealth health(node::RaftPlaneOf(Open(std::move(options))));
+  CHECK(Soon([&] { return !health.Serves().value_or(absl::OkStatus()).ok(); }));
+  is_stuck = false;
+  CHECK(Soon([&] { return health.Serves() == absl::OkStatus(); }));
+}
+
+TEST_CASE_METHOD(Counters, "An instance that can't load the ACLs lets others lead", "[keyed_calls]") {
+  const auto security = node::TestSecurity::Open(SecurityProtocol::kSsl, dir.path(), "127.0.0.1").value();
+  NodeOptions secured = SingleNodeOptions("unused");
+  security.Apply(&secured);
+  secured.security.authorizer.allow_everyone_if_no_acl_found = true;
+  const auto start = [&](int id) {
+    ClusterMemberOptions options = Options(id, id == 1 ? int16_t{0} : int16_t{2});
+    options.tls = secured.security.Of("CONTROLLER").tls;
+    options.configure = [&](NodeOptions& own) { own.security.authorizer = secured.security.authorizer; };
+    Open(std::move(options));
+  };
+  const auto leads_some = [this] {
+    return std::ranges::any_of(node::RaftPlaneOf(*members[2])->Replicas(),
+                               [](const auto& replica) { return replica->leader().id == NodeId(2); });
+  };
+  for (const int id : {1, 2, 3}) start(id);
+  const auto client =
+      ProposalClient::Create({.servers = {controller}, .tls = security.NewUser("alice").value().tls, .topic = "counts"})
+          .value();
+  const auto write_all = [&](const std::string& count) {
+    for (int key = 0; key < 16; ++key) REQUIRE(Shown(WriteFrom(*client, absl::StrCat(key))) == count);
+  };
+  write_all("1");
+  members[1].reset();
+  start(2);
+  REQUIRE(Soon(leads_some));
+  write_all("2");
+  REQUIRE(Soon([&] { return !leads_some(); }));
+  start(1);
+  CHECK(Soon(leads_some));
 }
 
 TEST_CASE_METHOD(Counters, "A bad call by key costs only that call", "[keyed_calls]") {

@@ -127,6 +127,8 @@ int RunPartitionsRecover(const PartitionsArgs& args, AdminClient& admin, const C
                                   : absl::StrCat("at offset ", partition.replicas.front().log_end.end.value());
     *context.out << name << (args.execute ? " continues" : " would continue") << " on instance "
                  << partition.survivor.value() << ", " << state << ".\n";
+    if (partition.survivor_has_left)
+      *context.out << "  The partition had moved off that instance, which lacks all writes since then.\n";
     has_plan = !args.execute;
   }
   if (has_plan)

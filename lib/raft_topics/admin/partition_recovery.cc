@@ -73,6 +73,7 @@ absl::StatusOr<std::vector<RaftPartitionDescription>> DescribeRaftPartitions(Adm
     partition.state = StateOfReplicas(partition.replicas, assigned);
     if (!partition.replicas.empty()) {
       partition.survivor = partition.replicas.front().key.id;
+      partition.survivor_has_left = std::ranges::count(assigned.replicas, partition.survivor) == 0;
     } else if (!hosts.empty()) {
       const auto running = std::ranges::find_first_of(hosts, assigned.replicas);
       partition.survivor = running == hosts.end() ? hosts.front() : *running;

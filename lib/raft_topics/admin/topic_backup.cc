@@ -274,7 +274,8 @@ absl::StatusOr<TopicBackupInfo> RestoreTopic(AdminClient& admin, const std::stri
   return MakeError(
       ReasonOf(status), Outcome::kUnknown,
       absl::StrCat(status.message(),
-                   ". Repeat the restore; if an instance has lost its disk or is gone, delete the topic first"));
+                   ". Repeat the restore once all of the topic's instances run. If one has lost its disk or is gone, "
+                   "delete the topic first, and pass a --replication-factor that the running instances can hold"));
 }
 
 }  // namespace quorate
