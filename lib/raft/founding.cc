@@ -111,8 +111,11 @@ bool FoundingSurvey::Decide() {
   if (state_.config.founding == Founding::kAll ? !all_answered : voters < MajorityOf(state_.voters_in_force().size()))
     return false;
   absl::Duration wait = state_.timing.FoundingWait();
-  // A host lengthens its groups' timeouts, but a founder that runs answers as soon as ever.
-  if (state_.config.links_are_monitored) wait = std::min(wait, Timing(QuorumTimeouts(), state_.random).FoundingWait());
+  // M-200: the wait lets a silent voter say that it has a history. Named disks can't found twice, so they needn't sit
+  // out a host's long timeouts.
+  const auto names_disk = [](const Voter& voter) { return !voter.key.directory.is_zero(); };
+  if (state_.config.links_are_monitored && std::ranges::all_of(state_.config.initial_voters, names_disk))
+    wait = std::min(wait, Timing(QuorumTimeouts(), state_.random).FoundingWait());
   wait_until_ = std::min(wait_until_, state_.now + wait);
   return state_.now >= wait_until_;
 }

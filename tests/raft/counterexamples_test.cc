@@ -133,16 +133,19 @@ TEST_CASE("M-42: empty voters found at once if all answer, and a majority only a
   CHECK((quorum.node(1).now - Instant() < timeouts.election + timeouts.fetch) == all);
 }
 
-TEST_CASE("M-200: a host's long timeouts don't prolong a majority's wait for a founder", "[raft]") {
+TEST_CASE("M-200: a host's majority waits less for a founder only if the disks are named", "[raft]") {
+  const bool are_named = GENERATE(false, true);
   constexpr absl::Duration kFetch = absl::Seconds(6);
   ScriptedQuorum quorum(3, Founding::kMajority);
   for (const int id : {1, 2}) {
     quorum.node(id).config.links_are_monitored = true;
     quorum.node(id).config.timeouts.fetch = kFetch;
+    for (Voter& voter : quorum.node(id).config.initial_voters)
+      voter.key.directory = are_named ? quorum.node(voter.key.id.value()).config.self.directory : DirectoryId();
     quorum.Restart(id);
   }
   REQUIRE(quorum.Elect(1, {1, 2}));
-  CHECK(quorum.node(1).now - Instant() < kFetch);
+  CHECK((quorum.node(1).now - Instant() < kFetch) == are_named);
 }
 
 TEST_CASE("A founder doesn't ask again at once when a deleted replica's host has answered", "[raft]") {
