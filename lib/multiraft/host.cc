@@ -21,7 +21,6 @@
 namespace quorate::multiraft {
 namespace {
 
-constexpr absl::string_view kLogFolder = "log";
 constexpr size_t kGroupsPerSlice = 128;
 constexpr uint64_t kBeatsPerBalancing = 4;
 constexpr uint64_t kBeatsPerSlowBalancing = 32 * kBeatsPerBalancing;

@@ -28,6 +28,8 @@
 
 namespace quorate::multiraft {
 
+inline constexpr absl::string_view kLogFolder = "log";  // in the host's directory
+
 class HostDisk {
  public:
   struct Parts {

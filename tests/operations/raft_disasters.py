@@ -5,6 +5,7 @@
 
 import json
 import re
+import shutil
 import subprocess
 import sys
 
@@ -116,9 +117,25 @@ def lost_replicas(instances: Instances, client: Client) -> None:
     client.check()
 
 
-def lost_controllers(instances: Instances, client: Client) -> None:
+def use_default_addresses(instances: Instances) -> None:
     """The commands get only the addresses in `members`, as by default no other one is fixed."""
     instances.servers = ",".join(f"127.0.0.1:{port}" for port in instances.controller_ports.values())
+
+
+def deleted_log(instances: Instances, client: Client) -> None:
+    use_default_addresses(instances)
+    move_first_partition(instances, 1, 2, 4)
+    shutil.rmtree(instances.data(4) / "quorate-raft" / "log")
+    wait_until("health reports it", lambda: "directory_gone" in str(instances.problems()))
+    instances.kill(4)
+    shutil.rmtree(instances.data(4) / "quorate-raft")
+    instances.start(4)
+    instances.wait_until_healthy()
+    client.check()
+
+
+def lost_controllers(instances: Instances, client: Client) -> None:
+    use_default_addresses(instances)
     move_first_partition(instances, 1, 2, 4)
     wait_until("the survivors have all writes", lambda: {
         len({replica["logEnd"] for replica in each["replicas"]}) for each in instances.partitions()} == {1})
@@ -137,7 +154,8 @@ def lost_controllers(instances: Instances, client: Client) -> None:
     client.check()
 
 
-SCENARIOS = {each.__name__: each for each in (probes, restore, lost_majority, lost_controllers, lost_replicas)}
+SCENARIOS = {each.__name__: each
+             for each in (probes, restore, deleted_log, lost_majority, lost_controllers, lost_replicas)}
 
 if __name__ == "__main__":
     for scenario in sys.argv[3:] or SCENARIOS:

@@ -39,22 +39,6 @@ const char* RaftStateName(RaftState state) {
   return state == RaftState::kNoMajority ? "no_majority" : "no_records";
 }
 
-// A controller's port routes no request to an instance, but it is often the only fixed one. The instances that it names
-// therefore follow the given servers.
-absl::StatusOr<std::unique_ptr<AdminClient>> ConnectToInstances(const Context& context, const ConnectionArgs& args) {
-  absl::StatusOr<AdminClientOptions> options = ResolveConnection(context, args);
-  if (!options.ok()) return options.status();
-  const absl::StatusOr<std::unique_ptr<AdminClient>> given =
-      context.make_admin({.servers = options->servers, .timeout = options->timeout, .security = options->security});
-  if (!given.ok()) return given.status();
-  const absl::StatusOr<ClusterDescription> cluster = (*given)->DescribeCluster();
-  if (!cluster.ok()) return OfRead(cluster.status());
-  for (const BrokerDescription& instance : cluster->brokers) {
-    if (!instance.fenced && !instance.endpoints.empty()) options->servers.push_back(instance.endpoints.front());
-  }
-  return context.make_admin(*std::move(options));
-}
-
 absl::StatusOr<std::vector<RaftPartitionDescription>> ChosenRaftPartitions(const PartitionsArgs& args,
                                                                            AdminClient& admin) {
   auto partitions = DescribeRaftPartitions(admin, args.topic);

@@ -190,6 +190,20 @@ std::string ClusterText(const std::vector<Endpoint>& servers, const ClientSecuri
   return named.ok() && *named == id ? *name : id.ToString();
 }
 
+absl::StatusOr<std::unique_ptr<AdminClient>> ConnectToInstances(const Context& context, const ConnectionArgs& args) {
+  absl::StatusOr<AdminClientOptions> options = ResolveConnection(context, args);
+  if (!options.ok()) return options.status();
+  const absl::StatusOr<std::unique_ptr<AdminClient>> given =
+      context.make_admin({.servers = options->servers, .timeout = options->timeout, .security = options->security});
+  if (!given.ok()) return given.status();
+  const absl::StatusOr<ClusterDescription> cluster = (*given)->DescribeCluster();
+  if (!cluster.ok()) return OfRead(cluster.status());
+  for (const BrokerDescription& instance : cluster->brokers) {
+    if (!instance.fenced && !instance.endpoints.empty()) options->servers.push_back(instance.endpoints.front());
+  }
+  return context.make_admin(*std::move(options));
+}
+
 void WarnIfStale(const Context& context, bool stale) {
   if (!stale) return;
   Warn(context,

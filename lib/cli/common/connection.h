@@ -45,6 +45,9 @@ absl::StatusOr<AdminClientOptions> ResolveClient(const Context& context, const C
 absl::StatusOr<AdminClientOptions> ResolveConnection(const Context& context, const ConnectionArgs& args);
 // The same, and makes the client. Nothing is sent yet.
 absl::StatusOr<std::unique_ptr<AdminClient>> Connect(const Context& context, const ConnectionArgs& args);
+// A controller's port routes no request to an instance, but it is often the only fixed one. The instances that it names
+// therefore follow the given servers.
+absl::StatusOr<std::unique_ptr<AdminClient>> ConnectToInstances(const Context& context, const ConnectionArgs& args);
 
 // `stale`, of an answer: says that it may be old.
 void WarnIfStale(const Context& context, bool stale);

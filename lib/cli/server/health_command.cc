@@ -1,6 +1,7 @@
 // quorate health: lists a cluster's problems with their remedies, and exits with 0 only if there are none. Notices
 // never change the exit code.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -43,6 +44,10 @@ bool HasAtLeast(const std::vector<HealthProblem>& problems, HealthSeverity sever
   return !problems.empty() && problems.front().severity >= severity;
 }
 
+bool IsOutOfReach(const std::vector<HealthProblem>& problems) {
+  return !problems.empty() && (problems.front().kind == "unreachable" || problems.front().kind == "no_quorum");
+}
+
 void PrintHealth(const std::vector<HealthProblem>& problems, OutputFormat format, const Context& context) {
   const bool is_healthy = !HasAtLeast(problems, HealthSeverity::kWarning);
   if (format == OutputFormat::kJson) {
@@ -70,7 +75,7 @@ void PrintHealth(const std::vector<HealthProblem>& problems, OutputFormat format
 // hidden from the user.
 std::vector<HealthProblem> FindHealthProblems(AdminClient& admin) {
   std::vector<HealthProblem> problems = CheckHealth(admin, HealthSeverity::kNotice);
-  if (!problems.empty() && (problems.front().kind == "unreachable" || problems.front().kind == "no_quorum")) {
+  if (IsOutOfReach(problems)) {
     if (absl::StrContains(problems.front().message, "this port doesn't serve")) {
       problems.front().remedy = "If this is an embedded member, pass the address of its status server as --url";
     }
@@ -84,6 +89,25 @@ std::vector<HealthProblem> FindHealthProblems(AdminClient& admin) {
                     {"unreachable", absl::StrCat("the user's access to topics can't be checked: ", visible.message()),
                      "Repeat the check"});
   }
+  return problems;
+}
+
+// Only the instances know their own problems. Unlike Kafka's brokers, they take the login that the controllers take.
+bool HidesRaftInstances(AdminClient& admin) {
+  const absl::Status asked = admin.DescribeLogDirs(std::vector<NodeId>()).status();
+  if (ReasonOf(asked) != Reason::kInvalidArgument) return false;  // not a controller's port
+  const auto topics = admin.DescribeTopics(std::nullopt);
+  return topics.ok() && std::ranges::any_of(*topics, [](const TopicDescription& topic) {
+           return KindIn({topic.configs.begin(), topic.configs.end()}) == TopicKind::kRaft;
+         });
+}
+
+std::vector<HealthProblem> CheckCluster(const HealthArgs& args, const Context& context, AdminClient& admin) {
+  std::vector<HealthProblem> problems = FindHealthProblems(admin);
+  if (IsOutOfReach(problems) || !HidesRaftInstances(admin)) return problems;
+  const auto instances = ConnectToInstances(context, args.connection);
+  if (instances.ok()) return FindHealthProblems(**instances);
+  problems.insert(problems.begin(), {"unreachable", std::string(instances.status().message()), "Repeat the check"});
   return problems;
 }
 
@@ -124,7 +148,7 @@ int RunHealth(const HealthArgs& args, const Context& context) {
   if (args.urls.empty()) {
     const auto admin = Connect(context, args.connection);
     if (!admin.ok()) return Fail(context, admin.status());
-    problems = AwaitHealth(args, context, [&] { return FindHealthProblems(**admin); });
+    problems = AwaitHealth(args, context, [&] { return CheckCluster(args, context, **admin); });
     if (!HasAtLeast(problems, args.fail_on)) WarnOfSkippedChecks(context, **admin);
   } else {
     const absl::StatusOr<AdminClientOptions> client = ResolveClient(context, args.connection);
