@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
 #include "storage/layout.h"
-#include "storage/refusal.h"
 #include "storage/segment.h"
 
 namespace quorate::multiraft {

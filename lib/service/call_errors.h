@@ -6,11 +6,15 @@
 #ifndef QUORATE_SERVICE_CALL_ERRORS_H_
 #define QUORATE_SERVICE_CALL_ERRORS_H_
 
+#include <utility>
+
 #include "absl/status/status.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
+#include "quorate/log_sinks.h"
 #include "quorate/status.h"
+#include "quorum/guarded.h"
 
 namespace quorate::service {
 
@@ -51,6 +55,16 @@ inline absl::Status AsAnswer(absl::Status error) {
   MakeError(Reason::kRefused, Outcome::kNotApplied, "")
       .ForEachPayload([&error](absl::string_view url, const absl::Cord& detail) { error.SetPayload(url, detail); });
   return error;
+}
+
+// Gives an application its result. A client has no node to halt and no log, so an exception goes to standard error.
+template <typename Done, typename Result>
+void CallBack(Done& done, Result result) {
+  const absl::Status ran = quorum::Guarded("a callback of ProposalClient", [&] {
+    std::move(done)(std::move(result));
+    return absl::OkStatus();
+  });
+  if (!ran.ok()) StderrLogSink()->Write(LogLevel::kError, "client", ran.message());
 }
 
 }  // namespace quorate::service

@@ -197,7 +197,7 @@ class KeyRouterImpl final : public KeyRouter {
 // ---- Calls ----
 
 void KeyRouterImpl::Call(KeyCall call) {
-  if (absl::Status refusal = Admit(&call); !refusal.ok()) std::move(call.done)(std::move(refusal));
+  if (absl::Status refusal = Admit(&call); !refusal.ok()) CallBack(call.done, std::move(refusal));
 }
 
 // Takes the call unless it returns an error.
@@ -400,7 +400,7 @@ void KeyRouterImpl::Finish(uint64_t number, absl::StatusOr<Proposed> result) {
     --admitted_;
     admitted_bytes_ -= call.bytes;
   }
-  std::move(call.given.done)(std::move(result));
+  CallBack(call.given.done, std::move(result));
 }
 
 void KeyRouterImpl::Expire(uint64_t number) {

@@ -229,7 +229,7 @@ void ProposalClientImpl::Read(std::string query, absl::Duration timeout, AnswerD
 void ProposalClientImpl::Begin(CallPtr call) {
   for (const std::string& record : call->records) call->bytes += record.size();
   if (const absl::Status refusal = Admit(call); !refusal.ok()) {
-    call->is_read ? std::move(call->answered)(refusal) : std::move(call->proposed)(refusal);
+    call->is_read ? service::CallBack(call->answered, refusal) : service::CallBack(call->proposed, refusal);
     return;
   }
   Attempt(call);
@@ -508,11 +508,11 @@ bool ProposalClientImpl::Claim(const CallPtr& call) {
 }
 
 void ProposalClientImpl::Finish(const CallPtr& call, absl::StatusOr<Proposed> result) {
-  if (Claim(call)) std::move(call->proposed)(std::move(result));
+  if (Claim(call)) service::CallBack(call->proposed, std::move(result));
 }
 
 void ProposalClientImpl::Finish(const CallPtr& call, absl::StatusOr<ReadAnswer> result) {
-  if (Claim(call)) std::move(call->answered)(std::move(result));
+  if (Claim(call)) service::CallBack(call->answered, std::move(result));
 }
 
 void ProposalClientImpl::Fail(const CallPtr& call, const absl::Status& error) {
@@ -702,7 +702,7 @@ ProposalClient::Counters ProposalClientImpl::counters() const {
 
 void ProposalClient::ReadByKey(absl::string_view /*key*/, absl::string_view /*query*/, absl::Duration /*timeout*/,
                                AnswerDone done) {
-  if (done) std::move(done)(KeyWithoutTopic());
+  if (done) service::CallBack(done, KeyWithoutTopic());
 }
 
 absl::StatusOr<std::unique_ptr<ProposalClient>> ProposalClient::Create(ProposalClientOptions options) {

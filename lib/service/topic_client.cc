@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "quorate/transport_adapters.h"
+#include "service/call_errors.h"
 #include "service/key_router.h"
 #include "service/proposal_link.h"
 
@@ -26,8 +27,8 @@ class TopicClient final : public ProposalClient {
   void ProposeAll(std::vector<std::string> records, const ProposeOptions& options, ProposedDone done) override {
     if (!done) done = [](const absl::StatusOr<Proposed>&) {};
     if (!options.key.has_value() || options.expected_epoch.has_value()) {
-      return std::move(done)(MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                                       "a proposal to a topic needs ProposeOptions::key, and takes no expected_epoch"));
+      return CallBack(done, MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                                      "a proposal to a topic needs ProposeOptions::key, and takes no expected_epoch"));
     }
     router_->Call({.topic = topic_,
                    .key = *options.key,
@@ -39,7 +40,7 @@ class TopicClient final : public ProposalClient {
 
   void Read(std::string /*query*/, absl::Duration /*timeout*/, AnswerDone done) override {
     if (!done) return;
-    std::move(done)(MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a topic is read with ReadByKey"));
+    CallBack(done, MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a topic is read with ReadByKey"));
   }
 
   void ReadByKey(absl::string_view key, absl::string_view query, absl::Duration timeout, AnswerDone done) override {

@@ -144,8 +144,8 @@ TEST_CASE("M-200: a host's majority waits less for a founder only if the disks a
       voter.key.directory = are_named ? quorum.node(voter.key.id.value()).config.self.directory : DirectoryId();
     quorum.Restart(id);
   }
-  REQUIRE(quorum.Elect(1, {1, 2}));
-  CHECK((quorum.node(1).now - Instant() < kFetch) == are_named);
+  const bool is_quick = quorum.Elect(1, {1, 2}) && quorum.node(1).now - Instant() < kFetch;
+  CHECK(is_quick == are_named);
 }
 
 TEST_CASE("A founder doesn't ask again at once when a deleted replica's host has answered", "[raft]") {

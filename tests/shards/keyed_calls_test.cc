@@ -86,6 +86,22 @@ struct Counters {
   std::array<std::unique_ptr<ClusterMember>, 6> members;
 };
 
+TEST_CASE_METHOD(Counters, "A client survives the exceptions of its callbacks", "[keyed_calls]") {
+  const std::string topic = GENERATE("counts", "");
+  const auto client = ProposalClient::Create({.servers = {controller}, .topic = topic}).value();
+  const auto throws = [this](const auto& /*result*/) {
+    ++succeeded;
+    throw std::runtime_error("a bad callback");
+  };
+  // Each kind of client refuses two of these at once, and the others fail on its thread.
+  constexpr absl::Duration kTimeout = absl::Milliseconds(10);
+  client->Propose("a", {.timeout = kTimeout}, throws);
+  client->Propose("a", {.timeout = kTimeout, .key = "a"}, throws);
+  client->Read("a", kTimeout, throws);
+  client->ReadByKey("a", "a", kTimeout, throws);
+  CHECK(Soon([&] { return succeeded == 4; }));
+}
+
 TEST_CASE_METHOD(Counters, "Calls by key apply once through a crash, and need no controller", "[keyed_calls]") {
   Open(Options(1));
   for (const int id : {2, 3, 4}) Open(Options(id, 3));
