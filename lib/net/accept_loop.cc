@@ -76,6 +76,16 @@ bool UnderstandsTlsAlert(absl::string_view first_bytes) {
          (protocol == WireProtocol::kKafka && absl::EndsWith(first_bytes, kSniffedAdminClientId));
 }
 
+// Whether the end of the input waits behind the unread bytes. Not every system can tell.
+bool HasHungUp([[maybe_unused]] int fd) {
+#ifdef POLLRDHUP
+  pollfd socket{fd, POLLRDHUP, 0};
+  return ::poll(&socket, 1, 0) > 0;
+#else
+  return false;
+#endif
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<AcceptLoop>> AcceptLoop::Create(AcceptLoopOptions options) {
@@ -345,6 +355,9 @@ bool AcceptLoop::AdvancePlain(Pending* pending) {
 }
 
 bool AcceptLoop::BeginHandshake(Pending* pending) {
+  // A loop that has fallen behind would otherwise work only for clients that have given up, and never catch up.
+  if (HasHungUp(pending->fd))
+    return FailHandshake(pending, absl::UnavailableError("the other side closed the connection before its turn"));
   absl::StatusOr<std::shared_ptr<TlsSession>> session = options_.tls->NewServerSession(options_.on_http2 != nullptr);
   if (!session.ok()) return FailHandshake(pending, session.status());
   pending->tls = *std::move(session);

@@ -299,6 +299,19 @@ TEST_CASE("The server closes a connection for a wrong protocol, an oversized han
   CHECK(impatient.loop->counters().handshake_timeouts == 1);
 }
 
+#ifdef __linux__
+TEST_CASE("The server begins no handshake for a client that has left", "[net]") {
+  const TestAuthority authority;
+  TlsPort port(authority.Server());
+  const int fd = port.DialAs(std::nullopt).connection.fd;
+  const std::string hello = "\x16\x03\x01\x01\x01" + std::string(257, 'x');
+  // MSG_MORE makes the bytes and their end arrive together.
+  CHECK(::send(fd, hello.data(), hello.size(), MSG_MORE) == std::ssize(hello));
+  ::close(fd);
+  CHECK(port.log->Gets("before its turn"));
+}
+#endif
+
 TEST_CASE("Frames of all sizes pass both ways, from memory and from files", "[net]") {
   const TestAuthority authority;
   TlsPort port(authority.Server());
