@@ -97,7 +97,8 @@ absl::StatusOr<ReassignmentFile> ReadReassignmentFile(const Context& context, co
                              entry.contains("replicas") && entry["replicas"].is_array() && !entry["replicas"].empty() &&
                              std::all_of(entry["replicas"].begin(), entry["replicas"].end(), &IsIndex);
     if (!is_complete) return bad(R"(which isn't like {"topic": "mail", "partition": 0, "replicas": [1, 2]})");
-    if (const std::optional<std::string> key = FindUnknownKey(entry, {"topic", "partition", "replicas", "log_dirs"}))
+    // One file may also serve delete-records, which reads `offset`.
+    if (const auto key = FindUnknownKey(entry, {"topic", "partition", "replicas", "log_dirs", "offset"}))
       return bad(absl::StrCat("whose key '", *key, "' isn't topic, partition, replicas or log_dirs"));
     std::vector<NodeId> replicas;
     for (const Json& id : entry["replicas"]) replicas.emplace_back(id.get<int32_t>());
