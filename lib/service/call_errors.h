@@ -6,6 +6,7 @@
 #ifndef QUORATE_SERVICE_CALL_ERRORS_H_
 #define QUORATE_SERVICE_CALL_ERRORS_H_
 
+#include <exception>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -14,7 +15,6 @@
 #include "quorate/limits.h"
 #include "quorate/log_sinks.h"
 #include "quorate/status.h"
-#include "quorum/guarded.h"
 
 namespace quorate::service {
 
@@ -57,14 +57,26 @@ inline absl::Status AsAnswer(absl::Status error) {
   return error;
 }
 
+// Runs an application's function, and returns its exception as a refusal.
+template <typename Function>
+absl::Status RunCaught(absl::string_view what, Function& function) {
+  try {
+    function();
+    return absl::OkStatus();
+  } catch (const std::exception& error) {
+    return MakeError(Reason::kRefused, Outcome::kNotApplied, absl::StrCat(what, " threw ", error.what()));
+  } catch (...) {
+    return MakeError(Reason::kRefused, Outcome::kNotApplied,
+                     absl::StrCat(what, " threw something that is no std::exception"));
+  }
+}
+
 // Gives an application its result. A client has no node to halt and no log, so an exception goes to standard error.
 template <typename Done, typename Result>
 void CallBack(Done& done, Result result) {
-  const absl::Status ran = quorum::Guarded("a callback of ProposalClient", [&] {
-    std::move(done)(std::move(result));
-    return absl::OkStatus();
-  });
-  if (!ran.ok()) StderrLogSink()->Write(LogLevel::kError, "client", ran.message());
+  const auto call = [&] { std::move(done)(std::move(result)); };
+  if (const absl::Status ran = RunCaught("a callback of ProposalClient", call); !ran.ok())
+    StderrLogSink()->Write(LogLevel::kError, "client", ran.message());
 }
 
 }  // namespace quorate::service

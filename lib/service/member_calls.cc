@@ -1,5 +1,4 @@
 // The calls of a QuorumMember that work on any member. Its QuorumNode does the work.
-#include <exception>
 #include <string>
 #include <utility>
 #include <vector>
@@ -8,6 +7,7 @@
 #include "quorate/blocking.h"
 #include "quorate/quorum_member.h"
 #include "quorate/status.h"
+#include "service/call_errors.h"
 
 namespace quorate {
 namespace {
@@ -21,16 +21,7 @@ Result AwaitOutsideCallback(const QuorumNode& node, Call call) {
 }
 
 // A read changes nothing, so its exception needn't halt the node as that of a callback does.
-absl::Status RunReadFunction(absl::AnyInvocable<void()>& read) {
-  try {
-    read();
-    return absl::OkStatus();
-  } catch (const std::exception& error) {
-    return MakeError(Reason::kRefused, Outcome::kNotApplied, absl::StrCat("the read threw ", error.what()));
-  } catch (...) {
-    return MakeError(Reason::kRefused, Outcome::kNotApplied, "the read threw something that is no std::exception");
-  }
-}
+absl::Status RunReadFunction(absl::AnyInvocable<void()>& read) { return service::RunCaught("the read", read); }
 
 }  // namespace
 
