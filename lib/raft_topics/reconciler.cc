@@ -20,7 +20,7 @@ namespace {
 
 constexpr size_t kLooksPerTick = 500;
 // No event says that a follower has fallen behind, or that an observer has come.
-constexpr size_t kSweptPerTick = 32;
+constexpr size_t kSweptPerTick = 8;
 // One host that takes no replicas must leave room for the others.
 constexpr size_t kStepsMax = 64;
 constexpr ptrdiff_t kStepsPerHostMax = 16;

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "base/retry.h"
+#include "base/send_scope.h"
 #include "base/threads.h"
 #include "quorate/record.h"
 #include "service/call_errors.h"
@@ -146,6 +147,7 @@ class KeyRouterImpl final : public KeyRouter {
 
   [[nodiscard]] Instant Now() const { return parts_.clock->Now(); }
   absl::Status Admit(KeyCall* call);
+  void RouteArrivals();
   uint64_t Enlist(Open call);
   void Route(uint64_t number);
   void Send(uint64_t number);
@@ -185,6 +187,7 @@ class KeyRouterImpl final : public KeyRouter {
   bool is_closed_ QUORATE_GUARDED_BY(mutex_) = false;
   size_t admitted_ QUORATE_GUARDED_BY(mutex_) = 0;
   size_t admitted_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
+  std::vector<Open> arrivals_ QUORATE_GUARDED_BY(mutex_);
 
   // Only the executor uses the rest.
   std::map<std::string, Topic> topics_;
@@ -221,8 +224,20 @@ absl::Status KeyRouterImpl::Admit(KeyCall* call) {
   }
   ++admitted_;
   admitted_bytes_ += bytes;
-  inbox_->Post([this, open = Open{std::move(*call), bytes, deadline}]() mutable { Route(Enlist(std::move(open))); });
+  if (arrivals_.empty()) inbox_->Post([this] { RouteArrivals(); });
+  arrivals_.push_back({std::move(*call), bytes, deadline});
   return absl::OkStatus();
+}
+
+// Calls that arrive together share one write to the host's log, and one bundle to each other host.
+void KeyRouterImpl::RouteArrivals() {
+  std::vector<Open> calls;
+  {
+    const MutexLock lock(mutex_);
+    calls.swap(arrivals_);
+  }
+  const SendScope together;
+  for (Open& call : calls) Route(Enlist(std::move(call)));
 }
 
 uint64_t KeyRouterImpl::Enlist(Open call) {
