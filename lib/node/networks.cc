@@ -4,12 +4,15 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "base/null_argument.h"
+#include "base/recent_problems.h"
 #include "net/descriptor_budget.h"
 #include "net/tls_context.h"
 #include "node/node_ports.h"
@@ -23,7 +26,8 @@ namespace {
 
 class SocketNodeListener final : public NodeListener {
  public:
-  explicit SocketNodeListener(std::unique_ptr<TcpListener> listener) : listener_(std::move(listener)) {}
+  SocketNodeListener(std::unique_ptr<TcpListener> listener, int lowest_limit)
+      : listener_(std::move(listener)), lowest_limit_(lowest_limit) {}
   ~SocketNodeListener() override { listener_->Stop(absl::ZeroDuration()); }
 
   RpcServer* server() override { return listener_.get(); }
@@ -52,8 +56,22 @@ class SocketNodeListener final : public NodeListener {
 
   TcpListener* listener() { return listener_.get(); }
 
+  std::vector<HealthProblem> Problems(Instant now) {
+    const uint64_t refused = listener_->counters().refused_cap;
+    if (noted_refusals_.exchange(refused) < refused) {
+      problems_.Note(now,
+                     LimitProblem(absl::StrCat("gRPC and peer connections to port ", port()), "that port's limit",
+                                  "Close connections, or restart with higher connection limits and ulimit -n"),
+                     {}, [this] { return listener_->counters().live >= lowest_limit_; });
+    }
+    return problems_.List(now);
+  }
+
  private:
   const std::unique_ptr<TcpListener> listener_;
+  const int lowest_limit_;  // of the total and the one per address
+  std::atomic<uint64_t> noted_refusals_ = 0;
+  RecentProblems problems_;
 };
 
 class SocketNodeNetwork : public NodeNetwork {
@@ -76,11 +94,12 @@ class SocketNodeNetwork : public NodeNetwork {
     listener.tls = options.security.Of(bind.listener).tls;
     listener.limit_http2_headers = true;
     listener.log_sink = log_sink_;
+    const int lowest_limit = std::min(listener.connections_max, listener.connections_per_address_max);
     using Made = absl::StatusOr<std::unique_ptr<TcpListener>>;
     Made made =
         grpc_ == nullptr ? TcpListener::Create(std::move(listener)) : Made(grpc_->listener(std::move(listener)));
     if (!made.ok()) return made.status();
-    return std::make_unique<SocketNodeListener>(*std::move(made));
+    return std::make_unique<SocketNodeListener>(*std::move(made), lowest_limit);
   }
 
   std::unique_ptr<Transport> MakeTransport(NodeListener* listener, const Endpoint&) override {
@@ -247,6 +266,11 @@ std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network) 
 
 std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network, std::string principal) {
   return std::make_shared<InProcessNodeNetwork>(network, std::move(principal));
+}
+
+std::vector<HealthProblem> node::ProblemsOfListener(NodeListener& listener, Instant now) {
+  auto* const own = dynamic_cast<SocketNodeListener*>(&listener);
+  return own == nullptr ? std::vector<HealthProblem>() : own->Problems(now);
 }
 
 }  // namespace quorate

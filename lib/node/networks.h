@@ -5,7 +5,9 @@
 #define QUORATE_NODE_NETWORKS_H_
 
 #include <memory>
+#include <vector>
 
+#include "quorate/health.h"
 #include "quorate/node.h"
 #include "transport/stream_openers.h"
 
@@ -21,6 +23,9 @@ struct GrpcFactories {
 
 // Speaks quorate's TCP protocol and Kafka's. With `grpc`, which must outlive the network, it also speaks gRPC.
 std::shared_ptr<NodeNetwork> NewTcpNodeNetwork(std::shared_ptr<LogSink> log_sink, const GrpcFactories* grpc = nullptr);
+
+// Reports a listener on real sockets that refuses connections at its limit.
+std::vector<HealthProblem> ProblemsOfListener(NodeListener& listener, Instant now);
 
 }  // namespace quorate::node
 

@@ -23,6 +23,7 @@
 #include "monitor/node_problems.h"
 #include "node/broker_settings.h"
 #include "node/forwarding_channel.h"
+#include "node/networks.h"
 #include "quorate/status.h"
 #include "raft_topics/plane.h"
 #include "raft_topics/replica_desk.h"
@@ -281,6 +282,8 @@ Monitor::Sources NodeImpl::SourcesForMonitor() {
     std::vector<HealthProblem> problems;
     UseEngine([&](quorum::Engine& /*engine*/) {
       problems = data_->Problems();
+      for (const BoundListener& port : ports_.listeners)
+        AppendProblems(ProblemsOfListener(*port.listener, dependencies_.clock->Now()), &problems);
       if (shards_ != nullptr) AppendProblems(shards_->OverdueWaits(), &problems);
     });
     AppendProblems(raft_health_.Problems(), &problems);

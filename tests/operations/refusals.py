@@ -195,6 +195,19 @@ def connections(nodes: Single) -> None:
         require(serves_kafka(connect(nodes.broker_ports[1])) and held.look_up("mail"), f"raising {key} doesn't help")
 
 
+def rpc_connections(nodes: Single) -> None:
+    nodes.wrapper = ["prlimit", "--nofile=1024"]
+    nodes.restart({})
+    held = [connect(nodes.controller_ports[1]) for _ in range(1024 // 16 + 1)]
+    for each in held:
+        each.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")  # the preface, and no settings
+    nodes.await_problem("limit_reached", "gRPC and peer connections", "Close connections")
+    for each in held:
+        each.close()
+    nodes.await_health()
+    open_calls(nodes.controller_ports[1]).close()
+
+
 def auto_creation(nodes: Single) -> None:
     nodes.restart({})
     for key, cause in (("default.replication.factor", "eplication factor"),
@@ -469,4 +482,4 @@ if __name__ == "__main__":
     run_cases(sys.argv[1], [limits, group_sizes, large_groups, idle_ids, unused_offsets, connections, auto_creation,
                             missing_listener, node_login, issuer, own_token, clients_ahead, certificates,
                             unusable_directory, lost_directory, failed_move, wrong_clock, dedicated_controller,
-                            controller_rights], sys.argv[2:])
+                            controller_rights, rpc_connections], sys.argv[2:])
