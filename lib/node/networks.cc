@@ -69,7 +69,7 @@ class SocketNodeListener final : public NodeListener {
 
  private:
   const std::unique_ptr<TcpListener> listener_;
-  const int lowest_limit_;  // of the total and the one per address
+  const int lowest_limit_;  // with fewer connections, none is refused
   std::atomic<uint64_t> noted_refusals_ = 0;
   RecentProblems problems_;
 };
@@ -94,7 +94,9 @@ class SocketNodeNetwork : public NodeNetwork {
     listener.tls = options.security.Of(bind.listener).tls;
     listener.limit_http2_headers = true;
     listener.log_sink = log_sink_;
-    const int lowest_limit = std::min(listener.connections_max, listener.connections_per_address_max);
+    // A relayed gRPC connection takes three descriptors (transport/grpc_relays.h).
+    const int lowest_limit = std::min({listener.connections_max, listener.connections_per_address_max,
+                                       net::DescriptorBudget::OfProcess().rpc_connections() / 3});
     using Made = absl::StatusOr<std::unique_ptr<TcpListener>>;
     Made made =
         grpc_ == nullptr ? TcpListener::Create(std::move(listener)) : Made(grpc_->listener(std::move(listener)));

@@ -131,7 +131,10 @@ void GrpcListenerImpl::HandOver(net::AcceptedConnection connection) {
     parameters.read_buffer = ToByteBuffer(std::move(connection.first_bytes));
   } else {
     const std::optional<int> relayed = relays_->Add(std::move(connection), relay_descriptors_max_);
-    if (!relayed.has_value()) return;
+    if (!relayed.has_value()) {
+      ++refused_relays_;
+      return;
+    }
     parameters.fd = *relayed;
   }
   acceptor_->HandleNewConnection(&parameters);
@@ -173,7 +176,11 @@ void GrpcListenerImpl::Stop(absl::Duration grace) {
   stop_ended_.notify_all();
 }
 
-GrpcListener::Counters GrpcListenerImpl::counters() const { return CountersOf(*loop_); }
+GrpcListener::Counters GrpcListenerImpl::counters() const {
+  Counters counters = CountersOf(*loop_);
+  counters.refused_cap += refused_relays_;
+  return counters;
+}
 
 grpc::ServerGenericBidiReactor* GrpcListenerImpl::CreateReactor(grpc::GenericCallbackServerContext* context) {
   const absl::StatusOr<GrpcCaller> caller = CallerOf(*context);

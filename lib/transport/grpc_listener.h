@@ -145,6 +145,7 @@ class GrpcListenerImpl final : public GrpcListener, private grpc::CallbackGeneri
   const std::shared_ptr<PeerDoor> door_ = tcp_.door();
   std::unique_ptr<GrpcRelays> relays_;  // null: gRPC reads the sockets itself
   int relay_descriptors_max_ = 0;
+  std::atomic<uint64_t> refused_relays_ = 0;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
   std::unique_ptr<grpc::Server> server_;
   CallWatch watch_;
