@@ -293,6 +293,21 @@ TEST_CASE("After a large fetch a follower outside the ISR waits briefly before i
   }
 }
 
+TEST_CASE("Without a session, a follower spaces fetches that the leader answers at once and in vain") {
+  FetchersFixture f;
+  f.Assign(0, 2, 4);
+  int fetches = 0;
+  for (; fetches < 100 && !f.NothingWithin(absl::Milliseconds(1)); ++fetches) {
+    std::move(f.Next().done)(Received<wire::FetchResponse>{std::make_shared<wire::FetchResponse>(), nullptr});
+  }
+  CHECK(fetches < 10);
+  SECTION("the pause ends") { CHECK(Named(f.Next(absl::Milliseconds(10))) == "0@0"); }
+  SECTION("a new position doesn't wait") {
+    f.Assign(1, 2, 4);
+    CHECK(Named(f.Next()) == "0@0 1@0");
+  }
+}
+
 TEST_CASE("A follower's backoff from an unreachable leader is longer if the fetch lists many partitions") {
   FetchersFixture f;
   for (int32_t partition = 0; partition < 1500; ++partition) f.Assign(partition, 2, 4);

@@ -59,6 +59,10 @@ constexpr uint64_t kRepeatedBytesMax = 16u << 10;
 constexpr absl::Duration kBackoffPerPartition = absl::Microseconds(2);
 // While a replica is being repaired, a request without a session waits at the leader for at most this long.
 constexpr int32_t kRepairWaitMs = 20;
+// Without a session, the leader responds at once for as long as a request reports an outdated log start offset, as
+// while a slow disk stores the new one. The follower therefore spaces requests that report no progress, after a few.
+constexpr int kUnchangedRequestsMax = 4;
+constexpr absl::Duration kUnchangedRequestInterval = absl::Milliseconds(10);
 // A replica may reject a response or two while its metadata or its fetch position changes.
 constexpr int kRejectionsUntilReport = 5;
 // While requests wait for the disk, the follower looks for stuck directories at this interval.
@@ -392,6 +396,8 @@ Instant Fetchers::NextRequestAt(const Leader& leader) const {
   const bool must_wait = stopped_ || epoch_ == kNoBrokerEpoch || waiting_for_space_ || leader.sending ||
                          leader.writing > 0 || leader.session.is_opening();
   if (must_wait || leader.session.empty() || leader.in_flight == kInFlightMax) return Instant::Infinite();
+  if (leader.unchanged_requests == kUnchangedRequestsMax && !leader.session.is_open() && !leader.session.has_changes())
+    return std::max(leader.not_before, leader.last_sent + kUnchangedRequestInterval);
   if (leader.in_flight == 0 || !leader.session.is_open()) return leader.not_before;
   if (!leader.session.has_changes() || leader.expects_repeats) return Instant::Infinite();
   const size_t partitions = leader.session.has_urgent_changes() ? 0 : leader.session.partitions_in_flight();
@@ -420,6 +426,8 @@ void Fetchers::SendDue(NodeId id) {
       if (!leader.session.is_open() && std::any_of(followers_.begin(), followers_.end(), repairs)) {
         limits.wait_ms = std::min(limits.wait_ms, kRepairWaitMs);
       }
+      leader.unchanged_requests =
+          leader.session.has_changes() ? 0 : std::min(leader.unchanged_requests + 1, kUnchangedRequestsMax);
       request = leader.session.Next(limits);
       request.request->replica_id = context_->options.self.value();
       request.request->replica_state = {context_->options.self.value(), epoch_.value()};

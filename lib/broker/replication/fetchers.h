@@ -93,6 +93,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     bool sending = false;  // a thread is calling the channel
     // The requests in flight will return records that this broker has already received (see kRepeatedBytesMax).
     bool expects_repeats = false;
+    int unchanged_requests = 0;  // consecutive requests without a new fetch position
     Instant last_sent;
     Instant not_before;  // the end of the backoff after a failed request
     int failures = 0;    // consecutive failed requests
