@@ -292,9 +292,9 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
   const bool may_serve = role() == Role::kLeader || (role() == Role::kFollower && read.from_follower);
   if (!may_serve) return {.error = wire::kNotLeaderOrFollower};
   // A follower outside the ISR may never get more records, for example because its disk hangs. A consumer can't tell
-  // the follower's empty responses from those of an idle partition, so send the consumer to the leader.
-  const bool is_out_of_sync = role() == Role::kFollower && !Contains(assignment().isr, options_.self);
-  if (is_out_of_sync && read.from >= (read.stable_only ? log_.last_stable() : log_.high_watermark()))
+  // the follower's empty responses from those of an idle partition, so send the consumer to the leader. Such a follower
+  // may also hold deleted records, because DeleteRecords doesn't wait for one that is down or damaged.
+  if (role() == Role::kFollower && !Contains(assignment().isr, options_.self))
     return {.error = wire::kNotLeaderOrFollower};
   ReadPlan plan{.high_watermark = log_.high_watermark(), .last_stable = log_.last_stable(), .start = log_.start()};
   if (!log_.open()) {

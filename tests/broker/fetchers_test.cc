@@ -178,7 +178,7 @@ TEST_CASE("A follower that leaves the ISR sends its waiting consumers to the lea
   const auto error_at = [&](int64_t from) {
     return f.Ask(0, [&](const partition::Replica& replica) { return replica.PlanRead({.from = Offset(from)}).error; });
   };
-  CHECK(error_at(2) == wire::kNone);
+  CHECK(error_at(2) == wire::kNotLeaderOrFollower);  // the leader may have deleted this record
   CHECK(error_at(3) == wire::kNotLeaderOrFollower);
 }
 
