@@ -141,7 +141,7 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin, HealthSeverity least)
     facts.brokers.push_back({broker.id, broker.fenced, broker.in_controlled_shutdown});
   }
   absl::StatusOr<QuorumDescription> quorum =
-      cluster->stale ? absl::UnavailableError("the node that responded can't reach a majority")
+      cluster->stale ? absl::UnavailableError("the node that responded reaches none; its log has the cause")
                      : admin.DescribeQuorum();
   facts.leader = quorum.status();
   if (quorum.ok()) facts.quorum = *std::move(quorum);

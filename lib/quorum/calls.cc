@@ -409,8 +409,7 @@ absl::Status Calls::UnknownFate(Reason reason, absl::string_view why) const {
       detail.leader = LeaderHint{leader.id, context_.core->epoch(), DefaultEndpoint(leader)};
     }
   }
-  return MakeError(detail, absl::StrCat(why, " before a majority of the voters was known to have stored the proposal; ",
-                                        "it may still take effect"));
+  return MakeError(detail, absl::StrCat(why, " before the proposal was applied here; it may still take effect"));
 }
 
 void Calls::LeadershipLost() {
