@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
+#include "quorum/directory_watch.h"
 #include "storage/layout.h"
 #include "storage/segment.h"
 
@@ -16,20 +17,6 @@ constexpr uint64_t kLeftBySnapshots = 6;
 constexpr uint64_t kLeftByFurtherCopies = 32;
 
 uint64_t Excess(uint64_t bytes, uint64_t over) { return bytes - std::min(bytes, over); }
-
-// Open files outlive their names, so no write fails. The host keeps running, because it may have the last copy.
-void ReportIfGone(const FileStorageOptions& storage, ProblemList* problems) {
-  constexpr char kKind[] = "directory_gone";
-  const std::string log = storage::JoinPath(storage.path, kLogFolder);
-  if (storage.files->Exists(storage::JoinPath(log, storage::kMetaPropertiesName)).value_or(true))
-    return problems->Clear(kKind);
-  problems->Raise({.kind = kKind,
-                   .message = absl::StrCat(log, " was deleted or moved, so the next start will lack its records"),
-                   .remedy = absl::StrCat("Put it back. Or, if the other hosts are well, stop this one, empty ",
-                                          storage.path, ", and start it."),
-                   .severity = HealthSeverity::kError,
-                   .blocks = Blocks::kNextStop});
-}
 
 }  // namespace
 
@@ -68,7 +55,7 @@ void HostDisk::Measure() {
     takes_records_until_ = takes_none ? 0 : next_look;
   }
   Report(room());
-  ReportIfGone(storage, parts_.problems);
+  quorum::ReportIfGone(storage.files, storage::JoinPath(storage.path, kLogFolder), storage.path, parts_.problems);
   parts_.on_measured();
 }
 

@@ -4,7 +4,7 @@ quorate_room(quorum
           quorum_node.cc recover.cc snapshot_driver.cc snapshot_file.cc snapshot_schedule.cc snapshot_worker.cc
           session_table.cc watchers.cc local_call.cc
           damaged_log.cc log_healer.cc repair_link.cc scrubber.cc snapshot_receiver.cc start_repair.cc
-          checkpoint_layout.cc checkpoint_store.cc incoming_checkpoint.cc disk_room.cc disk_watch.cc
+          checkpoint_layout.cc checkpoint_store.cc incoming_checkpoint.cc directory_watch.cc disk_room.cc disk_watch.cc
           applier.cc apply_overload.cc host_intake.cc host_turns.cc
           any_member.cc comparisons.cc leader_calls.cc replica_comparison.cc side_link.cc voter_clocks.cc
           wanted_voters.cc writes.cc

@@ -13,6 +13,7 @@
 #include "quorate/raft/observer.h"
 #include "quorum/commit_feed.h"
 #include "quorum/covered_damage.h"
+#include "quorum/directory_watch.h"
 #include "quorum/engine_context.h"
 #include "quorum/guarded.h"
 #include "quorum/new_quorum.h"
@@ -335,6 +336,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   context_.damage.clear();
   scrubber_.Schedule();
   disk_watch_.Start();
+  WatchDirectory(context_);
   if (started.ok()) context_.core->Start(Now());
   return started;
 }

@@ -1,6 +1,7 @@
 // Tests the options that make a QuorumMember a service. tests/operations/tickets.py uses them with real processes.
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <csignal>
@@ -224,6 +225,25 @@ TEST_CASE("The stderr sink writes whole lines from its level on, and survives a 
   std::signal(SIGPIPE, handler);
   for (const int descriptor : {saved, ends[1]}) close(descriptor);
   CHECK_THAT(text, Contains("Z ERROR [raft] event=loud\n") && !Contains("quiet"));
+}
+
+TEST_CASE("A member reports that its directory is gone, until it is back") {
+  Site site;
+  QuorumMemberOptions options = site.Options();
+  if (GENERATE(false, true)) options.quorum.disk_reserve_bytes = 0;
+  const auto member = QuorumMember::OpenTcp(std::move(options)).value();
+  REQUIRE(member->Write("x", kLongWait).ok());
+  const auto is_reported = [&] {
+    return std::ranges::any_of(member->node()->Describe().problems, [](const HealthProblem& problem) {
+      return problem.kind == "directory_gone" && problem.blocks == Blocks::kNextStop;
+    });
+  };
+  CHECK_FALSE(is_reported());
+  // Moving the whole directory could also fail a write, and halt the member.
+  std::filesystem::rename(site.root / "1/meta.properties", site.root / "moved");
+  CHECK(testing::WaitUntil(is_reported, kLongWait));
+  std::filesystem::rename(site.root / "moved", site.root / "1/meta.properties");
+  CHECK(testing::WaitUntil([&] { return !is_reported(); }, kLongWait));
 }
 
 TEST_CASE("A remote client frees space on a full disk, also through a follower") {

@@ -1,0 +1,47 @@
+#include "quorum/directory_watch.h"
+
+#include "absl/strings/str_cat.h"
+#include "quorum/engine_context.h"
+#include "storage/layout.h"
+
+namespace quorate::quorum {
+namespace {
+
+constexpr absl::Duration kDirectoryCheckInterval = absl::Seconds(1);
+
+absl::StatusOr<bool> HasMetaProperties(FileSystem* files, const std::string& directory) {
+  return files->Exists(storage::JoinPath(directory, storage::kMetaPropertiesName));
+}
+
+void CheckDirectoryLater(EngineContext& context, const std::string& place) {
+  if (!context.fault.ok()) return;
+  context.RunLater(kDirectoryCheckInterval, [&context, place] {
+    context.snapshots->Post([&context, place] {
+      ReportIfGone(context.dependencies.files, place, place, &context.problems);
+      context.RunUnlessStopped([&context, place] { CheckDirectoryLater(context, place); });
+    });
+  });
+}
+
+}  // namespace
+
+void ReportIfGone(FileSystem* files, const std::string& log, const std::string& top, ProblemList* problems) {
+  constexpr char kKind[] = "directory_gone";
+  if (HasMetaProperties(files, log).value_or(true)) return problems->Clear(kKind);
+  problems->Raise({.kind = kKind,
+                   .message = absl::StrCat(log, " was deleted or moved, so the next start will lack its records"),
+                   .remedy = absl::StrCat("Put it back. Or, if the other voters are well, stop this one, empty ", top,
+                                          ", and start it."),
+                   .severity = HealthSeverity::kError,
+                   .blocks = Blocks::kNextStop});
+}
+
+void WatchDirectory(EngineContext& context) {
+  // A host watches the directory of all its groups.
+  if (context.tenancy != nullptr || context.dependencies.files == nullptr || context.snapshots == nullptr) return;
+  const std::string place = context.dependencies.log->place();
+  if (!place.empty() && HasMetaProperties(context.dependencies.files, place).value_or(false))
+    CheckDirectoryLater(context, place);
+}
+
+}  // namespace quorate::quorum
