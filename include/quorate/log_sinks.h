@@ -24,8 +24,10 @@ namespace quorate {
 std::shared_ptr<LogSink> StderrLogSink(LogLevel least = LogLevel::kInfo);
 
 #ifdef QUORATE_HAS_ABSL_LOG
-// Writes to Abseil's log, with kDebug as INFO. The application links absl::absl_log.
-inline std::shared_ptr<LogSink> AbslLogSink(LogLevel least = LogLevel::kInfo) {
+// Writes to Abseil's log, with kDebug as INFO. The application links absl::absl_log. As a template, this costs
+// nothing unless it is called: gcc would otherwise guess that any LogSink may be this one, and need that library.
+template <typename = void>
+std::shared_ptr<LogSink> AbslLogSink(LogLevel least = LogLevel::kInfo) {
   struct Sink final : LogSink {
     explicit Sink(LogLevel level) : threshold(level) {}
     [[nodiscard]] bool Enabled(LogLevel level) const override { return level >= threshold; }
