@@ -13,7 +13,7 @@ namespace quorate::quorum {
 
 std::string Health::NoLeaderText() const {
   if (context_.core == nullptr && !context_.damage.empty()) return "no leader is known: " + context_.damage;
-  if (context_.core == nullptr) return "no leader is known: this node was not started";
+  if (context_.core == nullptr) return "no leader is known: this node hasn't opened its log yet";
   const std::vector<Voter>& voters = context_.core->voters();
   if (voters.empty()) {
     return absl::StrCat("no leader is known: node ", context_.options.self.id.value(),
