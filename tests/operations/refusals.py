@@ -394,6 +394,16 @@ def lost_directory(nodes: Single) -> None:
         nodes.await_health()
 
 
+def metadata_gone(nodes: Single) -> None:
+    """Only one file moves, because a write into a missing directory would halt the node."""
+    marker, moved = nodes.folder / "metadata" / "meta.properties", nodes.folder / "moved"
+    nodes.restart({"metadata.log.dir": marker.parent})
+    marker.rename(moved)
+    nodes.await_problem("directory_gone", str(marker.parent), "Put it back")
+    moved.rename(marker)
+    nodes.await_health()
+
+
 def failed_move(nodes: Single) -> None:
     source, target, plan = nodes.data(1), nodes.folder / "second", nodes.folder / "plan.json"
     client = nodes.restart({"log.dirs": f"{source},{target}"})
@@ -481,5 +491,5 @@ def run_cases(program: str, cases: list[Callable[[Single], None]], chosen: list[
 if __name__ == "__main__":
     run_cases(sys.argv[1], [limits, group_sizes, large_groups, idle_ids, unused_offsets, connections, auto_creation,
                             missing_listener, node_login, issuer, own_token, clients_ahead, certificates,
-                            unusable_directory, lost_directory, failed_move, wrong_clock, dedicated_controller,
-                            controller_rights, rpc_connections], sys.argv[2:])
+                            unusable_directory, lost_directory, metadata_gone, failed_move, wrong_clock,
+                            dedicated_controller, controller_rights, rpc_connections], sys.argv[2:])
