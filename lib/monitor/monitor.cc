@@ -242,9 +242,6 @@ http::ClusterFacts Monitor::OwnFacts(const NodeStatus& status, const QuorumDescr
   AddHistoryFacts(status, quorum.leader, &facts);
   sources_.raft->Survey();
   for (HealthProblem& problem : sources_.problems()) facts.node_problems.push_back({options_.id, std::move(problem)});
-  for (const HealthProblem& problem : quorum.problems) {
-    if (problem.kind == "directory_gone") facts.node_problems.push_back({options_.id, problem});
-  }
   if (quorum.role == ReplicaRole::kLeader) facts.quorum = quorum;
   const MemberParts* const member = dependencies_.member.get();
   if (member != nullptr && status.broker == BrokerState::kRunning) {

@@ -25,6 +25,7 @@
 #include "node/forwarding_channel.h"
 #include "node/networks.h"
 #include "quorate/status.h"
+#include "quorum/directory_watch.h"
 #include "raft_topics/plane.h"
 #include "raft_topics/replica_desk.h"
 #include "requests/admin_types.h"
@@ -280,8 +281,10 @@ Monitor::Sources NodeImpl::SourcesForMonitor() {
   };
   sources.problems = [this] {
     std::vector<HealthProblem> problems;
-    UseEngine([&](quorum::Engine& /*engine*/) {
-      problems = data_->Problems();
+    UseEngine([&](quorum::Engine& engine) {
+      problems = engine.problems().List();
+      std::erase_if(problems, [](const HealthProblem& each) { return each.kind != quorum::kDirectoryGoneProblem; });
+      AppendProblems(data_->Problems(), &problems);
       for (const BoundListener& port : ports_.listeners)
         AppendProblems(ProblemsOfListener(*port.listener, dependencies_.clock->Now()), &problems);
       if (shards_ != nullptr) AppendProblems(shards_->OverdueWaits(), &problems);

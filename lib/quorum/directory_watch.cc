@@ -26,9 +26,8 @@ void CheckDirectoryLater(EngineContext& context, const std::string& place) {
 }  // namespace
 
 void ReportIfGone(FileSystem* files, const std::string& log, const std::string& top, ProblemList* problems) {
-  constexpr char kKind[] = "directory_gone";
-  if (HasMetaProperties(files, log).value_or(true)) return problems->Clear(kKind);
-  problems->Raise({.kind = kKind,
+  if (HasMetaProperties(files, log).value_or(true)) return problems->Clear(kDirectoryGoneProblem);
+  problems->Raise({.kind = kDirectoryGoneProblem,
                    .message = absl::StrCat(log, " was deleted or moved, so the next start will lack its records"),
                    .remedy = absl::StrCat("Put it back. Or, if the other voters are well, stop this one, empty ", top,
                                           ", and start it."),

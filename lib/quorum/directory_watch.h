@@ -14,6 +14,8 @@ namespace quorate::quorum {
 
 struct EngineContext;
 
+inline constexpr char kDirectoryGoneProblem[] = "directory_gone";
+
 // Raises or clears the problem. `log` is a formatted directory in `top`, or `top` itself. This blocks on the disk.
 void ReportIfGone(FileSystem* files, const std::string& log, const std::string& top, ProblemList* problems);
 
