@@ -124,7 +124,7 @@ install_quorate() {
 create_conan_package() {
   export CONAN_HOME=$work/conan
   local version settings=(-s compiler.cppstd=20 -s build_type=Debug -c tools.cmake.cmaketoolchain:generator=Ninja
-    -o "quorate/*:grpc=$grpc"
+    -c tools.cmake.cmaketoolchain:user_presets= -o "quorate/*:grpc=$grpc"
     -o "quorate/*:shared=$(has shared && echo True || echo False)" --no-remote)
   if ! command -v conan >/dev/null; then
     setup_packages conan
