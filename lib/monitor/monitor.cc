@@ -423,7 +423,13 @@ void Monitor::CollectCluster(const http::Snapshot& snapshot, const NodeStatus& s
   const http::ClusterFacts& facts = snapshot.facts;
   out->Gauge("quorate_node_info", 1, snapshot.cluster, absl::StrCat(options_.id.value()));
   out->Gauge("quorate_node_ready", snapshot.ready.ok());
-  for (const http::ProblemKind& kind : http::kProblemKinds) {
+  // The quorum, and nodes of a later release, report kinds of their own. Alerts must see those too.
+  std::vector<http::ProblemKind> kinds(std::begin(http::kProblemKinds), std::end(http::kProblemKinds));
+  for (const HealthProblem& problem : snapshot.problems) {
+    if (std::ranges::count(kinds, absl::string_view(problem.kind), &http::ProblemKind::name) == 0)
+      kinds.push_back({problem.kind, problem.severity});
+  }
+  for (const http::ProblemKind& kind : kinds) {
     const auto count = std::ranges::count(snapshot.problems, std::string(kind.name), &HealthProblem::kind);
     if (count == 0 && snapshot.is_stale) continue;  // unknown
     if (kind.severity == HealthSeverity::kNotice) {
