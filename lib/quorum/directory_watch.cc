@@ -29,8 +29,8 @@ void ReportIfGone(FileSystem* files, const std::string& log, const std::string& 
   if (HasMetaProperties(files, log).value_or(true)) return problems->Clear(kDirectoryGoneProblem);
   problems->Raise({.kind = kDirectoryGoneProblem,
                    .message = absl::StrCat(log, " was deleted or moved, so the next start will lack its records"),
-                   .remedy = absl::StrCat("Put it back. Or, if the other voters are well, stop this one, empty ", top,
-                                          ", and start it."),
+                   .remedy = absl::StrCat("Put it back. Or, if the other voters are well, stop this one, move ", top,
+                                          " aside, and start it as on a new disk."),
                    .severity = HealthSeverity::kError,
                    .blocks = Blocks::kNextStop});
 }
