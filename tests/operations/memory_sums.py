@@ -70,7 +70,13 @@ def large_calls(nodes: Single) -> None:
     nodes.controller_ports[2] = nodes.client_port
     nodes.format(1)
     nodes.start(1)
-    wait_until("the node runs", lambda: "event=no_leader" in nodes.log(1))
+
+    def listens() -> bool:
+        with suppress(ConnectionError), open_calls(nodes.controller_ports[1]):
+            return True
+        return False
+
+    wait_until("the node runs", lambda: "event=no_leader" in nodes.log(1) and listens())
     with open_calls(nodes.controller_ports[1]) as connection:
         names = b"".join(field(1, f"{number:0200}".encode()) for number in range(2000))
         connection.sendall(call("DeleteTopics", names) * 8)
