@@ -53,7 +53,9 @@ def check() -> None:
 if __name__ == "__main__":
     if sys.argv[2:] == ["inside"]:
         check()
-    elif subprocess.call(["sh", "-c", "unshare -rn true"]) != 0:
-        sys.exit(SKIPPED)
     else:
-        sys.exit(subprocess.call(["unshare", "-rn", sys.executable, "-B", *sys.argv, "inside"]))
+        # A chroot forbids the user namespace of -r, which root doesn't need.
+        for flags in ("-rn", "-n"):
+            if subprocess.call(["sh", "-c", f"unshare {flags} true"]) == 0:
+                sys.exit(subprocess.call(["unshare", flags, sys.executable, "-B", *sys.argv, "inside"]))
+        sys.exit(SKIPPED)
