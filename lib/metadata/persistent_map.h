@@ -86,6 +86,26 @@ class PersistentMap {
   void ForEachFrom(const Q& first, F&& visit) const {
     if (root_) WalkFrom(*root_, first, visit);
   }
+  // visit(const K&, const V* before, const V* now), in key order, for each entry that isn't the same in `earlier`. Null
+  // stands for an absent one. Shared nodes are skipped, so between copies the cost follows the changes, not the size.
+  template <typename F>
+  void ForEachChangeSince(const PersistentMap& earlier, F&& visit) const {
+    Cursor old(earlier);
+    Cursor own(*this);
+    while (!old.done() || !own.done()) {
+      if (old.Meets(own)) {
+        old.SkipNode();
+        own.SkipNode();
+        continue;
+      }
+      const bool old_moved = old.ApproachEntry();
+      if (own.ApproachEntry() || old_moved) continue;
+      const K& key = own.done() || (!old.done() && Less()(old.key(), own.key())) ? old.key() : own.key();
+      const V* const before = old.Take(key);
+      const V* const now = own.Take(key);
+      if (before == nullptr || now == nullptr || *before != *now) visit(key, before, now);
+    }
+  }
 
  private:
   struct Node : RefCounted {
@@ -93,6 +113,38 @@ class PersistentMap {
     std::vector<V> values;            // of a leaf
     std::vector<Ref<Node>> children;  // of a branch
     [[nodiscard]] bool is_leaf() const { return children.empty(); }
+  };
+
+  // A walk in key order that can leave out whole nodes.
+  class Cursor {
+   public:
+    explicit Cursor(const PersistentMap& map) {
+      if (map.root_) rest_.push_back(map.root_.get());
+    }
+
+    [[nodiscard]] bool done() const { return rest_.empty(); }
+    [[nodiscard]] const K& key() const { return rest_.back()->keys[at_]; }
+    [[nodiscard]] bool Meets(const Cursor& other) const {
+      return !done() && !other.done() && rest_.back() == other.rest_.back() && at_ == other.at_;
+    }
+    void SkipNode() {
+      rest_.pop_back();
+      at_ = 0;
+    }
+    // Enters a branch, or leaves a finished leaf. False if the cursor is at an entry, or done.
+    bool ApproachEntry() {
+      if (done() || at_ < rest_.back()->values.size()) return false;
+      const Node& node = *rest_.back();
+      SkipNode();
+      for (size_t i = node.children.size(); i > 0; --i) rest_.push_back(node.children[i - 1].get());
+      return true;
+    }
+    // Passes the entry and returns its value, unless its key is above `least`.
+    const V* Take(const K& least) { return done() || Less()(least, key()) ? nullptr : &rest_.back()->values[at_++]; }
+
+   private:
+    std::vector<const Node*> rest_;  // the last comes first
+    size_t at_ = 0;                  // in that node
   };
 
   // The first entry that is not less than `key`.

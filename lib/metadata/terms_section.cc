@@ -147,21 +147,25 @@ absl::Status TermsSection::Apply(const FeatureLevelRecord& record, const ImageSt
   return absl::OkStatus();
 }
 
-// The terms that were ending already have the old mapping of keys too.
+// The terms that were ending already have the old mapping of keys too. Those of an earlier growth say so already, and
+// can be many times as many as the partitions.
 void TermsSection::EndAllTerms(const ImageState& image, const TopicState& topic) {
-  std::vector<TermRecord> terms;
+  const std::string name(topic.name.view());
+  const auto cover = [&](TermRecord term) {
+    term.covered_name = name;
+    Put(term);
+  };
+  std::vector<TermRecord> uncovered;
   ending_.ForEachFrom(TermId{{topic.id, -1}, 0}, [&](const TermId& id, const TermRecord& term) {
-    if (id.partition.topic == topic.id) terms.push_back(term);
-    return id.partition.topic == topic.id;
+    if (id.partition.topic != topic.id) return false;
+    if (term.covered_name != name) uncovered.push_back(term);
+    return true;
   });
+  for (TermRecord& term : uncovered) cover(std::move(term));
   const int32_t lease_ms = LeaseMsIn(image.configs().OfTopic(topic.id));
   for (int32_t p = 0; lease_ms > 0 && p < topic.partition_count; ++p) {
     const PartitionState& partition = image.topics().partitions[topic.SlotOf(p)];
-    if (partition.leader() != kNoNode) terms.push_back(PresentTerm(image, partition, lease_ms));
-  }
-  for (TermRecord& term : terms) {
-    term.covered_name = std::string(topic.name.view());
-    Put(term);
+    if (partition.leader() != kNoNode) cover(PresentTerm(image, partition, lease_ms));
   }
 }
 

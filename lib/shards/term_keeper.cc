@@ -21,25 +21,29 @@ constexpr absl::Duration kBystanderDelay = absl::Seconds(1);
 TermKeeper::Freed TermKeeper::OnImage(MetadataImagePtr image, BrokerEpoch epoch) {
   const metadata::TermsSection& listed = image->state().terms();
   const bool is_same = epoch == epoch_ && listed.digest() == image_->state().terms().digest();
-  image_ = std::move(image);
+  MetadataImagePtr known = std::exchange(image_, std::move(image));  // terms_ has the terms of this image
   // Another registration may belong to another history, in which the same numbers mean other renewals.
-  if (std::exchange(epoch_, epoch) != epoch) terms_.clear();
+  if (std::exchange(epoch_, epoch) != epoch) {
+    terms_.clear();
+    known = MetadataImage::Empty();
+  }
   Freed freed;
   if (is_same || epoch == kNoBrokerEpoch) return freed;
-  std::erase_if(terms_, [&](const auto& known) {
-    if (listed.ending().Contains(known.first)) return false;
-    freed.partitions.push_back(known.first.partition);
-    const std::string& name = known.second.term.covered_name;
-    const std::optional<TopicInfo> topic = name.empty() || listed.Covers(name) ? std::nullopt : image_->FindTopic(name);
-    if (topic.has_value()) freed.topics.insert(topic->id);
-    return true;
-  });
-  listed.ending().ForEach([this](const metadata::TermId& id, const metadata::TermRecord& term) {
-    const auto [known, is_new] = terms_.try_emplace(id);
-    if (is_new || known->second.term.renewals != term.renewals) known->second.expires_at = ExpiryOf(term);
-    known->second.term = term;
-    return true;
-  });
+  const auto follow = [&](const metadata::TermId& id, const metadata::TermRecord* before,
+                          const metadata::TermRecord* now) {
+    if (now != nullptr) {
+      Watched& watched = terms_[id];
+      if (before == nullptr || before->renewals != now->renewals) watched.expires_at = ExpiryOf(*now);
+      watched.term = *now;
+    } else if (before != nullptr) {
+      terms_.erase(id);
+      freed.partitions.push_back(id.partition);
+      const std::string& name = before->covered_name;
+      if (name.empty() || listed.Covers(name)) return;
+      if (const std::optional<TopicInfo> topic = image_->FindTopic(name)) freed.topics.insert(topic->id);
+    }
+  };
+  listed.ending().ForEachChangeSince(known->state().terms().ending(), follow);
   Wake();
   return freed;
 }

@@ -1,5 +1,7 @@
 // The persistent structures against the standard library's, with old copies kept and compared later: a
 // write that leaks into a copy, or a lost entry, shows up as a difference.
+#include <array>
+#include <cstdlib>
 #include <map>
 #include <random>
 #include <set>
@@ -77,6 +79,57 @@ TEST_CASE("PersistentMap behaves like std::map and leaves its copies alone") {
     }
     CHECK((from.size() == 50 || it == expected.end()));
   }
+}
+
+TEST_CASE("PersistentMap lists the changes between any two copies") {
+  const int key_space = GENERATE(20, 200, 5000);
+  std::mt19937_64 random(7);
+  std::vector<PersistentMap<int, int>> copies(1);
+  for (const int steps : {1, 3000, 0, 1, 40, -1, -300, -12000, 500}) {  // negative steps erase
+    PersistentMap<int, int> map = copies.back();
+    for (int step = 0; step < std::abs(steps); ++step) {
+      const int key = static_cast<int>(random() % key_space);
+      steps > 0 ? map.Set(key, step % 3) : (void)map.Erase(key);
+    }
+    copies.push_back(map);
+  }
+  using Changes = std::vector<std::array<int, 3>>;
+  const auto shown = [](const int* value) { return value == nullptr ? -1 : *value; };
+  for (const auto& from : copies) {
+    for (const auto& to : copies) {
+      Changes expected;
+      for (int key = 0; key < key_space; ++key) {
+        const std::array change = {key, shown(from.Find(key)), shown(to.Find(key))};
+        if (change[1] != change[2]) expected.push_back(change);
+      }
+      Changes listed;
+      to.ForEachChangeSince(from, [&](int key, const int* before, const int* now) {
+        listed.push_back({key, shown(before), shown(now)});
+      });
+      REQUIRE(listed == expected);
+    }
+  }
+}
+
+TEST_CASE("PersistentMap finds a few changes without comparing the other entries") {
+  static int comparisons = 0;
+  struct CountingLess {
+    bool operator()(int left, int right) const {
+      ++comparisons;
+      return left < right;
+    }
+  };
+  PersistentMap<int, int, CountingLess> map;
+  for (int key = 0; key < 100'000; key += 2) map.Set(key, 0);
+  const auto earlier = map;
+  map.Set(1, 0);
+  map.Erase(50'000);
+  map.Set(90'000, 1);
+  comparisons = 0;
+  std::vector<int> changed;
+  map.ForEachChangeSince(earlier, [&](int key, const int*, const int*) { changed.push_back(key); });
+  CHECK(changed == std::vector{1, 50'000, 90'000});
+  CHECK(comparisons < 1000);
 }
 
 TEST_CASE("PersistentMap emptied key by key ends empty") {
