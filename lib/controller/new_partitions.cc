@@ -121,6 +121,7 @@ absl::Status AddPartitions(const RequestedGrowth& requested, Random& random, Dra
                      "move to Raft groups that lack their state. Copy the state into a new topic."));
   }
   if (draft.size() + static_cast<size_t>(*more) > limits::kRecordsPerOperationMax) return TooManyRecords();
+  if (absl::Status busy = CheckTermsAllowGrowth(image, requested.name); !busy.ok()) return busy;
 
   const std::optional<PartitionInfo> first = image.FindPartition(topic->id, 0);
   const size_t factor = first.has_value() ? first->replicas.size() - first->removing_replicas.size() : 1;
@@ -170,7 +171,7 @@ absl::StatusOr<CreatePartitionsResponse> CreatePartitions(const CreatePartitions
   for (const RequestedGrowth& requested : request.topics) {
     absl::Status status = times[requested.name] > 1 ? MakeKafkaError(kInvalidRequest, "Duplicate topic name.")
                                                     : AddPartitions(requested, random, draft);
-    if (KafkaErrorOf(status) == kPolicyViolation) return status;
+    if (KafkaErrorOf(status) == kPolicyViolation || ReasonOf(status) == Reason::kChangePending) return status;
     response.topics.push_back({requested.name, std::move(status)});
   }
   return response;

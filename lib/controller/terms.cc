@@ -3,14 +3,19 @@
 #include <algorithm>
 #include <set>
 
+#include "absl/strings/str_cat.h"
 #include "controller/bounds.h"
 #include "controller/registry.h"
 #include "metadata/image_state.h"
 #include "metadata/version_gate.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/limits.h"
+#include "quorate/status.h"
 
 namespace quorate::controller {
 namespace {
+
+constexpr size_t kEndingTermsBeforeGrowthMax = 10'000;
 
 // The history that a quorum recovery has lost may have had any topic, with epochs below the recovery's.
 int32_t EpochAboveLostHistory(const MetadataImage& image) {
@@ -65,6 +70,16 @@ absl::StatusOr<wire::SettleTermsResponse> SettleTerms(const wire::SettleTermsReq
     response.applied.push_back(static_cast<int32_t>(i));
   }
   return response;
+}
+
+absl::Status CheckTermsAllowGrowth(const MetadataImage& image, const std::string& name) {
+  const metadata::TermsSection& terms = image.state().terms();
+  if (terms.ending().size() <= kEndingTermsBeforeGrowthMax || !terms.Covers(name)) return absl::OkStatus();
+  return MakeError({.reason = Reason::kChangePending,
+                    .outcome = Outcome::kNotApplied,
+                    .kafka_error = kafka_errors::kRequestTimedOut},
+                   absl::StrCat("the topic ", name,
+                                " can't grow until its former owners have released their partitions: try again"));
 }
 
 absl::StatusOr<int32_t> EndTermsForGrowth(const TopicInfo& topic, int32_t more, Draft& draft) {

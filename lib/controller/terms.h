@@ -20,6 +20,10 @@ namespace quorate::controller {
 absl::StatusOr<wire::SettleTermsResponse> SettleTerms(const wire::SettleTermsRequest& request,
                                                       const ControllerConfig& config, Draft& draft);
 
+// Fails with kChangePending while the topic is being handed over, and many terms are ending. Each growth ends a term of
+// every partition, so a series of them would list terms faster than the nodes settle them.
+absl::Status CheckTermsAllowGrowth(const MetadataImage& image, const std::string& name);
+
 // Ends the terms of an application's topic that is about to get `more` partitions, because keys move between the old
 // partitions too. Returns the leader epoch of all its partitions from now on. An error adds no record.
 absl::StatusOr<int32_t> EndTermsForGrowth(const TopicInfo& topic, int32_t more, Draft& draft);

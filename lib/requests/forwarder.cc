@@ -28,6 +28,16 @@ bool GetsGrace(const ControllerCall& call) {
   return !call.idempotent || !call.cluster.has_value();
 }
 
+// A growth waits for the previous one's hand-over (controller/terms.h). Kafka's clients wouldn't repeat it themselves.
+bool AwaitsHandOver(const ControllerCall& call, const absl::Status& error) {
+  return call.method == kCreatePartitions && ReasonOf(error) == Reason::kChangePending;
+}
+
+bool IsWorthRepeating(const ControllerCall& call, const absl::Status& error) {
+  return AwaitsHandOver(call, error) ||
+         MayTryAgain(error, call.idempotent, {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode});
+}
+
 }  // namespace
 
 std::shared_ptr<Forwarder> Forwarder::Make(NodeId self, Clock* clock, Executor* executor, RpcClient* client,
@@ -157,9 +167,7 @@ bool Forwarder::EndAttempt(const PendingPtr& pending, uint64_t attempt) {
 }
 
 void Forwarder::OnAnswer(const PendingPtr& pending, uint64_t generation, absl::StatusOr<ControllerResponse> answer) {
-  if (answer.ok() || pending->call.here_or_nowhere ||
-      !MayTryAgain(answer.status(), pending->call.idempotent,
-                   {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode})) {
+  if (answer.ok() || pending->call.here_or_nowhere || !IsWorthRepeating(pending->call, answer.status())) {
     Finish(pending, std::move(answer));
     return;
   }
@@ -253,6 +261,7 @@ void Forwarder::OnDeadline(const PendingPtr& pending) {
                                            "; the request may still take effect")));
     return;
   }
+  if (AwaitsHandOver(pending->call, pending->last_error)) return Finish(pending, pending->last_error);
   if (has_leader && !pending->last_error.ok()) {
     const Outcome outcome = OutcomeOf(pending->last_error);
     StatusDetail detail = DetailOf(pending->last_error).value_or(StatusDetail());

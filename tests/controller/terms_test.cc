@@ -138,6 +138,23 @@ TEST_CASE("After a growth or a re-creation, all partitions wait for all old term
   CHECK_FALSE(c.IsBlocked(1));
 }
 
+TEST_CASE("A series of growths waits for its terms to be settled") {
+  TermsCluster c;
+  const auto grow_to = [&c](int32_t count) {
+    const auto grown = c.Take(c.controller().CreatePartitions({{{"jobs", count, std::nullopt}}, false}, c.ctx()));
+    return grown.ok() ? grown->topics.at(0).status : grown.status();
+  };
+  for (const int32_t count : {4999, 5000, 5001}) REQUIRE(grow_to(count).ok());
+  REQUIRE(c.terms().ending().size() == 10'001);
+  const absl::Status refused = grow_to(5002);
+  CHECK(ReasonOf(refused) == Reason::kChangePending);
+  CHECK(OutcomeOf(refused) == Outcome::kNotApplied);
+  CHECK(c.image()->FindTopic("jobs")->partition_count == 5001);
+  CHECK(c.Settle(1, wire::kReleaseTerm, {{c.jobs, 0}, 0}));
+  CHECK(grow_to(5002).ok());
+  CHECK(c.IsBlocked(5001));
+}
+
 TEST_CASE("After a recovery, terms wait, and a new topic begins above the lost history") {
   TermsCluster c;
   REQUIRE(c.Recover().ok());

@@ -140,6 +140,35 @@ TEST_CASE("A request goes to this node when it is active, else to the leader, ma
   CHECK(*f.answers[1] == "done too");
 }
 
+TEST_CASE("Only a growth is repeated while an earlier change is pending") {
+  Fixture f;
+  f.Lead(2, 1);
+  const absl::Status busy = MakeError(Reason::kChangePending, Outcome::kNotApplied, "an earlier change is pending");
+  absl::Status expected = busy;
+  SECTION("another request") {
+    f.method = std::string(kRemoveController);
+    f.Send();
+    f.Next().reply(busy);
+  }
+  SECTION("a growth") {
+    f.method = std::string(kCreatePartitions);
+    f.Send();
+    f.Next().reply(busy);
+    SECTION("whose turn comes") {
+      f.Next(absl::Seconds(1)).reply(std::string("grown"));
+      expected = absl::OkStatus();
+    }
+    SECTION("whose deadline passes") {
+      Sent again = f.Next(absl::Seconds(1));
+      f.executor.RunFor(again.timeout - absl::Microseconds(1));
+      std::move(again.reply)(busy);
+      f.executor.RunFor(absl::Seconds(1));
+    }
+  }
+  REQUIRE(f.answers.size() == 1);
+  CHECK(f.answers[0].status() == expected);
+}
+
 TEST_CASE("Without a leader a request waits, is sent when there is one, and else refused at its deadline") {
   Fixture f;
   f.Send();
