@@ -8,6 +8,7 @@
 
 #include "base/succession.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/status.h"
 #include "service/proposal_cluster.h"
 #include "service/proposal_link.h"
 #include "support/catch.h"
@@ -47,7 +48,16 @@ class Scripted final : public testing::IdleNode {
   void Follow(const Scripted& leader, int epoch) { Learn({Epoch(epoch), leader.id, leader.endpoint()}); }
 
   void Propose(Proposal proposal, service::ProposedDone done) override {
-    const Proposed result{Offset(1), Describe().epoch, std::move(proposal.records)};
+    const QuorumDescription view = Describe();
+    // A client that was paused for a second may try a follower first.
+    if (view.leader != id) {
+      StatusDetail detail;
+      detail.reason = Reason::kNotLeader;
+      detail.outcome = Outcome::kNotApplied;
+      detail.leader = LeaderHint{view.leader, view.epoch, view.leader_endpoint};
+      return std::move(done)(MakeError(detail, "this member doesn't lead"));
+    }
+    const Proposed result{Offset(1), view.epoch, std::move(proposal.records)};
     records += static_cast<int>(result.results.size());
     Respond([result, done = std::move(done)]() mutable { std::move(done)(result); });
   }
