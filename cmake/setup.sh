@@ -68,7 +68,8 @@ setup_run() {
   setup_now_ms
   started=$REPLY
   : >"$log"
-  setup_watch "$log" "$started" &
+  # The watcher's last sleep outlives it, and must not keep the build's lock.
+  setup_watch "$log" "$started" 9>&- &
   watcher=$!
   "$@" >"$log" 2>&1 </dev/null || status=$?
   kill "$watcher" 2>/dev/null || true
