@@ -130,17 +130,19 @@ class LastRelease {
 };
 
 // Checks that node 3 can't be downgraded after quorate.version has risen. The last release must log an error. Node 3
-// must then run normally once the current program is installed again.
-void TryTheWayBack(Cluster& cluster, const LastRelease& last_release) {
+// must then run normally once the current program is installed again. Returns where that run begins in its log.
+size_t TryTheWayBack(Cluster& cluster, const LastRelease& last_release) {
   REQUIRE(cluster.Stop(3).has_value());
   last_release.Install(cluster, 3);
   cluster.Start(3);
   CHECK(WaitUntil([&] { return Says(cluster, 3, "start it with a newer release"); }, absl::Seconds(30)));
   CHECK(cluster.Create("meanwhile", {1, 2}).ok());
   cluster.Kill(3);
+  const size_t returned_at = cluster.log(3).size();
   LastRelease::Update(cluster, 3);
   cluster.Start(3);
   REQUIRE(cluster.WaitUntilInService(kAll));
+  return returned_at;
 }
 
 TEST_CASE("A cluster is updated node by node: nothing is lost, no node halts, and quorate.version rises") {
@@ -180,13 +182,15 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, no node halts, an
   CheckTopics(cluster, load.acknowledged());
   if (has_clients) CheckService(cluster);
 
-  if (last_release.is_real()) TryTheWayBack(cluster, last_release);
+  CHECK_FALSE(AnySays(cluster, "event=halt "));
+  // The downgraded program rightly halts if it meets a snapshot of the new level.
+  const size_t returned_at = last_release.is_real() ? TryTheWayBack(cluster, last_release) : 0;
   // Both releases have written to the data directories. The nodes must recover all of that data after a kill.
   for (int id : kAll) cluster.Kill(id);
   for (int id : kAll) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService(kAll));
   CheckTopics(cluster, load.acknowledged());
-  CHECK_FALSE(AnySays(cluster, "event=halt "));
+  for (int id : kAll) CHECK(cluster.log(id).find("event=halt ", id == 3 ? returned_at : 0) == std::string::npos);
 }
 
 }  // namespace
