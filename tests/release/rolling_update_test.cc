@@ -77,8 +77,8 @@ class Load {
   std::thread thread_;  // must be the last member, because the thread uses the other members
 };
 
-bool Says(const Cluster& cluster, int id, absl::string_view text) {
-  return absl::StrContains(ReadText(cluster.log(id)), text);
+bool Says(const Cluster& cluster, int id, absl::string_view text, size_t from = 0) {
+  return absl::StrContains(ReadText(cluster.log(id)).substr(from), text);
 }
 bool AnySays(const Cluster& cluster, absl::string_view text) {
   return std::any_of(kAll.begin(), kAll.end(), [&](int id) { return Says(cluster, id, text); });
@@ -135,10 +135,15 @@ size_t TryTheWayBack(Cluster& cluster, const LastRelease& last_release) {
   REQUIRE(cluster.Stop(3).has_value());
   last_release.Install(cluster, 3);
   cluster.Start(3);
-  CHECK(WaitUntil([&] { return Says(cluster, 3, "start it with a newer release"); }, absl::Seconds(30)));
+  // The peers refuse the node, unless it has already halted over a snapshot of the new level.
+  const auto names_the_cause = [&] {
+    return Says(cluster, 3, "start it with a newer release") || Says(cluster, 3, "none that this version knows") ||
+           Says(cluster, 3, "fields that this version doesn't know");
+  };
+  CHECK(WaitUntil(names_the_cause, absl::Seconds(30)));
   CHECK(cluster.Create("meanwhile", {1, 2}).ok());
   cluster.Kill(3);
-  const size_t returned_at = cluster.log(3).size();
+  const size_t returned_at = ReadText(cluster.log(3)).size();
   LastRelease::Update(cluster, 3);
   cluster.Start(3);
   REQUIRE(cluster.WaitUntilInService(kAll));
@@ -183,14 +188,13 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, no node halts, an
   if (has_clients) CheckService(cluster);
 
   CHECK_FALSE(AnySays(cluster, "event=halt "));
-  // The downgraded program rightly halts if it meets a snapshot of the new level.
   const size_t returned_at = last_release.is_real() ? TryTheWayBack(cluster, last_release) : 0;
   // Both releases have written to the data directories. The nodes must recover all of that data after a kill.
   for (int id : kAll) cluster.Kill(id);
   for (int id : kAll) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService(kAll));
   CheckTopics(cluster, load.acknowledged());
-  for (int id : kAll) CHECK(cluster.log(id).find("event=halt ", id == 3 ? returned_at : 0) == std::string::npos);
+  for (int id : kAll) CHECK_FALSE(Says(cluster, id, "event=halt ", id == 3 ? returned_at : 0));
 }
 
 }  // namespace
