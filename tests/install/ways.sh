@@ -136,7 +136,9 @@ create_conan_package() {
     -c 'tools.cmake.cmaketoolchain:extra_variables={"CMAKE_UNITY_BUILD": "ON", "CMAKE_UNITY_BUILD_BATCH_SIZE": "0"}' \
     -c 'tools.build:cxxflags=["-g0"]'
   version=$(sed -n 's/.*QUORATE_VERSION_STRING "\(.*\)"/\1/p' "$root/include/quorate/version.h")
-  step "installing the Conan package" conan install "--requires=quorate/$version" "${settings[@]}" -g CMakeToolchain -of "$work/generated"
+  # Conan leaves CMakeUserPresets.json in a working directory that has a CMakeLists.txt.
+  step "installing the Conan package" env -C "$work" conan install "--requires=quorate/$version" "${settings[@]}" \
+    -g CMakeToolchain -of "$work/generated"
   common+=("-DCMAKE_TOOLCHAIN_FILE=$work/generated/conan_toolchain.cmake")
 }
 
