@@ -203,18 +203,19 @@ void KafkaPlane::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
     replicas_->OnSettingsChanged();
 }
 
+void KafkaPlane::CheckStoredLogs() {
+  const std::vector<journal::KnownPartition> stored = journal_->Partitions();
+  absl::Status ahead = CheckLeaderEpochs(given_.options->id, stored, *given_.requests->Image());
+  is_ahead_of_metadata_ = !ahead.ok();
+  if (!ahead.ok()) return Fail(std::move(ahead));
+  lost_->Judge(given_.options->id, *given_.requests->Image(), stored);
+}
+
 bool KafkaPlane::OnCaughtUp(const MetadataImage& image) {
   if (is_ahead_of_metadata_ || refuses_directories_) return false;
-  if (!caught_up_) {
-    const std::vector<journal::KnownPartition> stored = journal_->Partitions();
-    absl::Status ahead = CheckLeaderEpochs(given_.options->id, stored, *given_.requests->Image());
-    is_ahead_of_metadata_ = !ahead.ok();
-    if (!ahead.ok()) {
-      Fail(std::move(ahead));
-      return false;
-    }
-    lost_->Judge(given_.options->id, *given_.requests->Image(), stored);
-  }
+  // A concurrent caller waits for the result, because it would open the port next.
+  std::call_once(stored_logs_checked_, [this] { CheckStoredLogs(); });
+  if (is_ahead_of_metadata_) return false;
   const bool was_caught_up = caught_up_.exchange(true);
   // Running with an offline directory needs a minimum quorate.version. The cluster's version is unknown at startup, so
   // check it here.

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <memory>
+#include <mutex>
 #include <utility>
 #include <vector>
 
@@ -60,6 +61,7 @@ class KafkaPlane final : public RecordPlane {
   void Fail(absl::Status why) { server_->Fail(std::move(why)); }
   void OnDirectoryFailed(absl::Status why);
   void ReportFailedDirectories();
+  void CheckStoredLogs();
   [[nodiscard]] DiskReport disk_report() const;
 
   ProtocolServer* const server_;
@@ -79,6 +81,7 @@ class KafkaPlane final : public RecordPlane {
   std::weak_ptr<LogReporter> log_reporter_;  // set before the first call to OnMetadata
   std::atomic<int16_t> quorate_version_{0};
   std::atomic<bool> caught_up_{false};  // whether this broker has replayed its own registration
+  std::once_flag stored_logs_checked_;
   std::atomic<bool> is_ahead_of_metadata_{false};
   std::atomic<size_t> failed_directories_{0};
   std::unique_ptr<journal::Journal> journal_;

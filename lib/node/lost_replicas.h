@@ -3,7 +3,7 @@
 // A partition's only replica begins empty if its data directory is gone, and then looks healthy. So the broker lists
 // such replicas in the file `lost-replicas` of its metadata directory, and reports them until an operator deletes it.
 //
-// All functions block. LostReplicas is thread-safe.
+// All functions block. Any thread may call Problems, also during Judge.
 #ifndef QUORATE_NODE_LOST_REPLICAS_H_
 #define QUORATE_NODE_LOST_REPLICAS_H_
 
@@ -29,6 +29,7 @@ class LostReplicas {
   LostReplicas(FileSystem* files, std::string metadata_path, bool is_blank);
 
   // Keeps the suspects that have no other replica, and no records among `stored`. `image` must be current.
+  // Call it once: concurrent calls would share a temporary file.
   void Judge(NodeId self, const MetadataImage& image, const std::vector<journal::KnownPartition>& stored);
   [[nodiscard]] std::vector<HealthProblem> Problems() const;
 
