@@ -86,7 +86,16 @@ function(quorate_library target)
   endif()
 endfunction()
 
+# Overrides the flags of a parent or a packager that our sources, and the generated ones, can't be built with. A linked
+# target's options come last on the command line, and SHELL: keeps CMake from dropping them as repetitions.
+add_library(quorate_language_flags INTERFACE)
+target_compile_options(quorate_language_flags INTERFACE "SHELL:-fexceptions -frtti")
+if(NOT PROJECT_IS_TOP_LEVEL AND NOT QUORATE_WERROR)
+  target_compile_options(quorate_language_flags INTERFACE "SHELL:-Wno-error")
+endif()
+
 add_library(quorate_build_flags INTERFACE)
+target_link_libraries(quorate_build_flags INTERFACE quorate_language_flags)
 # -pthread for everybody: precompiled headers fit only what is compiled with the same flags.
 target_compile_options(quorate_build_flags INTERFACE -pthread -Wall -Wextra $<$<BOOL:${QUORATE_WERROR}>:-Werror>)
 if(QUORATE_WERROR AND absl_VERSION VERSION_GREATER 20220623)
@@ -229,7 +238,8 @@ function(quorate_proto name)
   # What protoc writes repeats its helpers' names in each file.
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${name} UNITY_BUILD OFF)
   target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
-  target_link_libraries(${target} PUBLIC protobuf::libprotobuf ${ARG_DEPENDS})
+  target_link_libraries(${target} PUBLIC protobuf::libprotobuf ${ARG_DEPENDS}
+    PRIVATE $<BUILD_INTERFACE:quorate_language_flags>)
   set_property(GLOBAL APPEND PROPERTY QUORATE_ROOMS ${target})
 endfunction()
 
