@@ -1,5 +1,6 @@
 # http_listener: a read-only HTTP listener.
 quorate_room(http_listener SOURCES listener.cc responder.cc DEPENDS quorate::net PRIVATE_DEPENDS PkgConfig::LIBZ)
+quorate_use_beast(quorate_http_listener)
 # status: the probes, metrics and page of a QuorumMember.
 quorate_room(status SOURCES status_server.cc DEPENDS quorate::http_listener quorate::member)
 set(targets quorate_http_listener quorate_status)
@@ -12,7 +13,7 @@ endif()
 
 foreach(target IN LISTS targets)
   target_include_directories(${target} PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-  target_include_directories(${target} SYSTEM PRIVATE ${QUORATE_BOOST_HEADERS} ${QUORATE_JSON_HEADERS})
+  target_include_directories(${target} SYSTEM PRIVATE ${QUORATE_JSON_HEADERS})
   quorate_optimize_lightly(${target})
 endforeach()
 

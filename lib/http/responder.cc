@@ -2,8 +2,6 @@
 
 #include <zlib.h>
 
-#include <boost/beast/http/empty_body.hpp>
-#include <boost/beast/http/parser.hpp>
 #include <cstdint>
 #include <exception>
 #include <utility>
@@ -13,6 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/percent_encoding.h"
+#include "net/beast.h"
 
 namespace quorate::http {
 namespace {

@@ -12,8 +12,17 @@ quorate_room(io
   DEPENDS quorate::net
   PRIVATE_DEPENDS Threads::Threads)
 target_include_directories(quorate_io SYSTEM PRIVATE ${QUORATE_ASIO_HEADERS})
-target_compile_definitions(quorate_io PRIVATE ASIO_STANDALONE ASIO_NO_DEPRECATED)
 if(QUORATE_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # gcc warns that ThreadSanitizer doesn't see Asio's memory fences. quorate's own code doesn't rely on those fences.
   target_compile_options(quorate_io PRIVATE -Wno-tsan)
 endif()
+
+# For the targets that include beast.h. Older releases of Boost include these files through macros, in which beast.h
+# renames the folder along with the namespace.
+function(quorate_use_beast target)
+  set(folder ${PROJECT_BINARY_DIR}/renamed)
+  foreach(header preprocessor/iteration/detail/iter/forward1.hpp utility/detail/result_of_iterate.hpp)
+    file(CONFIGURE OUTPUT ${folder}/quorate_boost/${header} CONTENT "#include <boost/${header}>\n")
+  endforeach()
+  target_include_directories(${target} SYSTEM PRIVATE ${QUORATE_BOOST_HEADERS} ${folder})
+endfunction()

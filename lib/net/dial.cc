@@ -5,8 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <asio/ip/tcp.hpp>
-#include <asio/posix/stream_descriptor.hpp>
 #include <cerrno>
 #include <cstring>
 #include <optional>
@@ -15,6 +13,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "net/asio.h"
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
 #include "net/sockets.h"

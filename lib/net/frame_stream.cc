@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <asio/posix/stream_descriptor.hpp>
 #include <atomic>
 #include <cerrno>
 #include <cstring>
@@ -15,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "base/platform.h"
+#include "net/asio.h"
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
 #include "net/output_queue.h"

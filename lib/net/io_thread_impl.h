@@ -6,15 +6,13 @@
 #ifndef QUORATE_NET_IO_THREAD_IMPL_H_
 #define QUORATE_NET_IO_THREAD_IMPL_H_
 
-#include <asio/executor_work_guard.hpp>
-#include <asio/io_context.hpp>
-#include <asio/steady_timer.hpp>
 #include <map>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "base/mutex.h"
+#include "net/asio.h"
 #include "net/io_threads.h"
 
 namespace quorate::net {

@@ -1,12 +1,12 @@
 #include "net/io_threads.h"
 
 #include <algorithm>
-#include <asio/post.hpp>
 #include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
+#include "net/asio.h"
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
 

@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 
-#include <asio/posix/stream_descriptor.hpp>
 #include <cerrno>
 #include <cstring>
 #include <optional>
@@ -10,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/asio.h"
 #include "net/io_thread_impl.h"
 #include "net/monotonic.h"
 #include "net/output_queue.h"

@@ -3,7 +3,7 @@ quorate_room(oauth
   SOURCES issuer_client.cc jwt.cc key_ring.cc refresher.cc token_fetcher.cc
   DEPENDS quorate::io quorate::security quorate::system
   PRIVATE_DEPENDS OpenSSL::Crypto PkgConfig::LIBJANSSON)
-target_include_directories(quorate_oauth SYSTEM PRIVATE ${QUORATE_BOOST_HEADERS})
+quorate_use_beast(quorate_oauth)
 if(QUORATE_CJOSE)
   target_link_libraries(quorate_oauth PRIVATE PkgConfig::LIBCJOSE)
   target_compile_definitions(quorate_oauth PRIVATE QUORATE_CJOSE)
