@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "quorate/language.h"
 
 namespace quorate {
 

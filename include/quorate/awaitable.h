@@ -10,6 +10,8 @@
 #ifndef QUORATE_AWAITABLE_H_
 #define QUORATE_AWAITABLE_H_
 
+#include "quorate/language.h"
+// The check comes first, because <coroutine> has an error of its own, with misleading advice.
 #include <atomic>
 #include <coroutine>
 #include <optional>

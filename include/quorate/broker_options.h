@@ -9,6 +9,7 @@
 #include <cstdint>
 
 #include "absl/time/time.h"
+#include "quorate/language.h"
 
 namespace quorate {
 

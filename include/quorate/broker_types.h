@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "absl/strings/string_view.h"
+#include "quorate/language.h"
 
 namespace quorate {
 

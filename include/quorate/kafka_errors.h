@@ -15,6 +15,8 @@
 
 #include <cstdint>
 
+#include "quorate/language.h"
+
 namespace quorate::kafka_errors {
 
 inline constexpr int16_t kUnknownServerError = -1;

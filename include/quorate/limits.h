@@ -8,6 +8,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "quorate/language.h"
+
 namespace quorate::limits {
 
 // One batch, header included (Kafka's metadata log: 8 MiB).

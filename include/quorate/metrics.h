@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "quorate/language.h"
 
 namespace quorate {
 

@@ -15,6 +15,8 @@
 
 #include <cstdint>
 
+#include "quorate/language.h"
+
 namespace quorate {
 
 inline constexpr int16_t kQuorumLevelMin = 1;  // of a quorum whose level has never risen, as under release 0.4

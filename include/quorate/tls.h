@@ -23,6 +23,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "quorate/language.h"
 
 namespace quorate::net {
 class TlsContext;

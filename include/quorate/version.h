@@ -9,6 +9,8 @@
 #ifndef QUORATE_VERSION_H_
 #define QUORATE_VERSION_H_
 
+#include "quorate/language.h"
+
 #define QUORATE_VERSION_MAJOR 0
 #define QUORATE_VERSION_MINOR 5
 #define QUORATE_VERSION_PATCH 0

@@ -12,6 +12,8 @@
 #include <functional>
 #include <string>
 
+#include "quorate/language.h"
+
 namespace quorate::testing {
 
 struct ConformanceOptions {
