@@ -22,17 +22,21 @@ if(QUORATE_GRPC)
     PRIVATE_DEPENDS absl::inlined_vector gRPC::grpc++ Threads::Threads)
 
   # gRPC's headers use absl::Mutex. Some builds of Abseil, such as conda-forge's, link only to code that has NDEBUG.
-  include(CheckCXXSourceCompiles)
-  include(CMakePushCheckState)
-  cmake_push_check_state(RESET)
-  set(CMAKE_REQUIRED_LIBRARIES absl::synchronization)
-  set(CMAKE_REQUIRED_QUIET ON)
-  check_cxx_source_compiles([[
-    #undef NDEBUG
-    #include <absl/synchronization/mutex.h>
-    int main() { absl::Mutex mutex; }]] QUORATE_ABSL_LINKS_WITHOUT_NDEBUG)
-  cmake_pop_check_state()
-  if(NOT QUORATE_ABSL_LINKS_WITHOUT_NDEBUG)
+  # A vendored one has our flags, and a check can't link it before it is built.
+  quorate_is_vendored(absl::statusor vendored)
+  if(NOT vendored)
+    include(CheckCXXSourceCompiles)
+    include(CMakePushCheckState)
+    cmake_push_check_state(RESET)
+    set(CMAKE_REQUIRED_LIBRARIES absl::synchronization)
+    set(CMAKE_REQUIRED_QUIET ON)
+    check_cxx_source_compiles([[
+      #undef NDEBUG
+      #include <absl/synchronization/mutex.h>
+      int main() { absl::Mutex mutex; }]] QUORATE_ABSL_LINKS_WITHOUT_NDEBUG)
+    cmake_pop_check_state()
+  endif()
+  if(NOT vendored AND NOT QUORATE_ABSL_LINKS_WITHOUT_NDEBUG)
     target_compile_definitions(quorate_grpc PRIVATE NDEBUG)
     set_target_properties(quorate_grpc PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
   endif()
