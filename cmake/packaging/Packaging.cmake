@@ -53,6 +53,12 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "Headers and libraries to embed a Raft quorum or a Kafka broker.")
 # protobuf-compiler-grpc is listed because gRPC's CMake package fails to load without gRPC's compiler plugins.
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-  pkg-config libabsl-dev libisal-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc zlib1g-dev libsnappy-dev
-  liblz4-dev libzstd-dev libre2-dev libssl-dev libcjose-dev libjansson-dev)
+  pkg-config libabsl-dev libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc zlib1g-dev libsnappy-dev
+  liblz4-dev libzstd-dev libre2-dev libssl-dev libjansson-dev)
+if(QUORATE_ISAL)
+  string(APPEND CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS ", libisal-dev")
+endif()
+if(QUORATE_CJOSE)
+  string(APPEND CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS ", libcjose-dev")
+endif()
 include(CPack)

@@ -13,6 +13,8 @@ from conan.tools.build import check_min_cppstd  # type: ignore[import]
 from conan.tools.cmake import CMake, CMakeToolchain, cmake_layout  # type: ignore[import]
 from conan.tools.files import copy  # type: ignore[import]
 
+OPTIONAL_LIBRARIES = ("cjose", "isal", "rocksdb", "sqlite")
+
 
 class Quorate(ConanFile):  # type: ignore[misc]
     name = "quorate"
@@ -21,8 +23,10 @@ class Quorate(ConanFile):  # type: ignore[misc]
     package_type = "library"
     settings = ("os", "arch", "compiler", "build_type")
     # The type is Any because Conan replaces this dict with an object that holds the chosen values.
-    options: ClassVar[Any] = {"shared": [True, False], "grpc": [True, False]}
-    default_options: ClassVar[dict[str, bool]] = {"shared": False, "grpc": True}
+    options: ClassVar[Any] = {"shared": [True, False], "grpc": [True, False],
+                              **{name: ["auto", True, False] for name in OPTIONAL_LIBRARIES}}
+    default_options: ClassVar[dict[str, object]] = {"shared": False, "grpc": True,
+                                                    **dict.fromkeys(OPTIONAL_LIBRARIES, "auto")}
 
     def checkout(self) -> Path:
         return Path(self.recipe_folder).resolve().parents[1]
@@ -48,6 +52,8 @@ class Quorate(ConanFile):  # type: ignore[misc]
         for part in ("BUILD_PROGRAM", "BUILD_TESTS", "BUILD_EXAMPLES", "BUILD_BENCH", "WERROR"):
             toolchain.cache_variables[f"QUORATE_{part}"] = False
         toolchain.cache_variables["QUORATE_GRPC"] = bool(self.options.grpc)
+        for name in OPTIONAL_LIBRARIES:
+            toolchain.cache_variables[f"QUORATE_{name.upper()}"] = str(self.options.get_safe(name)).upper()
         toolchain.generate()
 
     def build(self) -> None:

@@ -6,7 +6,7 @@ find_package(nlohmann_json REQUIRED)
 
 # The two console tools are built on librdkafka.
 find_package(PkgConfig)
-if(PkgConfig_FOUND)
+if(PkgConfig_FOUND AND QUORATE_RDKAFKA)
   pkg_check_modules(RDKAFKA QUIET IMPORTED_TARGET GLOBAL rdkafka>=2.0)
 endif()
 set(kafka_client_sources "")
@@ -16,8 +16,10 @@ if(RDKAFKA_FOUND)
     records/console_consumer_command.cc records/console_producer_command.cc records/kafka_client.cc
     records/kafka_settings.cc records/kafka_tokens.cc records/record_text.cc)
   set(kafka_client_tools kafka-console-consumer kafka-console-producer)
-else()
+elseif(QUORATE_RDKAFKA STREQUAL "AUTO")
   message(STATUS "quorate has no console-producer and console-consumer: librdkafka-dev 2.0 isn't installed")
+elseif(QUORATE_RDKAFKA)
+  quorate_lacks(QUORATE_RDKAFKA ON "librdkafka 2.0")
 endif()
 # Kafka's names under which the program is installed, too.
 set_property(GLOBAL PROPERTY QUORATE_KAFKA_TOOLS

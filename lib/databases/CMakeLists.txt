@@ -2,7 +2,7 @@
 foreach(database sqlite rocksdb)
   string(TOUPPER ${database} name)
   set(library PkgConfig::LIB${name})
-  if(TARGET ${library})
+  if(QUORATE_${name})
     quorate_room(${database} SOURCES ${database}_state_machine.cc DEPENDS quorate::quorum ${library})
     # The libraries' flags may not fit the precompiled headers.
     set_target_properties(quorate_${database} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
