@@ -66,6 +66,9 @@ class DiskStateMachine : public StateMachine {
   // CaptureSnapshot and LoadSnapshot are only for a quorum in which some members still run a plain StateMachine. While
   // CaptureSnapshot returns a source, this member keeps and sends whole snapshots, as those members do. The changes of
   // LoadSnapshot belong to the next Commit.
+
+ private:
+  [[nodiscard]] bool quorate_internal_is_disk_state_machine() const final { return true; }
 };
 
 }  // namespace quorate

@@ -91,6 +91,11 @@ class StateMachine {
   // wait. They then run on the thread that learns of the commit, still one at a time. Asked once, by
   // QuorumNode::Create.
   [[nodiscard]] virtual bool never_blocks() const { return false; }
+
+ private:
+  // Not for applications. It stands in for a dynamic_cast, so that they may be compiled with -fno-rtti.
+  friend struct DiskStateMachineCast;
+  [[nodiscard]] virtual bool quorate_internal_is_disk_state_machine() const { return false; }
 };
 
 }  // namespace quorate

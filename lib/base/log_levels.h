@@ -18,11 +18,12 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "base/mutex.h"
+#include "base/recognizable.h"
 #include "quorate/log_sink.h"
 
 namespace quorate {
 
-class LogLevels final : public LogSink {
+class LogLevels final : public Recognizable<LogLevels, LogSink> {
  public:
   // The level's name by logger. The names are Log4j's, from TRACE to FATAL. nullopt makes a logger follow "root".
   using Changes = std::map<std::string, std::optional<std::string>>;

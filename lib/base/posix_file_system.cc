@@ -23,6 +23,7 @@
 #include "base/file_errors.h"
 #include "base/hard_links.h"
 #include "base/platform.h"
+#include "base/recognizable.h"
 #include "base/threads.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
@@ -75,7 +76,7 @@ const char* ZeroBlock() {
   return zeros.data();
 }
 
-class PosixFile final : public File {
+class PosixFile final : public Recognizable<PosixFile, File> {
  public:
   PosixFile(std::string path, int descriptor) : path_(std::move(path)), descriptor_(descriptor) {}
   ~PosixFile() override { ::close(descriptor_); }
@@ -263,7 +264,7 @@ class PosixDirectIo final : public DirectIo {
   absl::Span<char> buffer() override { return {memory_.get(), kBufferBytes}; }
 
   absl::Status Attach(File* file) override {
-    if (dynamic_cast<PosixFile*>(file) == nullptr) return absl::UnimplementedError("no direct I/O for a wrapped file");
+    if (PosixFile::Recognize(file) == nullptr) return absl::UnimplementedError("no direct I/O for a wrapped file");
     if (was_refused_) return absl::UnimplementedError("the kernel refused a direct write");
     if (RetryOnEintr([&] { return platform::EnableDirectIo(file->descriptor()); }) == 0) return absl::OkStatus();
     const int error = errno;

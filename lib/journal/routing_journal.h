@@ -31,6 +31,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "base/mutex.h"
+#include "base/recognizable.h"
 #include "journal/disk_journal.h"
 #include "journal/journal.h"
 #include "journal/move/call_gate.h"
@@ -56,7 +57,7 @@ struct RoutingOptions {
   std::vector<UnavailableDirectory> unavailable = {};  // directories that the caller already found unusable
 };
 
-class RoutingJournal final : public Journal {
+class RoutingJournal final : public Recognizable<RoutingJournal, Journal> {
  public:
   // Opens the journal of each directory. Fails if no directory is usable. Also fails if a directory is unavailable and
   // the placement file doesn't reliably list its partitions. Open then returns the unavailable directory's error.

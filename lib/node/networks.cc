@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/null_argument.h"
 #include "base/recent_problems.h"
+#include "base/recognizable.h"
 #include "net/descriptor_budget.h"
 #include "net/tls_context.h"
 #include "node/node_ports.h"
@@ -24,7 +25,7 @@
 namespace quorate {
 namespace {
 
-class SocketNodeListener final : public NodeListener {
+class SocketNodeListener final : public Recognizable<SocketNodeListener, NodeListener> {
  public:
   SocketNodeListener(std::unique_ptr<TcpListener> listener, int lowest_limit)
       : listener_(std::move(listener)), lowest_limit_(lowest_limit) {}
@@ -271,7 +272,7 @@ std::shared_ptr<NodeNetwork> NewInProcessNodeNetwork(InProcessNetwork* network, 
 }
 
 std::vector<HealthProblem> node::ProblemsOfListener(NodeListener& listener, Instant now) {
-  auto* const own = dynamic_cast<SocketNodeListener*>(&listener);
+  auto* const own = SocketNodeListener::Recognize(&listener);
   return own == nullptr ? std::vector<HealthProblem>() : own->Problems(now);
 }
 

@@ -192,7 +192,8 @@ kafka::ApiTable ProtocolServer::MakeTable() const {
   backend.properties = &properties_;
   backend.log_sink = given_.log_sink;
   backend.problems = recent_problems_;
-  backend.log_levels = std::dynamic_pointer_cast<LogLevels>(given_.log_sink);  // Node::Create has wrapped the sink
+  // Node::Create has wrapped the sink.
+  backend.log_levels = {given_.log_sink, LogLevels::Recognize(given_.log_sink.get())};
   backend.own_configs = given_.own_configs;
   backend.redirects_clients = [contact = contact_] { return contact->redirects_clients(); };
   backend.shard_messages = given_.shard_messages;

@@ -51,7 +51,7 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       log_sink_(dependencies.log_sink),
       clock_(dependencies.clock),
       apply_thread_(MakeApplyThread(dependencies)),
-      inline_(dynamic_cast<InlineExecutor*>(apply_thread_.get())),
+      inline_(InlineExecutor::Recognize(apply_thread_.get())),
       apply_(apply_thread_.get()),
       completions_(apply_, dependencies.executors, clock_),
       backups_(options, dependencies),

@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 
+#include "base/recognizable.h"
 #include "base/send_scope.h"
 #include "quorate/environment.h"
 
@@ -28,7 +29,7 @@ class InlineScope {
   std::optional<SendScope> scope_;
 };
 
-class InlineExecutor final : public Executor {
+class InlineExecutor final : public Recognizable<InlineExecutor, Executor> {
  public:
   explicit InlineExecutor(std::unique_ptr<Executor> thread);
   ~InlineExecutor() override;

@@ -88,10 +88,10 @@ namespace quorum {
 
 PreparedRestore::PreparedRestore(ClusterId cluster, const SnapshotStore* store, bool has_database)
     : cluster_(cluster), has_database_(has_database) {
-  if (const auto* own = dynamic_cast<const storage::FileSnapshotStore*>(store)) {
+  if (const auto* own = storage::FileSnapshotStore::Recognize(store)) {
     files_ = own->place().files;
     directory_ = own->place().directory;
-  } else if (const auto* group = dynamic_cast<const GroupSnapshotStore*>(store)) {
+  } else if (const auto* group = GroupSnapshotStore::Recognize(store)) {
     files_ = group->files();
     directory_ = group->folder();
     is_of_group_ = true;

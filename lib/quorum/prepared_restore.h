@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "base/recognizable.h"
 #include "quorate/backup.h"
 #include "quorum/snapshot_file.h"
 
@@ -18,7 +19,7 @@ namespace quorate::quorum {
 inline constexpr absl::string_view kRestoreFolder = "pending-restore";
 
 // The snapshot store of a host's group. Its backup comes from another group, because a restored topic has a new id.
-class GroupSnapshotStore : public SnapshotStore {
+class GroupSnapshotStore : public Recognizable<GroupSnapshotStore, SnapshotStore> {
  public:
   [[nodiscard]] virtual FileSystem* files() const = 0;
   [[nodiscard]] virtual const std::string& folder() const = 0;  // may not exist

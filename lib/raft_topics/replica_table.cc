@@ -6,6 +6,7 @@
 #include "base/retry.h"
 #include "metadata/raft_groups.h"
 #include "quorate/log_repair.h"
+#include "quorum/disk_state_machine_cast.h"
 #include "quorum/guarded.h"
 #include "storage/layout.h"
 
@@ -278,7 +279,7 @@ absl::Status ReplicaTable::Open(ReplicaInfo info, const std::string& folder) {
   if (!status.ok()) return status;
 
   const ClusterId group = options.cluster_id = GroupOf(info.id);
-  GroupDependencies dependencies{.disk_state_machine = dynamic_cast<DiskStateMachine*>(made.machine.get())};
+  GroupDependencies dependencies{.disk_state_machine = DiskStateMachineCast::From(*made.machine)};
   if (dependencies.disk_state_machine == nullptr) {
     dependencies.state_machine = made.machine.get();
   } else {

@@ -23,6 +23,7 @@
 #include <string>
 #include <vector>
 
+#include "base/recognizable.h"
 #include "quorate/file_system.h"
 #include "quorate/log_sink.h"
 #include "quorate/storage.h"
@@ -43,7 +44,7 @@ inline uint64_t CertainBytes(uint64_t size, uint64_t sync_bytes) {
   return size == 0 ? 0 : (size - 1) / sync_bytes * sync_bytes;
 }
 
-class FileSnapshotStore final : public SnapshotStore {
+class FileSnapshotStore final : public Recognizable<FileSnapshotStore, SnapshotStore> {
  public:
   explicit FileSnapshotStore(SnapshotPlace place);
 

@@ -128,7 +128,7 @@ absl::Status ReplicaImporter::Install(const LocalReplica& replica, size_t disk, 
   ++disks_[disk].partitions;
   disks_[disk].bytes += copy.bytes;
   const auto create = [&](journal::Journal::Done done) {
-    auto* several = dynamic_cast<journal::RoutingJournal*>(journal);
+    auto* several = journal::RoutingJournal::Recognize(journal);
     if (several == nullptr) return journal->Create(replica.key, replica.topic, std::move(done));
     several->CreateIn(disks_[disk].path, replica.key, replica.topic, std::move(done));
   };

@@ -79,6 +79,13 @@ std::vector<Ban> Bans() {
        {},
        "QUORATE_INVARIANT (base/invariant.h): it stops the node, and not the process"},
       {"a throw", {"throw"}, std::regex(R"((^|[^\w])throw\s)"), {"lib", "include"}, {}, "return an absl::Status"},
+      {"run-time type information",
+       {"dynamic_", "type", "any", "target", "get_deleter", "rethrow_if_nested"},
+       std::regex(
+           R"(\b(dynamic_(pointer_)?cast|typeid|any_cast|rethrow_if_nested|std::(any|type_index|type_info|get_deleter))\b|(\.|->)(template )?(target<|target_type\())"),
+       {"lib", "include"},
+       {},
+       "use Recognizable (base/recognizable.h): an application may compile its objects with -fno-rtti"},
       {"stderr or stdout",
        {"std::c", "printf", "puts"},
        std::regex(R"(\bstd::(cout|cerr|clog)\b|\b(printf|fprintf|puts)\s*\()"),
@@ -176,6 +183,12 @@ TEST_CASE("The bans find what they are about", "[tidy]") {
   CHECK(banned("  absl::MutexLock lock(&mutex_);") == "a lock of Abseil;");
   CHECK(banned("  absl::Notification answered;") == "a lock of Abseil;");
   CHECK(banned("if (x) throw std::runtime_error(y);") == "a throw;");
+  for (const char* line :
+       {"dynamic_cast<Own*>(file)", "std::dynamic_pointer_cast<Own>(sink)", "typeid(*store)", "std::any value;",
+        "done.target<Own>()", "done->target_type()", "std::get_deleter<Own>(sink)"}) {
+    CHECK(banned(line) == "run-time type information;");
+  }
+  CHECK(banned("std::any_of(a, b, f) && move.target < end && owned.get_deleter().armed").empty());
   CHECK(banned("id = Uuid(random_->Next(), random_->Next());") == "two draws in one expression;");
   CHECK(banned("int bit = random->Below(n) * 8 + random->Below(8);") == "two draws in one expression;");
   CHECK(banned("int n = random_.Below(random_.Below(4) == 0 ? 5 : 9);").empty());

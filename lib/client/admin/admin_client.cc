@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/recognizable.h"
 #include "client/admin/calls.h"
 #include "client/cluster_client.h"
 #include "client/factories.h"
@@ -22,7 +23,7 @@
 namespace quorate::client {
 namespace {
 
-class KafkaAdminClient final : public AdminClient {
+class KafkaAdminClient final : public Recognizable<KafkaAdminClient, AdminClient> {
  public:
   KafkaAdminClient(AdminClientOptions options, GrpcFallback fallback) : cluster_(std::move(options), fallback) {}
 
@@ -261,7 +262,7 @@ std::unique_ptr<AdminClient> NewAdminClient(AdminClientOptions options, GrpcFall
 }
 
 ClusterClient* ClusterClientOf(AdminClient& admin) {
-  auto* const own = dynamic_cast<KafkaAdminClient*>(&admin);
+  auto* const own = KafkaAdminClient::Recognize(&admin);
   return own == nullptr ? nullptr : own->cluster();
 }
 
