@@ -272,6 +272,7 @@ class UnixTransport final : public q::Transport {
   }
 
   // A request takes the connection that we opened. A response takes the one on which that replica asked last.
+  // Its key may lack the directory, so == wouldn't find it.
   Connection* RouteOf(const q::Message& message) {
     if (!message.IsResponse()) {
       const auto peer = peers_.find(message.to.id);

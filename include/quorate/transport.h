@@ -105,6 +105,9 @@ class Transport {
   // Sends without blocking. A request goes to message.to.id; a response goes back on the newest
   // connection on which that replica sent us something. Dropped, and counted, when there is none or when
   // its queue is full (limits::kPeerSendQueueBytesMax).
+  //
+  // Compare replica keys with ReplicaKey::Matches, never with == or as the keys of a map: message.to may lack its
+  // directory, in a request and in a response, and then means any replica with that id.
   virtual void Send(Message message) = 0;
 
   // Closes everything, waits for handler calls that run. Idempotent.
