@@ -13,6 +13,8 @@ quorate_room(testing
           simulator/run_simulation.cc simulator/shrink.cc simulator/simulated_database.cc
           snapshot_conformance.cc storage_conformance.cc
           missing_features.cc sample_messages.cc transport_conformance.cc
+          trial/adapter_calls.cc trial/cases.cc trial/script.cc trial/trial_machines.cc trial/trial_network.cc
+          trial/trial_quorum.cc trial/trial_stores.cc
   DEPENDS quorate::quorum absl::flat_hash_map)
 # An object by itself: tests/simulator links the same archive behind hooks of its own.
 set_source_files_properties(simulator/hooks.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

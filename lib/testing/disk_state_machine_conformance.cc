@@ -9,6 +9,7 @@
 #include "base/mutex.h"
 #include "quorate/system.h"
 #include "testing/conformance_support.h"
+#include "testing/trial/cases.h"
 
 namespace quorate::testing {
 namespace {
@@ -355,6 +356,7 @@ std::vector<ConformanceCase<DiskStateMachineFixture>> DiskStateMachineConformanc
       {"an install replaces the database, and can be repeated",
        script({kOpen, kApply, kApply, kApply, kCommit, kInstallEarly, kOpen, kApply, kCommit, kInstallLate, kDestroy,
                kOpen, kInstallLate, kOpen, kCheckpoint, kApply, kCommit, kAwaitDone, kSync})},
+      {kQuorumCaseName, RunQuorumOnDatabase},
   };
 }
 

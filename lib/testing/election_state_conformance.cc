@@ -7,6 +7,7 @@
 #include "quorate/status.h"
 #include "quorate/testing/storage_conformance.h"
 #include "testing/conformance_support.h"
+#include "testing/trial/cases.h"
 
 namespace quorate::testing {
 namespace {
@@ -188,6 +189,7 @@ std::vector<ConformanceCase<ElectionStateFixture>> ElectionStateConformance(cons
       {"a callback may make the next call", ElectionCallbacksMayCall},
       {"the owner is known before Load, and stays", ElectionOwnerStays},
   };
+  cases.push_back({kQuorumCaseName, RunQuorumOnElectionState});
   return WithOptions(options, std::move(cases));
 }
 

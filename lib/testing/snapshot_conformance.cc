@@ -13,6 +13,7 @@
 #include "quorate/status.h"
 #include "quorate/testing/storage_conformance.h"
 #include "testing/conformance_support.h"
+#include "testing/trial/cases.h"
 
 namespace quorate::testing {
 namespace {
@@ -394,6 +395,7 @@ std::vector<ConformanceCase<SnapshotStoreFixture>> SnapshotStoreConformance(cons
       {"an own snapshot and a received one of the same id don't mix", OwnBesideReceived},
       {"the owner is known before Open, and stays", SnapshotOwnerStays},
   };
+  cases.push_back({kQuorumCaseName, RunQuorumOnSnapshotStore});
   return WithOptions(options, std::move(cases));
 }
 

@@ -12,6 +12,7 @@
 #include "base/xoshiro.h"
 #include "quorate/status.h"
 #include "testing/conformance_support.h"
+#include "testing/trial/cases.h"
 
 namespace quorate::testing {
 
@@ -713,6 +714,7 @@ std::vector<ConformanceCase<LogStoreFixture>> LogStoreConformance(const Conforma
   for (auto* part : {&LogTrimConformance, &LogModelConformance}) {
     for (auto& test : part()) cases.push_back(std::move(test));
   }
+  cases.push_back({kQuorumCaseName, RunQuorumOnLogStore});
   return WithOptions(options, std::move(cases));
 }
 

@@ -17,6 +17,7 @@
 #include "quorate/status.h"
 #include "testing/conformance_support.h"
 #include "testing/sample_messages.h"
+#include "testing/trial/cases.h"
 
 namespace quorate::testing {
 
@@ -297,6 +298,20 @@ absl::Status AnotherDirectoryIsRefused(TransportHarness* harness) {
   QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(2); }), "a message without a directory wasn't delivered");
   QUORATE_EXPECT(!b.recorder.Has(1), "a message for another directory was delivered");
   QUORATE_EXPECT(a.recorder.disconnects(2) == 0, "the connection broke over one message");
+  return absl::OkStatus();
+}
+
+// A leader addresses a follower as the voter set does, which may not know its directory.
+absl::Status ResponseWithoutDirectoryArrives(TransportHarness* harness) {
+  Node a(harness, Identity(1)), b(harness, Identity(2));
+  if (absl::Status s = Connect(harness, &a, &b); !s.ok()) return s;
+  a.transport().Send(MakeRequest(a.self, b.self.self, 1));
+  QUORATE_EXPECT(harness->WaitFor([&] { return b.recorder.Has(1); }), "the request didn't arrive");
+  Message response = MakeResponse(b.self, a.self, 1);
+  response.to.directory = {};
+  b.transport().Send(std::move(response));
+  QUORATE_EXPECT(harness->WaitFor([&] { return a.recorder.Has(1); }),
+                 "the response didn't arrive: compare replica keys with ReplicaKey::Matches, not with ==");
   return absl::OkStatus();
 }
 
@@ -631,7 +646,9 @@ std::vector<TransportCheck> TransportConformanceChecks(const ConformanceOptions&
       {"the handler may call the transport", HandlerMayCall},
       {"what it carries is known before Start", PromisesStay},
       {"misuse is survived", MisuseIsSurvived},
-      {"F-H05: nothing is called after Stop", StopUnderTraffic}};
+      {"F-H05: nothing is called after Stop", StopUnderTraffic},
+      {"a response to a key without a directory arrives", ResponseWithoutDirectoryArrives},
+      {kQuorumCaseName, RunQuorumOnTransport}};
   return WithOptions(options, std::move(checks));
 }
 

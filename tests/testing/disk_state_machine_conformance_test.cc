@@ -232,5 +232,16 @@ TEST_CASE("The suite for state on disk says where and how a state machine fails"
   }
 }
 
+TEST_CASE("A quorum says where and how a state machine on disk fails", "[testing][disk_conformance][quorum_case]") {
+  const auto complaint = [](DiskFlaw flaw) {
+    OneFileFixture fixture(flaw);
+    return std::string(DiskStateMachineConformance().back().run(fixture).message());
+  };
+  CHECK_THAT(complaint(DiskFlaw::kDependsOnResult), matchers::Contains("after 2 records, the state of member"));
+  CHECK_THAT(complaint(DiskFlaw::kCheckpointNeverEnds), matchers::Contains("Checkpoint never ran its callback"));
+  CHECK_THAT(complaint(DiskFlaw::kCheckpointLacksNote), matchers::Contains("from a snapshot: member 1 halted"));
+  CHECK_THAT(complaint(DiskFlaw::kNoteEndsAtZero), matchers::Contains("member 1 doesn't start"));
+}
+
 }  // namespace
 }  // namespace quorate::testing

@@ -15,6 +15,9 @@
 // are lost. The copy must open at a whole commit, no older than the last Sync or Install. It must then be able to apply
 // the remaining records, and to install a checkpoint.
 //
+// The exception is the last case. It runs three real members, each on a state machine of the fixture, through
+// elections, checkpoints and a restart, and compares their data.
+//
 // The suite doesn't crash inside a call, and doesn't cut the power. It therefore can't find a missing fsync, and may
 // miss a Commit or Install that is atomic only if it runs to its end. It doesn't call CaptureSnapshot or LoadSnapshot.
 #ifndef QUORATE_TESTING_DISK_STATE_MACHINE_CONFORMANCE_H_

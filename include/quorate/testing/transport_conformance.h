@@ -13,6 +13,9 @@
 // adapter polls with a deadline, a simulated one runs its executor. They know no test framework. Some checks call the
 // transport from a second thread, and bound their wait for that thread in real time.
 //
+// The last check runs three real members on the transport, through elections, snapshots and a restart
+// (docs/manual/custom-adapters.md). Their voters have no directories, so keys must be compared with Matches.
+//
 // Not covered, because it can't be provoked through the interface: bounded queues towards a peer that doesn't read
 // (limits::kPeerSendQueueBytesMax), hostile bytes. An adapter with a wire of its own tests those itself.
 #ifndef QUORATE_TESTING_TRANSPORT_CONFORMANCE_H_
