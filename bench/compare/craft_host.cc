@@ -2,8 +2,11 @@
 // before its clients as quorate's engine host (bench/host/protocol.h), so that both are measured by the same client.
 //
 // As its authors have it: one thread and one libuv loop for raft, disk, peers and clients alike; raft_uv for disk and
-// network; one raft_apply for each write. A snapshot every 100,000 entries, which is what etcd and ZooKeeper do by
-// default (the library's own default of 1024 would write the whole state dozens of times a second here).
+// network. A snapshot every 100,000 entries, which is what etcd and ZooKeeper do by default (the library's own default
+// of 1024 would write the whole state dozens of times a second here).
+//
+// quorate batches writes, turns Nagle's algorithm off and has pre-vote by itself. This library leaves all three to its
+// host, so a fair comparison needs them here.
 //
 // Exit codes: 0 after SIGTERM or SIGINT, 1 when it can't start.
 #include <signal.h>
@@ -108,6 +111,40 @@ int Restore(raft_fsm* fsm, raft_buffer* buf) {
   return 0;
 }
 
+// ---- Peers. -------------------------------------------------------------------------------------------------------
+
+// The library's TCP transport with TCP_NODELAY. A member sends only on the connections that it has opened.
+class NoDelayTransport : public raft_uv_transport {
+ public:
+  int Init(uv_loop_t* loop) {
+    const int code = raft_uv_tcp_init(this, loop);
+    tcp_connect_ = std::exchange(connect, Connect);
+    return code;
+  }
+
+ private:
+  struct Attempt : raft_uv_connect {
+    raft_uv_connect* original = nullptr;
+  };
+
+  static int Connect(raft_uv_transport* self, raft_uv_connect* request, raft_id id, const char* address,
+                     raft_uv_connect_cb done) {
+    request->cb = done;
+    auto* attempt = new Attempt{{}, request};
+    const int code = static_cast<NoDelayTransport*>(self)->tcp_connect_(self, attempt, id, address, Connected);
+    if (code != 0) delete attempt;
+    return code;
+  }
+
+  static void Connected(raft_uv_connect* request, uv_stream_t* stream, int status) {
+    const std::unique_ptr<Attempt> attempt(static_cast<Attempt*>(request));
+    if (status == 0) uv_tcp_nodelay(reinterpret_cast<uv_tcp_t*>(stream), 1);
+    attempt->original->cb(attempt->original, stream, status);
+  }
+
+  decltype(raft_uv_transport::connect) tcp_connect_ = nullptr;
+};
+
 // ---- Clients. -----------------------------------------------------------------------------------------------------
 
 class Host;
@@ -122,10 +159,15 @@ struct Client {
 };
 using ClientPtr = std::shared_ptr<Client>;
 
-struct PendingApply {
-  struct raft_apply request {};
+struct Caller {
   ClientPtr client;
   uint64_t id = 0;
+};
+struct PendingApply {
+  struct raft_apply request {};
+  Host* host = nullptr;
+  raft_index last = 0;
+  std::vector<Caller> callers;
 };
 struct PendingTransfer {
   struct raft_transfer request {};
@@ -158,6 +200,9 @@ class Host {
 
   void Handle(const ClientPtr& client, const host::Request& request);
   void Write(const ClientPtr& client, const host::Request& request);
+  // Passes the writes of this turn of the loop to one raft_apply.
+  void Submit();
+  void Finish(const PendingApply& batch, int status);
   void Transfer(const ClientPtr& client, uint64_t id, raft_id to);
   void Answer(const ClientPtr& client, uint64_t id, const std::string& outcome);
   void Refuse(const ClientPtr& client, uint64_t id, host::Result result, const char* message);
@@ -169,13 +214,15 @@ class Host {
   const Flags flags_;
   Registers registers_;
   uv_loop_t loop_{};
-  raft_uv_transport transport_{};
+  NoDelayTransport transport_{};
   raft_io io_{};
   raft_fsm fsm_{};
   raft raft_{};
   uv_tcp_t listener_{};
   uv_check_t after_io_{};
   uv_signal_t signals_[2] = {};
+  std::vector<raft_buffer> entries_;  // until Submit
+  std::vector<Caller> callers_;       // one for each of entries_
   std::set<ClientPtr> unsent_;
   std::string read_buffer_ = std::string(kReadBytes, '\0');
   bool stopping_ = false;
@@ -193,7 +240,7 @@ std::string Host::StartRaft() {
   const auto failed = [](const char* what, int code, const char* detail) {
     return absl::StrCat(what, ": ", raft_strerror(code), " ", detail);
   };
-  int code = raft_uv_tcp_init(&transport_, &loop_);
+  int code = transport_.Init(&loop_);
   if (code != 0) return failed("raft_uv_tcp_init", code, "");
   code = raft_uv_init(&io_, &loop_, flags_.directory.c_str(), &transport_);
   if (code != 0) return failed("raft_uv_init", code, io_.errmsg);
@@ -220,6 +267,7 @@ std::string Host::StartRaft() {
   raft_set_heartbeat_timeout(&raft_, flags_.heartbeat_ms);
   raft_set_snapshot_threshold(&raft_, kSnapshotThreshold);
   raft_set_snapshot_trailing(&raft_, kSnapshotTrailing);
+  raft_set_pre_vote(&raft_, true);
   code = raft_start(&raft_);
   return code == 0 ? "" : failed("raft_start", code, raft_errmsg(&raft_));
 }
@@ -234,7 +282,11 @@ std::string Host::StartServing() {
   if (code != 0) return absl::StrCat("can't listen on 127.0.0.1:", flags_.client_port, ": ", uv_strerror(code));
   uv_check_init(&loop_, &after_io_);
   after_io_.data = this;
-  uv_check_start(&after_io_, [](uv_check_t* check) { static_cast<Host*>(check->data)->Flush(); });
+  uv_check_start(&after_io_, [](uv_check_t* check) {
+    Host* host = static_cast<Host*>(check->data);
+    host->Submit();
+    host->Flush();
+  });
   const int numbers[] = {SIGTERM, SIGINT};
   for (int i = 0; i < 2; ++i) {
     uv_signal_init(&loop_, &signals_[i]);
@@ -316,18 +368,38 @@ void Host::Write(const ClientPtr& client, const host::Request& request) {
   buffer.len = EntryBytes(request.command.size());
   buffer.base = raft_malloc(buffer.len);
   FillEntry(request.command, buffer);
-  auto* pending = new PendingApply{{}, client, request.id};
+  entries_.push_back(buffer);
+  callers_.push_back({client, request.id});
+}
+
+void Host::Submit() {
+  if (entries_.empty()) return;
+  const auto count = static_cast<unsigned>(entries_.size());
+  auto* pending = new PendingApply{{}, this, raft_last_index(&raft_) + count, std::exchange(callers_, {})};
   pending->request.data = pending;
-  const int code = raft_apply(&raft_, &pending->request, &buffer, 1, [](struct raft_apply* done, int status, void*) {
+  const auto finish = [](struct raft_apply* done, int status, void*) {
     const std::unique_ptr<PendingApply> ended(static_cast<PendingApply*>(done->data));
-    Host* host = ended->client->host;
-    if (status == 0) return host->Answer(ended->client, ended->id, host::EncodeOutcome(host::Result::kOk, ""));
-    host->Refuse(ended->client, ended->id, host::Result::kUnknown, raft_strerror(status));
-  });
-  if (code == 0) return;
-  raft_free(buffer.base);
-  delete pending;
-  Refuse(client, request.id, host::Result::kNotApplied, raft_strerror(code));
+    ended->host->Finish(*ended, status);
+  };
+  if (const int code = raft_apply(&raft_, &pending->request, entries_.data(), count, finish); code != 0) {
+    for (const raft_buffer& entry : entries_) raft_free(entry.base);
+    for (const auto& [client, id] : pending->callers) {
+      Refuse(client, id, host::Result::kNotApplied, raft_strerror(code));
+    }
+    delete pending;
+  }
+  entries_.clear();
+}
+
+void Host::Finish(const PendingApply& batch, int status) {
+  // The library calls back for a batch's first entry. It applies all other committed ones before Flush runs.
+  if (status == 0 && raft_.commit_index >= batch.last) {
+    const std::string outcome = host::EncodeOutcome(host::Result::kOk, "");
+    for (const auto& [client, id] : batch.callers) Answer(client, id, outcome);
+    return;
+  }
+  const char* message = status == 0 ? "only a part of the batch is committed" : raft_strerror(status);
+  for (const auto& [client, id] : batch.callers) Refuse(client, id, host::Result::kUnknown, message);
 }
 
 void Host::Transfer(const ClientPtr& client, uint64_t id, raft_id to) {
