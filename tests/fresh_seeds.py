@@ -42,9 +42,6 @@ SIMULATORS = {
         combinations=("--shares-only --moves",)),
 }
 
-# Failures of docs/manual/known-issues.md that nearly every run would meet. They are printed, but don't fail the run.
-KNOWN_ISSUES = {"quorum --full": r"breaks I-30: node \d+ stopped itself: .*No space left"}
-
 
 @dataclass
 class Mode:
@@ -53,7 +50,6 @@ class Mode:
     search_flags: tuple[str, ...]
     seeds: int = 0
     seconds: float = 0
-    known: int = 0
     failed: list[int] = field(default_factory=list)
 
     def replay(self, seed: int) -> str:
@@ -111,13 +107,8 @@ def record(outcome: Outcome) -> None:
     mode.seconds += outcome.seconds
     if outcome.failure is None:
         return
-    is_known = mode.name in KNOWN_ISSUES and re.search(KNOWN_ISSUES[mode.name], outcome.failure)
-    if is_known:
-        mode.known += 1
-    else:
-        mode.failed.append(outcome.seed)
-    label = "known issue" if is_known else "FAILED"
-    print(f"{label}: {mode.name}: {outcome.failure}\n    {mode.replay(outcome.seed)}", flush=True)
+    mode.failed.append(outcome.seed)
+    print(f"FAILED: {mode.name}: {outcome.failure}\n    {mode.replay(outcome.seed)}", flush=True)
 
 
 def next_mode(modes: list[Mode], deadline: float) -> Mode | None:
@@ -143,11 +134,11 @@ def run_modes(modes: list[Mode], arguments: argparse.Namespace) -> None:
 
 
 def print_summary(modes: list[Mode]) -> None:
-    print(f"\n{'mode':32}   seeds seconds  failed   known")
+    print(f"\n{'mode':32}   seeds seconds  failed")
     for mode in modes:
-        print(f"{mode.name:32}{mode.seeds:8}{mode.seconds:8.0f}{len(mode.failed):8}{mode.known:8}")
+        print(f"{mode.name:32}{mode.seeds:8}{mode.seconds:8.0f}{len(mode.failed):8}")
     replays = [mode.replay(seed) for mode in modes for seed in mode.failed]
-    print("\nTo replay the failures:" if replays else "\nNo new failure.", *replays, sep="\n    ")
+    print("\nTo replay the failures:" if replays else "\nNo failure.", *replays, sep="\n    ")
 
 
 def parse_arguments() -> argparse.Namespace:

@@ -81,12 +81,6 @@ class FreshSeeds(unittest.TestCase):
         self.stand_in("host", action="exec sleep 600")
         self.assertIn("host --new: seed 7 doesn't end", self.run_seeds("--minutes 0 --first 7 --patience 1", 1))
 
-    def test_a_known_issue_excuses_only_its_mode_and_cause(self) -> None:
-        full = "No space left on device"
-        for mode, cause, exit_code in (("--full", full, 0), ("--rot", full, 1), ("--full", "broken invariant", 1)):
-            self.stand_in("quorum", mode, f'echo "seed $3 breaks I-30: node 1 stopped itself: {cause}"; exit 1')
-            self.assertIn(cause, self.run_seeds("--minutes 0", exit_code))
-
     def test_wrong_arguments_are_refused(self) -> None:
         for arguments in ("", "--minutes -1", "--minutes nan", "--minutes 1 --jobs 0", "--minutes 1 --only other"):
             self.run_seeds(arguments, 2)
