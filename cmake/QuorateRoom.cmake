@@ -102,10 +102,14 @@ elseif(QUORATE_CLUSTER AND NOT QUORATE_NODE)
   endif()
 endif()
 
+# A vendored gRPC lacks the name under which a benchmark runs its code generator.
+if(QUORATE_BUILD_BENCH AND TARGET grpc_cpp_plugin AND NOT TARGET gRPC::grpc_cpp_plugin)
+  add_executable(gRPC::grpc_cpp_plugin ALIAS grpc_cpp_plugin)
+endif()
+
 if(NOT QUORATE_RDKAFKA)
-  # These hide what any folder's search, or an earlier run's, leaves in the cache.
+  # Hides an earlier run's result from the program and its tests. Examples and benchmarks search for themselves.
   set(RDKAFKA_FOUND OFF)
-  set(RDKAFKAPP_FOUND OFF)
 endif()
 
 # Static, unless BUILD_SHARED_LIBS is on. Before 1.0, each minor version has its own ABI.
