@@ -99,3 +99,18 @@ run_stranger(pkgconfig pkgconfig stranger ${light})
 # A build of its own: its targets have the names of the installed ones.
 build_strangers(subdirectory VARIABLES PROJECT=${here}/subdirectory QUORATE_SOURCE_DIR=${PROJECT_SOURCE_DIR})
 run_stranger(subdirectory subdirectory stranger_subdirectory ${light})
+
+# Applications that aren't built as quorate is. Those without the label `install` take seconds, and are part of every run.
+if(QUORATE_SANITIZE OR CMAKE_CROSSCOMPILING OR NOT TARGET quorate)
+  return()
+endif()
+set(environment CXX=${CMAKE_CXX_COMPILER} NM=${CMAKE_NM} CMAKE=${CMAKE_COMMAND} QUORATE_PREFIX=${prefix}
+  PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/operations)
+foreach(name neighbours package parent_flags parents standards switches symbols)
+  add_test(NAME install_${name} COMMAND Python3::Interpreter -B ${here}/${name}.py)
+  set_tests_properties(install_${name} PROPERTIES ENVIRONMENT "${environment}")
+  quorate_timeout(install_${name} 1200)
+endforeach()
+set_tests_properties(install_neighbours install_package install_standards install_symbols PROPERTIES FIXTURES_REQUIRED prefix)
+set_property(TEST install_prefix PROPERTY LABELS "")
+quorate_label(TESTS install_parent_flags LABELS install)

@@ -1,0 +1,31 @@
+"""The installed CMake package works under any policies of the application, and leaves them as they are."""
+
+import re
+import unittest
+
+from projects import CMAKE, PREFIX, SOURCE, Project, new_folder, run
+
+POLICIES_ARE_KEPT = """
+    find_package(quorate REQUIRED)
+    cmake_policy(GET CMP0074 policy)
+    if(policy)
+      message(FATAL_ERROR "quorate has set a policy of the application")
+    endif()
+"""
+
+
+class Package(unittest.TestCase):
+    def test_the_readmes_lines(self) -> None:
+        block = re.findall(r"```cmake\n(.*?)```", (SOURCE / "README.md").read_text(), re.DOTALL)[0]
+        lines = re.sub(r"cmake_minimum_required.*", "", block)
+        if not run(CMAKE, "--version").startswith("cmake version 3."):
+            lines = "cmake_minimum_required(VERSION 3.5)\n" + lines  # CMake 4 demands at least that
+        project = Project(new_folder())
+        (project.source / "tickets.cc").touch()
+        (project.source / "CMakeLists.txt").write_text(lines + POLICIES_ARE_KEPT)
+        project.configure(f"-Dquorate_DIR={next(PREFIX.glob('lib*/**/cmake/quorate'))}")
+        self.assertIn("libquorate_member", project.commands("tickets")[-1])
+
+
+if __name__ == "__main__":
+    unittest.main()
