@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/little_endian.h"
 #include "base/retry.h"
+#include "base/status_payload.h"
 #include "quorate/limits.h"
 
 namespace quorate {
@@ -136,7 +137,7 @@ absl::Status MakeError(const StatusDetail& detail, absl::string_view message) {
   const absl::StatusCode code =
       detail.reason == Reason::kRefused ? CodeOfKafkaError(detail.kafka_error) : RowOf(detail.reason).code;
   absl::Status status(code, message);
-  status.SetPayload(kDetailUrl, absl::Cord(EncodeDetail(detail)));
+  SetStatusPayload(kDetailUrl, EncodeDetail(detail), &status);
   return status;
 }
 
@@ -228,7 +229,7 @@ absl::Status DecodeStatus(absl::string_view bytes) {
     return MakeError(Reason::kCorruption, Outcome::kUnknown, "the other side sent an error that can't be read");
   }
   absl::Status status(static_cast<absl::StatusCode>(code), message);
-  if (detail.has_value() && !status.ok()) status.SetPayload(kDetailUrl, absl::Cord(EncodeDetail(*detail)));
+  if (detail.has_value() && !status.ok()) SetStatusPayload(kDetailUrl, EncodeDetail(*detail), &status);
   return status;
 }
 

@@ -14,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "base/status_payload.h"
 #include "journal/journal.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -41,7 +42,7 @@ inline absl::Status UnknownFrameError(absl::string_view path, uint64_t offset) {
 inline constexpr char kDamagedOffsetUrl[] = "quorate/damaged-offset";
 
 inline void SetDamagedOffset(Offset offset, absl::Status* error) {
-  error->SetPayload(kDamagedOffsetUrl, absl::Cord(absl::StrCat(offset.value())));
+  SetStatusPayload(kDamagedOffsetUrl, absl::StrCat(offset.value()), error);
 }
 
 // Returns the offset at which Journal::Read ran into a damaged range, or kNoOffset for other errors. If the read began
