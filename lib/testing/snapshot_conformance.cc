@@ -145,7 +145,7 @@ absl::Status ReceivedAndResumed(SnapshotStoreFixture& fixture) {
   const std::string bytes = Text(3, 200'000);
   const SnapshotInfo info = InfoOf(At(70, 2), bytes);
   uint64_t here = 0;
-  for (int piece = 0; here < bytes.size(); ++piece) {
+  while (here < bytes.size()) {
     absl::StatusOr<std::unique_ptr<SnapshotWriter>> writer = store->Receive(info);
     QUORATE_EXPECT_OK(writer.status());
     QUORATE_EXPECT((*writer)->size() == here, "it has ", (*writer)->size(), " bytes of ", here);
