@@ -1,9 +1,21 @@
-# Settings that shorten the build. In addition, the release preset turns on unity builds.
+# Settings that shorten the build. Inside an application's build, they apply only to quorate's targets.
+
+# Each target is one translation unit, so its templates are instantiated once.
+if(NOT DEFINED CMAKE_UNITY_BUILD)
+  set(CMAKE_UNITY_BUILD ON)
+endif()
+if(NOT DEFINED CMAKE_UNITY_BUILD_BATCH_SIZE)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+endif()
 
 # ccache needs CCACHE_SLOPPINESS to cache files that use precompiled headers. GLIBC_TUNABLES gives the compiler huge
 # pages, which saves a tenth of the compile time.
 set(QUORATE_COMPILER_ENVIRONMENT CCACHE_SLOPPINESS=pch_defines,time_macros GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
 find_program(QUORATE_CCACHE ccache)
+if(QUORATE_QUICK AND NOT QUORATE_CCACHE)
+  # The next script may install ccache, and a changed command would compile everything again.
+  set(QUORATE_CCACHE "" CACHE FILEPATH "ccache" FORCE)
+endif()
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER env ${QUORATE_COMPILER_ENVIRONMENT})
   if(QUORATE_CCACHE)
@@ -21,18 +33,31 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND memory_mib 
   add_compile_options(${QUORATE_COMPILER_HEAP})
 endif()
 
-# The gold linker, which comes with binutils, takes a third of the default linker's time.
+# The gold linker, which comes with binutils, takes a third of the default linker's time. The quick build's objects are far
+# larger, and Debian 13 has no gold, so that build prefers lld.
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld" AND NOT QUORATE_SANITIZE)
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=gold QUORATE_HAS_GOLD)
-  if(QUORATE_HAS_GOLD)
+  if(QUORATE_QUICK)
+    check_linker_flag(CXX -fuse-ld=lld QUORATE_HAS_LLD)
+  endif()
+  if(QUORATE_HAS_LLD)
+    add_link_options(-fuse-ld=lld)
+  elseif(QUORATE_HAS_GOLD)
     add_link_options(-fuse-ld=gold)
   endif()
 endif()
 
 # The most common headers are precompiled, so that they are parsed only once. Each file still includes the headers that
 # it uses, so the build also works with this option off.
-option(QUORATE_PRECOMPILE "Use precompiled headers" ${PROJECT_IS_TOP_LEVEL})
+set(precompile ON)
+# An application's compiler cache or analyser may not be set up for precompiled headers.
+get_property(launcher GLOBAL PROPERTY RULE_LAUNCH_COMPILE)
+if(NOT PROJECT_IS_TOP_LEVEL
+   AND (launcher OR CMAKE_CXX_COMPILER_LAUNCHER OR CMAKE_CXX_CLANG_TIDY OR CMAKE_CXX_INCLUDE_WHAT_YOU_USE))
+  set(precompile OFF)
+endif()
+option(QUORATE_PRECOMPILE "Use precompiled headers" ${precompile})
 
 # quorate_precompile(NAME HEADERS): defines a library that precompiles HEADERS. Other targets reuse the result through
 # quorate_use_precompiled.
@@ -45,6 +70,8 @@ function(quorate_precompile name)
   target_compile_features(${name} PUBLIC cxx_std_20)
   target_link_libraries(${name} PRIVATE absl::statusor quorate_build_flags)
   target_precompile_headers(${name} PRIVATE ${ARGN})
+  # clang would refuse what ccache has kept once a header has a new date.
+  target_compile_options(${name} PRIVATE "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
 endfunction()
 
 function(quorate_use_precompiled target name)
@@ -73,10 +100,19 @@ quorate_precompile(quorate_cold_headers ${QUORATE_COMMON_HEADERS})
 if(QUORATE_PRECOMPILE)
   target_compile_options(quorate_cold_headers PRIVATE $<$<CONFIG:Release>:-O1>)
 endif()
+string(TOLOWER "${CMAKE_BUILD_TYPE};${CMAKE_CONFIGURATION_TYPES}" configurations)
+set(QUORATE_COLD_DIFFERS OFF)
+if("release" IN_LIST configurations)
+  set(QUORATE_COLD_DIFFERS ON)
+endif()
 function(quorate_optimize_lightly)
   foreach(target IN LISTS ARGN)
-    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
-    quorate_use_precompiled(${target} quorate_cold_headers)
+    if(QUORATE_COLD_DIFFERS)
+      target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+      quorate_use_precompiled(${target} quorate_cold_headers)
+    else()
+      quorate_use_precompiled(${target} quorate_common_headers)
+    endif()
   endforeach()
 endfunction()
 

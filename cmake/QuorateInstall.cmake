@@ -54,6 +54,12 @@ install(FILES ${PROJECT_SOURCE_DIR}/proto/quorate/v1/proposals.proto
 # ---- The program, and Kafka's names for it ---------------------------------------------------------
 
 if(TARGET quorate)
+  # The scripts leave a link to the quick program here until this tree has its own (build.sh).
+  install(CODE [[
+    if(IS_SYMLINK "$<TARGET_FILE:quorate>")
+      message(FATAL_ERROR "$<TARGET_FILE:quorate> is a link to a build that is only for trying. "
+        "Delete it, and build the target quorate.")
+    endif()]] COMPONENT program)
   install(TARGETS quorate RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT program)
   # Relative, so that the prefix can be moved, and staged with DESTDIR.
   set(tools_dir ${CMAKE_INSTALL_LIBEXECDIR}/quorate/kafka-tools)

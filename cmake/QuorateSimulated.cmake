@@ -6,6 +6,8 @@
 #
 # For a module listed under PARTS_OF, only the files in its SEEDED_SOURCES (see QuorateRoom.cmake) are built again. The
 # program links the module's other files from the normal build.
+#
+# The quick tree builds nothing twice. Its modules have the hooks, and it has no seeded bugs.
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(QUORATE_MUTANTS_DIR ${PROJECT_SOURCE_DIR}/tests/mutants)
@@ -21,6 +23,14 @@ list(TRANSFORM QUORATE_MUTATED REPLACE "^--- a/" "")
 
 function(quorate_simulated target)
   cmake_parse_arguments(ARG "" "" "ROOMS;PARTS_OF;DEPENDS;PRIVATE_DEPENDS" ${ARGN})
+  if(QUORATE_QUICK)
+    file(CONFIGURE OUTPUT ${target}.cc CONTENT "")
+    add_library(${target} STATIC ${CMAKE_CURRENT_BINARY_DIR}/${target}.cc)
+    list(TRANSFORM ARG_ROOMS PREPEND quorate::)
+    target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR}/lib)
+    target_link_libraries(${target} PUBLIC ${ARG_ROOMS} ${ARG_DEPENDS})
+    return()
+  endif()
   set(copy ${CMAKE_CURRENT_BINARY_DIR}/mutated)
   set(sources)
   set(mutated)

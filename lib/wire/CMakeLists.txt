@@ -17,7 +17,9 @@ quorate_room(wire_core
   COLD_SOURCES field_printer.cc ${cold_messages}
   DEPENDS quorate::base)
 target_include_directories(quorate_wire_core PUBLIC $<BUILD_INTERFACE:${generated}>)
-target_include_directories(quorate_wire_core_cold PRIVATE ${generated})
+if(TARGET quorate_wire_core_cold)
+  target_include_directories(quorate_wire_core_cold PRIVATE ${generated})
+endif()
 if(NOT QUORATE_NODE)
   return()
 endif()

@@ -18,7 +18,7 @@ FLAGS = """
 class ParentFlags(unittest.TestCase):
     def test_the_service_runs(self) -> None:
         project = parent(FLAGS, "quorate::status")
-        project.configure("-DCMAKE_UNITY_BUILD=ON", "-DCMAKE_UNITY_BUILD_BATCH_SIZE=0", "-DQUORATE_PRECOMPILE=ON")
+        project.configure()
         project.make("parent")
         self.assertEqual(run(project.build / "parent", *free_ports(3), cwd=new_folder(), timeout=120), "OK\n")
         # Unoptimised libraries have the symbols that a release build inlines.

@@ -65,6 +65,20 @@ class Parents(unittest.TestCase):
         self.assertEqual(seen, {("parent", "-fno-exceptions -fno-rtti -Werror"),
                                 ("quorate", "-fexceptions -frtti -Wno-error")})
 
+    def test_only_our_sources_get_unity_builds_and_precompiled_headers(self) -> None:
+        for before, unity, precompiled in (("", True, True),
+                                           ("set(CMAKE_CXX_COMPILER_LAUNCHER env)", True, False),
+                                           ("set(CMAKE_UNITY_BUILD OFF)", False, True)):
+            with self.subTest(before):
+                project = parent(before, "quorate::member")
+                project.configure()
+                commands = [command for command in project.commands("parent") if " -c " in command]
+                ours = [command for command in commands if re.search(r"/quorate_quorum\w*\.dir/", command)]
+                self.assertEqual(len(ours) == 1, unity)
+                self.assertEqual("cmake_pch" in ours[0], precompiled)
+                theirs = [command for command in commands if "/parent.dir/" in command]
+                self.assertEqual(["cmake_pch" in command for command in theirs], [False, False])
+
 
 if __name__ == "__main__":
     unittest.main()

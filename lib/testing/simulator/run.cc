@@ -569,12 +569,12 @@ class StoreWorkload final : public Workload {
 };
 
 // What an operation makes of a value, and answers.
-struct Outcome {
+struct Effect {
   std::string value;
   std::string answer;
 };
 
-Outcome Perform(const std::string& value, absl::string_view input) {
+Effect Perform(const std::string& value, absl::string_view input) {
   const std::vector<std::string> words = absl::StrSplit(input, ' ');
   int64_t number = 0;
   int64_t sum = 0;
@@ -582,7 +582,7 @@ Outcome Perform(const std::string& value, absl::string_view input) {
     case 'w':
       return {words.at(1), ""};
     case 'c':
-      return value == words.at(1) ? Outcome{words.at(2), "1"} : Outcome{value, "0"};
+      return value == words.at(1) ? Effect{words.at(2), "1"} : Effect{value, "0"};
     case 'i':
       // A value that is no number counts as 0; sums stay far from the limits.
       if (!absl::SimpleAtoi(value, &sum) || sum > 1'000'000'000) sum = 0;
@@ -619,7 +619,7 @@ absl::Status StoreMachine::Apply(absl::Span<const CommittedRecord> records) {
     const std::pair<std::string, std::string> call = absl::StrSplit(serial.second, absl::MaxSplits(' ', 1));
     if (call.second.empty()) return absl::InvalidArgumentError("a record without an operation");
     std::string& value = (*values_)[call.first];
-    Outcome outcome = Perform(value, call.second);
+    Effect outcome = Perform(value, call.second);
     value = std::move(outcome.value);
     if (record.result != nullptr) *record.result = std::move(outcome.answer);
   }
@@ -683,7 +683,7 @@ std::optional<std::string> StoreWorkload::Model::Apply(absl::string_view state, 
     if (operation.output.has_value() && *operation.output != value) return std::nullopt;
     return value;
   }
-  Outcome outcome = Perform(value, operation.input);
+  Effect outcome = Perform(value, operation.input);
   if (operation.output.has_value() && *operation.output != outcome.answer) return std::nullopt;
   return std::move(outcome.value);
 }

@@ -3,10 +3,6 @@ project(stranger_subdirectory LANGUAGES CXX)
 # Without gRPC, a host's build gets neither it nor protobuf.
 set(QUORATE_GRPC OFF)
 set(QUORATE_WERROR ON)
-# A host that builds several files at a time gets quorate that way, too; it also makes this test short.
-set(CMAKE_UNITY_BUILD ON)
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
-set(QUORATE_PRECOMPILE ON)
 add_subdirectory(${QUORATE_SOURCE_DIR} quorate EXCLUDE_FROM_ALL)
 foreach(target quorate test_raft hello_quorum install_prefix)
   if(TARGET ${target})
