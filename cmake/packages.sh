@@ -156,6 +156,7 @@ setup_try_packages() {
 # setup_packages SET…: the same, but ends the script if something stays missing.
 setup_packages() {
   [[ -z ${QUORATE_SKIP_SETUP:-} ]] || return 0
+  [[ $SETUP_PRESET != quick || -n ${CXX:-} ]] || set -- "$@" quick
   setup_try_packages "$@" && return
   local way="Or put micromamba, mamba or conda into the PATH: this script then installs into $SETUP_CONDA, without root."
   if setup_find_conda >/dev/null; then way="conda-forge doesn't provide them."; fi

@@ -3,10 +3,11 @@
 # idempotent; on a machine that has it all, it takes a moment and prints a line.
 #
 #   source cmake/setup.sh
+#   setup_prefer_quick PROGRAM    # in a script that needs no optimised build
 #   setup_packages build          # or: setup_packages build clients
 #   setup_build quorate …         # targets; none: everything
 #
-# QUORATE_SKIP_SETUP=1 installs nothing, QUORATE_PRESET picks another CMake preset than release, QUORATE_JOBS the
+# QUORATE_SKIP_SETUP=1 installs nothing, QUORATE_PRESET picks the CMake preset, QUORATE_JOBS the
 # number of compilers at a time. QUORATE_WERROR=ON makes warnings errors.
 #
 # Bash only, and only programs that a minimal Debian has: nothing else can be counted on before apt ran.
@@ -41,20 +42,24 @@ setup_seconds_since() {
   printf -v REPLY '%d.%d s' $((ms / 1000)) $((ms % 1000 / 100))
 }
 
+setup_last_line() { tail -c 400 "$1" | tr '\r' '\n' | tail -n 1; }
+
 # Shows the last line of a growing log, until the command that writes it is over. On a terminal it rewrites one
 # line; elsewhere it says something every 15 seconds, so that a log of CI shows life without drowning.
+# SETUP_PROGRESS may name a function that makes another line of the log and the elapsed seconds.
 setup_watch() {
   local log=$1 started=$2 owner=$$ last='' ticks=0 width
   while kill -0 "$owner" 2>/dev/null; do
     sleep 0.5
     ((++ticks))
-    last=$(tail -c 400 "$log" 2>/dev/null | tr '\r' '\n' | tail -n 1)
+    [[ -t 1 ]] || ((ticks % 30 == 0)) || continue
     setup_seconds_since "$started"
+    last=$("${SETUP_PROGRESS:-setup_last_line}" "$log" "${REPLY% s}" 2>/dev/null) || true
     if [[ -t 1 ]]; then
       width=$(($(tput cols 2>/dev/null || echo 100) - 16))
       ((width < 20)) && width=20
       printf '\r\e[K    %s%s  %s%s' "$SETUP_DIM" "$REPLY" "${last:0:width}" "$SETUP_OFF"
-    elif ((ticks % 30 == 0)); then
+    else
       printf '    %s  %s\n' "$REPLY" "${last:0:110}"
     fi
   done
@@ -84,6 +89,7 @@ setup_run() {
 }
 
 source "$SETUP_ROOT/cmake/packages.sh"
+source "$SETUP_ROOT/cmake/build.sh"
 
 # Kafka's own Java client and tools, from Maven Central, for tests/clients. Fails if they can't be had.
 setup_java_client() {
@@ -108,61 +114,4 @@ setup_kafka() {
   setup_run "mvn" kafka mvn -B -q -f "$SETUP_ROOT/bench/data/pom.xml" dependency:copy-dependencies \
     -DoutputDirectory="$SETUP_KAFKA"
   touch "$SETUP_KAFKA/complete"
-}
-
-# Locks the build until descriptor 9 is closed, and configures it when needed.
-setup_open_build() {
-  local tool
-  for tool in cmake ninja; do
-    command -v "$tool" >/dev/null || setup_fail "'$tool' is needed to build, and isn't in the PATH."
-  done
-  mkdir -p "$SETUP_LOGS"
-  cd "$SETUP_ROOT" || exit 1
-  # One build at a time in this tree: two ninjas in one directory spoil each other's work.
-  exec 9>"$SETUP_ROOT/build/.lock"
-  if ! flock -n 9; then
-    setup_note "Another build runs in $SETUP_BUILD; waiting for it."
-    flock 9
-  fi
-  # Only another configuration finds what was installed since the last one, whichever script or person installed it.
-  local options=() stamp=$SETUP_BUILD/setup-options
-  [[ -z ${QUORATE_WERROR:-} ]] || options+=("-DQUORATE_WERROR=$QUORATE_WERROR")
-  if [[ -x $SETUP_CONDA/bin/g++ ]]; then
-    options+=("-DCMAKE_IGNORE_PREFIX_PATH=/;/usr;/usr/local" -DCMAKE_INSTALL_RPATH_USE_LINK_PATH=ON)
-  fi
-  if [[ ! -e $SETUP_BUILD/build.ninja || ! -e $stamp || $(<"$stamp") != "${options[*]}" ||
-    /var/lib/dpkg/status -nt $stamp || $SETUP_CONDA/conda-meta -nt $stamp ]]; then
-    setup_say "Configuring ($SETUP_PRESET)"
-    # CMake remembers the compiler and the libraries that it has found, and conda may have replaced them since.
-    if [[ -x $SETUP_CONDA/bin/g++ ]] || grep -qsF "$SETUP_CONDA" "$SETUP_BUILD/CMakeCache.txt"; then
-      rm -f "$SETUP_BUILD/CMakeCache.txt"
-    fi
-    setup_run "cmake" configure cmake --preset "$SETUP_PRESET" "${options[@]}"
-    echo "${options[*]}" >"$stamp"
-  fi
-}
-
-# Brings the configuration up to date, and builds nothing.
-setup_configure() {
-  setup_open_build
-  setup_run "cmake" reconfigure ninja -C "$SETUP_BUILD" build.ninja
-  exec 9>&-
-}
-
-# setup_build [TARGET…]: configures when needed and builds; quick and quiet when all is up to date.
-setup_build() {
-  local jobs=${QUORATE_JOBS:-$(nproc 2>/dev/null || echo 2)} targets=()
-  (($# == 0)) || targets=(--target "$@")
-  setup_open_build
-  local pending
-  # A build that has to run cmake again says so in its plan, and so counts as pending.
-  pending=$(ninja -C "$SETUP_BUILD" -n "${@:-all}" 2>/dev/null | grep -c '^\[' || true)
-  if ((pending > 0)) || ! ninja -C "$SETUP_BUILD" -n "${@:-all}" >/dev/null 2>&1; then
-    setup_say "Building ($SETUP_PRESET, $jobs at a time) in $SETUP_BUILD"
-    setup_run "the build" build cmake --build "$SETUP_BUILD" --parallel "$jobs" "${targets[@]}"
-    setup_note "Built in $REPLY."
-  else
-    setup_say "Up to date: nothing to build."
-  fi
-  exec 9>&-
 }

@@ -12,8 +12,10 @@ instances_begin() {
     exit 0
   fi
   [[ $# -le 2 && $port =~ ^[1-9][0-9]{0,4}$ && $port -le 65524 ]] || setup_fail "'${*:2}' isn't a port." "See $0 --help"
+  setup_prefer_quick "examples/$1/$1" bin/quorate
   setup_packages build
   setup_build "$1"
+  setup_note_if_quick
   # shellcheck disable=SC2034
   program=$SETUP_BUILD/examples/$1/$1 servers=127.0.0.1:$port,127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2))
   dir=$SETUP_ROOT/build/$1

@@ -19,7 +19,7 @@
 # All flags go to the program `election`, whose --help lists more. docs/manual/sizing-a-quorum.md explains them.
 #
 # The first run installs missing packages, with apt or conda (docs/manual/install.md). It then builds the quorum
-# without gRPC and the broker, and with little optimisation, in build/election. If build/release exists, or with
+# without gRPC and the broker, and with little optimisation, in build/quick. If build/release has the program, or with
 # QUORATE_PRESET=release, it uses that build instead. QUORATE_BENCH_FOLDER says where the voters' data goes (default: the
 # temporary folder); it must be on a disk, or the syncs cost nothing.
 set -euo pipefail
@@ -27,9 +27,9 @@ here=$(dirname "${BASH_SOURCE[0]}")
 words=" ${*//=/ } "
 targets=(election)
 [[ $words != *" --peers "* && $words != *" --caller client "* ]] || targets+=(election_grpc)
-[[ -n ${QUORATE_PRESET:-} || ${#targets[@]} -gt 1 || -d $here/../../build/release/bench/election ]] || QUORATE_PRESET=election
 # shellcheck source=/dev/null
 source "$here/../../cmake/setup.sh"
+((${#targets[@]} > 1)) || setup_prefer_quick bench/election/election bin/quorate
 
 # The program refuses a flag that is given twice, so each default applies only without the caller's flag.
 faults=(--kill --hang)
@@ -72,7 +72,12 @@ unpack_etcd() (
 
 setup_now_ms
 began=$REPLY
-if [[ $SETUP_PRESET == election ]]; then setup_packages election; else setup_packages build; fi
+if setup_is_quick && ((${#targets[@]} == 1)); then
+  setup_without_grpc
+  setup_packages election
+else
+  setup_packages build
+fi
 peers=()
 if must_find kafka; then
   setup_packages java
@@ -96,6 +101,4 @@ printf '\n'
 setup_seconds_since "$began"
 setup_say "The whole run took $REPLY."
 ((${#out[@]} == 0)) || setup_note "SVG charts and JSON are in $default_out."
-if [[ $SETUP_PRESET == election ]]; then
-  setup_note "This build is barely optimised. For the code that users get: QUORATE_PRESET=release $0"
-fi
+setup_note_if_quick

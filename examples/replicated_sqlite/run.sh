@@ -17,8 +17,10 @@ if [[ $port == -h || $port == --help ]]; then
 fi
 [[ $# -le 1 && $port =~ ^[1-9][0-9]{0,4}$ && $port -le 65533 ]] || setup_fail "'$*' isn't a port." "See $0 --help"
 
+setup_prefer_quick examples/replicated_sqlite/replicated_sqlite bin/quorate
 setup_packages build
 setup_build replicated_sqlite
+setup_note_if_quick
 program=$SETUP_BUILD/examples/replicated_sqlite/replicated_sqlite
 dir=$SETUP_ROOT/build/replicated_sqlite
 rm -rf "$dir"

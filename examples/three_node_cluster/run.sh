@@ -295,6 +295,7 @@ quietly() { "$quorate" "$@" >>"$dir/logs/commands.log"; }
 setup_now_ms
 began=$REPLY
 stage='setting up'
+setup_prefer_quick bin/quorate
 setup_packages build
 stage='building'
 setup_build quorate failover_probe mail_client
@@ -431,6 +432,7 @@ The cluster stays up: processes ${pids[1]}, ${pids[2]} and ${pids[3]}. To play w
     tail -f $dir/logs/node-2.log
     $kill_line       # stops all of it
 END
+  setup_note_if_quick
   pids=()   # not ours to stop any more
   exit 0
 fi
@@ -444,3 +446,4 @@ setup_seconds_since "$t"
 setup_say "All nodes stopped in order in $REPLY. Data and logs are in $dir."
 setup_seconds_since "$began"
 setup_note "The whole run took $REPLY."
+setup_note_if_quick
