@@ -159,7 +159,7 @@ class Hosts {
   std::map<int, std::unique_ptr<Application>> running;
 };
 
-TEST_CASE("Hosts spread their leaders, let idle groups sleep, and need no descriptor per group", "[multiraft]") {
+TEST_CASE("Hosts spread their leaders, let idle groups sleep, and need no descriptor per group", "[multiraft][slow]") {
   constexpr int kGroups = 150;
   Hosts hosts(1, {.host = {.receive_threads = 3}});
   hosts.Write(0, "a");
@@ -234,7 +234,7 @@ TEST_CASE("Groups keep a held level, and rise once the hold ends and every host 
   CHECK(hosts.running[hosts.Write(3, "a")]->Find(Shard(3))->node->Describe().level == kQuorumLevelMax);
 }
 
-TEST_CASE("A host with a new disk gets its groups back, from logs, snapshots and checkpoints", "[multiraft]") {
+TEST_CASE("A host with a new disk gets its groups back, from logs, snapshots and checkpoints", "[multiraft][slow]") {
   const testing::TempDir databases;
   std::atomic<int> count{0};
   Hosts hosts(3, {.prepare = [&](const ClusterId& group, Application::Replica& replica) {
@@ -407,7 +407,7 @@ TEST_CASE("A group that has lost its majority is recovered on one host, and grow
   CHECK(Soon([&] { return hosts.Has(2, 0, "a") && hosts.Has(3, 0, "a") && hosts.Has(1, 1, "a"); }));
 }
 
-TEST_CASE("Stuck state machines and a halted group don't hold up another group", "[multiraft]") {
+TEST_CASE("Stuck state machines and a halted group don't hold up another group", "[multiraft][slow]") {
   constexpr int kStuck = 4;
   std::promise<void> release;
   const std::shared_future<void> released = release.get_future();
@@ -434,7 +434,7 @@ TEST_CASE("Stuck state machines and a halted group don't hold up another group",
   release.set_value();
 }
 
-TEST_CASE("Draining hosts lead if no other host is left", "[multiraft]") {
+TEST_CASE("Draining hosts lead if no other host is left", "[multiraft][slow]") {
   Hosts hosts(1);
   hosts.Write(0, "a");
   for (int id = 1; id <= 2; ++id) REQUIRE(hosts.host(id).Drain(absl::Seconds(60)).ok());

@@ -148,7 +148,7 @@ void CheckConformance(const Cases& cases) {
   }
 }
 
-TEST_CASE("A group's stores keep the contract of any store", "[multiraft]") {
+TEST_CASE("A group's stores keep the contract of any store", "[multiraft][slow]") {
   CheckConformance<GroupLogFixture>(testing::LogStoreConformance({.require_all_features = true}));
   CheckConformance<GroupVotesFixture>(testing::ElectionStateConformance({.require_all_features = true}));
   CheckConformance<GroupSnapshotsFixture>(testing::SnapshotStoreConformance({.require_all_features = true}));
@@ -193,7 +193,7 @@ TEST_CASE("An idle group keeps its records, and doesn't keep the disk from being
   CHECK(idle.log->repair()->ReadIntact(Offset(0), 1).value().at(0).crc() == BatchOf(0, 0).crc());
 }
 
-TEST_CASE("Damage anywhere in the shared log costs only batches, which copies restore", "[multiraft]") {
+TEST_CASE("Damage anywhere in the shared log costs only batches, which copies restore", "[multiraft][slow]") {
   constexpr int64_t kBatches = 40;
   LoneHost lone(3);
   {

@@ -57,7 +57,7 @@ TEST_CASE("More blocked executors than a pool has threads don't hold up another 
   release.set_value();
 }
 
-TEST_CASE("A pool doesn't replace threads that compute", "[multiraft]") {
+TEST_CASE("A pool doesn't replace threads that compute", "[multiraft][slow]") {
   const auto cpu_time = [] {
     timespec time{};
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);

@@ -240,7 +240,7 @@ TEST_CASE("Beside an older release or transport, each call works or says what it
   CHECK(cluster.rules.repetitions.empty());
 }
 
-TEST_CASE("M-112: the time follows the majority's clocks, and never falls", "[quorum]") {
+TEST_CASE("M-112: the time follows the majority's clocks, and never falls", "[quorum][slow]") {
   AnyMemberCluster cluster;
   cluster.on_disk = GENERATE(false, true);
   cluster.walls[1].shift = GENERATE(-1, 1) * absl::Hours(10'000);
@@ -279,7 +279,7 @@ TEST_CASE("A comparison names the member that differs, and those that it lacks",
   CHECK(cluster.Write(3, "1").ok());
 }
 
-TEST_CASE("M-113: SetVoters replaces a dead voter and the leader, and the retired stay out", "[quorum]") {
+TEST_CASE("M-113: SetVoters replaces a dead voter and the leader, and the retired stay out", "[quorum][slow]") {
   AnyMemberCluster cluster;
   cluster.Found();
   cluster.Crash(3);

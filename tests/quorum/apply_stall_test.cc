@@ -99,7 +99,7 @@ TEST_CASE("F-H02: calls on a node whose apply thread is kept end, and those that
   CHECK(cluster.Propose(1, {"3"}).ok());
 }
 
-TEST_CASE("F-H02: with apply_stall 0 a state machine may take as long as it likes", "[quorum][node]") {
+TEST_CASE("F-H02: with apply_stall 0 a state machine may take as long as it likes", "[quorum][node][slow]") {
   QuorumCluster cluster(3);
   cluster.adjust = [](QuorumOptions& options) { options.timeouts.apply_stall = absl::ZeroDuration(); };
   cluster.StartAll();

@@ -82,7 +82,7 @@ class BackupCluster : public QuorumCluster {
   std::string state;
 };
 
-TEST_CASE("M-94: a restore has the backup's state, a higher epoch, and no old session", "[quorum][backup]") {
+TEST_CASE("M-94: a restore has the backup's state, a higher epoch, and no old session", "[quorum][backup][slow]") {
   BackupCluster cluster(3, GENERATE(false, true));
   const SessionId session = OpenSessionAt(cluster, cluster.Leader()).value();
   const BackupInfo backup = cluster.BackUp(2).value();

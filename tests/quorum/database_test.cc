@@ -124,7 +124,8 @@ TEST_CASE("A large note makes a snapshot take over its results", "[quorum][datab
   CHECK(cluster.Await([&] { return SnapshotOf(cluster, 1).end > Offset(0); }));
 }
 
-TEST_CASE("A member behind the log gets a checkpoint, which is then removed on both sides", "[quorum][database]") {
+TEST_CASE("A member behind the log gets a checkpoint, which is then removed on both sides",
+          "[quorum][database][slow]") {
   DatabaseCluster cluster(3);
   cluster.StartAll();
   const int leader = cluster.AwaitLeader();
@@ -186,7 +187,7 @@ TEST_CASE("A checkpoint may end after its node", "[quorum][database]") {
   if (late.has_value()) std::move (*late)(absl::OkStatus());
 }
 
-TEST_CASE("A power failure at any step of an installation loses nothing", "[quorum][database]") {
+TEST_CASE("A power failure at any step of an installation loses nothing", "[quorum][database][slow]") {
   bool crashed = true;
   for (uint64_t call = 1; crashed; ++call) {
     INFO("call " << call);

@@ -68,7 +68,7 @@ TEST_CASE("F-D12: a follower's disk that stalls, for a log or a vote, is told an
   CHECK(cluster.Await([&] { return cluster.DiskAge(slow) == absl::ZeroDuration(); }, absl::Seconds(1)));
 }
 
-TEST_CASE("M-70: commits don't wait for the leader's disk, as long as its queue has room", "[quorum][node]") {
+TEST_CASE("M-70: commits don't wait for the leader's disk, as long as its queue has room", "[quorum][node][slow]") {
   QuorumCluster cluster(3);
   cluster.adjust = [](QuorumOptions& options) { options.pending_bytes_max = 16u << 20; };
   cluster.StartAll();

@@ -147,7 +147,7 @@ TEST_CASE("An empty majority that has heard of a survivor never founds, and name
 }
 
 TEST_CASE("A survivor that was silent during a second founding keeps its records, and both sides report it",
-          "[quorum]") {
+          "[quorum][slow]") {
   EmptyDisks cluster(3);
   const bool keeps_directory_id = GENERATE(false, true);
   if (!keeps_directory_id) cluster.ListSeats(3);
@@ -338,7 +338,7 @@ TEST_CASE("A longer list of voters grows the quorum once the leader has it too",
   CHECK(cluster.At(3).machine->sum == 8);
 }
 
-TEST_CASE("A member keeps its committed records from voters that start from older copies", "[quorum]") {
+TEST_CASE("A member keeps its committed records from voters that start from older copies", "[quorum][slow]") {
   const bool is_observer = GENERATE(false, true);
   const bool repeats_epoch = GENERATE(false, true);
   const bool stops_cleanly = GENERATE(false, true);

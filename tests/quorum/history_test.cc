@@ -224,7 +224,7 @@ void LiveThrough(uint64_t seed, int nodes, int* succeeded, int* unknown) {
   *unknown += clients.unknown();
 }
 
-TEST_CASE("clients of a quorum that is beaten see a single copy (I-20, I-24, I-26, I-28)", "[quorum][history]") {
+TEST_CASE("clients of a quorum that is beaten see a single copy (I-20, I-24, I-26, I-28)", "[quorum][history][slow]") {
   int succeeded = 0;
   int unknown = 0;
   // QUORATE_TEST_SEEDS=FIRST-LAST tries others.

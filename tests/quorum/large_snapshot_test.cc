@@ -331,7 +331,7 @@ void SendInterrupted(uint64_t mebibytes, uint64_t seed) {
 }
 
 TEST_CASE("a transfer of 64 MiB, interrupted ten times, goes on each time and holds no strand (F-N16, M-23)",
-          "[quorum][snapshot][threads]") {
+          "[quorum][snapshot][threads][slow]") {
   SendInterrupted(64, SystemRandom()->Next());
 }
 

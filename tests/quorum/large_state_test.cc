@@ -160,7 +160,7 @@ TEST_CASE("A transfer is throttled and resumed, also for a lost database", "[quo
   CHECK(cluster.clock().Now() - restarted < absl::Seconds(3));  // all of it takes four
 }
 
-TEST_CASE("A checkpoint that changes during its transfer isn't installed", "[quorum][large_state]") {
+TEST_CASE("A checkpoint that changes during its transfer isn't installed", "[quorum][large_state][slow]") {
   LargeState cluster;
   cluster.LeaveBehind();
   REQUIRE(cluster.Start(cluster.away).ok());

@@ -7,7 +7,7 @@
 namespace quorate::quorum {
 namespace {
 
-TEST_CASE("F-D12: when every disk is slow, commits are slow and the leader stays the same", "[quorum][lasting]") {
+TEST_CASE("F-D12: when every disk is slow, commits are slow and the leader stays the same", "[quorum][lasting][slow]") {
   const int seed = GENERATE(1, 2, 3);
   QuorumCluster cluster(3, static_cast<uint64_t>(seed));
   Xoshiro random(static_cast<uint64_t>(seed));
@@ -70,7 +70,7 @@ struct LastRecord : QuorumCluster {
 };
 
 TEST_CASE("R-05: a voter with a corrupt last batch doesn't vote for a candidate that lacks that batch",
-          "[quorum][lasting]") {
+          "[quorum][lasting][slow]") {
   LastRecord cluster;
   cluster.Crash(cluster.leader);
   cluster.Crash(cluster.follower);

@@ -62,7 +62,7 @@ TEST_CASE("A new quorum has the newest level from its first record on", "[quorum
   CHECK(cluster.At(cluster.AwaitLeader()).node->Describe().level == kNewLevel);
 }
 
-TEST_CASE("M-51: the level rises once every voter and observer knows it", "[quorum]") {
+TEST_CASE("M-51: the level rises once every voter and observer knows it", "[quorum][slow]") {
   const int last = GENERATE(3, 4);
   MixedReleases cluster(3);
   cluster.AddMember();

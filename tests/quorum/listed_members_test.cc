@@ -64,7 +64,7 @@ TEST_CASE("A listed member that an operator has removed isn't ready until it is 
   }
 }
 
-TEST_CASE("A volume that missed one boot votes again, unless an operator has removed it", "[quorum]") {
+TEST_CASE("A volume that missed one boot votes again, unless an operator has removed it", "[quorum][slow]") {
   const bool is_removed = GENERATE(false, true);
   ListedMembers cluster;
   const auto volume = cluster.TakeVolume(3);
@@ -79,7 +79,7 @@ TEST_CASE("A volume that missed one boot votes again, unless an operator has rem
   CHECK(VotersOf(cluster, 1) == std::vector<int>{1, 2, 3});
 }
 
-TEST_CASE("A volume that has lost its seat isn't ready while it catches up", "[quorum]") {
+TEST_CASE("A volume that has lost its seat isn't ready while it catches up", "[quorum][slow]") {
   ListedMembers cluster;
   const auto volume = cluster.TakeVolume(3);
   cluster.Pause();
@@ -98,7 +98,7 @@ TEST_CASE("A volume that has lost its seat isn't ready while it catches up", "[q
   CHECK(cluster.ComesToVote(3));
 }
 
-TEST_CASE("M-50: a retired member that starts empty votes only once the leader lists it", "[quorum]") {
+TEST_CASE("M-50: a retired member that starts empty votes only once the leader lists it", "[quorum][slow]") {
   ListedMembers cluster;
   cluster.Retire(3);
   for (const int id : {1, 2}) cluster.Restart(id, 2);

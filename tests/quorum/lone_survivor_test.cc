@@ -10,7 +10,7 @@
 namespace quorate::quorum {
 namespace {
 
-TEST_CASE("the only surviving node doesn't report the dead leader as its leader", "[quorum][lasting]") {
+TEST_CASE("the only surviving node doesn't report the dead leader as its leader", "[quorum][lasting][slow]") {
   QuorumCluster cluster(3);
   cluster.StartAll();
   const int first = cluster.AwaitLeader();

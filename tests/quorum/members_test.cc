@@ -61,7 +61,7 @@ TEST_CASE("A node doesn't run on the directory of another member", "[quorum]") {
   CHECK(refused.message().find("give each node its own directory") != absl::string_view::npos);
 }
 
-TEST_CASE("An observer stays listed for five minutes after it has left", "[quorum]") {
+TEST_CASE("An observer stays listed for five minutes after it has left", "[quorum][slow]") {
   QuorumCluster cluster(3);
   cluster.StartAll();
   const int leader = cluster.AwaitLeader();

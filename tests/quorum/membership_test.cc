@@ -224,7 +224,8 @@ TEST_CASE("a dry run says whether it is safe, and changes nothing", "[quorum][me
   CHECK(VotersOf(cluster, leader).size() == 3);
 }
 
-TEST_CASE("a node that may join by itself does, and a removed one doesn't (KIP-1186, M-36)", "[quorum][membership]") {
+TEST_CASE("a node that may join by itself does, and a removed one doesn't (KIP-1186, M-36)",
+          "[quorum][membership][slow]") {
   QuorumCluster cluster(3);
   cluster.adjust = [](QuorumOptions& options) { options.auto_join = true; };
   cluster.StartAll();

@@ -56,7 +56,7 @@ TEST_CASE("who doesn't lead says who does", "[quorum][node]") {
   CHECK(LeaderHintFrom(refused)->endpoint == cluster.At(leader).endpoint);
 }
 
-TEST_CASE("losing the leader loses nothing that was acknowledged (P2)", "[quorum][node]") {
+TEST_CASE("losing the leader loses nothing that was acknowledged (P2)", "[quorum][node][slow]") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     INFO("seed " << seed);
     QuorumCluster cluster(3, seed);

@@ -72,7 +72,7 @@ TEST_CASE("A running member that falls behind the log isn't ready before it has 
   CHECK(cluster.At(id).machine->sum == 10);
 }
 
-TEST_CASE("Lag doesn't end readiness, but a stuck state machine does", "[quorum]") {
+TEST_CASE("Lag doesn't end readiness, but a stuck state machine does", "[quorum][slow]") {
   ProbedCluster cluster;
   const int id = cluster.follower;
   cluster.At(id).threads.Keep("quorate-apply");

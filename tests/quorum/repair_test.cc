@@ -118,7 +118,7 @@ class RottingCluster : public QuorumCluster {
   std::vector<std::string> written;
 };
 
-TEST_CASE("repair: any byte of a frame, in the middle of the log or in its last write") {
+TEST_CASE("repair: any byte of a frame, in the middle of the log or in its last write", "[slow]") {
   const bool last = GENERATE(false, true);
   RottingCluster cluster(3);
   const int victim = cluster.Leader() % 3 + 1;
@@ -137,7 +137,7 @@ TEST_CASE("repair: any byte of a frame, in the middle of the log or in its last 
   }
 }
 
-TEST_CASE("repair: larger damage, on a running and on a stopped member") {
+TEST_CASE("repair: larger damage, on a running and on a stopped member", "[slow]") {
   const bool runs = GENERATE(false, true);
   const int kind = GENERATE(0, 1, 2, 3, 4, 5, 6);
   CAPTURE(runs, kind);
@@ -176,7 +176,7 @@ TEST_CASE("repair: a single node drops damage that a snapshot covers") {
   }
 }
 
-TEST_CASE("repair: a power cut at any step loses nothing") {
+TEST_CASE("repair: a power cut at any step loses nothing", "[slow]") {
   RottingCluster cluster(3);
   const int victim = cluster.Leader() % 3 + 1;
   cluster.SnapshotTwice({victim});
@@ -366,7 +366,8 @@ TEST_CASE("repair: a running leader replaces its damaged or deleted snapshots") 
   cluster.AwaitRecords(1);
 }
 
-TEST_CASE("repair: a member that starts without its snapshots gets a peer's snapshot or log, without a leader") {
+TEST_CASE("repair: a member that starts without its snapshots gets a peer's snapshot or log, without a leader",
+          "[slow]") {
   const std::string peer_has = GENERATE("none", "older", "same", "newer");
   CAPTURE(peer_has);
   RottingCluster cluster(3);

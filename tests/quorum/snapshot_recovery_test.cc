@@ -175,7 +175,7 @@ TEST_CASE("batches that are read from the log while a snapshot takes its place a
 }
 
 TEST_CASE("a crash at any call of receiving and installing leaves the old state or the new (M-22, M-23, R-03)",
-          "[quorum][snapshot]") {
+          "[quorum][snapshot][slow]") {
   for (uint64_t n = 1;; ++n) {
     INFO("crash at call " << n);
     REQUIRE(n < 2000);
@@ -261,7 +261,7 @@ TEST_CASE("snapshots carry the voter set as of their end (M-40, M-22)", "[quorum
   CHECK(VotersOf(cluster, late) == std::vector<int>{1, 2, 3});
 }
 
-TEST_CASE("snapshots under load: all nodes, many rounds, with restarts", "[quorum][snapshot]") {
+TEST_CASE("snapshots under load: all nodes, many rounds, with restarts", "[quorum][snapshot][slow]") {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     INFO("seed " << seed);
     QuorumCluster cluster(3, seed);

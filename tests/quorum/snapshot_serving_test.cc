@@ -58,7 +58,7 @@ TEST_CASE("a follower whose download takes longer than two of the leader's snaps
 }
 
 TEST_CASE("a follower that loads for ever delays the leader's snapshots, but not for ever (I-25)",
-          "[quorum][snapshot]") {
+          "[quorum][snapshot][slow]") {
   QuorumCluster cluster(3);
   const int late = StartWithLateFollower(cluster);
   const int leader = cluster.Leader();

@@ -221,7 +221,7 @@ int WorkWithSnapshots(QuorumCluster& cluster) {
   return acknowledged;
 }
 
-TEST_CASE("a crash at any call of taking snapshots loses nothing (F-P01, F-P02, R-03)", "[quorum][snapshot]") {
+TEST_CASE("a crash at any call of taking snapshots loses nothing (F-P01, F-P02, R-03)", "[quorum][snapshot][slow]") {
   for (const auto moment : {testing::CrashMoment::kBefore, testing::CrashMoment::kAfter}) {
     for (uint64_t n = 1;; ++n) {
       INFO("crash " << (moment == testing::CrashMoment::kBefore ? "before" : "after") << " call " << n);

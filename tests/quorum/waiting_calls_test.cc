@@ -74,7 +74,7 @@ TEST_CASE("reads that wait for a leader don't slow down an election", "[quorum][
   CHECK(std::string(crowd.last.message()).find("no leader") != std::string::npos);
 }
 
-TEST_CASE("reads that wait for the state machine are completed in small batches", "[quorum][waiting]") {
+TEST_CASE("reads that wait for the state machine are completed in small batches", "[quorum][waiting][slow]") {
   Crowd crowd;
   crowd.node.HoldApplying(true);
   crowd.Propose();
@@ -88,7 +88,7 @@ TEST_CASE("reads that wait for the state machine are completed in small batches"
   CHECK(crowd.last.ok() == in_time);
 }
 
-TEST_CASE("proposals that wait for the disk are completed in small batches", "[quorum][waiting]") {
+TEST_CASE("proposals that wait for the disk are completed in small batches", "[quorum][waiting][slow]") {
   Crowd crowd;
   for (int i = 0; i < kCalls; ++i) crowd.Propose();
   SECTION("when they time out") { crowd.node.Wait(absl::Seconds(6)); }
@@ -105,7 +105,8 @@ TEST_CASE("proposals that wait for the disk are completed in small batches", "[q
   crowd.CheckTurns(kCalls);
 }
 
-TEST_CASE("pending voter changes, leader transfers and snapshots are completed in small batches", "[quorum][waiting]") {
+TEST_CASE("pending voter changes, leader transfers and snapshots are completed in small batches",
+          "[quorum][waiting][slow]") {
   Crowd crowd;
   crowd.node.HoldApplying(true);
   const Voter newcomer{{NodeId(7), DirectoryId(Uuid(5, 7))}, {{"CONTROLLER", "node-7", 9093}}, 0, 1};
@@ -119,7 +120,7 @@ TEST_CASE("pending voter changes, leader transfers and snapshots are completed i
   crowd.CheckTurns(3 * kCalls);
 }
 
-TEST_CASE("the cost of waiting calls is linear in their number, not quadratic", "[quorum][waiting]") {
+TEST_CASE("the cost of waiting calls is linear in their number, not quadratic", "[quorum][waiting][slow]") {
   const std::clock_t began = std::clock();
   Crowd crowd(/*alone=*/false);
   for (int i = 0; i < 32'000; ++i) crowd.Read();

@@ -19,7 +19,7 @@ struct StallingCluster : RunningCluster {
   }
 };
 
-TEST_CASE("F-H02: a leader that is stuck hands over, and takes leadership no more while it is") {
+TEST_CASE("F-H02: a leader that is stuck hands over, and takes leadership no more while it is", "[slow]") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     ClusterOptions options;
     options.seed = seed;
@@ -77,7 +77,7 @@ TEST_CASE(
   CHECK(c.violations().empty());
 }
 
-TEST_CASE("F-H02: when every voter is stuck the leader leads on, until one of them goes on") {
+TEST_CASE("F-H02: when every voter is stuck the leader leads on, until one of them goes on", "[slow]") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     ClusterOptions options;
     options.seed = seed;

@@ -31,7 +31,7 @@ TEST_CASE("a sole voter leads after two syncs, without waiting for a timer") {
   CHECK(cluster.violations() == kNone);
 }
 
-TEST_CASE("voters that are started together don't wait for a timeout, nor do those that are started again") {
+TEST_CASE("voters that are started together don't wait for a timeout, nor do those that are started again", "[slow]") {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     INFO("seed " << seed);
     CoreCluster cluster({.voters = seed % 2 == 0 ? 3 : 5, .seed = seed});
@@ -59,7 +59,7 @@ TEST_CASE("a crashed leader is replaced within a few round trips and syncs") {
   CHECK(cluster.violations() == kNone);
 }
 
-TEST_CASE("failovers stay fast when network and disks are uneven") {
+TEST_CASE("failovers stay fast when network and disks are uneven", "[slow]") {
   std::vector<absl::Duration> times;
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     CoreCluster cluster({.voters = seed % 2 == 0 ? 3 : 5,
@@ -122,7 +122,7 @@ TEST_CASE("a split vote of the survivors costs a short backoff, not the election
 }
 
 // Who gives way has to give way for a round trip as it is there, or both ask the dead third for the vote that decides.
-TEST_CASE("across regions, two survivors seldom split their votes, and never wait for an election timeout") {
+TEST_CASE("across regions, two survivors seldom split their votes, and never wait for an election timeout", "[slow]") {
   int splits = 0;
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     INFO("seed " << seed);
@@ -246,7 +246,8 @@ TEST_CASE("a leader that leaves hands over to the best successor at once, and ma
   CHECK(cluster.violations() == kNone);
 }
 
-TEST_CASE("F-N03, F-N04: whatever links of three nodes are cut, nothing breaks, epochs stay low, and it heals") {
+TEST_CASE("F-N03, F-N04: whatever links of three nodes are cut, nothing breaks, epochs stay low, and it heals",
+          "[slow]") {
   const std::pair<int, int> links[] = {{1, 2}, {2, 1}, {1, 3}, {3, 1}, {2, 3}, {3, 2}};
   for (unsigned mask = 0; mask < 64; ++mask) {
     CoreCluster cluster({.seed = mask + 1});

@@ -29,7 +29,7 @@ int ElectionsWithPauses(uint64_t seed, uint64_t longest_ms) {
 }
 
 TEST_CASE("F-P06: repeated leader pauses cause few elections, because adapted timeouts survive leader changes",
-          "[unmonitored]") {
+          "[unmonitored][slow]") {
   for (uint64_t seed = 1; seed <= 2; ++seed) {
     INFO("seed " << seed);
     CHECK(ElectionsWithPauses(seed, 500) <= 8);
@@ -37,7 +37,7 @@ TEST_CASE("F-P06: repeated leader pauses cause few elections, because adapted ti
   }
 }
 
-TEST_CASE("F-N03: a leader is replaced if it can't send to one follower and can't receive from the other") {
+TEST_CASE("F-N03: a leader is replaced if it can't send to one follower and can't receive from the other", "[slow]") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     RunningCluster c({.seed = seed});
     const int leader = c.Leader();
@@ -77,7 +77,7 @@ int CommitsInAMinute(uint64_t seed, absl::Duration disk) {
   return commits;
 }
 
-TEST_CASE("F-D12: when all disks are slow, commits are slow but the quorum keeps a leader") {
+TEST_CASE("F-D12: when all disks are slow, commits are slow but the quorum keeps a leader", "[slow]") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     INFO("seed " << seed);
     CHECK(CommitsInAMinute(seed, Milliseconds(500)) >= 80);

@@ -61,7 +61,8 @@ TEST_CASE("M-22: after a reset an epoch index knows the snapshot's epoch and not
   CHECK(index.LastEpoch() == Epoch(5));
 }
 
-TEST_CASE("M-40: the voter set as of an offset is that of the last record before it, also behind a trimmed log") {
+TEST_CASE("M-40: the voter set as of an offset is that of the last record before it, also behind a trimmed log",
+          "[slow]") {
   Xoshiro random(12);
   for (int i = 0; i < 300; ++i) {
     VoterHistory history(Voters({1}));

@@ -198,7 +198,7 @@ void Live(uint64_t seed, Totals& totals) {
   totals.installed += cluster.installed() > 0 ? 1 : 0;
 }
 
-TEST_CASE("random lives of a quorum keep every invariant and recover") {
+TEST_CASE("random lives of a quorum keep every invariant and recover", "[slow]") {
   Totals totals;
   // The simulators run the shipped protocols at length.
   const int lives = testing::ShortOrLong(100, TestsHistory() ? 400 : 2000);

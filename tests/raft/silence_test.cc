@@ -115,7 +115,7 @@ TEST_CASE("two outliers are forgotten within half a minute, and the third one is
   }
 }
 
-TEST_CASE("the timeout is longer than any gap that a jittery rhythm has shown in a while") {
+TEST_CASE("the timeout is longer than any gap that a jittery rhythm has shown in a while", "[slow]") {
   // What it is for: no needless election on a machine whose cores are saturated.
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     Xoshiro random(seed);

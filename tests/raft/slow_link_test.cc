@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t kBacklogBytes = 6'000'000;
 
-TEST_CASE("a replica catches up over a slow link with few retransmissions") {
+TEST_CASE("a replica catches up over a slow link with few retransmissions", "[slow]") {
   const uint64_t bytes_per_second = GENERATE(100'000, 600'000, 12'000'000);
   const size_t record_bytes = GENERATE(5'000, 1'000'000);
   const bool is_observer = GENERATE(false, true);
@@ -40,7 +40,7 @@ TEST_CASE("a replica catches up over a slow link with few retransmissions") {
   CHECK(cluster.violations() == std::vector<std::string>());
 }
 
-TEST_CASE("an observer catches up over a slow link although small responses overtake the large ones") {
+TEST_CASE("an observer catches up over a slow link although small responses overtake the large ones", "[slow]") {
   constexpr int kObserver = 4;
   const uint64_t bytes_per_second = GENERATE(10'000, 100'000);
   const absl::Duration round_trip = absl::Milliseconds(GENERATE(0, 150, 300, 550));

@@ -295,7 +295,7 @@ TEST_CASE("a rate limit slows a transfer down, not the quorum") {
   CHECK(cluster.core(cluster.Leader()).epoch() == epoch);
 }
 
-TEST_CASE("a crash at any moment of a transfer or an installation leaves a usable node") {
+TEST_CASE("a crash at any moment of a transfer or an installation leaves a usable node", "[slow]") {
   for (uint64_t seed = 1; seed <= 150; ++seed) {
     ClusterOptions options = SnapshotOptions(seed);
     options.disk_max = absl::Milliseconds(5);

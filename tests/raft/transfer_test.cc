@@ -270,7 +270,7 @@ TEST_CASE("the host's word that the leader is dead is as good as a broken connec
   CHECK(c.violations().empty());
 }
 
-TEST_CASE("a leader that hangs without a word is replaced within 250 ms, with default timeouts") {
+TEST_CASE("a leader that hangs without a word is replaced within 250 ms, with default timeouts", "[slow]") {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     ClusterOptions options;
     options.seed = seed;
@@ -295,7 +295,7 @@ TEST_CASE("a leader that hangs without a word is replaced within 250 ms, with de
   }
 }
 
-TEST_CASE("on a network that hiccups nobody is replaced needlessly, and a hang is still noticed") {
+TEST_CASE("on a network that hiccups nobody is replaced needlessly, and a hang is still noticed", "[slow]") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     ClusterOptions options;
     options.seed = seed;

@@ -91,7 +91,7 @@ class Load {
   int acknowledged_ = 0;
 };
 
-TEST_CASE("M-31: a leader dies under load, and every answer is true of what its successor has") {
+TEST_CASE("M-31: a leader dies under load, and every answer is true of what its successor has", "[slow]") {
   ProposalCluster cluster;
   const int leader = cluster.Leader();
   const int other = (leader + 1) % ProposalCluster::kSize;
@@ -134,7 +134,7 @@ TEST_CASE("M-31: a leader dies under load, and every answer is true of what its 
   CHECK(stream->counters().redirects > 0);
 }
 
-TEST_CASE("With exactly_once, proposals are repeated across a leader's death and each applies once") {
+TEST_CASE("With exactly_once, proposals are repeated across a leader's death and each applies once", "[slow]") {
   ProposalCluster cluster;
   const int leader = cluster.Leader();
   const int other = (leader + 1) % ProposalCluster::kSize;
@@ -164,7 +164,7 @@ TEST_CASE("With exactly_once, proposals are repeated across a leader's death and
   }
 }
 
-TEST_CASE("A client whose session has expired opens another, unnoticed by its caller") {
+TEST_CASE("A client whose session has expired opens another, unnoticed by its caller", "[slow]") {
   ProposalCluster cluster;
   const auto client = ProposalClient::Create({.servers = cluster.endpoints(), .exactly_once = true}).value();
   REQUIRE(testing::WaitUntil([&] { return ProposeAndWait(*client, "before").ok(); }, absl::Seconds(60)));

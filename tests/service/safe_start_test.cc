@@ -137,7 +137,7 @@ class Members {
   std::map<int, std::unique_ptr<QuorumMember>> running_;
 };
 
-TEST_CASE("A member that restarts while it refills its lost disk doesn't elect a member that lags") {
+TEST_CASE("A member that restarts while it refills its lost disk doesn't elect a member that lags", "[slow]") {
   const bool has_fixed_ids = GENERATE(true, false);
   CAPTURE(has_fixed_ids);
   Members members;
@@ -272,7 +272,7 @@ TEST_CASE("WaitUntilReady ends at a halt, at a shutdown, and at its deadline eve
   CHECK(absl::StrContains(members.member(1).WaitUntilReady(kPatience).message(), "it broke"));
 }
 
-TEST_CASE("The same options found a quorum and replace each disk in turn") {
+TEST_CASE("The same options found a quorum and replace each disk in turn", "[slow]") {
   Members members;
   for (const int id : {1, 2, 3}) members.Start(id, members.Safe(id));
   members.Write(10);
@@ -311,7 +311,7 @@ TEST_CASE("Two empty members found no quorum, whether the third is silent or has
   CHECK(members.node(2).Describe().leader == kNoNode);
 }
 
-TEST_CASE("One member grows to three by a longer list") {
+TEST_CASE("One member grows to three by a longer list", "[slow]") {
   const bool newcomers_first = GENERATE(false, true);
   CAPTURE(newcomers_first);
   Members members;

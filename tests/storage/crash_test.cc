@@ -124,7 +124,7 @@ void CheckRecovers(Machine& machine, const LogHistory& history) {
   for (const std::string& name : names) CHECK_FALSE(absl::EndsWith(name, ".log.tmp"));
 }
 
-TEST_CASE("a crash at any call of a workload loses nothing that was acknowledged (F-P01, F-P02, F-P03)") {
+TEST_CASE("a crash at any call of a workload loses nothing that was acknowledged (F-P01, F-P02, F-P03)", "[slow]") {
   uint64_t crashes = 0;
   for (const CrashCase& crash : CrashCases(/*random_seeds=*/6)) {
     for (uint64_t n = 1;; ++n) {
@@ -144,7 +144,7 @@ TEST_CASE("a crash at any call of a workload loses nothing that was acknowledged
   CHECK(crashes > 1000);
 }
 
-TEST_CASE("a crash at any call of a recovery, and of the next, changes nothing (F-P04)") {
+TEST_CASE("a crash at any call of a recovery, and of the next, changes nothing (F-P04)", "[slow]") {
   uint64_t crashes = 0;
   // The first crash at every fifth call or so; the second and third at every call of the recoveries.
   for (uint64_t first = 3; first < 1000; first += 5) {
@@ -178,7 +178,7 @@ TEST_CASE("a crash at any call of a recovery, and of the next, changes nothing (
   CHECK(crashes > 300);
 }
 
-TEST_CASE("a crash at any call of format leaves a directory that is formatted or can be (F-D15, M-39)") {
+TEST_CASE("a crash at any call of format leaves a directory that is formatted or can be (F-D15, M-39)", "[slow]") {
   uint64_t crashes = 0;
   DirectoryIdentity identity = TestIdentity();
   identity.initial_voters = {Voter{ReplicaKey{NodeId(1), kDirectory}, {Endpoint{"CONTROLLER", "host", 9093}}, 0, 1}};
@@ -216,7 +216,7 @@ ElectionState VoteNumber(int epoch) {
   return ElectionState{Epoch(epoch), ReplicaKey{NodeId(epoch % 3), kDirectory}, NodeId(epoch % 2)};
 }
 
-TEST_CASE("a crash at any call of the election state store forgets no vote (M-01, F-D04)") {
+TEST_CASE("a crash at any call of the election state store forgets no vote (M-01, F-D04)", "[slow]") {
   uint64_t crashes = 0;
   for (const CrashCase& crash : CrashCases(/*random_seeds=*/30)) {
     for (uint64_t n = 1;; ++n) {

@@ -43,7 +43,7 @@ absl::StatusOr<std::optional<ElectionState>> LoadFrom(Machine& machine) {
   return machine.LoadElection();
 }
 
-TEST_CASE("any damage to one slot is repaired from the other, and the vote is kept (F-D04, R-02)") {
+TEST_CASE("any damage to one slot is repaired from the other, and the vote is kept (F-D04, R-02)", "[slow]") {
   const SimDisk disk = DiskWithVotes(/*mirrored=*/true);
   for (uint64_t slot : {0u, 1u}) {
     for (uint64_t bit = 0; bit < SimDisk::kSectorBytes * 8; bit += 3) {

@@ -18,7 +18,7 @@ using testing::FileCallInfo;
 using testing::SimDisk;
 using testing::Survival;
 
-TEST_CASE("every prefix of the last batch is a torn tail (F-D01, R-04)") {
+TEST_CASE("every prefix of the last batch is a torn tail (F-D01, R-04)", "[slow]") {
   const Written written(Groups{{100}, {300}, {500}});
   const uint64_t begin = written.PositionOf(2);
   const uint64_t end = begin + FrameHeader::kBytes + written.batches[2].size();
@@ -130,7 +130,7 @@ TEST_CASE("a frame inside a record isn't mistaken for a frame of the log") {
 // Several segments, all but the last closed.
 Written ManySegments() { return Written(Groups{{5000}, {5000}, {5000}, {5000}, {5000}, {100}}); }
 
-TEST_CASE("any bit flip in a closed segment is refused (F-D02, F-D06)") {
+TEST_CASE("any bit flip in a closed segment is refused (F-D02, F-D06)", "[slow]") {
   const Written written = ManySegments();
   Revived probe(written);
   REQUIRE(*probe.files.Exists(SegmentPath(2)));

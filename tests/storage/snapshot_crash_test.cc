@@ -141,7 +141,8 @@ void CheckRecovers(Machine& machine, const Work& work) {
   }
 }
 
-TEST_CASE("a crash at any call of the snapshot path leaves whole snapshots only (F-P01, F-P02, F-P03, F-N16, M-23)") {
+TEST_CASE("a crash at any call of the snapshot path leaves whole snapshots only (F-P01, F-P02, F-P03, F-N16, M-23)",
+          "[slow]") {
   uint64_t crashes = 0;
   for (const CrashCase& crash : CrashCases(/*random_seeds=*/8)) {
     for (uint64_t n = 1;; ++n) {
@@ -164,7 +165,7 @@ TEST_CASE("a crash at any call of the snapshot path leaves whole snapshots only 
   CHECK(crashes > 1000);
 }
 
-TEST_CASE("a crash at any call of the start that finds a half-made snapshot changes nothing (F-P04)") {
+TEST_CASE("a crash at any call of the start that finds a half-made snapshot changes nothing (F-P04)", "[slow]") {
   uint64_t crashes = 0;
   for (uint64_t first = 5; first < 2000; first += 7) {
     Machine origin(first);

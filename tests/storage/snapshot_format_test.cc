@@ -96,7 +96,7 @@ std::vector<std::string> Mixed() {
   return records;
 }
 
-TEST_CASE("what is encoded is decoded, and the same records give the same bytes") {
+TEST_CASE("what is encoded is decoded, and the same records give the same bytes", "[slow]") {
   for (const std::vector<std::string>& records :
        {std::vector<std::string>{}, {""}, {"one"}, std::vector<std::string>(200'000, ""), Mixed()}) {
     const Encoded encoded = Encode(records);

@@ -128,7 +128,8 @@ void CheckRecovers(Machine& machine, const Changes& changes) {
   CHECK(segments == 1);
 }
 
-TEST_CASE("a crash at any call of trims and resets leaves the old log or the new one (F-P01, F-P03, F-D14, R-03)") {
+TEST_CASE("a crash at any call of trims and resets leaves the old log or the new one (F-P01, F-P03, F-D14, R-03)",
+          "[slow]") {
   uint64_t crashes = 0;
   for (const CrashCase& crash : CrashCases(/*random_seeds=*/6)) {
     for (uint64_t n = 1;; ++n) {
@@ -151,7 +152,7 @@ TEST_CASE("a crash at any call of trims and resets leaves the old log or the new
   CHECK(crashes > 1000);
 }
 
-TEST_CASE("a crash at any call of the recovery from a trim or reset changes nothing (F-P04)") {
+TEST_CASE("a crash at any call of the recovery from a trim or reset changes nothing (F-P04)", "[slow]") {
   uint64_t crashes = 0;
   for (uint64_t first = 3; first < 2000; first += 4) {
     Machine origin(first);
@@ -179,7 +180,7 @@ TEST_CASE("a crash at any call of the recovery from a trim or reset changes noth
   CHECK(crashes > 300);
 }
 
-TEST_CASE("an error of any call of a trim or reset kills the store and loses nothing (F-D08, F-D09)") {
+TEST_CASE("an error of any call of a trim or reset kills the store and loses nothing (F-D08, F-D09)", "[slow]") {
   uint64_t failures = 0;
   for (uint64_t n = 1;; ++n) {
     Machine machine(n);

@@ -90,7 +90,7 @@ TEST_CASE("keys are independent, and the culprit is named", "[testing][lineariza
   CHECK(CheckLinearizable(history, RegisterModel()).explanation.find("read -> ") != std::string::npos);
 }
 
-TEST_CASE("the search agrees with trying every order", "[testing][linearizability]") {
+TEST_CASE("the search agrees with trying every order", "[testing][linearizability][slow]") {
   Xoshiro random(5);
   int positive = 0;
   for (int run = 0; run < 3000; ++run) {
@@ -125,7 +125,7 @@ TEST_CASE("the search agrees with trying every order", "[testing][linearizabilit
   CHECK(positive < 2700);
 }
 
-TEST_CASE("a long history of few clients is checked quickly", "[testing][linearizability]") {
+TEST_CASE("a long history of few clients is checked quickly", "[testing][linearizability][slow]") {
   Xoshiro random(9);
   std::vector<Operation> history;
   std::string value;
@@ -143,7 +143,7 @@ TEST_CASE("a long history of few clients is checked quickly", "[testing][lineari
 
 // What a node that stood still leaves behind: it answers all at once what it was asked meanwhile.
 TEST_CASE("reads that wait for long and writes that nobody knows about don't drown the search",
-          "[testing][linearizability]") {
+          "[testing][linearizability][slow]") {
   Xoshiro random(11);
   std::vector<Operation> history;
   for (int64_t i = 0; i < 60; ++i) history.push_back(Op(absl::StrCat("write u", i), std::nullopt, i, -1));

@@ -302,7 +302,7 @@ TEST_CASE("the first record after which two states differ is shown, with what ea
       "  node 1 has \"b 1\"\n");
 }
 
-TEST_CASE("a state that was too large to keep isn't reported as empty", "[simulator]") {
+TEST_CASE("a state that was too large to keep isn't reported as empty", "[simulator][slow]") {
   StateTable states;
   CHECK(states.Note(Offset(5), nullptr, "node 1", {"same", std::string(size_t{64} << 20, 'x')}));
   CHECK_FALSE(states.Note(Offset(5), nullptr, "node 2", {"same"}));

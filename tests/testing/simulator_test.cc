@@ -102,7 +102,7 @@ SimulationResult RunTally(Tally::Flaw flaw, const SimulationOptions& options) {
       [] { return std::make_unique<Speakers>(); });
 }
 
-TEST_CASE("a sound state machine holds", "[simulator]") {
+TEST_CASE("a sound state machine holds", "[simulator][slow]") {
   const SimulationResult result = RunTally(Tally::Flaw::kNone, Options(8));
   INFO(result.failure.value_or(SimulationFailure{}).report);
   CHECK(result.ok());
@@ -111,7 +111,7 @@ TEST_CASE("a sound state machine holds", "[simulator]") {
   CHECK(result.faults > 10);
 }
 
-TEST_CASE("a state machine that isn't a function of its records is found (I-17, I-18, I-20)", "[simulator]") {
+TEST_CASE("a state machine that isn't a function of its records is found (I-17, I-18, I-20)", "[simulator][slow]") {
   const std::map<Tally::Flaw, std::string> flaws = {{Tally::Flaw::kClock, "the clock"},
                                                     {Tally::Flaw::kRandom, "chance"},
                                                     {Tally::Flaw::kResultAsked, "whether somebody waits"},
@@ -158,7 +158,7 @@ TEST_CASE("a failure is told before it is made smaller, which ends in time", "[s
   CHECK(told[0].plan == result.failure->plan);
 }
 
-TEST_CASE("a failure is made smaller, and replays from its plan", "[simulator]") {
+TEST_CASE("a failure is made smaller, and replays from its plan", "[simulator][slow]") {
   const SimulationResult result = RunTally(Tally::Flaw::kForgetsField, Options(40));
   REQUIRE_FALSE(result.ok());
   const auto again = ReplaySimulation(
@@ -228,7 +228,7 @@ class Roll : public Workload {
   std::set<int>* const clients_;
 };
 
-TEST_CASE("a workload decides what is called, and knows for whom", "[simulator]") {
+TEST_CASE("a workload decides what is called, and knows for whom", "[simulator][slow]") {
   for (const Roll::Kinds kinds : {Roll::Kinds::kReads, Roll::Kinds::kProposals}) {
     std::set<int> clients;
     const SimulationResult result = RunSimulation(
@@ -244,7 +244,7 @@ TEST_CASE("a workload decides what is called, and knows for whom", "[simulator]"
   }
 }
 
-TEST_CASE("a trace shows what happens", "[simulator]") {
+TEST_CASE("a trace shows what happens", "[simulator][slow]") {
   SimulationOptions options = Options(1);
   std::string trace;
   options.trace = [&trace](absl::string_view line) { absl::StrAppend(&trace, line, "\n"); };
@@ -255,7 +255,7 @@ TEST_CASE("a trace shows what happens", "[simulator]") {
   }
 }
 
-TEST_CASE("one seed, one history", "[simulator]") {
+TEST_CASE("one seed, one history", "[simulator][slow]") {
   CHECK(RunTally(Tally::Flaw::kNone, Options(4)).trace_hash == RunTally(Tally::Flaw::kNone, Options(4)).trace_hash);
 }
 
@@ -321,7 +321,8 @@ StorageAdapter Files() {
   return adapter;
 }
 
-TEST_CASE("a host's own storage runs under the simulator, and one that lies is found (I-03, I-12)", "[simulator]") {
+TEST_CASE("a host's own storage runs under the simulator, and one that lies is found (I-03, I-12)",
+          "[simulator][slow]") {
   SimulationOptions options = Options(10);
   options.shrink = false;
   options.storage = Files();
@@ -367,7 +368,7 @@ class Lossy final : public Transport {
   int sent_ = 0;
 };
 
-TEST_CASE("a host's own transport runs under the simulator", "[simulator]") {
+TEST_CASE("a host's own transport runs under the simulator", "[simulator][slow]") {
   SimulationOptions options = Options(3);
   options.transport = [](std::unique_ptr<Transport> simulated) -> std::unique_ptr<Transport> {
     return std::make_unique<Lossy>(std::move(simulated));

@@ -243,7 +243,8 @@ TEST_CASE("the storage suites catch deficient stores", "[transport][deficient]")
   CheckCaught<FlawedSnapshotFixture>(testing::SnapshotStoreConformance(), Flaw::kRemovesBeforeReplacing, "in place");
 }
 
-TEST_CASE("an adapter of an earlier release fails only if later features are required", "[transport][deficient]") {
+TEST_CASE("an adapter of an earlier release fails only if later features are required",
+          "[transport][deficient][slow]") {
   CheckLacks<FlawedHarness>(testing::TransportConformanceChecks, Flaw::kOfRelease01,
                             {"carries_repairs", "carries_standing", "OnIntroduction", "OnIntroduction", "busy"});
   CheckLacks<FlawedHarness>(testing::TransportConformanceChecks, Flaw::kDropsIntroductions,

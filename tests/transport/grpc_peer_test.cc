@@ -210,7 +210,7 @@ TEST_CASE("an address that doesn't answer is given up", "[transport][grpc]") {
   ::close(silent);
 }
 
-TEST_CASE("F-N13: a reader that doesn't read is cut off", "[transport][grpc]") {
+TEST_CASE("F-N13: a reader that doesn't read is cut off", "[transport][grpc][slow]") {
   Node a(1);
   std::atomic<bool> release{false};
   Node b(2);

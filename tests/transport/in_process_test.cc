@@ -169,7 +169,7 @@ TEST_CASE("a message that is under way when the link is cut is lost", "[transpor
   CHECK(sink2.messages.empty());
 }
 
-TEST_CASE("F-N13: what waits for a receiver is bounded", "[transport]") {
+TEST_CASE("F-N13: what waits for a receiver is bounded", "[transport][slow]") {
   World world;
   const Endpoint at1{"C", "one", 1}, at2{"C", "two", 2};
   MessageSink sink1, sink2;

@@ -170,7 +170,7 @@ TEST_CASE("F-N06: a flipped bit in a batch drops the message", "[transport]") {
   }
 }
 
-TEST_CASE("F-N06, F-X05: any damage is refused or understood, never worse", "[transport]") {
+TEST_CASE("F-N06, F-X05: any damage is refused or understood, never worse", "[transport][slow]") {
   std::mt19937_64 random(11);
   const std::vector<Message> samples = testing::SampleMessages(Identity(1), Identity(2));
   for (int i = 0; i < 20'000; ++i) {

@@ -322,7 +322,7 @@ TEST_CASE("a node logs the reason when a TCP peer refuses its connection", "[tra
   CHECK(a.sink.connects == 0);
 }
 
-TEST_CASE("F-N13: a TCP peer that doesn't read is cut off", "[transport][tcp]") {
+TEST_CASE("F-N13: a TCP peer that doesn't read is cut off", "[transport][tcp][slow]") {
   Peer a(1);
   Peer b(2);
   b.blocks = true;
