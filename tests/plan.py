@@ -1,11 +1,13 @@
 """Plans a run of tests/run.sh: which tests it runs, what they need, and how they share the cores.
 
-    plan.py BUILD CORES LACKING [--all] [LAYER] [CTEST_ARGUMENT...]
+    plan.py BUILD CORES LACKING [--quick | --full | --all] [LAYER] [CTEST_ARGUMENT...]
 
 What a test needs follows from its own declaration: each built file that its command or its properties name, such as
 REQUIRED_FILES, and the package set of cmake/packages.txt for each label `needs_SET` or `wants_SET`. LACKING names the
 sets that can't be installed. A test that needs one of them is skipped, and one that only wants it skips some cases by
 itself. schedule.txt has the overlap.
+
+The tests with the label `quick` are the quick check. They are short forms of others, so no other run has them.
 
 Prints three lines: the package sets, the files to build, and the options for ctest. Tabs separate their words.
 """
@@ -19,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 ONLY_WITH_ALL = {"bench", "guard", "headers", "install", "long", "models", "mutants", "release"}  # labels
+EXTENTS = ("--quick", "--full", "--all")
 LAYERS = ("consensus", "cluster", "broker")
 WAITING_TESTS_PER_CORE = 2
 
@@ -69,6 +72,12 @@ def labels(properties: dict[str, Any]) -> set[str]:
     return set(properties.get("LABELS", []))
 
 
+def belongs_to(extent: str, properties: dict[str, Any]) -> bool:
+    if "quick" in labels(properties):
+        return extent == "--quick"
+    return extent == "--all" or (extent == "--full" and not labels(properties) & ONLY_WITH_ALL)
+
+
 def read_schedule() -> dict[str, tuple[int, int]]:
     """Returns the seconds and the cores of each test in schedule.txt."""
     lines = Path(__file__).with_name("schedule.txt").read_text().splitlines()
@@ -104,27 +113,30 @@ def write_plan(folder: Path, build: Path, cores: int, tests: Tests, ignored: lis
 def main() -> None:
     build, cores, arguments = Path(sys.argv[1]).absolute(), int(sys.argv[2]), sys.argv[4:]
     unmet = {f"needs_{name}" for name in sys.argv[3].split()}
-    wants_all = "--all" in arguments
-    arguments = [word for word in arguments if word != "--all"]
+    extent = max(set(EXTENTS) & set(arguments), key=EXTENTS.index, default="--full")
+    arguments = [word for word in arguments if word not in EXTENTS]
     if arguments and not arguments[0].startswith("-"):
         if arguments[0].lower() not in LAYERS:
             sys.exit(f"error: '{arguments[0]}' is no layer; there are {', '.join(LAYERS)}. -R selects tests by name.")
         arguments[:1] = ["-L", f"^layer_{arguments[0].lower()}$"]
     tests = selected_tests(build, [])
     skipped = [name for name in tests if labels(tests[name]) & unmet]
-    ignored = [] if wants_all else [name for name in tests if labels(tests[name]) & ONLY_WITH_ALL]
-    folder = build / "plans" / ("all" if wants_all else "product")
+    ignored = [name for name in tests if not belongs_to(extent, tests[name])]
+    folder = build / "plans" / extent.lstrip("-")
     folder.mkdir(parents=True, exist_ok=True)
     options = write_plan(folder, build, cores, tests, ignored, skipped)
 
     chosen = selected_tests(folder, arguments)
     if not chosen:
         hidden = [name for name in selected_tests(build, arguments) if name in ignored]
-        sys.exit("error: no test matches" + (f"; with --all, these do: {' '.join(hidden)}" if hidden else ""))
+        for other in EXTENTS:
+            if names := [name for name in hidden if belongs_to(other, tests[name])]:
+                sys.exit(f"error: no test matches; with {other}, these do: {' '.join(names)}")
+        sys.exit("error: no test matches")
     used = set().union(*map(labels, chosen.values()))
     declared = declarations(build)
     files = Outputs(build).named_in("".join(declared[name] for name in chosen if name not in skipped))
-    if len(chosen) == len(tests):
+    if extent == "--all" and len(chosen) + len(ignored) == len(tests):
         files = {"all"}  # also the programs that no test runs, which must at least compile
     print(*sorted({label.partition("_")[2] for label in used if label.startswith(("needs_", "wants_"))}), sep="\t")
     print(*sorted(files), sep="\t")

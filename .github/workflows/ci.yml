@@ -36,7 +36,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, sanitizers, upgrades, outside, debian12, debian13, unprivileged, aarch64]
+        part: [tests, seeds, sanitizers, upgrades, outside, debian12, debian13, unprivileged, aarch64]
     container:
       image: debian:12
       options: --init --privileged -v /dev:/dev

@@ -30,6 +30,8 @@ check_debian() {
   in_system root bench/election/run.sh
   in_system root examples/three_node_cluster/run.sh
   in_system root tests/run.sh
+  # .ci/run has Debian 12's gcc.
+  [[ $1 == bookworm ]] || in_system root tests/run.sh --full
 }
 
 check_unprivileged() {

@@ -18,7 +18,8 @@
 #
 # These ways stand alone. They make a bare system, and need root:
 #
-#   debian12, debian13   the election benchmark, the three-node cluster and tests/run.sh, from the last commit
+#   debian12, debian13   the election benchmark, the three-node cluster and tests/run.sh, from the last commit;
+#                        debian13 also runs tests/run.sh --full
 #   unprivileged         the first two as a user without root, with conda-forge's packages; needs micromamba
 #   packages             the Debian packages, with durable_counter and the systemd unit
 #
@@ -49,7 +50,7 @@ top=${QUORATE_WAYS_DIR:-$(mktemp -d)}
 work=$top/$ways-$linked
 mkdir -p "$work/application"
 export CMAKE_BUILD_PARALLEL_LEVEL=${CMAKE_BUILD_PARALLEL_LEVEL:-2}
-common=(-G Ninja -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0 --no-warn-unused-cli)
+common=(-G Ninja --no-warn-unused-cli)
 run=()
 own=() # options for quorate's build, but not the application's
 step() {
@@ -133,7 +134,6 @@ create_conan_package() {
   fi
   step "detecting a Conan profile" conan profile detect --force
   step "creating the Conan package" conan create "$root/cmake/packaging" "${settings[@]}" \
-    -c 'tools.cmake.cmaketoolchain:extra_variables={"CMAKE_UNITY_BUILD": "ON", "CMAKE_UNITY_BUILD_BATCH_SIZE": "0"}' \
     -c 'tools.build:cxxflags=["-g0"]'
   version=$(sed -n 's/.*QUORATE_VERSION_STRING "\(.*\)"/\1/p' "$root/include/quorate/version.h")
   # Conan leaves CMakeUserPresets.json in a working directory that has a CMakeLists.txt.

@@ -13,7 +13,7 @@ if [ "${1:-}" = --last ]; then
   shift
 fi
 folder=${1:-${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/quorate-releases}
-(setup_build quorate replicated_kv partitioned_workers sharded_kv groups_host)
+(setup_build quorate counter_member replicated_kv partitioned_workers sharded_kv groups_host)
 mkdir -p "$folder"
 work=$(mktemp -d "$folder/build-XXXXXX")
 trap 'rm -rf "$work"' EXIT
