@@ -113,4 +113,4 @@ foreach(name neighbours no_quick_objects package parent_flags parents standards 
 endforeach()
 set_tests_properties(install_neighbours install_package install_standards install_symbols PROPERTIES FIXTURES_REQUIRED prefix)
 set_property(TEST install_prefix PROPERTY LABELS "")
-quorate_label(TESTS install_parent_flags LABELS install)
+quorate_label(TESTS install_no_quick_objects install_parent_flags install_switches LABELS install)
