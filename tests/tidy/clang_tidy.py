@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the checks that .clang-tidy lists over the translation units of a configured build.
 
-clang can't read gcc's precompiled headers, so this script drops them from each compile command. The plugin
+clang can't read gcc's precompiled headers, so this script precompiles the common ones again. The plugin
 skip_system_headers.cc halves clang-tidy's run time. The plugin needs libclang-dev and llvm-dev. Without those
 packages, the same checks run more slowly.
 """
@@ -32,18 +32,35 @@ class Unit(NamedTuple):
     flags: list[str]
 
 
+def flags_of(command: str) -> list[str]:
+    words = shlex.split(command)
+    flags = [word for word in words if word.startswith(("-D", "-I", "-std="))]
+    return flags + [word + folder for word, folder in itertools.pairwise(words) if word == "-isystem"]
+
+
+def precompile(build: Path, entries: list[dict[str, str]]) -> list[str]:
+    """Returns the flags that load the common headers, or none if clang-tidy comes without its compiler."""
+    compiler, output = llvm_headers().with_name("bin") / "clang++", build.resolve() / "clang_tidy.pch"
+    for entry in entries:
+        if entry["file"].endswith("quorate_common_headers.dir/cmake_pch.hxx.cxx") and compiler.exists():
+            subprocess.run([compiler, *flags_of(entry["command"]), "-w", "-fpch-instantiate-templates",
+                            "-x", "c++-header", entry["file"].removesuffix(".cxx"), "-o", output], check=True)
+            return ["-include-pch", str(output)]
+    return []
+
+
 def units_of(build: Path) -> list[Unit]:
     units: list[Unit] = []
-    for entry in json.loads((build / "compile_commands.json").read_text()):
+    entries = json.loads((build / "compile_commands.json").read_text())
+    precompiled = precompile(build, entries)
+    for entry in entries:
         file = Path(entry["file"])
         if "_simulated.dir" in entry["command"]:  # these targets compile the same sources a second time
             continue
         names = re.findall(r'#include "(.*)"', file.read_text()) if file.parent.name == "Unity" else [file]
         paths = [Path(name).resolve() for name in names]
         sources = [path for path in paths if any(path.is_relative_to(folder) for folder in FOLDERS)]
-        words = shlex.split(entry["command"])
-        flags = [word for word in words if word.startswith(("-D", "-I", "-std="))]
-        flags += [word + folder for word, folder in itertools.pairwise(words) if word == "-isystem"]
+        flags = flags_of(entry["command"]) + (precompiled if "cmake_pch" in entry["command"] else [])
         if sources:
             units.append(Unit(file, sources, flags))
     return units
