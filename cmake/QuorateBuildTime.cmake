@@ -6,6 +6,10 @@ if(NOT DEFINED CMAKE_UNITY_BUILD)
 endif()
 if(NOT DEFINED CMAKE_UNITY_BUILD_BATCH_SIZE)
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+  if(QUORATE_QUICK AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # gcc needs more than the quick build's 2 GiB for the largest libraries.
+    set(CMAKE_UNITY_BUILD_BATCH_SIZE 20)
+  endif()
 endif()
 
 # ccache needs CCACHE_SLOPPINESS to cache files that use precompiled headers. GLIBC_TUNABLES gives the compiler huge
