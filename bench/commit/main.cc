@@ -261,7 +261,7 @@ int Main(int argc, char** argv) {
   parser.Add("--storage", &flags.storage, "file or memory").OneOf({"file", "memory"});
   parser.Add("--peers", &flags.peers, "the transport between the members: tcp or grpc").OneOf({"tcp", "grpc"});
   parser.Add("--directory", &flags.directory, "where data goes; a folder is made in it and removed again");
-  parser.Add("--out", &flags.out, "folder for JSON and pictures");
+  parser.Add("--out", &flags.out, "folder for JSON and pictures").Check(PrepareOutFolder);
   parser.Add("--quick", &flags.quick, "a fraction of a second for each cell, and fewer of them");
   parser.Add("--check", &flags.check, "records a history and checks that it is linearizable");
   parser.Add("--strace", &flags.strace, "counts the nodes' fdatasync calls; needs strace");

@@ -82,7 +82,7 @@ int Main(int argc, char** argv) {
   parser.Add("--kafka", &flags.kafka, "folder with Kafka's jars: Kafka is measured instead");
   parser.Add("--program", &flags.program, "the quorate program");
   parser.Add("--directory", &flags.directory, "folder for the data; use a real disk, or syncs cost nothing");
-  parser.Add("--out", &flags.out, "folder for compacted.json");
+  parser.Add("--out", &flags.out, "folder for compacted.json").Check(PrepareOutFolder);
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   flags.load.time = absl::Seconds(flags.seconds);
   CleanUpOnSignals();

@@ -417,7 +417,7 @@ int Main(int argc, char** argv) {
       .Range(1, 100'000);
   parser.Add("--megabytes", &flags.megabytes, "megabytes to write before the restart").Range(10, 100'000);
   parser.Add("--directory", &flags.directory, "folder for the data; use a real disk, or syncs cost nothing");
-  parser.Add("--out", &flags.out, "folder for data.json, data.md and the charts");
+  parser.Add("--out", &flags.out, "folder for data.json, data.md and the charts").Check(PrepareOutFolder);
   parser.Add("--quick", &flags.quick, "one second for each row, as a smoke test");
   parser
       .Add("--serve-floor", &flags.floor_ports,

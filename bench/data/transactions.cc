@@ -209,7 +209,7 @@ int Main(int argc, char** argv) {
   parser.Add("--warmup-seconds", &flags.warmup_seconds, "warm-up time before each row").Range(0.0, 1e5);
   parser.Add("--program", &flags.program, "the quorate program");
   parser.Add("--directory", &flags.directory, "folder for the data; use a real disk, or syncs cost nothing");
-  parser.Add("--out", &flags.out, "folder for transactions.json");
+  parser.Add("--out", &flags.out, "folder for transactions.json").Check(PrepareOutFolder);
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   CleanUpOnSignals();
   Results results;

@@ -375,7 +375,7 @@ int Main(int argc, char** argv) {
            "the leader's disk is so many percent full when a member joins; puts the voters in tmpfs")
       .Range(0, 99);
   parser.Add("--directory", &flags.directory, "where data goes; a folder is made in it and removed again");
-  parser.Add("--out", &flags.out, "folder for JSON");
+  parser.Add("--out", &flags.out, "folder for JSON").Check(PrepareOutFolder);
   parser.Add("--member", &child.id, "for a child process: be this member");
   parser.Add("--voters", &child.voters, "for a child process");
   parser.Add("--observer-port", &child.observer_port, "for a child process");

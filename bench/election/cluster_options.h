@@ -15,7 +15,7 @@ enum class System { kQuorate, kKafka, kEtcd };
 
 enum class CallerKind {
   kNone,
-  kFollower,  // linearizable reads in a follower's process
+  kFollower,  // writes in a follower's process
   kClient,    // writes through the system's client, in a process of its own
 };
 

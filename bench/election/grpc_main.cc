@@ -47,10 +47,13 @@ absl::StatusOr<Callers::Call> QuorateWrite(const std::vector<std::string>& serve
   if (!endpoints.ok()) return endpoints.status();
   absl::StatusOr<std::shared_ptr<ProposalClient>> made = ProposalClient::Create({.servers = *endpoints});
   if (!made.ok()) return made.status();
-  ProposeOptions options{.idempotent = settings.idempotent};
-  if (settings.deadline_ms > 0) options.timeout = DeadlineOf(settings);
-  return [client = *made, options, record = std::string(settings.record_bytes, 'w')](const Callers::Done& done) {
-    client->Propose(record, options, [done](const absl::StatusOr<Proposed>& result) { done(result.status()); });
+  return [client = *made, settings, record = std::string(settings.record_bytes, 'w')](const Callers::Done& done) {
+    const auto ended = [done](const auto& result) { done(result.status()); };
+    if (settings.idempotent) {
+      client->Propose(record, {.timeout = DeadlineOf(settings), .idempotent = true}, ended);
+    } else {
+      client->Write(record, {.timeout = DeadlineOf(settings)}, ended);
+    }
   };
 }
 

@@ -59,7 +59,7 @@ void AddFlags(testing::FlagParser* parser, Flags* flags) {
   parser->Add("--lasting", &flags->lasting, "slow disks, pauses, a last resort, callers that wait: a minute");
   parser->Add("--seed", &flags->seed, "of what runs under virtual time");
   parser->Add("--quick", &flags->quick, "every work for a second or so: does the program work?");
-  parser->Add("--out", &flags->out, "a folder for JSON and pictures");
+  parser->Add("--out", &flags->out, "a folder for JSON and pictures").Check(PrepareOutFolder);
 }
 
 // What runs when nothing was named: everything, but the ten minutes that want the machine for themselves, and the
@@ -169,7 +169,7 @@ absl::Status Program::Run() {
 
 int Fail(const absl::Status& status) {
   std::fprintf(stderr, "election: %s\n", std::string(status.message()).c_str());
-  return 1;
+  return absl::IsInvalidArgument(status) ? testing::kBadFlags : 1;
 }
 
 }  // namespace
@@ -193,6 +193,7 @@ int Main(int argc, char** argv) {
   Results results;
   results.benchmark = "election";
   results.title = "Elections and failovers";
+  results.text_width = 100;
   results.command = CommandLine(argc, argv);
   flags.real.cluster.cancelled = &cancelled;
   if (absl::Status valid = CompleteRealFlags(&flags.real, &results); !valid.ok()) return Fail(valid);

@@ -23,6 +23,8 @@
 namespace quorate::bench {
 namespace {
 
+constexpr char kFirstWrite[] = "first write of this leader";
+
 struct MemberOptions {
   ClusterId cluster_id;
   ReplicaKey self;
@@ -52,7 +54,7 @@ class FirstOfEpoch final : public StateMachine {
       if (record.epoch == epoch_) continue;
       epoch_ = record.epoch;
       // Who proposed it says "acked" in a moment, and one waking of the parent is enough.
-      if (record.result != nullptr) {
+      if (record.result != nullptr && record.data == kFirstWrite) {
         trace_->Note(NowNanos(), "applied", epoch_.value());
       } else {
         trace_->Say(NowNanos(), "applied", epoch_.value());
@@ -88,7 +90,8 @@ class Member {
   void SayWhenReady();
   void Obey(const std::string& line);
   void Read(const Callers::Done& done);
-  void Write(std::optional<Epoch> epoch, const Callers::Done& done);
+  [[nodiscard]] Proposal OneRecord() const;
+  void Write(const Callers::Done& done);
   void Rest();
 
   const MemberOptions options_;
@@ -103,9 +106,9 @@ class Member {
   std::unique_ptr<TcpListener> listener_;
   Epoch wrote_in_{-1};  // apply thread: this node's newest leadership
   std::unique_ptr<QuorumNode> node_;
-  Callers caller_{"", &trace_, [this](const Callers::Done& done) { Read(done); }};
+  Callers caller_{"", &trace_, [this](const Callers::Done& done) { Write(done); }};
   Callers readers_{"reads", &trace_, [this](const Callers::Done& done) { Read(done); }};
-  Callers writers_{"writes", &trace_, [this](const Callers::Done& done) { Write(std::nullopt, done); }};
+  Callers writers_{"writes", &trace_, [this](const Callers::Done& done) { Write(done); }};
 };
 
 absl::StatusOr<QuorumDependencies> Member::Dependencies() {
@@ -187,7 +190,7 @@ void Member::OnLeadership(const Leadership& leadership) {
   if (leadership.leader != options_.self.id || leadership.epoch == wrote_in_) return;
   wrote_in_ = leadership.epoch;
   Proposal first;
-  first.records = {"first write of this leader"};
+  first.records = {kFirstWrite};
   first.timeout = absl::Minutes(1);  // it may wait behind large records
   first.expected_epoch = leadership.epoch;
   node_->Propose(std::move(first), [this, epoch = leadership.epoch](absl::StatusOr<Proposed> result) {
@@ -198,17 +201,22 @@ void Member::OnLeadership(const Leadership& leadership) {
 
 // One caller: writes again as soon as it was answered, until this node leads no more.
 void Member::Call(Epoch epoch) {
-  Write(epoch, [this, epoch](const absl::Status& status) {
-    if (status.ok() || absl::IsDeadlineExceeded(status)) Call(epoch);
+  Proposal proposal = OneRecord();
+  proposal.expected_epoch = epoch;
+  node_->Propose(std::move(proposal), [this, epoch](const absl::StatusOr<Proposed>& result) {
+    if (result.ok() || absl::IsDeadlineExceeded(result.status())) Call(epoch);
   });
 }
 
-void Member::Write(std::optional<Epoch> epoch, const Callers::Done& done) {
+Proposal Member::OneRecord() const {
   Proposal proposal;
   proposal.records.emplace_back(options_.settings.record_bytes, 'w');
-  proposal.expected_epoch = epoch;
   proposal.timeout = DeadlineOf(options_.settings);
-  node_->Propose(std::move(proposal), [done](const absl::StatusOr<Proposed>& result) { done(result.status()); });
+  return proposal;
+}
+
+void Member::Write(const Callers::Done& done) {
+  node_->Write(OneRecord(), [done](const absl::StatusOr<Proposed>& result) { done(result.status()); });
 }
 
 void Member::Read(const Callers::Done& done) {

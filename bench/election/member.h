@@ -7,7 +7,7 @@
 //   write       propose one record, if this node leads
 //   cut, heal   the network; stall, unstall: the disk (member_faults.h)
 //   sync MS     add this time to each sync; apply MS: to each record in the state machine
-//   call        start the timed caller, which reads; writers N, readers N: start a crowd; rest: stop all (callers.h)
+//   call        start the timed caller, which writes; writers N, readers N: start a crowd; rest: stop all (callers.h)
 //   transfer    hand leadership to whom it thinks best
 //   stop        shut down in order, and end
 #ifndef QUORATE_BENCH_ELECTION_MEMBER_H_

@@ -49,6 +49,9 @@ absl::Status CompletePaths(RealFlags* flags) {
   }
   if (cluster.launch.empty() != cluster.hosts.empty())
     return absl::InvalidArgumentError("--launch and --hosts go together");
+  if (!cluster.launch.empty() && std::ssize(cluster.hosts) < *absl::c_max_element(flags->voters)) {
+    return absl::InvalidArgumentError("--hosts needs an address for each voter");
+  }
   return absl::OkStatus();
 }
 
@@ -80,7 +83,8 @@ absl::Status ChooseLink(RealFlags* flags, Results* results) {
     std::ifstream("/proc/sys/net/ipv4/tcp_congestion_control") >> congestion;
     results->notes.push_back("packets are real: they cross network namespaces, and TCP uses " + congestion);
   } else if (needs_packets) {
-    return absl::FailedPreconditionError(
+    return absl::Status(
+        flags->link == "streams" ? absl::StatusCode::kInvalidArgument : absl::StatusCode::kFailedPrecondition,
         absl::StrCat("no real packets (", packets.message(),
                      "), which --link packets, --loss, --deaf, --mute and --mtu-hole need; they take /dev/net/tun, and "
                      "root or user namespaces"));
@@ -239,11 +243,9 @@ void AddRealFlags(testing::FlagParser* parser, RealFlags* flags) {
   parser->Add("--record-bytes", &flags->record_bytes, "of each write; several with commas (default: 100)")
       .WithCommas()
       .Range(1, static_cast<int>(limits::kProposalBytesMax));
-  parser
-      ->Add("--caller", &flags->caller,
-            "whose wait is timed: a reader in a follower (default), or a client that writes")
+  parser->Add("--caller", &flags->caller, "whose writes are timed: a follower's (default), or a remote client's")
       .OneOf({"follower", "client", "none"});
-  parser->Add("--idempotent", &flags->idempotent, "also time a ProposalClient that may repeat its writes");
+  parser->Add("--idempotent", &flags->idempotent, "also time the client's idempotent Propose, beside its Write");
   parser->Add("--timeouts", &flags->timeouts, "default, tuned or both").OneOf({"default", "tuned", "both"});
   ClusterOptions& cluster = flags->cluster;
   AddSharedFlags(parser, &cluster.member);

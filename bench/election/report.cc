@@ -63,7 +63,7 @@ std::vector<Samples> PhasesOf(const FailoverResult& result) {
 }
 
 TableCell PercentileOrNull(const std::vector<double>& values, double p) {
-  if (values.empty()) return {};
+  if (!HasPercentile(values.size(), p)) return {};
   return Percentile(Sorted(values), p);
 }
 
@@ -73,6 +73,7 @@ void AddFigures(const Scenario& scenario, const std::vector<Samples>& phases, Re
     if (values.empty()) return;
     const std::vector<double> sorted = Sorted(values);
     for (const auto& [suffix, p] : {std::pair("median", 50.0), {"p90", 90.0}, {"p99", 99.0}, {"max", 100.0}}) {
+      if (!HasPercentile(sorted.size(), p)) continue;
       results->figures[absl::StrCat(prefix, ".", name, "_", suffix, unit)] = Percentile(sorted, p);
     }
   };
@@ -97,7 +98,7 @@ void AddPhases(const Scenario& scenario, const std::vector<Samples>& phases, Res
   for (const Samples& phase : phases) {
     const std::vector<double> sorted = Sorted(phase.milliseconds);
     std::vector<TableCell> row = {phase.name, sorted.size()};
-    for (double p : {0.0, 50.0, 90.0, 99.0, 100.0}) row.push_back(Percentile(sorted, p));
+    for (double p : {0.0, 50.0, 90.0, 99.0, 100.0}) row.push_back(PercentileOrNull(sorted, p));
     table.rows.push_back(std::move(row));
     chart.lines.push_back({phase.name, Cdf(phase)});
   }
@@ -135,7 +136,7 @@ void AddFirstWrites(const std::vector<Scenario>& scenarios, Results* results) {
     const std::vector<double> sorted = Sorted(scenario.result.first_write.milliseconds);
     if (sorted.empty()) continue;
     std::vector<TableCell> row = {CaptionOf(scenario), sorted.size()};
-    for (double p : {0.0, 50.0, 90.0, 99.0, 100.0}) row.push_back(Percentile(sorted, p));
+    for (double p : {0.0, 50.0, 90.0, 99.0, 100.0}) row.push_back(PercentileOrNull(sorted, p));
     row.push_back(IsSilent(scenario.options.fault) ? PercentileOrNull(scenario.result.silence.milliseconds, 50)
                                                    : TableCell());
     table.rows.push_back(std::move(row));
@@ -160,7 +161,7 @@ void AddNotes(const std::vector<Scenario>& scenarios, Results* results) {
     clock_error = std::max(clock_error, scenario.result.clock_error);
   }
   if (scenarios.back().options.cluster.caller == CallerKind::kFollower) {
-    results->notes.push_back("the caller reads in a follower's process; --caller client writes through ProposalClient");
+    results->notes.push_back("the caller writes in a follower's process; --caller client uses a ProposalClient");
   }
   if (clock_error > absl::ZeroDuration()) {
     results->notes.push_back(absl::StrFormat(
@@ -225,7 +226,7 @@ void AddSteadyScenarios(const std::vector<SteadyScenario>& scenarios, Results* r
       const std::string caption = absl::StrReplaceAll(names.caption, {{"steady", name}});
       const std::vector<double> sorted = Sorted(calls.milliseconds);
       const auto figure = [&](const char* suffix, double p, double unit) -> TableCell {
-        if (sorted.empty() || unit == 0) return {};
+        if (!HasPercentile(sorted.size(), p) || unit == 0) return {};
         return results->figures[prefix + suffix] = Percentile(sorted, p) / unit;
       };
       results->figures[prefix + "_failed"] = static_cast<double>(TotalOf(calls.failures));

@@ -94,8 +94,10 @@ setup_say "Measuring"
 # Charts of other faults, from an earlier run, would pass for results of this one.
 ((${#out[@]} == 0)) || rm -f "$default_out"/election*
 program=$SETUP_BUILD/bench/election/election
-"$program" "${faults[@]}" "${trials[@]}" "${settle[@]}" "${peers[@]}" --summary "${out[@]}" "$@" ||
-  setup_fail "The benchmark failed, for the reason above." "$program --help lists its flags."
+status=0
+"$program" "${faults[@]}" "${trials[@]}" "${settle[@]}" "${peers[@]}" --summary "${out[@]}" "$@" || status=$?
+((status == 0)) ||
+  (setup_fail "The benchmark failed, for the reason above." "$program --help lists its flags.") || exit "$status"
 
 printf '\n'
 setup_seconds_since "$began"

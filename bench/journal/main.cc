@@ -135,7 +135,7 @@ int Main(int argc, char** argv) {
   parser.Add("--restart-mb", &flags.restart_megabytes, "megabytes to write before the restart; 0 skips the restart");
   parser.Add("--compacted-seconds", &flags.compacted_seconds, "duration of the compaction load; 0 skips that load");
   parser.Add("--directory", &flags.directory, "parent of the temporary data folder");
-  parser.Add("--out", &flags.out, "folder for JSON");
+  parser.Add("--out", &flags.out, "folder for JSON").Check(PrepareOutFolder);
   parser.Add("--quick", &flags.quick, "very short measurements, as a smoke test");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (flags.quick) {

@@ -304,7 +304,7 @@ int Main(int argc, char** argv) {
   parser.Add("--used", &used, "write a record to each partition first; otherwise no broker opens them");
   parser.Add("--program", &program, "the quorate program");
   parser.Add("--directory", &directory, "folder for the data");
-  parser.Add("--out", &out, "folder for JSON");
+  parser.Add("--out", &out, "folder for JSON").Check(PrepareOutFolder);
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   CleanUpOnSignals();
 

@@ -22,7 +22,7 @@ int Main(int argc, char** argv) {
   parser.Add("--partitions", &size.partitions).Range(1000, 8'000'000);
   parser.Add("--brokers", &size.brokers).Range(3, 1000);
   parser.Add("--per-topic", &size.partitions_per_topic).Range(1, 100);
-  parser.Add("--out", &out, "folder for JSON");
+  parser.Add("--out", &out, "folder for JSON").Check(PrepareOutFolder);
   parser.Add("--quick", &quick, "5,000 partitions");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (quick) size.partitions = 5000;

@@ -172,7 +172,7 @@ int Main(int argc, char** argv) {
   Flags flags;
   parser.Add("--only", &flags.only, "only these works, separated by commas").WithCommas();
   parser.Add("--fixed", &flags.fixed, "do a fixed number of operations of this work (or \"all\"), and count only");
-  parser.Add("--out", &flags.out, "write micro.json into this folder");
+  parser.Add("--out", &flags.out, "write micro.json into this folder").Check(PrepareOutFolder);
   parser.Add("--seconds", &flags.seconds, "how long to repeat each work").Range(0.001, 600.0);
   parser.Add("--directory", &flags.directory, "where the log goes that is written to a disk");
   parser.Add("--quick", &flags.quick, "a moment for each: shows that it works, not how fast");

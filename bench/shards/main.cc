@@ -202,7 +202,7 @@ int Main(int argc, char** argv) {
   parser.Add("--seconds", &flags.seconds, "how long the idle cluster is watched").Positive();
   parser.Add("--trials", &flags.trials, "clusters that lose a node, for each size").Range(1, 100);
   parser.Add("--directory", &flags.directory, "where the data goes; it must be on a disk");
-  parser.Add("--out", &flags.out, "a folder for the results as JSON");
+  parser.Add("--out", &flags.out, "a folder for the results as JSON").Check(PrepareOutFolder);
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   CleanUpOnSignals();
   std::string folder = flags.directory + "/quorate-shards-XXXXXX";

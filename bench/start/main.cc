@@ -120,7 +120,7 @@ int Main(int argc, char** argv) {
   parser.Add("--keys", &flags.keys, "registers that they are spread over").Range(1, 9'999'999);
   parser.Add("--host", &flags.host, "the program that is a node").ExistingFile();
   parser.Add("--directory", &flags.directory, "where data goes; a folder is made in it and removed again");
-  parser.Add("--out", &flags.out, "folder for JSON and pictures");
+  parser.Add("--out", &flags.out, "folder for JSON and pictures").Check(PrepareOutFolder);
   parser.Add("--quick", &flags.quick, "three cold starts, one restart with 20,000 entries");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (flags.quick) {

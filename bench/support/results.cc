@@ -1,7 +1,9 @@
 #include "support/results.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -20,7 +22,7 @@ namespace {
 constexpr std::pair<const char*, double> kColumns[] = {
     {"min", 0}, {"median", 50}, {"p90", 90}, {"p99", 99}, {"max", 100}};
 
-std::string TableText(const Table& table) {
+std::vector<size_t> ColumnWidths(const Table& table, size_t text_width) {
   std::vector<size_t> widths;
   for (const std::string& column : table.columns) widths.push_back(column.size());
   for (const auto& row : table.rows) {
@@ -28,10 +30,21 @@ std::string TableText(const Table& table) {
       widths[i] = std::max(widths[i], row[i].ToText().size());
     }
   }
+  size_t figures = 0;
+  for (size_t i = 1; i < widths.size(); ++i) figures += 2 + widths[i];
+  if (figures > 0 && figures + table.columns[0].size() <= text_width) {
+    widths[0] = std::min(widths[0], text_width - figures);
+  }
+  return widths;
+}
+
+std::string TableText(const Table& table, size_t text_width) {
+  const std::vector<size_t> widths = ColumnWidths(table, text_width);
   std::string text = absl::StrCat(table.caption, "\n");
   const auto add_row = [&](const auto& cell_of) {
     for (size_t i = 0; i < widths.size(); ++i) {
-      const std::string cell = cell_of(i);
+      std::string cell = cell_of(i);
+      if (cell.size() > widths[i]) absl::StrAppend(&text, std::exchange(cell, ""), "\n");
       const std::string blanks(widths[i] - std::min(widths[i], cell.size()), ' ');
       absl::StrAppend(&text, i == 0 ? "" : "  ", i == 0 ? cell : blanks, i == 0 ? blanks : cell);
     }
@@ -64,8 +77,8 @@ void AddSamples(Results& results, const std::string& prefix, const std::string& 
     const std::vector<double> sorted = Sorted(one.milliseconds);
     std::vector<TableCell> row = {one.name, sorted.size()};
     for (const auto& [column, p] : kColumns) {
-      row.push_back(sorted.empty() ? TableCell() : Percentile(sorted, p));
-      if (sorted.empty()) continue;
+      row.push_back(HasPercentile(sorted.size(), p) ? Percentile(sorted, p) : TableCell());
+      if (!HasPercentile(sorted.size(), p)) continue;
       const std::string figure =
           absl::StrCat(prefix, ".", absl::StrReplaceAll(one.name, {{" ", "_"}}), ".", column, "_ms");
       results.figures[figure] = Percentile(sorted, p);
@@ -115,7 +128,9 @@ nlohmann::json ToJson(const Results& results) {
 
 std::string ToText(const Results& results) {
   std::string text;
-  for (const Table& table : results.tables) absl::StrAppend(&text, text.empty() ? "" : "\n", TableText(table));
+  for (const Table& table : results.tables) {
+    absl::StrAppend(&text, text.empty() ? "" : "\n", TableText(table, results.text_width));
+  }
   for (const std::string& note : results.notes) absl::StrAppend(&text, "note: ", note, "\n");
   return text;
 }
@@ -130,6 +145,21 @@ std::string ToMarkdown(const Table& table) {
     for (const TableCell& cell : row) absl::StrAppend(&text, " ", cell.ToText(), " |");
   }
   return text + "\n";
+}
+
+std::string PrepareOutFolder(const std::string& folder) {
+  if (folder.empty()) return "";
+  std::error_code error;
+  std::filesystem::create_directories(folder, error);
+  if (!error) {
+    std::string probe = folder + "/.probe-XXXXXX";
+    if (::mkdtemp(probe.data()) == nullptr) {
+      error.assign(errno, std::generic_category());
+    } else {
+      std::filesystem::remove(probe, error);
+    }
+  }
+  return error ? absl::StrCat("can't write into ", folder, ": ", error.message()) : "";
 }
 
 absl::Status Publish(const Results& results, const std::string& folder) {

@@ -59,6 +59,8 @@ struct Results {
   std::vector<Table> tables;
   std::vector<Chart> charts;
   std::vector<std::string> notes;  // what a reader must know to read the figures right
+  // In ToText, a name that would push its row beyond this column gets a line of its own. 0: no limit.
+  size_t text_width = 0;
 };
 
 // A table with min, median, p90, p99 and max of each, a chart with a distribution function of each, and the figures
@@ -73,6 +75,9 @@ nlohmann::json ToJson(const Results& results);
 // The tables as text with aligned columns, for a terminal.
 std::string ToText(const Results& results);
 std::string ToMarkdown(const Table& table);
+
+// For Flag::Check of --out: creates the folder, and returns why Publish couldn't write there, or "".
+std::string PrepareOutFolder(const std::string& folder);
 
 // Prints the tables and notes to standard output; writes <folder>/<benchmark>.json and <folder>/<benchmark>-<chart>.svg
 // unless `folder` is empty (it is created). The machine is described at the moment of the call.

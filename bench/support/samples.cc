@@ -11,6 +11,10 @@ double Percentile(const std::vector<double>& sorted, double p) {
   return sorted[std::clamp<size_t>(rank, 1, sorted.size()) - 1];
 }
 
+bool HasPercentile(size_t count, double p) {
+  return count > 0 && (p <= 50 || p == 100 || static_cast<double>(count) * (100 - p) >= 100);
+}
+
 std::vector<double> Sorted(std::vector<double> values) {
   std::sort(values.begin(), values.end());
   return values;

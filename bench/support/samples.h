@@ -16,6 +16,8 @@ struct Samples {
 
 // The nearest-rank percentile; p in [0, 100]. `sorted` is ascending. 0 when it is empty.
 double Percentile(const std::vector<double>& sorted, double p);
+// Whether `count` samples have this percentile. With fewer than 10 for p90, or 100 for p99, it is only the maximum.
+bool HasPercentile(size_t count, double p);
 std::vector<double> Sorted(std::vector<double> values);
 // The distribution as (milliseconds, share of all up to there), for a chart.
 std::vector<std::pair<double, double>> Cdf(const Samples& samples);

@@ -106,13 +106,46 @@ class Modes(unittest.TestCase):
             ("--link streams --loss 1", "no real packets"),
             ("--launch env", "go together"),
             ("--launch env --hosts 127.0.0.1", "an address for each voter"),
-            ("--launch env --hosts 127.0.0.1 --preset room", "own network"),
-            ("--launch false --hosts 127.0.0.1 --voters 1", "ended by itself"),
+            ("--launch env --hosts 127.0.0.1 --voters 1 --preset room", "own network"),
             ("--peers", "Kafka's jars"),
             ("--readers 1", "needs --steady"),
+            ("--no-such-flag", "--no-such-flag"),
+            ("--voters 8", "--voters"),
+            ("--seed", "--seed"),
         ):
-            self.measure(f"--kill {flags}", exit_code=1)
+            self.measure(f"--kill {flags}", exit_code=2)
             self.assertIn(message, self.output)
+
+    def test_a_member_that_ends_fails_the_run(self) -> None:
+        self.measure("--kill --launch false --hosts 127.0.0.1 --voters 1", exit_code=1)
+        self.assertIn("ended by itself", self.output)
+
+    def test_a_bad_folder_is_refused_before_the_run(self) -> None:
+        with tempfile.NamedTemporaryFile() as file:
+            for out in (file.name, f"{file.name}/below"):
+                command = [ELECTION, "--virtual=1", f"--out={out}"]
+                done = subprocess.run(command, capture_output=True, text=True, check=False)
+                self.assertEqual((done.returncode, done.stdout), (2, ""))
+                self.assertIn(out, done.stderr)
+
+    def test_the_default_caller_writes(self) -> None:
+        # Only a record needs 400 ms to cross this link.
+        self.measure(
+            "--hang --duration 1 --link streams --bandwidth 2 --record-bytes 100000"
+            " --fetch-timeout 5000 --silence-min 5000"
+        )
+        self.assertGreater(self.figure("hang", "caller_wait_max_ms"), 400)
+
+    def test_a_presets_tables_fit_a_terminal(self) -> None:
+        self.measure("--transfer --preset room --link streams")
+        self.assertIn("transfer, 0.2 ms, 10000 Mbit/s, jitter 0.05 ms", self.output)
+        rows = [line for line in self.output.splitlines() if not line.startswith("note: ")]
+        self.assertLessEqual(max(map(len, rows)), 100, self.output)
+
+    def test_few_trials_have_no_high_percentiles(self) -> None:
+        self.measure("--kill")
+        self.assertRegex(self.output, r"\nkill +1 +[\d.]+ +[\d.]+ +- +- +[\d.]+ ")
+        self.assertEqual([name for name in self.figures if "_p9" in name], [])
 
     def test_launched_members_have_their_own_networks_and_clocks(self) -> None:
         inside = (*UNSHARE, "sh", "-c", HOSTS, "sh")
@@ -136,9 +169,10 @@ class Modes(unittest.TestCase):
         self.assertEqual(self.figure("stop", "replaced"), 1)
 
     @unittest.skipUnless(HAS_GRPC, "no gRPC")
-    def test_idempotent_writes_dont_fail(self) -> None:
+    def test_a_clients_writes_dont_fail(self) -> None:
         self.measure("--kill --caller client --idempotent --sync-time 20 --deadline 30000")
         self.assertEqual(self.figure("kill.default.idempotent_1", "failed_calls"), 0)
+        self.assertEqual(self.figure("kill.default.sync_20", "failed_calls"), 0)
 
     @unittest.skipUnless(PEERS, "no peers")
     def test_peers_lose_their_leader(self) -> None:

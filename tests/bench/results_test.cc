@@ -154,6 +154,16 @@ TEST_CASE("Samples become a table, a chart and figures", "[bench]") {
   CHECK(results.charts[0].lines[0].points.size() == 3);
 }
 
+TEST_CASE("A percentile needs enough samples to differ from the maximum", "[bench]") {
+  for (const size_t count : {2u, 9u, 10u, 99u, 100u}) {
+    Results results;
+    AddSamples(results, "kill", "Kills", {{"all", std::vector<double>(count, 1)}});
+    CHECK(results.figures.contains("kill.all.p90_ms") == (count >= 10));
+    CHECK(results.figures.contains("kill.all.p99_ms") == (count >= 100));
+    CHECK((results.tables[0].rows[0][5].ToText() == "-") == (count < 100));
+  }
+}
+
 TEST_CASE("A command line can be pasted into a shell", "[bench]") {
   const char* const argv[] = {"prog", "--a=1", "two words", "it's", ""};
   CHECK(CommandLine(5, argv) == "prog --a=1 'two words' 'it'\\''s' ''");

@@ -40,7 +40,7 @@ std::optional<int> FlagParser::Parse(int argc, const char* const* argv) {
   try {
     app_->parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    return app_->exit(error);
+    return app_->exit(error) == 0 ? 0 : kBadFlags;
   }
   return std::nullopt;
 }

@@ -24,6 +24,8 @@ class Option;
 
 namespace quorate::testing {
 
+inline constexpr int kBadFlags = 2;  // the exit code after any mistake on the command line
+
 class Flag {
  public:
   explicit Flag(CLI::Option* option) : option_(option) {}
