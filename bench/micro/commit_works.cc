@@ -32,8 +32,10 @@ class Counter final : public StateMachine {
 
 class CommitWork final : public Work {
  public:
-  static absl::StatusOr<std::unique_ptr<Work>> Make(int64_t together) {
-    std::unique_ptr<CommitWork> work(new CommitWork(together));
+  enum class Call { kPropose, kWrite };
+
+  static absl::StatusOr<std::unique_ptr<Work>> Make(Call call, int64_t together) {
+    std::unique_ptr<CommitWork> work(new CommitWork(call, together));
     if (absl::Status status = work->StartAll(); !status.ok()) return status;
     if (!work->executor_.RunUntilTrue([&] { return work->Leader() != nullptr; }, absl::Seconds(60))) {
       return absl::InternalError("three nodes in one process elected nobody within a minute of virtual time");
@@ -41,6 +43,9 @@ class CommitWork final : public Work {
     work->executor_.RunFor(absl::Seconds(1));
     work->leader_ = work->Leader();
     if (work->leader_ == nullptr) return absl::InternalError("the leader was lost though nothing was wrong");
+    if (call == Call::kWrite) {
+      if (absl::Status opened = work->Run(together); !opened.ok()) return opened;  // the session
+    }
     return std::unique_ptr<Work>(std::move(work));
   }
 
@@ -57,12 +62,20 @@ class CommitWork final : public Work {
       for (int64_t i = 0; i < together_; ++i) {
         Proposal proposal;
         proposal.records.push_back(record_);
-        leader_->node->Propose(std::move(proposal), [&](absl::StatusOr<Proposed> proposed) {
+        const auto count = [&](absl::StatusOr<Proposed> proposed) {
           ++answered;
           if (!proposed.ok()) failure = proposed.status();
-        });
+        };
+        if (call_ == Call::kWrite) {
+          leader_->node->Write(std::move(proposal), count);
+        } else {
+          leader_->node->Propose(std::move(proposal), count);
+        }
       }
       executor_.RunUntilIdle();
+      // Writes that wait for a timer must not pile up into a larger batch than the callers could make.
+      const auto all_answered = [&] { return answered == done + together_; };
+      if (!all_answered()) executor_.RunUntilTrue(all_answered, absl::Seconds(10));
     }
     if (!failure.ok()) return failure;
     // The followers hear of the last commit without a batch, a little later.
@@ -82,7 +95,7 @@ class CommitWork final : public Work {
     std::unique_ptr<QuorumNode> node;
   };
 
-  explicit CommitWork(int64_t together) : together_(together), members_(kNodes) {}
+  CommitWork(Call call, int64_t together) : call_(call), together_(together), members_(kNodes) {}
 
   absl::Status StartAll() {
     std::vector<Voter> voters;
@@ -129,6 +142,7 @@ class CommitWork final : public Work {
     return sum;
   }
 
+  const Call call_;
   const int64_t together_;
   const std::string record_ = std::string(100, 'c');
   testing::ManualClock clock_;
@@ -144,9 +158,13 @@ class CommitWork final : public Work {
 
 void AddCommitWorks(std::vector<WorkSpec>& works) {
   works.push_back({"commit", "three nodes in one thread commit and apply one record of 100 B, one caller", 300, 1,
-                   [](const std::string&) { return CommitWork::Make(1); }});
+                   [](const std::string&) { return CommitWork::Make(CommitWork::Call::kPropose, 1); }});
   works.push_back({"commit_64", "the same, for one of 64 callers", 64 * 50, 64,
-                   [](const std::string&) { return CommitWork::Make(64); }});
+                   [](const std::string&) { return CommitWork::Make(CommitWork::Call::kPropose, 64); }});
+  works.push_back({"write", "a commit through Write at the leader, one caller", 300, 1,
+                   [](const std::string&) { return CommitWork::Make(CommitWork::Call::kWrite, 1); }});
+  works.push_back({"write_64", "the same, for one of 64 callers", 64 * 50, 64,
+                   [](const std::string&) { return CommitWork::Make(CommitWork::Call::kWrite, 64); }});
 }
 
 std::vector<WorkSpec> AllWorks() {
