@@ -24,8 +24,8 @@ void Call(QuorumNode* node, const host::Command& command, CallDone done) {
   proposal.timeout = kCallTimeout;
   proposal.records.emplace_back();
   host::AppendCommand(command, &proposal.records.back());
-  node->Propose(std::move(proposal),
-                [done = std::move(done)](const absl::StatusOr<Proposed>& proposed) { done(proposed.status()); });
+  node->Write(std::move(proposal),
+              [done = std::move(done)](const absl::StatusOr<Proposed>& proposed) { done(proposed.status()); });
 }
 
 void Count(const absl::Status& status, Instant called, LoadMeter* meter) {

@@ -45,6 +45,25 @@ else()
   message(STATUS "libraft-dev and libuv1-dev are missing: bench/compare is built without its C raft host")
 endif()
 
+set(QUORATE_NURAFT "" CACHE PATH "For bench/compare: NuRaft's source folder, with its library in build/libnuraft.a")
+if(QUORATE_NURAFT AND EXISTS "${QUORATE_NURAFT}/build/libnuraft.a")
+  # quorate_register_host has the server too, but would add gRPC to this peer's memory and start.
+  add_executable(nuraft_host nuraft/nuraft_host.cc nuraft/synced_log.cc ../host/connection.cc ../host/server.cc)
+  target_include_directories(nuraft_host PRIVATE ${PROJECT_SOURCE_DIR}/lib)
+  target_include_directories(nuraft_host SYSTEM PRIVATE ${QUORATE_NURAFT}/include)
+  target_link_libraries(nuraft_host PRIVATE ${QUORATE_NURAFT}/build/libnuraft.a quorate_register_client
+                        absl::flat_hash_map OpenSSL::SSL Threads::Threads quorate_flags quorate_build_flags)
+  target_link_options(nuraft_host PRIVATE LINKER:--wrap=bind)
+  add_dependencies(compare_all nuraft_host)
+  if(QUORATE_BUILD_TESTS)
+    add_test(NAME bench_nuraft COMMAND compare --quick --only nuraft --require-all --rounds 1 --seconds 0.2 --kills 1
+      --transfers 1 --entries 2000)
+    set_tests_properties(bench_nuraft PROPERTIES LABELS bench TIMEOUT 300 PROCESSORS 2)
+  endif()
+elseif(QUORATE_NURAFT)
+  message(WARNING "${QUORATE_NURAFT}/build/libnuraft.a is missing: bench/compare is built without its NuRaft host")
+endif()
+
 # quorate's own column only: CI has no peers.
 if(QUORATE_BUILD_TESTS)
   add_test(NAME bench_compare COMMAND compare --quick --only quorate --rounds 1 --seconds 0.2 --kills 1 --transfers 1

@@ -117,6 +117,7 @@ absl::StatusOr<absl::Duration> RunFailover(System& system, Fault fault, const st
   std::this_thread::sleep_for(absl::ToChronoMilliseconds(kSettle));
   const std::unique_ptr<PutClient> client = system.Connect(OthersThan(*leader), 1);
   Warmer::Warm(*client, name);
+  client->CountOnlyLaterLeaders();
   const absl::StatusOr<absl::Duration> took = TimeToFirstWrite(*client, name, kFailoverMax, [&] {
     system.Signal(*leader, fault == Fault::kKill ? SIGKILL : SIGSTOP);
     return absl::OkStatus();

@@ -1,4 +1,4 @@
-// compare: the same failovers, transfers, commits and starts on etcd, ZooKeeper, Canonical's raft and quorate, in turn.
+// compare: the same failovers, transfers, commits and starts on quorate and its peers, in turn.
 //
 //   compare --out results            an hour
 //   compare --quick --only etcd      a few minutes each
@@ -11,6 +11,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -32,7 +33,9 @@ struct Flags {
   std::string out;
   std::string directory = bench::BenchFolder();
   std::string programs;
-  int callers = -1;
+  std::string baseline;
+  std::vector<std::string> nuraft_variants;
+  std::vector<int> callers;
   bool quick = false;
   bool require_all = false;
   Plan overrides{0, 0, 0, -1, -1, -1, -1, -1, -1, {}};
@@ -46,8 +49,9 @@ Plan MakePlan(const Flags& flags) {
   if (flags.overrides.kills >= 0) plan.kills = flags.overrides.kills;
   if (flags.overrides.pauses >= 0) plan.pauses = flags.overrides.pauses;
   if (flags.overrides.transfers >= 0) plan.transfers = flags.overrides.transfers;
-  if (flags.callers >= 0) {
-    std::erase_if(plan.cells, [&](const CommitCell& cell) { return cell.callers != flags.callers; });
+  if (!flags.callers.empty()) {
+    std::erase_if(plan.cells,
+                  [&](const CommitCell& cell) { return !absl::c_linear_search(flags.callers, cell.callers); });
   }
   if (flags.overrides.entries >= 0) {
     plan.entries = flags.overrides.entries;
@@ -81,11 +85,10 @@ absl::StatusOr<std::vector<Contender>> Select(const Flags& flags) {
                        absl::StrJoin(all, ", ", [](std::string* out, const Contender& c) { *out += c.name; })));
     }
   }
-  if (flags.only.empty()) return all;
-  all.erase(
-      std::remove_if(all.begin(), all.end(),
-                     [&](const Contender& c) { return std::count(flags.only.begin(), flags.only.end(), c.name) == 0; }),
-      all.end());
+  std::erase_if(all,
+                [&](const Contender& c) { return !flags.only.empty() && !absl::c_linear_search(flags.only, c.name); });
+  if (!flags.baseline.empty()) all.push_back(BaselineContender(std::filesystem::absolute(flags.baseline)));
+  for (const std::string& settings : flags.nuraft_variants) all.push_back(NuRaftContender(flags.programs, settings));
   return all;
 }
 
@@ -125,21 +128,20 @@ std::map<std::string, Measurements> MeasureAll(const std::vector<Contender>& con
 
 absl::Status Run(const Flags& flags, const std::string& command) {
   const Plan plan = MakePlan(flags);
-  if (flags.callers > 0 && plan.cells.empty()) {
-    return absl::InvalidArgumentError(absl::StrCat("--callers ", flags.callers, ": the cells have 1, 256 and 1000"));
-  }
   const absl::StatusOr<std::vector<Contender>> contenders = Select(flags);
   if (!contenders.ok()) return contenders.status();
   const absl::StatusOr<Figures> others = ReadFigures(flags.figures);
   if (!others.ok()) return others.status();
   bench::Results results;
   results.benchmark = "compare";
-  results.title = "quorate beside etcd, ZooKeeper and Canonical's raft";
+  results.title = "quorate beside etcd, ZooKeeper, Canonical's raft and NuRaft";
   results.command = command;
   for (const Contender& contender : *contenders) {
     if (!contender.missing.empty()) {
       absl::FPrintF(stderr, "compare: %s is left out: %s\n", contender.title, contender.missing);
-      if (flags.require_all) return absl::FailedPreconditionError(contender.missing);
+      // No package has NuRaft, so only a run that names it requires it.
+      const bool is_optional = contender.name == "nuraft" && flags.only.empty();
+      if (flags.require_all && !is_optional) return absl::FailedPreconditionError(contender.missing);
       results.notes.push_back(absl::StrCat(contender.title, " is left out: ", contender.missing));
     }
   }
@@ -173,19 +175,24 @@ absl::Status Run(const Flags& flags, const std::string& command) {
 int Main(int argc, char** argv) {
   Flags flags;
   testing::FlagParser parser(
-      "The same failovers, transfers, commits and starts on etcd, ZooKeeper, C raft and quorate, in turn.");
+      "The same failovers, transfers, commits and starts on etcd, ZooKeeper, C raft, NuRaft and quorate, in turn.");
   parser
       .Add("--only", &flags.only,
-           "of etcd, zookeeper, craft, quorate, quorate_grpc_peers, quorate_unary, quorate_stream; with commas")
+           "of etcd, zookeeper, craft, nuraft, quorate, quorate_grpc_peers, quorate_unary, quorate_stream; with commas")
       .WithCommas();
   parser.Add("--quick", &flags.quick, "few trials, in under ten minutes");
-  parser.Add("--out", &flags.out, "write compare.json, compare.md and SVGs into this folder");
+  parser.Add("--out", &flags.out, "write compare.json, compare.md and SVGs into this folder")
+      .Check(bench::PrepareOutFolder);
   parser.Add("--directory", &flags.directory, "where the nodes' data goes");
   parser.Add("--figures", &flags.figures, "JSON of bench/commit, for the columns of quorate that it measures");
   parser.Add("--programs", &flags.programs, "the build folder with the hosts (default: where this program is)");
   parser.Add("--rounds", &flags.overrides.rounds, "how often every system gets its turn");
   parser.Add("--seconds", &flags.overrides.seconds, "length of a commit cell");
-  parser.Add("--callers", &flags.callers, "run only the commit cells with this many callers; 0: none");
+  parser.Add("--callers", &flags.callers, "run only the commit cells with this many callers; with commas; 0: none")
+      .WithCommas()
+      .OneOf({"0", "1", "256", "1000"});
+  parser.Add("--baseline", &flags.baseline, "a further column: another build's register_host").ExistingFile();
+  parser.Add("--nuraft-variant", &flags.nuraft_variants, "further columns: settings such as 'threads=2 stream=64'");
   parser.Add("--connections", &flags.overrides.connections, "of the client program, at most");
   parser.Add("--kills", &flags.overrides.kills, "SIGKILLs of a leader, each round and setting");
   parser.Add("--pauses", &flags.overrides.pauses, "SIGSTOPs of a leader, each round and setting");
@@ -200,7 +207,7 @@ int Main(int argc, char** argv) {
   const absl::Status status = Run(flags, bench::CommandLine(argc, argv));
   if (status.ok()) return 0;
   absl::FPrintF(stderr, "compare: %s\n", status.message());
-  return 1;
+  return absl::IsInvalidArgument(status) ? testing::kBadFlags : 1;
 }
 
 }  // namespace

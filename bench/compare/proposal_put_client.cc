@@ -7,7 +7,7 @@
 
 namespace quorate::compare {
 
-ProposalPutClient::ProposalPutClient(const std::vector<int>& ports, ProposalMode mode) {
+ProposalPutClient::ProposalPutClient(const std::vector<int>& ports, ProposalMode mode) : mode_(mode) {
   for (const int port : ports) {
     ProposalClientOptions options;
     options.servers = {{"CONTROLLER", "127.0.0.1", static_cast<uint16_t>(port)}};
@@ -32,9 +32,15 @@ void ProposalPutClient::Put(uint64_t token, absl::string_view key, absl::string_
   command.argument = value;
   std::string record;
   host::AppendCommand(command, &record);
-  client->Propose(std::move(record), {}, [this, token](const absl::StatusOr<Proposed>& proposed) {
-    Ended(token, proposed.ok() ? PutEnd::kAcknowledged : PutEnd::kRefused);
-  });
+  const auto ended = [this, token](const auto& result) {
+    Ended(token, result.ok() ? PutEnd::kAcknowledged : PutEnd::kRefused);
+  };
+  // Write gathers, and the unary column stands beside etcd's one call for each write.
+  if (mode_ == ProposalMode::kUnary) {
+    client->Propose(std::move(record), {}, ended);
+  } else {
+    client->Write(std::move(record), {}, ended);
+  }
 }
 
 void ProposalPutClient::Ended(uint64_t token, PutEnd end) {

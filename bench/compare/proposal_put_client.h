@@ -33,6 +33,7 @@ class ProposalPutClient final : public PutClient {
  private:
   void Ended(uint64_t token, PutEnd end);
 
+  const ProposalMode mode_;
   std::mutex mutex_;
   std::condition_variable some_;
   std::vector<std::pair<uint64_t, PutEnd>> ended_;  // guarded by mutex_

@@ -1,5 +1,6 @@
-// quorate and Canonical's raft: libraries, so each in a small host program with the same state and the same few bytes
-// of framing before its clients.
+// quorate, Canonical's raft and NuRaft: libraries, so each in a small host program with the same state and the same few
+// bytes of framing before its clients.
+#include <algorithm>
 #include <map>
 
 #include "absl/strings/numbers.h"
@@ -64,29 +65,43 @@ class RegisterSystem : public System {
   }
 };
 
-class CRaftSystem final : public RegisterSystem {
+// The peers' hosts take the same flags.
+class PeerLibrarySystem : public RegisterSystem {
  public:
-  CRaftSystem(std::string program, std::string folder, std::vector<int> ports, Tuning tuning)
+  PeerLibrarySystem(std::vector<std::string> program, std::string folder, std::vector<int> ports, Tuning tuning)
       : RegisterSystem(std::move(folder), std::move(ports), tuning), program_(std::move(program)) {}
 
  protected:
-  // A restarted member has everything, but applies it only with the next write.
-  const char* PositionName() const override { return "log_end"; }
   absl::Status FormatNode(int) override { return absl::OkStatus(); }
 
   std::vector<std::string> CommandLine(int node) const override {
-    std::vector<std::string> command = {program_,         "--id",          absl::StrCat(node + 1),     "--directory",
-                                        NodeFolder(node), "--client-port", absl::StrCat(port(node, 0))};
+    std::vector<std::string> command = program_;
+    command.insert(command.end(), {"--id", absl::StrCat(node + 1), "--directory", NodeFolder(node), "--client-port",
+                                   absl::StrCat(port(node, 0))});
     for (int i = 0; i < kNodes; ++i) {
       command.push_back("--peer");
       command.push_back(absl::StrCat("127.0.0.1:", port(i, 1)));
     }
-    if (tuned()) command.insert(command.end(), {"--election-timeout-ms", "100", "--heartbeat-ms", "10"});
+    const auto tune = [&](const char* flag, int ms) {
+      const auto sets_it = [flag](const std::string& word) { return word.starts_with(flag); };
+      if (tuned() && std::none_of(program_.begin(), program_.end(), sets_it)) command.push_back(absl::StrCat(flag, ms));
+    };
+    tune("--election-timeout-ms=", 100);
+    tune("--heartbeat-ms=", 10);
     return command;
   }
 
  private:
-  const std::string program_;
+  const std::vector<std::string> program_;  // with its settings
+};
+
+class CRaftSystem final : public PeerLibrarySystem {
+ public:
+  using PeerLibrarySystem::PeerLibrarySystem;
+
+ protected:
+  // A restarted member has everything, but applies it only with the next write.
+  const char* PositionName() const override { return "log_end"; }
 };
 
 class QuorateSystem : public RegisterSystem {
@@ -113,8 +128,9 @@ class QuorateSystem : public RegisterSystem {
   }
 
   std::vector<std::string> CommandLine(int node) const override {
-    std::vector<std::string> command = {program_, "--directory", NodeFolder(node) + "/data", "--client-port",
-                                        absl::StrCat(port(node, 0))};
+    std::vector<std::string> command = {program_,        "--exactly-once",
+                                        "--directory",   NodeFolder(node) + "/data",
+                                        "--client-port", absl::StrCat(port(node, 0))};
     if (tuned()) command.insert(command.end(), {"--election-timeout-ms", "100", "--fetch-timeout-ms", "150"});
     return command;
   }
@@ -166,17 +182,41 @@ Contender CRaftContender(const std::string& programs) {
   }
   craft.tuned = "election timeout 100 ms, heartbeat 10 ms (default 1000 and 100)";
   craft.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
-    return std::make_unique<CRaftSystem>(program, std::move(folder), std::move(ports), tuning);
+    return std::make_unique<CRaftSystem>(std::vector{program}, std::move(folder), std::move(ports), tuning);
   };
   return craft;
 }
 
+Contender NuRaftContender(const std::string& programs, const std::string& settings) {
+  Contender nuraft;
+  nuraft.name = "nuraft";
+  nuraft.title = "NuRaft";
+  std::vector<std::string> program = {FirstExisting({programs + "/bench/compare/nuraft_host"})};
+  if (program.front().empty()) nuraft.missing = "its host isn't built (bench/compare/run.sh --nuraft FOLDER)";
+  for (const absl::string_view setting : absl::StrSplit(settings, ' ', absl::SkipEmpty())) {
+    absl::StrAppend(&nuraft.name, "_", setting);
+    absl::StrAppend(&nuraft.title, " ", setting);
+    program.push_back(absl::StrCat("--", setting));
+  }
+  nuraft.tuned = "election timeout 100 to 200 ms, heartbeat 10 ms (default 250 to 500, and 125)";
+  nuraft.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
+    return std::make_unique<PeerLibrarySystem>(program, std::move(folder), std::move(ports), tuning);
+  };
+  return nuraft;
+}
+
 Contender QuorateContender(const std::string& programs) {
-  Contender quorate;
-  quorate.name = "quorate";
-  quorate.title = "quorate";
   const std::string program = FirstExisting({programs + "/bench/host/register_host"});
+  Contender quorate = BaselineContender(program);
+  quorate.name = quorate.title = "quorate";
   if (program.empty()) quorate.missing = "its host isn't built: cmake --build " + programs + " --target register_host";
+  return quorate;
+}
+
+Contender BaselineContender(const std::string& program) {
+  Contender quorate;
+  quorate.name = "baseline";
+  quorate.title = "quorate, baseline";
   quorate.tuned = "election timeout 100 ms, fetch timeout 150 ms (default 300 and 600); nothing else is tuned";
   quorate.make = [program](std::string folder, std::vector<int> ports, Tuning tuning) -> std::unique_ptr<System> {
     return std::make_unique<QuorateSystem>(program, std::move(folder), std::move(ports), tuning);

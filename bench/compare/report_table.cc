@@ -92,7 +92,7 @@ class Tabulator {
 
   void MainTable() {
     table_.name = "compare";
-    table_.caption = "The same work on each; milliseconds are medians. quorate: its engine host, through a socket";
+    table_.caption = "The same work on each; milliseconds are medians. quorate: Write, through a socket";
     table_.columns = {"work"};
     for (const Contender& contender : contenders_) table_.columns.push_back(contender.title);
     table_.columns.push_back("quorate in process");

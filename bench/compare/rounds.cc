@@ -32,12 +32,17 @@ class Round {
   absl::Status RunDefault() {
     if (absl::Status s = StartFresh(Tuning::kDefault); !s.ok()) return s;
     if (absl::Status s = Commits(); !s.ok() || contender_.commits_only) return s;
+    // A killed process frees its memory before its sockets close, so the commit cells would lengthen the failovers.
+    if (!plan_.cells.empty() && plan_.kills + plan_.pauses + plan_.transfers > 0) {
+      if (absl::Status s = StartFresh(Tuning::kDefault); !s.ok()) return s;
+    }
     if (absl::Status s = Failovers(Fault::kKill, "kill.default", plan_.kills); !s.ok()) return s;
     if (absl::Status s = Failovers(Fault::kPause, "pause.default", plan_.pauses); !s.ok()) return s;
     return Transfers();
   }
 
   absl::Status RunTuned() {
+    if (plan_.kills + plan_.pauses == 0) return absl::OkStatus();
     if (absl::Status s = StartFresh(Tuning::kTuned); !s.ok()) return s;
     if (absl::Status s = Failovers(Fault::kKill, "kill.tuned", plan_.kills); !s.ok()) return s;
     return Failovers(Fault::kPause, "pause.tuned", plan_.pauses);

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# quorate beside etcd, ZooKeeper and Canonical's raft: the same failovers, transfers, commits and starts on each, in
-# turn, on this machine. Three nodes of each, on loopback, with fsync on.
+# quorate beside etcd, ZooKeeper, Canonical's raft and NuRaft: the same failovers, transfers, commits and starts on each,
+# in turn, on this machine. Three nodes of each, on loopback, with fsync on.
 #
 #   bench/compare/run.sh --install            installs the peers from Debian first; then the full run (an hour)
 #   bench/compare/run.sh --quick              the same table from fewer trials, in under ten minutes
-#   bench/compare/run.sh --only quorate,etcd  only these: quorate, etcd, zookeeper, craft
+#   bench/compare/run.sh --only quorate,etcd  only these: quorate, etcd, zookeeper, craft, nuraft
+#   bench/compare/run.sh --nuraft FOLDER      NuRaft's source folder, in which you have built build/libnuraft.a
 #   bench/compare/run.sh --out results        writes index.html, compare.md, compare.json, SVGs there (default: build/compare)
 #
 # Further flags go to the program (compare --help). A peer that isn't installed is named, and its column stays empty.
@@ -19,6 +20,7 @@ COMPARE_PACKAGES=(etcd-server zookeeper libraft-dev libuv1-dev)
 
 install=no
 only=''
+nuraft=''
 cell=5 # seconds
 out=$SETUP_ROOT/build/compare
 arguments=()
@@ -37,6 +39,11 @@ while (($# > 0)); do
       shift
       ;;
     --out=*) out=$(realpath -m "${1#--out=}") ;;
+    --nuraft)
+      nuraft=$(realpath -m "${2:?--nuraft needs a folder}")
+      shift
+      ;;
+    --nuraft=*) nuraft=$(realpath -m "${1#--nuraft=}") ;;
     --quick)
       cell=1
       arguments+=("$1")
@@ -54,6 +61,9 @@ while (($# > 0)); do
   esac
   shift
 done
+
+[[ -z $nuraft || -f $nuraft/build/libnuraft.a ]] ||
+  setup_fail "$nuraft/build/libnuraft.a is missing." "Build NuRaft there, with optimisation, as its README says."
 
 # While this file exists and says 101, invoke-rc.d starts nothing that is being installed.
 policy=/usr/sbin/policy-rc.d
@@ -124,6 +134,10 @@ fi
 
 setup_packages build
 setup_build compare_all
+if [[ -n $nuraft ]]; then
+  setup_run "cmake" configure-nuraft cmake "-DQUORATE_NURAFT=$nuraft" "$SETUP_BUILD"
+  setup_build nuraft_host
+fi
 
 # What no socket of a peer compares with, quorate's callers in the leader's process, comes from bench/commit.
 figures=()

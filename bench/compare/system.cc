@@ -143,6 +143,7 @@ std::vector<Contender> AllContenders(const std::string& programs) {
   return {EtcdContender(),
           ZooKeeperContender(),
           CRaftContender(programs),
+          NuRaftContender(programs),
           QuorateContender(programs),
           QuorateGrpcPeersContender(programs),
           QuorateGrpcContender(programs, ProposalMode::kUnary),

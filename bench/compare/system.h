@@ -106,7 +106,11 @@ std::vector<Contender> AllContenders(const std::string& programs);
 Contender EtcdContender();
 Contender ZooKeeperContender();
 Contender CRaftContender(const std::string& programs);
+// `settings` are flags of its host, without the dashes: "threads=2 stream=64".
+Contender NuRaftContender(const std::string& programs, const std::string& settings = "");
 Contender QuorateContender(const std::string& programs);
+// Another build of quorate's host.
+Contender BaselineContender(const std::string& program);
 // The same host, with gRPC instead of TCP between its members.
 Contender QuorateGrpcPeersContender(const std::string& programs);
 // The same host, through quorate's own service and client library.

@@ -27,10 +27,12 @@ class Wire {
   virtual void Create(uint64_t token, absl::string_view key, absl::string_view value, std::string* out) = 0;
   // Takes the whole answers at the beginning of `in`; returns how many bytes they are. -1: nonsense.
   virtual int64_t Take(absl::string_view in, Emit emit) = 0;
+  // See PutClient.
+  virtual void CountOnlyLaterLeaders() {}
 };
 using WireFactory = std::function<std::unique_ptr<Wire>()>;
 
-// The register hosts' few bytes of framing (bench/host/protocol.h): quorate's engine host and the host around C raft.
+// The register hosts' few bytes of framing (bench/host/protocol.h): the hosts of quorate, C raft and NuRaft.
 std::unique_ptr<Wire> NewRegisterWire();
 // ZooKeeper's client protocol (zookeeper.jute of its sources), as far as create and setData need it. Its C client
 // library isn't used: it has threads and pauses of its own, which would be measured as ZooKeeper's.

@@ -45,6 +45,8 @@ class RequestHandler {
   virtual ~RequestHandler() = default;
   // `command` is valid during the call. On the server's thread; must not block.
   virtual void Handle(absl::string_view command, Reply reply) = 0;
+  // The server has passed on all requests that it has read, and will now wait for more.
+  virtual void EndTurn() {}
 };
 
 class Connection : public std::enable_shared_from_this<Connection> {

@@ -194,7 +194,7 @@ absl::Status Host::Serve(const HostOptions& options, const WrapService& wrap) {
                     [](RpcRequest request, RpcReply reply) { std::move(reply)(std::move(request.payload)); });
   if (absl::Status started = listener_->Start(); !started.ok()) return started;
   if (absl::Status started = node_->Start(); !started.ok()) return started;
-  service_ = std::make_unique<Service>(node_.get(), &registers_, options.request_timeout);
+  service_ = std::make_unique<Service>(node_.get(), &registers_, options.request_timeout, options.exactly_once);
   if (wrap != nullptr) wrapped_ = wrap(this);
   RequestHandler* const handler = wrapped_ != nullptr ? wrapped_.get() : service_.get();
   absl::StatusOr<std::unique_ptr<Server>> server = Server::Start(options.client_port, handler);

@@ -43,6 +43,7 @@ std::optional<HostOptions> ParseOptions(int argc, char** argv, int* exit_code) {
   parser.Add("--tail-cache-bytes", &options.tail_cache_bytes, "newest log kept in memory");
   parser.Add("--memory-storage", &options.memory_storage, "keeps the log in memory: nothing survives");
   parser.Add("--apply-inline", &options.apply_inline, "applies records on the thread that learns of their commit");
+  parser.Add("--exactly-once", &options.exactly_once, "calls Write, which any member takes, instead of Propose");
   parser.Add("--grpc-peers", &options.grpc_peers, "talks to its peers over gRPC instead of TCP");
   parser.Add("--snapshot-bytes", &options.snapshots.log_bytes, "log between two snapshots; 0: none");
   parser.Add("--election-timeout-ms", &election_ms, "controller.quorum.election.timeout.ms");

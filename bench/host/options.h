@@ -24,6 +24,7 @@ struct HostOptions {
   bool memory_storage = false;  // the log is in memory only, nothing survives; the directory is still needed
   bool grpc_peers = false;      // peers talk over gRPC instead of TCP
   bool apply_inline = false;    // the registers promise never to block
+  bool exactly_once = false;    // changes go through Write instead of Propose
   SnapshotPolicy snapshots;
   QuorumTimeouts timeouts;
   absl::Duration request_timeout;

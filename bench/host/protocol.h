@@ -34,7 +34,7 @@ inline constexpr size_t kResponseBytesMax = kRequestBytesMax;
 enum class Operation : uint8_t {
   kRead = 1,    // linearizable; answers the value, empty when nothing was ever written
   kReadStale,   // answers a StaleValue
-  kWrite,       // argument: the new value; answers nothing
+  kWrite,       // argument: the new value; answers nothing, or with --exactly-once the record's epoch
   kCompareSet,  // argument: the new value if the present one is the expected one; answers "1" or "0"
   kAppend,      // argument: what is put behind the value; answers the value's length after it
   kAdd,         // argument: a number that is added to the value, a number (empty: 0); answers the sum

@@ -127,6 +127,7 @@ void Server::Run() {
       }
     }
     Attend();
+    handler_->EndTurn();
   }
 }
 

@@ -42,17 +42,23 @@ void Service::Handle(absl::string_view command, Reply reply) {
     case Operation::kCompareSet:
     case Operation::kAppend:
     case Operation::kAdd:
-      return Propose(command, std::move(reply));
+      return Propose(command, parsed->operation, std::move(reply));
   }
 }
 
-void Service::Propose(absl::string_view command, Reply reply) {
+void Service::Propose(absl::string_view command, Operation operation, Reply reply) {
   Proposal proposal;
   proposal.records.emplace_back(command);
   proposal.timeout = timeout_;
-  node_->Propose(std::move(proposal), [reply = std::move(reply)](const absl::StatusOr<Proposed>& proposed) {
-    reply.Answer(proposed.ok() ? proposed->results.front() : Refused(proposed.status()));
-  });
+  const bool names_epoch = exactly_once_ && operation == Operation::kWrite;
+  auto answer = [names_epoch, reply = std::move(reply)](absl::StatusOr<Proposed> proposed) {
+    if (!proposed.ok()) return reply.Answer(Refused(proposed.status()));
+    std::string& outcome = proposed->results.front();
+    if (names_epoch) absl::StrAppend(&outcome, proposed->epoch.value());
+    reply.Answer(outcome);
+  };
+  if (exactly_once_) return node_->Write(std::move(proposal), std::move(answer));
+  node_->Propose(std::move(proposal), std::move(answer));
 }
 
 void Service::Read(std::string key, Reply reply) {

@@ -20,13 +20,13 @@ namespace quorate::host {
 class Service final : public RequestHandler {
  public:
   // Both outlive the service. Every request gets its answer within `timeout`.
-  Service(QuorumNode* node, const Registers* registers, absl::Duration timeout)
-      : node_(node), registers_(registers), timeout_(timeout) {}
+  Service(QuorumNode* node, const Registers* registers, absl::Duration timeout, bool exactly_once)
+      : node_(node), registers_(registers), timeout_(timeout), exactly_once_(exactly_once) {}
 
   void Handle(absl::string_view command, Reply reply) override;
 
  private:
-  void Propose(absl::string_view command, Reply reply);
+  void Propose(absl::string_view command, Operation operation, Reply reply);
   void Read(std::string key, Reply reply);
   void ReadStale(std::string key, Reply reply);
   void Transfer(absl::string_view to, Reply reply);
@@ -35,6 +35,7 @@ class Service final : public RequestHandler {
   QuorumNode* const node_;
   const Registers* const registers_;
   const absl::Duration timeout_;
+  const bool exactly_once_;
 };
 
 }  // namespace quorate::host
