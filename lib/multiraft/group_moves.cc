@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
 #include "quorum/engine.h"
+#include "quorum/voter_plan.h"
 
 namespace quorate::multiraft {
 namespace {
@@ -16,6 +17,7 @@ constexpr size_t kMovesMax = 1024;
 constexpr absl::Duration kGoneNoticeMax = absl::Milliseconds(500);
 constexpr absl::Duration kMovePauseMin = absl::Milliseconds(5);
 constexpr absl::Duration kMovePauseMax = absl::Milliseconds(250);
+constexpr absl::Duration kMoveAnswerLife = absl::Milliseconds(500);  // more than a pause
 
 const ReplicaStatus* NewestOn(NodeId host, const std::vector<ReplicaStatus>& replicas) {
   const ReplicaStatus* newest = nullptr;
@@ -55,20 +57,21 @@ void GroupMoves::Begin(Move move) {
 
 void GroupMoves::OnApplied(const TransportIdentity& replica, Offset end) {
   for (auto& [id, move] : moves_) {
-    if (move.group != replica.cluster_id || move.to != replica.self.id) continue;
-    move.answered = replica.self;
-    move.applied_end = end;
+    if (move.group == replica.cluster_id) move.answers[replica.self.id] = {replica.self, end, clock_->Now()};
   }
 }
 
 // A replica acknowledges what it has stored, and its state machine may still fail to load that.
-absl::Status GroupMoves::CheckLoaded(const Move& move, const ReplicaKey& target) const {
-  // Neither this host itself nor one of an earlier release answers, or sends pulses.
-  if (!move.answered.has_value() && !ports_.links->HeedsPulses(move.to)) return absl::OkStatus();
-  if (move.answered == target && move.applied_end >= move.goal) return absl::OkStatus();
-  return MakeError(Reason::kNotCaughtUp, Outcome::kNotApplied,
-                   absl::StrCat("the state machine on host ", move.to.value(), " hasn't reached offset ",
-                                move.goal.value(), "; it is catching up, or has halted: see that host's problems"));
+bool GroupMoves::Serves(const Move& move, const QuorumDescription& group, const ReplicaStatus& replica) const {
+  const NodeId host = replica.key.id;
+  if (host == group.self.id) return group.applied_end >= move.goal;
+  if (ports_.links->SessionWith(host) == HostLinks::kDown) return false;
+  const auto found = move.answers.find(host);
+  // A host of release 0.4 neither answers nor sends pulses.
+  if (found == move.answers.end()) return !ports_.links->HeedsPulses(host) && replica.log_end >= move.goal;
+  const Answer& answer = found->second;
+  return replica.key.Matches(answer.replica) && !answer.replica.directory.is_zero() &&
+         answer.applied_end >= move.goal && clock_->Now() - answer.at <= kMoveAnswerLife;
 }
 
 absl::StatusOr<std::optional<VoterChange>> GroupMoves::NextChange(const Move& move,
@@ -77,7 +80,10 @@ absl::StatusOr<std::optional<VoterChange>> GroupMoves::NextChange(const Move& mo
     return MakeError(reason, Outcome::kNotApplied, absl::StrCat(parts...));
   };
   if (group.committed_voters.has_value()) return waits(Reason::kChangePending, "a voter change isn't committed yet");
+  quorum::VoterPlan plan{.leader = group.self.id};
+  std::optional<Endpoint> address;
   if (move.to != kNoNode) {
+    plan.wanted = plan.newcomers = {move.to};
     // A replica that was deleted is still listed, so only a fetch since the move began counts.
     const absl::Time began = clock_->WallNow() - (clock_->Now() - move.began) - absl::Milliseconds(1);
     const ReplicaStatus* const voter = NewestOn(move.to, group.voters);
@@ -85,7 +91,7 @@ absl::StatusOr<std::optional<VoterChange>> GroupMoves::NextChange(const Move& mo
     // A sleeping voter seems to fetch until its host's word arrives that it is gone.
     const absl::Time proven_from = move.has_changed ? began : began + kGoneNoticeMax;
     if (voter == nullptr || voter->last_fetch < proven_from) {
-      const std::optional<Endpoint> address = ports_.links->AddressOf(move.to);
+      address = ports_.links->AddressOf(move.to);
       if (!address.has_value()) return waits(Reason::kUnreachable, "host ", move.to.value(), " has never connected");
       if (observer == nullptr || observer->last_fetch < began) {
         return waits(Reason::kNotCaughtUp, "host ", move.to.value(),
@@ -93,16 +99,21 @@ absl::StatusOr<std::optional<VoterChange>> GroupMoves::NextChange(const Move& mo
                      "groups as WatchGroups says, and have no replica or tombstone of another history or a higher "
                      "generation?");
       }
-      if (absl::Status loaded = CheckLoaded(move, observer->key); !loaded.ok()) return loaded;
-      if (voter != nullptr) return VoterChange{VoterChange::Kind::kRemove, {voter->key}};
-      // An automatic change is refused for a replica that was removed, which its host is about to delete.
-      return VoterChange{VoterChange::Kind::kAdd, {observer->key, {*address}}, /*automatic=*/true};
+      plan.candidates = {{observer->key, Serves(move, group, *observer)}};
     }
-    if (absl::Status loaded = CheckLoaded(move, voter->key); !loaded.ok()) return loaded;
   }
-  const ReplicaStatus* const leaving = NewestOn(move.from, group.voters);
-  if (leaving == nullptr) return std::nullopt;
-  return VoterChange{VoterChange::Kind::kRemove, {leaving->key}};
+  for (const ReplicaStatus& voter : group.voters) {
+    const bool is_gone = voter.key.id == move.to && !plan.candidates.empty();
+    plan.voters.push_back({voter.key, !is_gone && Serves(move, group, voter)});
+    if (voter.key.id != move.from && voter.key.id != move.to) plan.wanted.push_back(voter.key.id);
+  }
+  absl::StatusOr<std::optional<VoterChange>> next = quorum::NextVoterChange(plan);
+  if (next.ok() && next->has_value() && (*next)->kind == VoterChange::Kind::kAdd) {
+    (*next)->voter.endpoints = {*address};
+    // An automatic change is refused for a replica that was removed, which its host is about to delete.
+    (*next)->automatic = true;
+  }
+  return next;
 }
 
 void GroupMoves::Step(uint64_t id) {
@@ -124,7 +135,16 @@ void GroupMoves::Step(uint64_t id) {
   const absl::StatusOr<std::optional<VoterChange>> change = NextChange(move, *group);
   if (change.ok() && !change->has_value()) return Finish(id, absl::OkStatus());
   if (move.to != kNoNode) port->Invite(move.to);
-  if (!change.ok()) return Retry(id, change.status());
+  if (!change.ok()) {
+    // A replica answers an invitation with what it has applied.
+    for (const ReplicaStatus& voter : group->voters) {
+      const NodeId host = voter.key.id;
+      const bool stays = host != move.from && host != move.to && host != group->self.id;
+      if (stays && ReasonOf(change.status()) == Reason::kUnsafeChange && port->Hears(voter.key)) port->Invite(host);
+    }
+    return Retry(id, change.status());
+  }
+  move.has_target = move.to == kNoNode || NewestOn(move.to, group->voters) != nullptr;
   bool is_asked = false;
   port->WithEngine([&](quorum::Engine& engine) {
     is_asked = true;
@@ -138,13 +158,14 @@ void GroupMoves::Step(uint64_t id) {
 void GroupMoves::OnChanged(uint64_t id, const VoterChange& change, const absl::Status& result) {
   Move& move = moves_.at(id);
   move.has_changed |= result.ok() || OutcomeOf(result) == Outcome::kUnknown;
-  const bool is_last = change.kind == VoterChange::Kind::kRemove && change.voter.key.id == move.from;
+  if (result.ok()) move.answers.clear();
+  const bool has_left = change.kind == VoterChange::Kind::kRemove && change.voter.key.id == move.from;
   // M-180: a full host can't read the removal, which lies behind records that it has no room for.
-  if (const std::shared_ptr<GroupPort> port = ports_.Find(move.group); port != nullptr && result.ok() && is_last) {
+  if (const std::shared_ptr<GroupPort> port = ports_.Find(move.group); port != nullptr && result.ok() && has_left) {
     port->TellRemoved(change.voter.key);
   }
   // A leader that has removed itself can't look again.
-  if (result.ok()) return is_last ? Finish(id, result) : Step(id);
+  if (result.ok()) return has_left && move.has_target ? Finish(id, result) : Step(id);
   ReasonOf(result) == Reason::kInvalidArgument ? Finish(id, result) : Retry(id, result);
 }
 

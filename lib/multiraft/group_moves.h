@@ -1,7 +1,7 @@
 // File: multiraft/group_moves.h
 //
 // Moves replicas between hosts (QuorumHost::MoveGroup). A move stores nothing. Each step looks at the group's voters
-// and observers, and does the one thing that is missing, so a move that was interrupted can simply be repeated.
+// and observers, and takes the planner's next change, so a move that was interrupted can simply be repeated.
 //
 // Use it on its executor.
 #ifndef QUORATE_MULTIRAFT_GROUP_MOVES_H_
@@ -18,6 +18,12 @@ namespace quorate::multiraft {
 
 class GroupMoves {
  public:
+  // What a host has last said of its replica.
+  struct Answer {
+    ReplicaKey replica;
+    Offset applied_end;
+    Instant at;
+  };
   struct Move {
     ClusterId group;
     NodeId from = kNoNode;
@@ -27,10 +33,10 @@ class GroupMoves {
     Instant began = {};
     absl::Status obstacle = {};  // why the last step got no further
     bool has_changed = false;    // a voter change may have reached the log
-    Offset goal = {};            // the target must apply the log up to here
+    Offset goal = {};            // a replica counts once it has applied the log up to here
     bool is_goal_fixed = false;
-    std::optional<ReplicaKey> answered = {};  // the target's replica, as of its host's last answer
-    Offset applied_end = {};                  // by that replica
+    bool has_target = false;                // `to` voted before the last change
+    std::map<NodeId, Answer> answers = {};  // since the last change
   };
 
   // `executor` drops tasks once it has stopped.
@@ -45,7 +51,7 @@ class GroupMoves {
   void Step(uint64_t id);
   // The voter change that is due. An error: there is none at present. nullopt: the move is complete.
   absl::StatusOr<std::optional<VoterChange>> NextChange(const Move& move, const QuorumDescription& group) const;
-  [[nodiscard]] absl::Status CheckLoaded(const Move& move, const ReplicaKey& target) const;
+  [[nodiscard]] bool Serves(const Move& move, const QuorumDescription& group, const ReplicaStatus& replica) const;
   void OnChanged(uint64_t id, const VoterChange& change, const absl::Status& result);
   void Retry(uint64_t id, absl::Status obstacle);
   void Finish(uint64_t id, absl::Status result);

@@ -409,6 +409,17 @@ bool Engine::OfferLeadership(NodeId to) {
   return offered;
 }
 
+std::vector<ReplicaKey> Engine::BusyFollowers() {
+  std::vector<ReplicaKey> busy;
+  context_.strand.RunAndWait([&] {
+    if (!context_.runs()) return;
+    for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
+      if (replica.busy) busy.push_back(replica.key);
+    }
+  });
+  return busy;
+}
+
 void Engine::AnnounceTo(const ReplicaKey& replica) {
   context_.strand.Run([this, replica] {
     if (context_.runs()) context_.core->AnnounceTo(replica);

@@ -16,6 +16,8 @@ namespace quorate::quorum {
 namespace {
 
 constexpr absl::Duration kOutdatedListCheckPeriod = absl::Seconds(1);
+// A replica says that it is busy only once its records have waited for a while.
+constexpr absl::Duration kNewcomerWatch = absl::Milliseconds(600);
 // A static voter that has never started has no directory id, and its seat matches any.
 constexpr DirectoryId kNeverSeenDirectory{Uuid(1, 1)};
 
@@ -84,6 +86,7 @@ void WantedVoters::Serve(absl::string_view request, absl::Duration timeout, Lead
   // The move gives up a little early, so that the caller learns what it has waited for.
   const Instant deadline = context_.Now() + (timeout - std::min(timeout / 10, absl::Seconds(1)));
   Move move{std::move(wanted), dry_run, context_.core->epoch(), deadline, std::move(reply)};
+  move.changed_at = context_.Now();
   context_.RunUnlessStopped([this, move = std::move(move)]() mutable { Step(std::move(move)); });
 }
 
@@ -143,14 +146,47 @@ absl::StatusOr<std::vector<Voter>> WantedVoters::FindNewcomers(const std::vector
                     " run, which is no majority");
 }
 
-// The silent voters go first, because that strengthens the majority. The leader goes last, which takes one election.
-std::optional<NodeId> WantedVoters::NextToRemove(const std::vector<Voter>& wanted) const {
-  std::set<int32_t> leaving = MemberIdsOf(LatestVoterSet(*context_.core));
-  for (const Voter& voter : wanted) leaving.erase(voter.key.id.value());
-  if (leaving.empty()) return std::nullopt;
-  return NodeId(*std::ranges::min_element(leaving, {}, [&](int32_t id) {
-    return std::pair(NodeId(id) == context_.options.self.id, FindFetching({NodeId(id)}).has_value());
-  }));
+bool WantedVoters::Serves(Move& move, const ReplicaKey& key) const {
+  if (key.Matches(context_.options.self)) return true;
+  const Instant lately = std::max(move.changed_at, context_.Now() + -context_.options.timeouts.fetch);
+  for (const raft::ReplicaProgress& replica : context_.core->Progress()) {
+    if (!key.Matches(replica.key) || replica.busy || replica.durable_end < move.goal) continue;
+    if (replica.asleep) return true;
+    if (!replica.last_fetch.has_value()) continue;
+    const Instant since = move.keeps_up_since.try_emplace(key, *replica.last_fetch).first->second;
+    const bool is_new = std::ranges::count(move.newcomers, key.id) > 0;
+    return *replica.last_fetch > lately && (!is_new || *replica.last_fetch - since >= kNewcomerWatch);
+  }
+  move.keeps_up_since.erase(key);
+  return false;
+}
+
+absl::StatusOr<std::optional<VoterChange>> WantedVoters::NextChange(Move& move,
+                                                                    const std::vector<Voter>& newcomers) const {
+  const raft::Core& core = *context_.core;
+  const raft::VoterSet voters = LatestVoterSet(core);
+  const auto removal = [&core](NodeId id) {
+    return VoterChange{VoterChange::Kind::kRemove, {*FindVoterToRemove(core, id)}};
+  };
+  if (move.goal == kNoOffset) {
+    move.goal = core.high_watermark();
+    for (const Voter& newcomer : newcomers) move.newcomers.push_back(newcomer.key.id);
+  }
+  VoterPlan plan{.leader = context_.options.self.id, .newcomers = move.newcomers};
+  for (const Voter& voter : *move.wanted) plan.wanted.push_back(voter.key.id);
+  for (const Voter& voter : voters.voters()) plan.voters.push_back({voter.key, Serves(move, voter.key)});
+  for (const Voter& voter : newcomers) plan.candidates.push_back({voter.key, Serves(move, voter.key)});
+  absl::StatusOr<std::optional<VoterChange>> next = NextVoterChange(plan);
+  if (!next.ok()) return next;
+  if (next->has_value() && (*next)->kind == VoterChange::Kind::kAdd)
+    return VoterChange{.voter = *std::ranges::find(newcomers, (*next)->voter.key, &Voter::key)};
+  // A member that doesn't vote at present leaves without any change of the majority.
+  for (const int32_t id : MemberIdsOf(voters)) {
+    if (voters.FindById(NodeId(id)) == nullptr && std::ranges::count(plan.wanted, NodeId(id)) == 0)
+      return removal(NodeId(id));
+  }
+  if (!next->has_value()) return next;
+  return removal((*next)->voter.key.id);
 }
 
 void WantedVoters::Step(Move move) {
@@ -159,10 +195,11 @@ void WantedVoters::Step(Move move) {
   const absl::StatusOr<std::vector<Voter>> newcomers = FindNewcomers(*move.wanted);
   if (!newcomers.ok()) return Continue(std::move(move), newcomers.status());
   if (move.dry_run) return std::move(move.reply)(std::string());
+  const absl::StatusOr<std::optional<VoterChange>> next = NextChange(move, *newcomers);
+  if (!next.ok()) return Continue(std::move(move), next.status());
   move.has_begun = true;
   core.CloseMembership();
-  const std::optional<NodeId> leaving = NextToRemove(*move.wanted);
-  const bool has_arrived = newcomers->empty() && !leaving.has_value();
+  const bool has_arrived = !next->has_value();
   // A replica that had asked to join before the note may still get in.
   if (!LatestVoterSet(core).notes().is_closed || core.committed_voters() != nullptr ||
       (has_arrived && core.voter_change().has_value())) {
@@ -178,14 +215,8 @@ void WantedVoters::Step(Move move) {
       std::move(move.reply)(std::string());
     });
   }
-  VoterChange change;
-  if (newcomers->empty()) {
-    change.kind = VoterChange::Kind::kRemove;
-    change.voter.key = *FindVoterToRemove(core, *leaving);
-  } else {
-    change.voter = newcomers->front();
-  }
-  calls_.ChangeVoters(change, {.timeout = timeout}, [this, move = std::move(move)](absl::Status changed) mutable {
+  calls_.ChangeVoters(**next, {.timeout = timeout}, [this, move = std::move(move)](absl::Status changed) mutable {
+    move.changed_at = context_.Now();
     Continue(std::move(move), std::move(changed));
   });
 }

@@ -1,19 +1,22 @@
 // File: quorum/wanted_voters.h
 //
 // The leader's part of QuorumNode::SetVoters: it moves the voter set to a wanted list, by the core's single changes
-// (M-113). Each step follows from the present set alone, so the next leader continues when the caller repeats the call.
+// (voter_plan.h). Each step follows from the present set alone, so the next leader continues when the caller repeats
+// the call.
 //
 // Use it only on the engine's strand.
 #ifndef QUORATE_QUORUM_WANTED_VOTERS_H_
 #define QUORATE_QUORUM_WANTED_VOTERS_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "quorum/leader_calls.h"
+#include "quorum/voter_plan.h"
 
 namespace quorate::quorum {
 
@@ -38,7 +41,11 @@ class WantedVoters {
     Epoch epoch;
     Instant deadline;
     LeaderDesk::Reply reply;
-    bool has_begun = false;  // it may have changed the log
+    bool has_begun = false;   // it may have changed the log
+    Instant changed_at = {};  // only a later fetch shows that a replica answers now
+    Offset goal = kNoOffset;  // what was committed when the move began
+    std::vector<NodeId> newcomers = {};
+    std::map<ReplicaKey, Instant> keeps_up_since = {};
   };
 
   void Step(Move move);
@@ -46,7 +53,8 @@ class WantedVoters {
   void Continue(Move move, absl::Status last);
   [[nodiscard]] absl::Status CheckLeads(Epoch epoch) const;
   [[nodiscard]] absl::StatusOr<std::vector<Voter>> FindNewcomers(const std::vector<Voter>& wanted) const;
-  [[nodiscard]] std::optional<NodeId> NextToRemove(const std::vector<Voter>& wanted) const;
+  absl::StatusOr<std::optional<VoterChange>> NextChange(Move& move, const std::vector<Voter>& newcomers) const;
+  bool Serves(Move& move, const ReplicaKey& key) const;
   [[nodiscard]] std::optional<ReplicaKey> FindFetching(const ReplicaKey& key) const;
 
   EngineContext& context_;

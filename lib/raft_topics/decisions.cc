@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "metadata/raft_groups.h"
-#include "quorate/limits.h"
+#include "quorum/voter_plan.h"
 #include "raft/epoch_gaps.h"
 
 namespace quorate::raft_topics {
@@ -14,17 +14,17 @@ constexpr absl::Duration kTopicPatience = absl::Seconds(30);
 
 bool Lists(const ReplicaList& nodes, NodeId node) { return std::ranges::count(nodes, node) > 0; }
 
-std::optional<NodeId> ChooseLeaver(const GroupView& group, const ReplicaList& wanted) {
-  ReplicaList unwanted = group.voters;
-  std::erase_if(unwanted, [&](NodeId node) { return Lists(wanted, node); });
-  const bool all_vote = std::ranges::all_of(wanted, [&](NodeId node) { return Lists(group.voters, node); });
-  if (unwanted.empty() || (!all_vote && group.voters.size() < limits::kVotersMax)) return std::nullopt;
-  for (const NodeId node : unwanted) {
-    if (!Lists(group.in_sync, node)) return node;
+// A host counts as a candidate once it is up, because MoveGroup then makes the copy and waits until it serves.
+std::optional<NodeId> NextToChange(const GroupView& group, const ReplicaList& wanted, size_t failures) {
+  quorum::VoterPlan plan{.leader = group.leader, .wanted = {wanted.begin(), wanted.end()}, .keeps_good_copies = true};
+  for (const NodeId node : group.voters) plan.voters.push_back({{node}, Lists(group.in_sync, node)});
+  for (const NodeId node : wanted) {
+    if (Lists(group.up, node) && (!Lists(group.voters, node) || Lists(group.vacant, node)))
+      plan.candidates.push_back({{node}, true});
   }
-  // A good copy goes only when all that stay are good.
-  if (group.in_sync.size() < group.voters.size()) return std::nullopt;
-  return unwanted.front() == group.leader ? unwanted.back() : unwanted.front();
+  if (!plan.candidates.empty()) std::swap(plan.candidates.front(), plan.candidates[failures % plan.candidates.size()]);
+  const std::optional<VoterChange> change = quorum::NextVoterChange(plan).value_or(std::nullopt);
+  return change.has_value() ? std::optional(change->voter.key.id) : std::nullopt;
 }
 
 }  // namespace
@@ -46,17 +46,12 @@ std::optional<multiraft::Definition> FirstReplica(const MetadataImage& image, co
 
 std::optional<Step> NextStep(const GroupView& group, const ReplicaList& wanted, size_t failures) {
   if (wanted.empty()) return std::nullopt;
-  if (const std::optional<NodeId> leaver = ChooseLeaver(group, wanted)) return Step{Step::Kind::kRemove, {*leaver}};
+  const std::optional<NodeId> node = NextToChange(group, wanted, failures);
+  if (node.has_value() && !Lists(wanted, *node)) return Step{Step::Kind::kRemove, {*node}};
   for (const ReplicaKey& observer : group.observers) {
     if (!Lists(wanted, observer.id) && !Lists(group.voters, observer.id)) return Step{Step::Kind::kDismiss, observer};
   }
-  ReplicaList missing;
-  for (const NodeId node : wanted) {
-    const bool gets_seat = !Lists(group.voters, node) && group.voters.size() < limits::kVotersMax;
-    if (Lists(group.up, node) && (gets_seat || Lists(group.vacant, node))) missing.push_back(node);
-  }
-  if (missing.empty()) return std::nullopt;
-  return Step{Step::Kind::kAdd, {missing[failures % missing.size()]}};
+  return node.has_value() ? std::optional(Step{Step::Kind::kAdd, {*node}}) : std::nullopt;
 }
 
 KnownTopic::State StateOf(const MetadataImage& image, const KnownTopic& topic, bool saw_deletion) {

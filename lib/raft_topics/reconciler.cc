@@ -119,10 +119,19 @@ std::optional<GroupView> Reconciler::ViewOf(const PartitionId& id, const Led& le
   const absl::Time lately = context_.clock->WallNow() - kVoterLagMax;
   const bool has_waited = context_.clock->Now() - led.since >= kVoterLagMax;
   GroupView view{.leader = context_.self, .up = up_};
+  // A voter that loads its state doesn't enter the ISR. One that only lags stays, or an overload would change every
+  // ISR.
+  const std::optional<PartitionInfo> partition = context_.image->FindPartition(id.topic, id.partition);
+  std::vector<ReplicaKey> loading;
+  port->WithEngine([&](quorum::Engine& engine) { loading = engine.BusyFollowers(); });
+  std::erase_if(loading, [&](const ReplicaKey& key) {
+    return partition.has_value() && std::ranges::count(partition->isr, key.id) > 0;
+  });
   for (const ReplicaStatus& voter : group->voters) {
     const bool answers = voter.key.id == context_.self || port->Hears(voter.key);
     view.voters.push_back(voter.key.id);
-    if (answers && voter.last_caught_up >= lately) view.in_sync.push_back(voter.key.id);
+    if (answers && voter.last_caught_up >= lately && std::ranges::count(loading, voter.key) == 0)
+      view.in_sync.push_back(voter.key.id);
     if (!answers && has_waited && voter.last_fetch < lately) view.vacant.push_back(voter.key.id);
   }
   for (const ReplicaStatus& observer : group->observers) {

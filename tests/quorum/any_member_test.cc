@@ -312,6 +312,15 @@ TEST_CASE("M-113: SetVoters replaces a dead voter and the leader, and the retire
   CHECK(VotersOf(cluster, cluster.AwaitLeader()) == std::vector{1, 2, 3});
 }
 
+TEST_CASE("M-113: SetVoters doesn't count a voter that has just died", "[quorum]") {
+  AnyMemberCluster cluster;
+  cluster.Found();
+  cluster.Crash(3);
+  CHECK(ReasonOf(cluster.Set(1, {1, 3}, {.timeout = absl::Seconds(3)})) == Reason::kUnsafeChange);
+  CHECK(VotersOf(cluster, 1) == std::vector{1, 2, 3});
+  CHECK(cluster.Write(2, "1").ok());
+}
+
 TEST_CASE("RemoveVoter takes a bare id, also of a voter that never started", "[quorum]") {
   AnyMemberCluster cluster;
   for (int id = GENERATE(2, 3); id > 0; --id) REQUIRE(cluster.Start(id).ok());
