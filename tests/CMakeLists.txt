@@ -27,7 +27,7 @@ if(QUORATE_GRPC)
   # These share programs with the broker's tests.
   quorate_add_to_layer(cluster requests reports shards)
   quorate_add_to_layer(broker kafka client http oauth auth monitor transfer node test_cluster cluster_simulator cli cluster
-    clients release operations blackbox bounds)
+    clients release operations entry_points blackbox bounds)
 endif()
 foreach(folder docs fuzz install mutants scripts tidy)
   add_subdirectory(${folder})

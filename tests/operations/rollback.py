@@ -1,4 +1,4 @@
-"""Upgrades a cluster of 0.3 or 0.4 under load, rolls it back while quorate.version is held, and upgrades it for good.
+"""Upgrades a cluster of 0.3 to 0.5 under load, rolls it back while quorate.version is held, and upgrades it for good.
 
     rollback.py PROGRAM OLD_PROGRAM
 
@@ -15,7 +15,7 @@ from load import Load, steady_load
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 NEW, OLD = sys.argv[1:3]
-OLD_LEVEL = {"0.3.0": 6, "0.4.0": 9}[Nodes.run(OLD, "--version").split()[-1]]
+OLD_LEVEL = {"0.3.0": 6, "0.4.0": 9, "0.5.0": 11}[Nodes.run(OLD, "--version").split()[-1]]
 HEADER = Path(__file__).resolve().parents[2] / "include/quorate/metadata.h"
 NEW_LEVEL = int(re.findall(r"kQuorateVersionMax = (\d+)", HEADER.read_text())[0])
 RATE = 200

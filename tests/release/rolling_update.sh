@@ -13,7 +13,7 @@ if [ "${1:-}" = --last ]; then
   shift
 fi
 folder=${1:-${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/quorate-releases}
-(setup_build quorate counter_member replicated_kv partitioned_workers sharded_kv groups_host)
+(setup_build quorate entry_point)
 mkdir -p "$folder"
 work=$(mktemp -d "$folder/build-XXXXXX")
 trap 'rm -rf "$work"' EXIT
@@ -24,6 +24,7 @@ provide() {
   local commit
   commit=$(sed -n "s/^$1 //p" "$here/releases.txt")
   old=$folder/$commit/$2
+  [ "$2" != entry_point ] || old+=-$(cat "$here"/../entry_points/*.{cc,h} | cksum | cut -d' ' -f1)
   [[ -x $old && $(ldd "$old" 2>&1) != *"not found"* ]] && return
   echo "Building $old"
   "$here/build_release.sh" "${@:3}" "$commit" "$work/$commit" "$2"
@@ -31,6 +32,12 @@ provide() {
   mv "$(find "$work/$commit/build/release" -name "$2" -type f -perm -u+x -print -quit)" "$old"
 }
 
+provide 0.5.0 entry_point --quick
+"$SETUP_PYTHON" -B "$here/../entry_points/upgrade.py" "$SETUP_BUILD"/{bin/quorate,tests/entry_points/entry_point} "$old"
+if $only_last; then exit 0; fi
+(setup_build counter_member replicated_kv partitioned_workers sharded_kv groups_host)
+provide 0.5.0 quorate --quick
+"$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
 provide 0.4.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
 provide 0.4.0 replicated_kv --quick
@@ -44,7 +51,6 @@ done
 provide 0.4.0 groups_host --quick
 "$SETUP_PYTHON" -B "$here/../multiraft/host_rounds.py" "$SETUP_BUILD/bench/compare/groups_host" --old "$old" \
   --groups 30 --rounds 1
-if $only_last; then exit 0; fi
 provide 0.3.0 quorate --quick
 "$SETUP_PYTHON" -B "$here/../operations/rollback.py" "$SETUP_BUILD/bin/quorate" "$old"
 provide 0.2.0 quorate

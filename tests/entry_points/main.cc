@@ -1,0 +1,94 @@
+// entry_point KEY=VALUE…: one process of rig.py. It reads lines "TAG COMMAND ARGUMENT…", runs each on a thread of its
+// own, and prints "TAG ok TEXT" or "TAG OUTCOME retriable|final MESSAGE". It ends with its input.
+#include <cstdlib>
+#include <iostream>
+#include <mutex>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "entry_point.h"
+#include "quorate/status.h"
+
+namespace quorate::entry_points {
+namespace {
+
+Answer AnswerOf(const absl::Status& status) { return status.ok() ? Answer(std::string()) : status; }
+
+void Print(const std::string& tag, const Answer& answer) {
+  const absl::Status& status = answer.status();
+  const std::string text = answer.ok()
+                               ? "ok " + *answer
+                               : absl::StrCat(OutcomeOf(status) == Outcome::kNotApplied ? "refused" : "unknown",
+                                              IsRetriable(status) ? " retriable " : " final ", status.message());
+  static std::mutex mutex;
+  const std::lock_guard lock(mutex);
+  std::cout << tag << ' ' << absl::StrReplaceAll(text, {{"\n", " "}}) << std::endl;
+}
+
+Answer RunOnGroup(QuorumNode* group, const std::string& command, const std::vector<std::string>& arguments) {
+  if (group == nullptr) return absl::NotFoundError("no group is open");
+  if (command == "level") return absl::StrCat(group->Describe().level);
+  if (command == "backup") {
+    return AnswerOf(Await<absl::StatusOr<BackupInfo>>([&](auto done) {
+                      group->Backup(arguments.at(0), kCallTimeout, done);
+                    }).status());
+  }
+  if (command != "compare") return absl::InvalidArgumentError("no such command");
+  const auto compared =
+      Await<absl::StatusOr<ReplicaComparison>>([&](auto done) { group->CompareReplicas(kCallTimeout, done); });
+  return compared.ok() ? Answer(compared->ToString()) : compared.status();
+}
+
+Answer Run(EntryPoint& entry, const Settings& settings, const std::string& command,
+           const std::vector<std::string>& arguments) {
+  const auto number = [&](size_t index) { return std::stoi(arguments.at(index)); };
+  const auto size = [&](size_t index) { return static_cast<size_t>(number(index)); };
+  if (command == "fault") {
+    SetFault(arguments.at(0), number(1));
+    return std::string();
+  }
+  if (command == "strikes") return absl::StrCat(Strikes(arguments.at(0)));
+  if (command == "open") return AnswerOf(entry.Open(settings));
+  if (command == "create") return AnswerOf(entry.Create());
+  if (command == "ready") return AnswerOf(entry.WaitUntilReady(absl::Seconds(1)));
+  if (command == "in-sync") return AnswerOf(entry.WaitUntilInSync(absl::Seconds(1)));
+  if (command == "shutdown") return AnswerOf(entry.Shutdown());
+  if (command == "move") return AnswerOf(entry.Move(arguments));
+  if (command == "leader") return absl::StrCat(entry.Leader(number(0)).value());
+  if (command == "read") return entry.Read(number(0), arguments.at(1));
+  if (command == "load") return OfferLoad(entry, settings.Number("partitions"), number(0), number(1), size(2));
+  if (command != "write") return RunOnGroup(entry.Group(0).get(), command, arguments);
+  return Await<Answer>([&](auto done) {
+    entry.Write(number(0), arguments.at(1) + std::string(size(2), ' '), [done](Answer answer) {
+      done(std::move(answer));
+      Pass("done");
+    });
+  });
+}
+
+[[noreturn]] void Serve(const Settings& settings) {
+  const std::map<std::string, std::unique_ptr<EntryPoint> (*)()> kinds = {
+      {"member", NewMember}, {"host", NewHost}, {"cluster", NewCluster}, {"node", NewNode}, {"client", NewClient}};
+  const std::unique_ptr<EntryPoint> entry = kinds.at(settings.Text("kind"))();
+  for (std::string line; std::getline(std::cin, line);) {
+    std::thread([&, line] {
+      const std::vector<std::string> words = absl::StrSplit(line, ' ');
+      Print(words.at(0), Run(*entry, settings, words.at(1), {words.begin() + 2, words.end()}));
+    }).detach();
+  }
+  std::_Exit(0);  // a callback may hang
+}
+
+}  // namespace
+}  // namespace quorate::entry_points
+
+int main(int argc, char** argv) {
+  quorate::entry_points::Settings settings;
+  for (int i = 1; i < argc; ++i) {
+    const std::pair<std::string, std::string> setting = absl::StrSplit(argv[i], absl::MaxSplits('=', 1));
+    settings.values.insert(setting);
+  }
+  quorate::entry_points::Serve(settings);
+}

@@ -1,0 +1,153 @@
+"""The rows in which an operator does only what the probes allow."""
+
+import json
+
+from machine_rows import goes_on_without
+from rig import CLIENT, IDS, KINDS, Service, eventually, require
+from rows import NO_STATE_MACHINE, row
+
+LOG_BYTES = 20_000
+
+
+def found_with_snapshots(service: Service) -> None:
+    """Afterwards, a start and a new replica both have to load a snapshot."""
+    service.found(log_bytes=LOG_BYTES)
+    for node in IDS:
+        service.fault(node, "capture_sleeps")
+
+    def has_trimmed() -> bool:
+        service.on_all(lambda node, partition: service.write(node, partition, 2 * LOG_BYTES), 1)
+        return all(int(service[node].ask("strikes", "capture_sleeps").must()) > 3 * service.partitions for node in IDS)
+
+    eventually("all have taken snapshots", has_trimmed)
+    service.await_in_sync()
+
+
+def await_strike(service: Service, node: int, fault: str) -> None:
+    eventually(f"{fault} strikes on {node}", lambda: service.has_struck(node, fault))
+
+
+@row()
+def rolling_restart(service: Service) -> None:
+    service.found()
+    for node in IDS:
+        service.stop(node)
+        service.await_service(*service.processes)
+        service.start(node)
+        service.await_in_sync(node)
+    service.await_recovery()
+
+
+@row()
+def one_new_disk_after_another(service: Service) -> None:
+    """A supervisor waits only for readiness."""
+    service.found()
+    for _ in range(4):
+        service.on_all(lambda node, partition: service.write(node, partition, 1 << 19), 1)
+    for node in IDS:
+        service.wipe(node)
+        service.start(node)
+        eventually(f"{node} is ready", lambda node=node: service.passes(node, "ready"))
+    service.await_recovery()
+
+
+def load_slowly(service: Service, node: int, probe: str) -> None:
+    service.launch(node, "load_hangs").must()
+    await_strike(service, node, "load_hangs")
+    goes_on_without(service, node)
+    require(not service.get(node, f"/health/{probe}"), f"/health/{probe} passes before the state is loaded")
+    service.fault(node, "load_hangs", 0)
+    service.await_recovery()
+
+
+@row(node=NO_STATE_MACHINE)
+def slow_start(service: Service) -> None:
+    found_with_snapshots(service)
+    service.stop(1)
+    load_slowly(service, 1, "in-sync")
+
+
+@row(node=NO_STATE_MACHINE)
+def slow_new_disk(service: Service) -> None:
+    found_with_snapshots(service)
+    service.wipe(1)
+    load_slowly(service, 1, "ready")
+
+
+def move_to_newcomers(service: Service, leader: int, leavers: list[int]) -> bool:
+    """Asks that 4 and 5 replace the leavers in the first partition, and returns whether they have."""
+    if service.kind == "member":
+        return bool(service[leader].ask("move", service.members(leader, 4, 5)))
+    if service.kind == "host":
+        return all(any(process.ask("move", old, new) for process in service.processes.values())
+                   for old, new in zip(leavers, (4, 5), strict=True))
+    plan = service.folder / "plan.json"
+    partition = {"topic": "ledger", "partition": 0, "replicas": [leader, 4, 5]}
+    if not plan.exists():
+        plan.write_text(json.dumps({"version": 1, "partitions": [partition]}))
+        service.tool("reassign-partitions", "--execute", "--additional", "--reassignment-json-file", plan)
+    return "ledger-0" not in service.tool("reassign-partitions", "--list")
+
+
+@row(node=NO_STATE_MACHINE)
+def newcomers_cannot_load(service: Service) -> None:
+    service.partitions = 1
+    found_with_snapshots(service)
+    leader, *leavers = service.leader_first()
+    members = service.members(*{"member": (leader, 4, 5), "host": (*IDS, 4, 5), "cluster": IDS}[service.kind])
+    for node in (4, 5):
+        service.launch(node, "load_hangs", members=members).must()
+        eventually("it has registered", lambda node=node: service.kind != "cluster" or service[node].ask("ready"))
+    require(not move_to_newcomers(service, leader, leavers), "the voters have changed before the state was loaded")
+    await_strike(service, 4, "load_hangs")
+    service.kill(4, 5)
+    service.await_service(*IDS)
+    for node in (4, 5):
+        service.launch(node, members=members).must()
+    eventually("the newcomers vote", lambda: move_to_newcomers(service, leader, leavers), 90)
+    service.kill(*leavers)
+    service.await_service(leader, 4, 5)
+
+
+FIXED_ADDRESSES = "each address stands in `members`"
+
+
+@row(member=FIXED_ADDRESSES, host=FIXED_ADDRESSES, node="tests/operations/swapped_addresses.py has it")
+def swapped_addresses(service: Service) -> None:
+    service.partitions = 12
+    service.found()
+    service.start_client()
+    service.await_service(CLIENT, 1)
+    service.stop(2, 3)
+    service.ports[2], service.ports[3] = service.ports[3], service.ports[2]
+    service.start(2, 3)
+    service.await_in_sync()
+    service.await_service(CLIENT, 1)
+
+
+@row()
+def directory_of_another_role(service: Service) -> None:
+    def contents() -> dict[object, int]:
+        return {path: hash(path.read_bytes()) for path in service.data(1).rglob("*.log")}
+
+    service.found()
+    service.stop(1)
+    before = contents()
+    for kind in KINDS:
+        # A ClusterMember is a Node.
+        if kind != service.kind and {kind, service.kind} != {"cluster", "node"}:
+            require(not service.launch(1, kind=kind), f"a {kind} opens the directory")
+            service.kill(1)
+            require(contents() == before, f"a {kind} has changed the logs")
+    service.start(1)
+    service.await_recovery()
+
+
+@row()
+def call_after_shutdown(service: Service) -> None:
+    """A loop that repeats retriable errors must end."""
+    service.found()
+    service[1].ask("shutdown")
+    for answer in (service.write(1), service.read(1)):
+        require(answer.text.startswith("final"), f"a call on a stopped process gives {answer}")
+    service.await_service(2, 3)

@@ -1,0 +1,66 @@
+"""Measures what succeeds under overload. A sleeping Apply sets the capacity.
+
+It fails unless half of the capacity succeeds in every 5 s, health names the overload, leaders stay, and service is
+normal 5 s after the load has ended. Run it on an idle machine.
+"""
+
+import argparse
+import itertools
+import re
+import time
+
+from load_rows import tallies
+from rig import IDS, Service, eventually, require, service
+
+CAPACITY = 200  # records a second
+APPLY_THREADS = 4  # QuorumHostOptions::apply_threads
+WINDOW_S = 5
+
+
+def elections(made: Service) -> int:
+    return len(set(re.findall(r"event=leadership role=leader epoch=(\d+).*?( group=.*)?$", made.logs(), re.MULTILINE)))
+
+
+def measure(made: Service, factor: int, seconds: int) -> None:
+    before = elections(made)
+    require(before >= made.partitions, "the logs don't show the elections")
+    began = time.monotonic()
+    loads = [made[node].send("load", factor * CAPACITY // len(IDS), seconds, 10) for node in IDS]
+    eventually("health names the overload",
+               lambda: any("overload" in kind for node in IDS for kind in made.problems(node)))
+    time.sleep(max(began + seconds + WINDOW_S - time.monotonic(), 0))
+    after = tallies(made[1].ask("load", CAPACITY // 4, 2, 10).must())
+    by_second = itertools.zip_longest(*(tallies(load.result().must()) for load in loads), fillvalue=(0, 0, 0))
+    ok, refused, unknown = zip(*(map(sum, zip(*second, strict=True)) for second in by_second), strict=True)
+    least = min(sum(ok[start:start + WINDOW_S]) for start in range(seconds - WINDOW_S + 1)) / (WINDOW_S * CAPACITY)
+    moved = elections(made) - before
+    print(f"{made.kind}, {made.partitions} partitions, {factor} times the capacity: "
+          f"{sum(ok[:seconds]) / (seconds * CAPACITY):.0%} of it succeed, {least:.0%} in the worst {WINDOW_S} s; "
+          f"{sum(unknown) / sum(ok + refused + unknown):.2%} of the calls are unknown; {moved} elections", flush=True)
+    require(least >= 0.5, f"too few calls succeed: {ok}")
+    require(not any(any(failed) for _, *failed in after), f"calls fail after the overload: {after}")
+    require(moved <= max(1, made.partitions // 20), "the overload moves the leaders")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("quorate")
+    parser.add_argument("program", help="the program entry_point")
+    parser.add_argument("--kinds", nargs="+", choices=("member", "host", "cluster"), default=("member", "cluster"))
+    parser.add_argument("--partitions", type=int, default=1000)
+    parser.add_argument("--factors", nargs="+", type=int, default=(2, 10))
+    parser.add_argument("--seconds", type=int, default=60)
+    options = parser.parse_args()
+    for kind in options.kinds:
+        with service(kind, options.quorate, options.program) as made:
+            made.partitions = 1 if kind == "member" else options.partitions
+            made.found()
+            for node in IDS:
+                made.fault(node, "apply_sleeps", min(made.partitions, APPLY_THREADS) * 1_000_000 // CAPACITY)
+            for factor in options.factors:
+                measure(made, factor, options.seconds)
+                made.await_in_sync()
+
+
+if __name__ == "__main__":
+    main()

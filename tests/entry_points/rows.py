@@ -1,0 +1,29 @@
+"""The registry of the table's rows."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from rig import Service
+
+Scenario = Callable[[Service], None]
+
+NO_STATE_MACHINE = "a Node runs no state machine of the application"
+NO_CLIENT = {"host": "a host serves no remote clients", "node": "a Node's clients are Kafka's (tests/clients)"}
+NO_DIGEST = {"cluster": "sharded state has no digest", "node": NO_STATE_MACHINE}
+
+
+@dataclass
+class Row:
+    scenario: Scenario
+    exceptions: dict[str, str]  # why the scenario doesn't apply to an entry point
+
+
+ROWS: dict[str, Row] = {}
+
+
+def row(**exceptions: str) -> Callable[[Scenario], Scenario]:
+    def register(scenario: Scenario) -> Scenario:
+        ROWS[scenario.__name__] = Row(scenario, exceptions)
+        return scenario
+
+    return register

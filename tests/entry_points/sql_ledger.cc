@@ -1,0 +1,33 @@
+#include "ledger.h"
+#include "quorate/sqlite_state_machine.h"
+
+namespace quorate::entry_points {
+namespace {
+
+// Large records go into a table that small writes don't touch, so that damage in it strikes only the queries.
+class SqlLedger final : public SqliteStateMachine {
+ public:
+  explicit SqlLedger(const std::string& database)
+      : SqliteStateMachine(database, "CREATE TABLE small (record); CREATE TABLE large (record)") {}
+
+  absl::StatusOr<std::string> Query(absl::string_view) {
+    const absl::StatusOr<Rows> rows = Execute("SELECT record FROM small UNION ALL SELECT record FROM large");
+    if (!rows.ok()) return rows.status();
+    std::string words;
+    for (const std::vector<std::string>& row : *rows) AppendFirstWord(row.front(), &words);
+    return words;
+  }
+
+ private:
+  absl::Status ApplyRecord(const CommittedRecord& record) override {
+    if (record.result != nullptr) AppendFirstWord(record.data, record.result);
+    const std::string table = record.data.size() < 100 ? "small" : "large";
+    return Execute("INSERT INTO " + table + " VALUES (?)", {record.data}).status();
+  }
+};
+
+}  // namespace
+
+ReplicaMachine NewSqlLedger(const std::string& database) { return std::make_unique<SqlLedger>(database); }
+
+}  // namespace quorate::entry_points

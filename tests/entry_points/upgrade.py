@@ -1,0 +1,80 @@
+"""Upgrades each entry point from release 0.5 under load, rolls it back while the level is held, and upgrades it again.
+
+    upgrade.py QUORATE PROGRAM OLD_PROGRAM [KIND…]
+
+Both programs are entry_point. Every process writes and reads throughout, and so does a client of each release.
+"""
+
+import sys
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from contextlib import contextmanager
+
+from rig import CLIENT, IDS, KINDS, Service, each, eventually, require, service
+from rows import NO_CLIENT
+
+QUORATE, NEW, OLD = sys.argv[1:4]
+HELD = {"level": 3, "version": 11}
+
+
+@contextmanager
+def load_beside(made: Service, absent: int) -> Iterator[None]:
+    ended = threading.Event()
+
+    def call(node: int) -> None:
+        while not ended.wait(0.05):
+            made.on_all(made.write, node, node, node)  # writes that overlap are gathered
+            made.on_all(made.read, node)
+
+    with ThreadPoolExecutor(1) as pool:
+        load = pool.submit(each, call, made.processes.keys() - {absent})
+        try:
+            yield
+        finally:
+            ended.set()
+        load.result()
+
+
+def install(made: Service, node: int, program: str, *, wipes: bool = False, **settings: object) -> None:
+    with load_beside(made, node):
+        (made.wipe if wipes else made.kill if node == 2 else made.stop)(node)
+        made.launch(node, program=program, **settings).must()
+        made.await_service(*made.processes)
+        made.await_in_sync()
+
+
+def has_risen(made: Service) -> bool:
+    if made.kind in ("member", "host"):
+        return int(made[1].ask("level").must()) > HELD["level"]
+    return f"FinalizedVersionLevel: {HELD['version'] + 1}" in made.tool("features", "describe")
+
+
+def upgrade(kind: str) -> None:
+    with service(kind, QUORATE, OLD) as made:
+        made.found(log_bytes=5000)
+        if kind not in NO_CLIENT:
+            made.start_client(CLIENT - 1, OLD)
+            made.start_client(CLIENT, NEW)
+        made.await_service(*made.processes)
+        install(made, 1, NEW, **HELD)
+        install(made, 1, NEW, wipes=True, **HELD)
+        install(made, 2, NEW, **HELD)
+        install(made, 3, OLD, wipes=True)
+        install(made, 3, NEW, **HELD)
+        for node in IDS:
+            install(made, node, OLD)
+        for node in IDS:
+            require(not has_risen(made), "the level has risen beside the old release")
+            install(made, node, NEW)
+        eventually("the level rises", lambda: has_risen(made))
+        install(made, 1, NEW, wipes=True)
+        for event in ("halt", "history_conflict"):
+            require(f"event={event} " not in made.logs(), f"a process has logged event={event}")
+        outcomes = list(made.writes.values())
+        print(f"{kind}: {outcomes.count('ok')} of {len(outcomes)} writes were acknowledged, and are there", flush=True)
+
+
+if __name__ == "__main__":
+    with ProcessPoolExecutor(2) as processes:
+        list(processes.map(upgrade, sys.argv[4:] or KINDS))
