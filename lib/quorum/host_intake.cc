@@ -5,6 +5,8 @@
 #include <utility>
 #include <variant>
 
+#include "raft/control_records.h"
+
 namespace quorate::quorum {
 
 // M-180: the quorum's own records pass, so that a full host still helps to elect leaders and to move groups.
@@ -16,8 +18,7 @@ bool HostIntake::Admits(const Message& message) {
                           !context_.tenancy->resources().AdmitToDisk(0, /*frees_space=*/false).ok();
     context_.core->SetDiskRoom(context_.Now(), /*is_full=*/false, declines ? 0 : UINT32_MAX);
   }
-  const auto is_data = [](const Batch& batch) { return batch.kind() != BatchKind::kControl; };
-  if (push == nullptr || std::ranges::none_of(push->batches, is_data)) return true;
+  if (push == nullptr || std::ranges::none_of(push->batches, raft::CarriesData)) return true;
   if (!context_.fault.ok() || context_.tenancy->resources().MayLog()) return true;
   // Each change of the credit opens a new session, in which the leader goes on from this log's end.
   context_.core->SetDiskRoom(context_.Now(), /*is_full=*/false, 0);

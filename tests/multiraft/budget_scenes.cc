@@ -307,6 +307,7 @@ std::string RunBudgetScene(BudgetWorld& world, uint64_t seed) {
       {"hung checkpoint", HungCheckpoint},
   }};
   const auto& [name, scene] = kScenes[seed % kScenes.size()];
+  world.in_sessions = seed / kScenes.size() % 2 == 1;
   scene(world);
   world.WriteToAll(1, 10);
   return name;

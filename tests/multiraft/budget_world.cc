@@ -325,7 +325,9 @@ void BudgetWorld::Write(int group, uint64_t count, size_t bytes) {
   };
   const int leader = LeaderOf(group);
   if (leader < 0) return go_on(absl::UnavailableError("no leader"));
-  hosts[leader].replicas[group].node->Propose({.records = {std::string(bytes, 'x')}}, go_on);
+  QuorumNode& node = *hosts[leader].replicas[group].node;
+  const Proposal proposal{.records = {std::string(bytes, 'x')}};
+  in_sessions ? node.Write(proposal, go_on) : node.Propose(proposal, go_on);
 }
 
 void BudgetWorld::WriteToAll(uint64_t count, size_t bytes) {

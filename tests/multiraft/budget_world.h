@@ -82,6 +82,7 @@ class BudgetWorld {
   State state = State::kInMemory;
   size_t state_bytes = 100;
   int groups = 0;
+  bool in_sessions = false;  // Write calls QuorumNode::Write instead of Propose
 
   bool holds_checkpoints = false;
   std::vector<Done> held_checkpoints;
