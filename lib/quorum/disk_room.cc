@@ -1,8 +1,10 @@
 #include "quorum/disk_room.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "absl/strings/str_cat.h"
+#include "quorate/limits.h"
 #include "quorate/status.h"
 
 namespace quorate::quorum {
@@ -37,10 +39,14 @@ uint64_t DiskRoom::outdated_at() const {
   return logged_ + 1 + (exhausted_at_.has_value() ? LastBytes() / 4 : std::max(reserve_, free_) / 32);
 }
 
+// The result moves in powers of two, because each change of the credit opens a new fetch session.
+uint64_t DiskRoom::UnwrittenBytesMax() const {
+  return reserve_ == 0 ? UINT64_MAX : std::max<uint64_t>({reserve_ / 16, std::bit_floor(free_ / 32), 1});
+}
+
 uint32_t DiskRoom::FetchCredit() const {
-  if (!is_short()) return UINT32_MAX;
   if (exhausted_at_.has_value() && logged_ - *exhausted_at_ >= LastBytes()) return 0;
-  return static_cast<uint32_t>(std::clamp<uint64_t>(reserve_ / 16, 1, UINT32_MAX));
+  return UnwrittenBytesMax() < limits::kFetchCreditBytesMax ? static_cast<uint32_t>(UnwrittenBytesMax()) : UINT32_MAX;
 }
 
 absl::Status DiskRoom::Admit(uint64_t logged, bool frees_space) const {

@@ -37,6 +37,9 @@ class DiskRoom {
   [[nodiscard]] bool is_short() const { return free_ / 2 < reserve_; }
   [[nodiscard]] bool refuses_checkpoints() const { return free_ / 3 < reserve_ / 2; }
   [[nodiscard]] bool is_full() const { return is_full_; }
+  // How many bytes may wait for the disk. An append can't be withdrawn, so they must still fit after another program
+  // has taken most of the free space.
+  [[nodiscard]] uint64_t UnwrittenBytesMax() const;
   // For Core::SetDiskRoom.
   [[nodiscard]] uint32_t FetchCredit() const;
   // Fails with kDiskFull unless the count may grow to `logged`.

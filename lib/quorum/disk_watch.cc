@@ -34,12 +34,22 @@ void DiskWatch::Measure() {
   });
 }
 
-// A measurement can wait behind a snapshot for long enough that the fetched records fill the disk.
-void DiskWatch::Pause() {
-  is_paused_ = true;
-  context_.RunLater(absl::ZeroDuration(), [this] {
-    if (is_paused_ && context_.fault.ok()) context_.core->SetDiskRoom(context_.Now(), context_.disk_room.is_full(), 0);
-  });
+// A measurement can wait behind a snapshot for long enough that the fetched records fill the disk. And the credit alone
+// doesn't bound what waits for a slow disk, because a batch frees its credit when it arrives.
+bool DiskWatch::MustPause() const {
+  const DiskRoom& room = context_.disk_room;
+  return (measuring_ && log_.logged_bytes() >= room.outrun_at()) || log_.bytes_in_flight() >= room.UnwrittenBytesMax();
+}
+
+void DiskWatch::SwitchPause() {
+  is_paused_ = !is_paused_;
+  context_.RunUnlessStopped([this] { TellCore(); });  // a task of its own, so that a flush follows
+}
+
+void DiskWatch::TellCore() {
+  const DiskRoom& room = context_.disk_room;
+  if (context_.fault.ok())
+    context_.core->SetDiskRoom(context_.Now(), room.is_full(), is_paused_ ? 0 : room.FetchCredit());
 }
 
 void DiskWatch::OnMeasured(uint64_t free, uint64_t reserve, uint64_t logged) {
@@ -49,8 +59,8 @@ void DiskWatch::OnMeasured(uint64_t free, uint64_t reserve, uint64_t logged) {
   const bool was_short = room.is_short();
   room.Measured(free, reserve, logged, log_.logged_bytes() - logged);
   measure_at_ = room.outdated_at();
-  if (!std::exchange(is_paused_, false) && !was_short && !room.is_short()) return;
-  context_.core->SetDiskRoom(context_.Now(), room.is_full(), room.FetchCredit());
+  TellCore();
+  if (!was_short && !room.is_short()) return;
   snapshots_.MakeRoom();
   Report();
 }

@@ -23,13 +23,15 @@ class DiskWatch {
   void Start();
   void AfterEvents() {
     if (log_.logged_bytes() >= measure_at_) Measure();
-    if (measuring_ && !is_paused_ && log_.logged_bytes() >= context_.disk_room.outrun_at()) Pause();
+    if (MustPause() != is_paused_) SwitchPause();
   }
 
  private:
   void Tick();
   void Measure();
-  void Pause();
+  [[nodiscard]] bool MustPause() const;
+  void SwitchPause();
+  void TellCore();
   void OnMeasured(uint64_t free, uint64_t reserve, uint64_t logged);
   void Report();
 

@@ -25,7 +25,8 @@ class LogDriver {
   [[nodiscard]] int appends_in_flight() const { return appends_in_flight_; }
   // Whether more appends may queue for the disk. They stay in memory until they are durable.
   [[nodiscard]] bool HasRoom() const {
-    return appends_in_flight_ < kAppendsInFlightMax && bytes_in_flight_ < context_.options.pending_bytes_max;
+    return appends_in_flight_ < kAppendsInFlightMax && bytes_in_flight_ < context_.options.pending_bytes_max &&
+           bytes_in_flight_ < context_.disk_room.UnwrittenBytesMax();
   }
   [[nodiscard]] uint64_t logged_bytes() const { return logged_bytes_; }
   [[nodiscard]] uint64_t bytes_in_flight() const { return bytes_in_flight_; }

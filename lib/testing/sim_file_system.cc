@@ -172,7 +172,7 @@ absl::Status SimFileSystem::WriteLocked(SimDisk::NodeNumber node, const std::str
   const uint64_t size = disk_.Contents(node).size();
   const uint64_t end = offset + bytes.size();
   if (end > size && quota_bytes_ != UINT64_MAX && disk_.TotalBytes() + (end - size) > quota_bytes_) {
-    return DiskError("write", path, "No space left on device");
+    return ErrnoError("write", path, ENOSPC);
   }
   if (!bytes.empty()) disk_.Write(node, offset, std::move(bytes));
   return absl::OkStatus();

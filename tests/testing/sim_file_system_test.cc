@@ -191,7 +191,7 @@ TEST_CASE("over the quota a write fails, and overwriting doesn't (F-D10)") {
   files.SetQuotaBytes(10);
   REQUIRE(file->WriteAt(0, {"0123456789"}).ok());
   const absl::Status status = file->WriteAt(5, {"abcdef"});
-  CHECK(absl::StrContains(status.message(), "No space left"));
+  CHECK(absl::StrContains(status.message(), "No space left on device (errno 28)"));
   CHECK(files.Contents("/a") == "0123456789");
   CHECK(file->WriteAt(4, {"abcdef"}).ok());
   CHECK(*files.FreeBytes("/") == 0);
