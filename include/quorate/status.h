@@ -98,7 +98,8 @@ Outcome OutcomeOf(const absl::Status& status);
 Reason ReasonOf(const absl::Status& status);
 std::optional<LeaderHint> LeaderHintFrom(const absl::Status& status);
 int16_t KafkaErrorOf(const absl::Status& status);
-// True when the same call may succeed later without being changed (after the leader hint is followed).
+// True when the same call may succeed later without being changed (after the leader hint is followed). False for
+// kShuttingDown from your own node or client, because that never starts again.
 bool IsRetriable(const absl::Status& status);
 
 absl::string_view ToString(Reason reason);

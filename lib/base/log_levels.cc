@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/guarded_log_sink.h"
 #include "base/utf8.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -24,7 +25,7 @@ std::string ShownLogName(absl::string_view name) { return ReadableText(name.subs
 
 }  // namespace
 
-LogLevels::LogLevels(std::shared_ptr<LogSink> sink) : sink_(std::move(sink)) {
+LogLevels::LogLevels(std::shared_ptr<LogSink> sink) : sink_(GuardSink(std::move(sink))) {
   for (std::atomic<Rank>& rank : ranks_) rank = kUnset;
 }
 

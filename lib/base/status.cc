@@ -6,6 +6,7 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "base/final_error.h"
 #include "base/little_endian.h"
 #include "base/retry.h"
 #include "base/status_payload.h"
@@ -183,6 +184,7 @@ int16_t KafkaErrorOf(const absl::Status& status) {
 }
 
 bool IsRetriable(const absl::Status& status) {
+  if (status.GetPayload(kFinalHereUrl).has_value()) return false;
   const RetryCondition cure = RetryConditionOf(ReasonOf(status));
   return cure != RetryCondition::kNone && cure != RetryCondition::kNeverThisNode;
 }

@@ -3,6 +3,7 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/final_error.h"
 
 namespace quorate::client {
 namespace {
@@ -124,7 +125,9 @@ bool HasServerFrozen(const absl::Status& status) {
   return absl::EndsWith(status.message(), ServerFroze(Outcome::kUnknown).message());
 }
 
-absl::Status NodeStopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down"); }
+absl::Status NodeStopped() {
+  return FinalHere(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down"));
+}
 
 absl::Status NoBroker() {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the node isn't a broker (process.roles)");

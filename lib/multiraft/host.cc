@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/final_error.h"
 #include "base/random_uuid.h"
 #include "base/send_scope.h"
 #include "base/voter_check.h"
@@ -88,7 +89,9 @@ std::unique_ptr<storage::FileLogStore> FileLogOf(DataDirectory& directory) {
       static_cast<storage::FileLogStore*>(directory.MakeLogStore().release()));
 }
 
-absl::Status HostStopped() { return MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the host was shut down"); }
+absl::Status HostStopped() {
+  return FinalHere(MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the host was shut down"));
+}
 
 }  // namespace
 

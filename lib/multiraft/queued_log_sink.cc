@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/guarded_log_sink.h"
 #include "base/host_handle.h"
 #include "base/mutex.h"
 #include "quorate/system.h"
-#include "quorum/guarded.h"
 
 namespace quorate::multiraft {
 
@@ -24,7 +24,7 @@ struct QueuedLogSink::Queue {
     [[nodiscard]] size_t bytes() const { return sizeof(Line) + text.size(); }
   };
 
-  explicit Queue(std::shared_ptr<LogSink> target) : sink(std::move(target)) {}
+  explicit Queue(std::shared_ptr<LogSink> target) : sink(GuardSink(std::move(target))) {}
 
   void Add(Line line) QUORATE_REQUIRES(mutex) {
     bytes += line.bytes();
@@ -49,10 +49,7 @@ struct QueuedLogSink::Queue {
       const Line line = std::move(lines.front());
       lines.pop_front();
       lock.Unlock();
-      quorum::Guarded("", [&] {
-        sink->Write(line.level, line.component, line.text);
-        return absl::OkStatus();
-      }).IgnoreError();
+      sink->Write(line.level, line.component, line.text);
       lock.Lock();
       bytes = is_closed ? 0 : bytes - line.bytes();
       if (dropped > 0 && !is_closed && (lines.empty() || SystemClock()->Now() >= reports_at)) {

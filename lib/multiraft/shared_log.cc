@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/final_error.h"
 #include "base/send_scope.h"
 #include "quorate/status.h"
 
@@ -230,7 +231,7 @@ void SharedLog::Fail(const absl::Status& cause) {
 
 void SharedLog::Close() {
   RelockableLock lock(mutex_);
-  if (dead_.ok()) dead_ = MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the host's log is closed");
+  if (dead_.ok()) dead_ = FinalHere(MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the host's log is closed"));
   const absl::Status cause = dead_;
   std::unique_ptr<storage::FileLogStore> store = std::move(parts_.store);
   std::deque<Waiter> waiters = std::exchange(waiters_, {});

@@ -5,13 +5,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "auth/access_control.h"
+#include "base/final_error.h"
 #include "base/utf8.h"
 #include "metadata/hosting.h"
 #include "quorate/blocking.h"
 #include "quorate/kafka_errors.h"
-#include "quorum/guarded.h"
-#include "service/call_errors.h"
 #include "service/proposal_codec.h"
+#include "service/queries.h"
 
 namespace quorate::node {
 namespace {
@@ -19,26 +19,16 @@ namespace {
 using service::KeyRequest;
 
 absl::Status InstanceStopped() {
-  return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the instance has stopped");
+  return FinalHere(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the instance has stopped"));
 }
 
-// A query changes nothing, so its exception needn't halt the replica.
-absl::StatusOr<Proposed> AskMachine(const ReplicaMachine& machine, Offset offset, absl::string_view question) {
+absl::StatusOr<std::string> AskMachine(const ReplicaMachine& machine, absl::string_view question) {
   if (machine.query == nullptr) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      "the topic answers no queries: its factory must return a pointer to a class that has a public "
                      "method Query(absl::string_view)");
   }
-  absl::StatusOr<std::string> answer;
-  const auto ask = [&] {
-    answer = machine.query(question);
-    return absl::OkStatus();
-  };
-  if (absl::Status threw = quorum::Guarded("the query", ask, Reason::kRefused); !threw.ok()) return threw;
-  if (!answer.ok()) return service::AsAnswer(answer.status());
-  Proposed result{.base_offset = offset};
-  result.results.push_back(*std::move(answer));
-  return result;
+  return machine.query(question);
 }
 
 absl::StatusOr<std::string> EncodeKeyResult(const absl::StatusOr<Proposed>& result) {
@@ -52,7 +42,8 @@ absl::Status AsErrorOfPartition(const absl::Status& error) {
   return MakeError(DetailOf(error).value_or(StatusDetail()), "its replica knows no leader; see quorate health");
 }
 
-void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, KeyRequest request, RpcReply reply) {
+void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, Clock* clock, KeyRequest request,
+                 RpcReply reply) {
   if (request.kind == KeyRequest::Kind::kLeader) return std::move(reply)(service::EncodeLeader(replica->leader()));
   if (request.kind == KeyRequest::Kind::kWrite) {
     return node.Propose(std::move(request.proposal),
@@ -61,12 +52,20 @@ void CallReplica(const raft_topics::ReplicaPtr& replica, QuorumNode& node, KeyRe
                           std::move(reply)(EncodeKeyResult(result));
                         });
   }
-  auto answer = [replica, question = std::move(request.proposal.records.front()),
-                 reply = std::move(reply)](const absl::StatusOr<Offset>& barrier) mutable {
-    if (!barrier.ok()) return std::move(reply)(AsErrorOfPartition(barrier.status()));
-    std::move(reply)(EncodeKeyResult(AskMachine(replica->machine(), *barrier, question)));
+  if (const absl::Status joined = service::CheckHasJoined(node, replica->leader().epoch); !joined.ok())
+    return std::move(reply)(AsErrorOfPartition(joined));
+  const absl::Duration timeout = request.proposal.timeout;
+  const auto is_awaited = [clock, deadline = clock->Now() + timeout] { return clock->Now() < deadline; };
+  auto ask = [replica, question = std::move(request.proposal.records.front())] {
+    return AskMachine(replica->machine(), question);
   };
-  node.ReadBarrier(request.proposal.timeout, std::move(answer));
+  auto done = [reply = std::move(reply)](Offset applied, absl::StatusOr<std::string> answer) mutable {
+    if (!answer.ok()) return std::move(reply)(AsErrorOfPartition(answer.status()));
+    Proposed result{.base_offset = applied};
+    result.results.push_back(*std::move(answer));
+    std::move(reply)(service::EncodeProposed(result));
+  };
+  service::RunQuery(node, {timeout, is_awaited, std::move(ask), std::move(done)});
 }
 
 }  // namespace
@@ -205,7 +204,9 @@ absl::Status KeyService::Handle(KeyRequest request, RpcReply* reply) const {
   const bool may_be_here = topic->id.value() == request.topic_id && parts_.member->raft != nullptr;
   const PartitionId id{topic->id, request.partition};
   const raft_topics::ReplicaPtr replica = may_be_here ? parts_.member->raft->Find(id) : nullptr;
-  const auto call = [&](QuorumNode& node) { CallReplica(replica, node, std::move(request), std::move(*reply)); };
+  const auto call = [&](QuorumNode& node) {
+    CallReplica(replica, node, parts_.clock, std::move(request), std::move(*reply));
+  };
   if (replica != nullptr && replica->Use(call)) return absl::OkStatus();
   return MakeError(
       Reason::kNotLeader, Outcome::kNotApplied,

@@ -13,6 +13,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "auth/listed_users.h"
+#include "base/final_error.h"
 #include "base/recent_problems.h"
 #include "base/threads.h"
 #include "config/listener_security.h"
@@ -64,7 +65,8 @@ NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOpt
       layer_(std::move(layer)),
       apply_(dependencies_.executors->MakeSerial("quorate-apply")),
       executor_(dependencies_.executors->MakeSerial("quorate-node")),
-      hub_(apply_.get(), [this](absl::Status why) { HaltBecause(std::move(why)); }),
+      hub_(
+          apply_.get(), [this](absl::Status why) { HaltBecause(std::move(why)); }, dependencies_.clock),
       active_controller_(options_.id, MakeControllerConfig(options_, quorum_options_.cluster_id, *scram_users_),
                          options_.metadata_idle_interval, dependencies_.clock, dependencies_.random,
                          dependencies_.log_sink),
@@ -287,6 +289,7 @@ Monitor::Sources NodeImpl::SourcesForMonitor() {
       AppendProblems(data_->Problems(), &problems);
       for (const BoundListener& port : ports_.listeners)
         AppendProblems(ProblemsOfListener(*port.listener, dependencies_.clock->Now()), &problems);
+      AppendProblems(hub_.Problems(), &problems);
       if (shards_ != nullptr) AppendProblems(shards_->OverdueWaits(), &problems);
     });
     AppendProblems(raft_health_.Problems(), &problems);
@@ -552,10 +555,7 @@ void NodeImpl::CallFor(Request request, absl::Duration timeout, absl::AnyInvocab
       }
     });
   };
-  if (service == nullptr) {
-    std::move(answered)(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node isn't running"));
-    return;
-  }
+  if (service == nullptr) return std::move(answered)(NotRunning());
   service->CallWithin(timeout, std::move(request), std::move(answered));
 }
 
@@ -596,9 +596,7 @@ void NodeImpl::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<LogPosition>)
       if (*shared) std::exchange(*shared, nullptr)(std::move(position));
     });
   };
-  if (!UseEngine([&answer](quorum::Engine& engine) { engine.TakeSnapshot(answer); })) {
-    answer(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node isn't running"));
-  }
+  if (!UseEngine([&answer](quorum::Engine& engine) { engine.TakeSnapshot(answer); })) answer(NotRunning());
 }
 
 NodeStatus NodeImpl::status() const {
@@ -748,7 +746,7 @@ void NodeImpl::StopParts(absl::Duration grace) {
   }
   if (data_ != nullptr) data_->Stop(grace);
   if (layer_ != nullptr) {
-    layer_->CloseClients(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down"));
+    layer_->CloseClients(FinalHere(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node was shut down")));
   }
   if (requests_ != nullptr) {
     requests_->Stop(Reason::kShuttingDown, "this node was shut down");

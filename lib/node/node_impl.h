@@ -21,6 +21,7 @@
 #include "auth/access_control.h"
 #include "auth/node_tls.h"
 #include "auth/scram_users.h"
+#include "base/final_error.h"
 #include "broker/lifecycle/controller_channel.h"
 #include "monitor/monitor.h"
 #include "node/broker_layer.h"
@@ -86,6 +87,12 @@ class NodeImpl final : public Node {
   std::vector<Endpoint> advertised_endpoints() const override;
 
  private:
+  [[nodiscard]] absl::Status NotRunning() const {
+    const absl::Status refusal = MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node isn't running");
+    const std::lock_guard<std::mutex> lock(life_);
+    return shutting_down_ ? FinalHere(refusal) : refusal;
+  }
+
   // ---- Start
   absl::Status StartParts();
   void MakeEngine(NodeNetwork* network);

@@ -7,10 +7,35 @@
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/str_cat.h"
+
 namespace quorate::node {
 
 void PublisherHub::CallHost(absl::string_view what, absl::FunctionRef<void()> call) {
-  if (const absl::Status called = TryHost(what, call); !called.ok()) on_exception_(called);
+  const HostCall running{what, clock_->Now()};
+  const auto listed = [&] {
+    std::unique_lock<std::mutex> lock(mutex_);
+    calls_.push_back(&running);
+    lock.unlock();
+    const absl::Cleanup end = [&] {
+      lock.lock();
+      std::erase(calls_, &running);
+    };
+    call();
+  };
+  if (const absl::Status called = TryHost(what, listed); !called.ok()) on_exception_(called);
+}
+
+std::vector<HealthProblem> PublisherHub::Problems() const {
+  constexpr absl::Duration kHangsAfter = absl::Seconds(10);
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const absl::Duration age = calls_.empty() ? absl::ZeroDuration() : clock_->Now() - calls_.front()->began;
+  if (age < kHangsAfter) return {};
+  const std::string cause =
+      absl::StrCat("the application has been in ", calls_.front()->what, " for ", absl::ToInt64Seconds(age), "s");
+  return {{"apply_hangs", cause, "Find what the callback waits for, or restart this process", HealthSeverity::kError,
+           Blocks::kNextStop}};
 }
 
 absl::Status PublisherHub::TryHost(absl::string_view what, absl::FunctionRef<void()> call) {

@@ -25,13 +25,16 @@
 #include <mutex>
 #include <optional>
 #include <thread>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
 #include "quorate/environment.h"
+#include "quorate/health.h"
 #include "quorate/metadata.h"
 #include "quorate/state_machine.h"
+#include "quorate/system.h"
 #include "quorum/application_code.h"
 #include "quorum/watchers.h"
 
@@ -41,8 +44,8 @@ class PublisherHub {
  public:
   // `apply` is serial; it is destroyed, and with it the last task that refers to the hub, before the hub.
   // `on_exception` is called where a host's function threw.
-  PublisherHub(Executor* apply, absl::AnyInvocable<void(absl::Status) const> on_exception)
-      : apply_(apply), on_exception_(std::move(on_exception)) {}
+  PublisherHub(Executor* apply, absl::AnyInvocable<void(absl::Status) const> on_exception, Clock* clock = SystemClock())
+      : apply_(apply), clock_(clock), on_exception_(std::move(on_exception)) {}
 
   uint64_t Add(std::shared_ptr<MetadataPublisher> publisher);
   // After it returned the publisher isn't running (unless called from it) and never runs again.
@@ -63,6 +66,8 @@ class PublisherHub {
   void CallHost(absl::string_view what, absl::FunctionRef<void()> call);
   // The same, but an exception is returned as an error, and halts nothing.
   absl::Status TryHost(absl::string_view what, absl::FunctionRef<void()> call);
+  // Names the call of CallHost that has run for too long, if there is one.
+  [[nodiscard]] std::vector<HealthProblem> Problems() const;
   // Whether the calling thread is inside of the host's code.
   [[nodiscard]] bool IsCalling() const { return host_.RunsHere(); }
 
@@ -77,6 +82,11 @@ class PublisherHub {
     bool is_new = true;  // has to be shown everything first
   };
 
+  struct HostCall {
+    absl::string_view what;
+    Instant began;
+  };
+
   void Schedule();
   void Deliver();
   void Show(uint64_t id, const std::shared_ptr<Entry>& entry, const MetadataImagePtr& image,
@@ -84,12 +94,14 @@ class PublisherHub {
   [[nodiscard]] bool stopped() const;
 
   Executor* const apply_;
+  Clock* const clock_;
   const absl::AnyInvocable<void(absl::Status) const> on_exception_;
   quorum::HostCode host_;
   quorum::LeadershipWatchers watchers_;
 
   mutable std::mutex mutex_;  // guards all below
   std::condition_variable finished_;
+  std::vector<const HostCall*> calls_;  // that run, oldest first
   bool scheduled_ = false;
   bool withheld_ = false;
   bool open_ = false;

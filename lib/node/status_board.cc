@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
+#include "base/final_error.h"
 #include "base/text.h"
 #include "quorate/status.h"
 
@@ -17,7 +18,7 @@ std::chrono::nanoseconds WaitFor(absl::Duration timeout) {
 }
 
 absl::Status NothingToWaitFor() {
-  return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node is shutting down");
+  return FinalHere(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the node is shutting down"));
 }
 
 }  // namespace

@@ -1,4 +1,8 @@
 // The calls of a QuorumMember that work on any member. Its QuorumNode does the work.
+#include <algorithm>
+#include <atomic>
+#include <future>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -8,6 +12,7 @@
 #include "quorate/quorum_member.h"
 #include "quorate/status.h"
 #include "service/call_errors.h"
+#include "service/queries.h"
 
 namespace quorate {
 namespace {
@@ -20,8 +25,32 @@ Result AwaitOutsideCallback(const QuorumNode& node, Call call) {
                    "that takes a callback");
 }
 
-// A read changes nothing, so its exception needn't halt the node as that of a callback does.
-absl::Status RunReadFunction(absl::AnyInvocable<void()>& read) { return service::RunCaught("the read", read); }
+void BeginRead(QuorumNode& node, absl::AnyInvocable<void()> read, absl::Duration timeout,
+               absl::AnyInvocable<bool()> is_awaited, absl::AnyInvocable<void(absl::Status) &&> done) {
+  auto ask = [read = std::move(read)]() mutable {
+    read();
+    return std::string();
+  };
+  auto end = [done = std::move(done)](Offset, const absl::StatusOr<std::string>& answer) mutable {
+    std::move(done)(answer.status());
+  };
+  service::RunQuery(node, {timeout, std::move(is_awaited), std::move(ask), std::move(end)});
+}
+
+// Keeps its timeout while the apply thread hangs. But it waits for a `read` that has begun, which uses the caller's
+// stack.
+absl::Status AwaitRead(QuorumNode& node, absl::AnyInvocable<void()> read, absl::Duration timeout) {
+  constexpr absl::Duration kForNodesOwnError = absl::Milliseconds(500);  // which names the cause
+  const auto is_claimed = std::make_shared<std::atomic<bool>>(false);
+  const auto claim = [is_claimed] { return !is_claimed->exchange(true); };
+  std::promise<absl::Status> ended;
+  std::future<absl::Status> result = ended.get_future();
+  BeginRead(node, std::move(read), timeout, claim,
+            [ended = std::move(ended)](absl::Status status) mutable { ended.set_value(std::move(status)); });
+  const absl::Duration wait = std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24 * 365)) + kForNodesOwnError;
+  const bool is_late = result.wait_for(absl::ToChronoNanoseconds(wait)) == std::future_status::timeout;
+  return is_late && claim() ? service::QueryIsLate() : result.get();
+}
 
 }  // namespace
 
@@ -43,15 +72,12 @@ void QuorumMember::Write(std::string record, absl::AnyInvocable<void(absl::Statu
 
 void QuorumMember::RunRead(absl::AnyInvocable<void()> read, absl::Duration timeout,
                            absl::AnyInvocable<void(absl::Status) &&> done) {
-  node()->ReadBarrier(timeout,
-                      [read = std::move(read), done = std::move(done)](const absl::StatusOr<Offset>& barrier) mutable {
-                        std::move(done)(barrier.ok() ? RunReadFunction(read) : barrier.status());
-                      });
+  BeginRead(*node(), std::move(read), timeout, nullptr, std::move(done));
 }
 
 absl::Status QuorumMember::RunReadAndWait(absl::AnyInvocable<void()> read, absl::Duration timeout) {
-  return AwaitOutsideCallback<absl::Status>(*node(),
-                                            [&](auto done) { RunRead(std::move(read), timeout, std::move(done)); });
+  return AwaitOutsideCallback<absl::Status>(
+      *node(), [&](auto done) { std::move(done)(AwaitRead(*node(), std::move(read), timeout)); });
 }
 
 absl::Status QuorumMember::SetMembers(absl::string_view members, VoterChangeOptions options) {

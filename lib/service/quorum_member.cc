@@ -10,10 +10,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/guarded_log_sink.h"
 #include "base/mutex.h"
 #include "base/problem_list.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "service/call_errors.h"
 #include "service/certificate_watch.h"
 #include "service/member_impl.h"
 #include "service/member_security.h"
@@ -50,6 +52,8 @@ class QuorumMemberImpl final : public QuorumMember {
   ~QuorumMemberImpl() override { Shutdown(absl::ZeroDuration()).IgnoreError(); }
 
   absl::Status Open(QuorumMemberOptions options, const service::MemberNetwork& network) {
+    for (std::shared_ptr<LogSink>* sink : {&options.log_sink, &options.storage.log_sink, &options.listener.log_sink})
+      *sink = GuardSink(*sink);
     if (options.storage.log_sink == nullptr) options.storage.log_sink = options.log_sink;
     if (options.listener.log_sink == nullptr) options.listener.log_sink = options.log_sink;
     if (options.storage.executors == nullptr) options.storage.executors = options.executors;
@@ -72,7 +76,8 @@ class QuorumMemberImpl final : public QuorumMember {
     if (absl::Status made = WithoutThrowing([&] { return MakeNode(&options, network, files); }); !made.ok())
       return made;
     absl::Status status = WithoutThrowing([&] { return Start(options, network); });
-    if (!status.ok() && options.undo_attach != nullptr) options.undo_attach();
+    if (!status.ok() && options.undo_attach != nullptr)
+      service::RunCaught("undo_attach", options.undo_attach).IgnoreError();
     return status;
   }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/succession.h"
@@ -11,6 +12,7 @@
 #include "quorate/status.h"
 #include "security/principal.h"
 #include "service/call_errors.h"
+#include "service/queries.h"
 #include "service/service_session.h"
 
 namespace quorate::service {
@@ -34,11 +36,6 @@ absl::Status ShuttingDown(Outcome outcome) {
       outcome == Outcome::kNotApplied
           ? "this node's proposal service is shutting down"
           : "this node's proposal service shut down before the outcome was known; it may still take effect");
-}
-
-absl::Status TooManyReads() {
-  return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                   absl::StrCat(limits::kPendingReadsMax, " queries wait for this node's state machine already"));
 }
 
 }  // namespace
@@ -122,14 +119,18 @@ void ServiceCore::Abandon(uint64_t id) {
 }
 
 Endpoint ServiceCore::ServiceOf(const LeaderHint& leader) const {
-  return options_.leader_endpoint ? options_.leader_endpoint(leader) : leader.endpoint;
+  if (!options_.leader_endpoint) return leader.endpoint;
+  Endpoint service;  // an exception leaves it unknown
+  const auto ask = [&] { service = options_.leader_endpoint(leader); };
+  RunCaught("leader_endpoint", ask).IgnoreError();
+  return service;
 }
 
 absl::Status ServiceCore::Translate(const absl::Status& status) const {
   if (!options_.leader_endpoint) return status;
   std::optional<StatusDetail> detail = DetailOf(status);
   if (!detail.has_value() || !detail->leader.has_value()) return status;
-  detail->leader->endpoint = options_.leader_endpoint(*detail->leader);
+  detail->leader->endpoint = ServiceOf(*detail->leader);
   return MakeError(*detail, status.message());
 }
 
@@ -338,8 +339,7 @@ void ServiceCore::Expire() {
           MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
                     "the leader, whom the proposal was passed on to, didn't answer in time; it may still take effect"));
     } else if (call.answered) {
-      std::move(call.answered)(MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
-                                         "this node's state machine didn't answer the query in time"));
+      std::move(call.answered)(QueryIsLate());
     }
   }
 }
@@ -367,27 +367,33 @@ void ServiceCore::Read(std::string query, absl::Duration timeout, absl::string_v
   tally.reads.fetch_add(1, std::memory_order_relaxed);
   timeout = std::min(timeout, kTimeoutMax);
   if (!query.empty()) Watch(*id, timeout);
-  options_.node->ReadBarrier(
-      timeout, [self = shared_from_this(), id = *id, query = std::move(query)](absl::StatusOr<Offset> barrier) mutable {
-        self->AnswerQuery(id, std::move(query), std::move(barrier));
-      });
+  Epoch told;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    told = leadership_.epoch;
+  }
+  const absl::Status joined = CheckHasJoined(*options_.node, told);
+  if (joined.ok()) BeginQuery(*id, std::move(query), timeout);
   gate_.Leave();
+  if (!joined.ok()) FinishRead(*id, joined);
 }
 
-// The query is a stale read after the barrier: it sees at least what that stands for, and says what it reflects.
-void ServiceCore::AnswerQuery(uint64_t id, std::string query, absl::StatusOr<Offset> barrier) {
-  if (!barrier.ok()) return FinishRead(id, barrier.status());
-  if (query.empty()) return FinishRead(id, ReadAnswer{*barrier, ""});
-  if (!gate_.Enter()) return FinishRead(id, ShuttingDown(Outcome::kNotApplied));
-  options_.node->ReadStale([self = shared_from_this(), id, query = std::move(query)](LogPosition applied) {
-    if (applied.end == kNoOffset) return self->FinishRead(id, TooManyReads());  // not on the apply thread
-    if (!self->gate_.Enter()) return self->FinishRead(id, ShuttingDown(Outcome::kNotApplied));
-    absl::StatusOr<std::string> text = self->options_.query(query);
-    self->gate_.Leave();
-    text.ok() ? self->FinishRead(id, ReadAnswer{applied.end, *std::move(text)})
-              : self->FinishRead(id, AsAnswer(text.status()));
-  });
-  gate_.Leave();
+// `done` keeps this object alive for the other two functions.
+void ServiceCore::BeginQuery(uint64_t id, std::string query, absl::Duration timeout) {
+  const auto is_awaited = [this, id] {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return calls_.contains(id);
+  };
+  auto ask = [this, query = std::move(query)]() -> absl::StatusOr<std::string> {
+    if (query.empty()) return std::string();
+    if (!gate_.Enter()) return ShuttingDown(Outcome::kNotApplied);
+    const absl::Cleanup leave = [this] { gate_.Leave(); };
+    return options_.query(query);
+  };
+  auto done = [self = shared_from_this(), id](Offset applied, absl::StatusOr<std::string> text) {
+    text.ok() ? self->FinishRead(id, ReadAnswer{applied, *std::move(text)}) : self->FinishRead(id, text.status());
+  };
+  RunQuery(*options_.node, {timeout, is_awaited, std::move(ask), std::move(done)});
 }
 
 // ---- Streams ---------------------------------------------------------------------------------------

@@ -98,7 +98,7 @@ class ServiceCore final : public std::enable_shared_from_this<ServiceCore> {
   void Finish(uint64_t id, absl::StatusOr<Proposed> result, bool forwarded = false);
   void FinishRead(uint64_t id, absl::StatusOr<ReadAnswer> result);
   void Abandon(uint64_t id);
-  void AnswerQuery(uint64_t id, std::string query, absl::StatusOr<Offset> barrier);
+  void BeginQuery(uint64_t id, std::string query, absl::Duration timeout);
 
   absl::Status Authorize(ProposalAccess::Operation operation, absl::string_view principal);
 

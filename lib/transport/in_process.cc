@@ -19,6 +19,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/final_error.h"
 #include "base/null_argument.h"
 #include "base/voter_check.h"
 #include "quorate/environment.h"
@@ -133,6 +134,7 @@ class InProcessCalls::Reply {
   void Send(absl::StatusOr<std::string> result) {
     Executor* executor = calls_->executor_;
     executor->Post([calls = std::exchange(calls_, nullptr), id = id_, result = std::move(result)]() mutable {
+      if (absl::Status error = result.status(); error.ErasePayload(kFinalHereUrl)) result = error;  // as on a wire
       calls->Complete(id, std::move(result));
     });
   }

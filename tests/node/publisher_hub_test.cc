@@ -64,6 +64,22 @@ TEST_CASE("Leadership that comes while a publisher runs waits for the image that
   hub.Stop();
 }
 
+TEST_CASE("A callback that doesn't return is a problem until it does") {
+  ManualClock clock;
+  ManualExecutor executor(&clock);
+  PublisherHub hub(
+      &executor, [](const absl::Status&) {}, &clock);
+  std::vector<HealthProblem> problems;
+  hub.CallHost("a completion", [&] {
+    CHECK(hub.Problems().empty());
+    clock.Advance(absl::Seconds(11));
+    problems = hub.Problems();
+  });
+  REQUIRE(problems.size() == 1);
+  CHECK(problems.front().blocks == Blocks::kNextStop);
+  CHECK(hub.Problems().empty());
+}
+
 TEST_CASE("What a node learns again after a start is shown to nobody before it is the present (I-23)") {
   ManualClock clock;
   ManualExecutor executor(&clock);

@@ -1,0 +1,53 @@
+// File: base/guarded_log_sink.h
+//
+// Keeps an exception of the application's log sink out of the library. It costs only that line.
+//
+// Thread-safe.
+#ifndef QUORATE_BASE_GUARDED_LOG_SINK_H_
+#define QUORATE_BASE_GUARDED_LOG_SINK_H_
+
+#include <memory>
+#include <utility>
+
+#include "quorate/log_sink.h"
+
+namespace quorate {
+
+class GuardedLogSink final : public LogSink {
+ public:
+  explicit GuardedLogSink(std::shared_ptr<LogSink> sink) : sink_(std::move(sink)) {}
+
+  [[nodiscard]] bool Enabled(LogLevel level) const override {
+    return Caught([&] { return sink_->Enabled(level); });
+  }
+  void Write(LogLevel level, absl::string_view component, absl::string_view line) override {
+    Caught([&] { sink_->Write(level, component, line); });
+  }
+  [[nodiscard]] bool CanWriteAnyLevel() const override {
+    return Caught([&] { return sink_->CanWriteAnyLevel(); });
+  }
+  void WriteAnyLevel(LogLevel level, absl::string_view component, absl::string_view line) override {
+    Caught([&] { sink_->WriteAnyLevel(level, component, line); });
+  }
+
+ private:
+  template <typename Call>
+  static auto Caught(Call call) -> decltype(call()) {
+    try {
+      return call();
+    } catch (...) {
+      return decltype(call())();
+    }
+  }
+
+  const std::shared_ptr<LogSink> sink_;
+};
+
+// Null stays null.
+inline std::shared_ptr<LogSink> GuardSink(std::shared_ptr<LogSink> sink) {
+  return sink == nullptr ? nullptr : std::make_shared<GuardedLogSink>(std::move(sink));
+}
+
+}  // namespace quorate
+
+#endif  // QUORATE_BASE_GUARDED_LOG_SINK_H_
