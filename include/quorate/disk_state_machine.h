@@ -58,7 +58,8 @@ class DiskStateMachine : public StateMachine {
   virtual absl::Status Install(const std::string& directory) = 0;
 
   // Fails if the database's files are gone, or known to be damaged. The member then reports `database_unsound`, and
-  // isn't ready. It is called each second, or each minute in a host's group, so it must be quick.
+  // isn't ready. It is called each second, or each minute in a host's group, so it must be quick. A DataLoss
+  // error outlives a restart, until the database is replaced.
   virtual absl::Status ProbeDatabaseFiles() { return absl::OkStatus(); }
 
   [[nodiscard]] bool keeps_state_on_disk() const final { return true; }

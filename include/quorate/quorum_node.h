@@ -17,7 +17,7 @@
 // code; they may call any method here. Two can't do there what they do elsewhere: Shutdown refuses (kRefused), and a
 // node that is destroyed by its own callback ends behind its back (docs/manual/application-process.md). A callback that
 // is null means that you don't care. Should your code keep the apply thread for longer than timeouts.apply_stall while
-// committed records wait, a call whose deadline has passed ends on another thread, with an error. Nothing else but
+// records or reads wait, a call whose deadline has passed ends on another thread, with an error. Nothing else but
 // QuorumOptions::validate ever runs beside Apply.
 #ifndef QUORATE_QUORUM_NODE_H_
 #define QUORATE_QUORUM_NODE_H_

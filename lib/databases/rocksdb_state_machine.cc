@@ -76,7 +76,7 @@ absl::Status FinishRocksInstall(const std::string& directory) {
 // RocksDB keeps writing to its open files after they were removed.
 absl::Status CheckRocksExists(const std::string& directory) {
   if (PosixFileSystem()->Exists(directory + kRocksLive + "/CURRENT").value_or(true)) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat("RocksDB: the database in ", directory, " was removed"));
+  return absl::NotFoundError(absl::StrCat("RocksDB: the database in ", directory, " was removed"));
 }
 
 // A link takes a damaged table along.

@@ -132,7 +132,7 @@ absl::Status CheckSqliteExists(sqlite3* db, const std::string& directory) {
   if (db != nullptr) sqlite3_file_control(db, "main", SQLITE_FCNTL_HAS_MOVED, &has_moved);
   if (has_moved == 0 && PosixFileSystem()->Exists(directory + kSqliteFile + "-wal").value_or(true))
     return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat("SQLite: the database in ", directory, " was removed or replaced"));
+  return absl::NotFoundError(absl::StrCat("SQLite: the database in ", directory, " was removed or replaced"));
 }
 
 }  // namespace

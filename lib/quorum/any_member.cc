@@ -25,12 +25,43 @@ absl::Status AnyMember::Refusal(absl::Duration timeout) const {
   return context_.runs() && context_.fault.ok() && !context_.stopping ? CheckTimeout(timeout) : calls_.Refusal();
 }
 
+template <typename Done, typename Again>
+void AnyMember::AfterRepair(absl::Duration timeout, size_t bytes, Done done, Again again) {
+  early_.Hold(timeout, bytes,
+              [done = std::move(done), again = std::move(again)](const absl::StatusOr<absl::Duration>& left) mutable {
+                left.ok() ? again(*left, std::move(done)) : std::move(done)(left.status());
+              });
+}
+
+void AnyMember::ReadBarrier(absl::Duration timeout, ReadDone done) {
+  if (!is_enabled_ || !early_.MustWait()) return calls_.ReadBarrier(timeout, std::move(done));
+  AfterRepair(timeout, 0, std::move(done), std::bind_front(&AnyMember::ReadBarrier, this));
+}
+
 void AnyMember::Write(Proposal proposal, ProposalDone done) {
+  if (early_.MustWait()) {
+    size_t bytes = 0;
+    if (absl::Status fits = CheckProposal(proposal.records, &bytes); !fits.ok())
+      return std::move(done)(std::move(fits));
+    const absl::Duration timeout = proposal.timeout;
+    return AfterRepair(timeout, bytes, std::move(done),
+                       [this, held = std::move(proposal)](absl::Duration left, ProposalDone end) mutable {
+                         held.timeout = left;
+                         Write(std::move(held), std::move(end));
+                       });
+  }
   if (absl::Status refusal = Refusal(proposal.timeout); !refusal.ok()) return std::move(done)(std::move(refusal));
   writes_.Add(std::move(proposal), std::move(done));
 }
 
 void AnyMember::SetVoters(std::vector<Voter> voters, VoterChangeOptions options, CallDone done) {
+  if (early_.MustWait()) {
+    return AfterRepair(options.timeout, 0, std::move(done),
+                       [this, voters, options](absl::Duration left, CallDone end) mutable {
+                         options.timeout = left;
+                         SetVoters(voters, options, std::move(end));
+                       });
+  }
   if (absl::Status refusal = Refusal(options.timeout); !refusal.ok()) return std::move(done)(std::move(refusal));
   absl::StatusOr<std::string> request = EncodeSetVotersCall(std::move(voters), options.dry_run);
   if (!request.ok()) return std::move(done)(request.status());
@@ -48,6 +79,8 @@ void AnyMember::RemoveVoter(ReplicaKey key, VoterChangeOptions options, CallDone
 }
 
 void AnyMember::CompareReplicas(absl::Duration timeout, ComparisonDone done) {
+  if (early_.MustWait())
+    return AfterRepair(timeout, 0, std::move(done), std::bind_front(&AnyMember::CompareReplicas, this));
   if (absl::Status refusal = Refusal(timeout); !refusal.ok()) return std::move(done)(std::move(refusal));
   comparisons_.Begin(timeout, std::move(done));
 }
@@ -102,6 +135,7 @@ void AnyMember::OnTime(Instant now) {
 }
 
 void AnyMember::FailAll(const absl::Status& why) {
+  early_.Release();  // each is refused as a new call would be
   caller_.FailAll(why);
   writes_.FailCommitted(why);
   comparisons_.Fail(why);

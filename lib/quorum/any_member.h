@@ -12,6 +12,7 @@
 
 #include "quorum/commit_feed.h"
 #include "quorum/comparisons.h"
+#include "quorum/early_calls.h"
 #include "quorum/voter_clocks.h"
 #include "quorum/wanted_voters.h"
 #include "quorum/writes.h"
@@ -24,8 +25,10 @@ class AnyMember final : private PeerLinks::SideHandler {
 
   // Call it before the start.
   void Enable();
+  void CoreStarted() { early_.Release(); }
 
   void Write(Proposal proposal, ProposalDone done);
+  void ReadBarrier(absl::Duration timeout, ReadDone done);
   void SetVoters(std::vector<Voter> voters, VoterChangeOptions options, CallDone done);
   // Accepts a key without a directory.
   void RemoveVoter(ReplicaKey key, VoterChangeOptions options, CallDone done);
@@ -48,6 +51,9 @@ class AnyMember final : private PeerLinks::SideHandler {
   [[nodiscard]] absl::Status Refusal(absl::Duration timeout) const;
   void Serve(CallKind kind, absl::string_view request, absl::Duration timeout, LeaderDesk::Reply reply);
   void Step();
+  // Calls `again` with the rest of the timeout and `done`, or else `done` with an error.
+  template <typename Done, typename Again>
+  void AfterRepair(absl::Duration timeout, size_t bytes, Done done, Again again);
 
   EngineContext& context_;
   PeerLinks& peers_;
@@ -55,6 +61,7 @@ class AnyMember final : private PeerLinks::SideHandler {
   CommitFeed& feed_;
 
   bool is_enabled_ = false;
+  EarlyCalls early_{context_};
   SideLink link_;
   VoterClocks clocks_{context_, link_};
   WantedVoters wanted_voters_{context_, calls_};

@@ -178,22 +178,28 @@ absl::Status Calls::CheckSessionReaders(bool is_active) const {
 }
 
 // Only the leader judges, because the other members may run another version of the application.
-absl::Status Calls::Validate(const Proposal& proposal) const {
-  if (!context_.options.validate || !Refusal().ok()) return absl::OkStatus();
-  if (proposal.id.has_value() && proposal.id->session == kDigestMarkSession) return absl::OkStatus();
-  for (const std::string& record : proposal.records) {
-    const absl::Status valid = context_.options.validate(record);
-    if (!valid.ok()) return valid;
-  }
-  return absl::OkStatus();
+bool Calls::NeedsValidation(const Proposal& proposal) const {
+  if (!context_.options.validate || proposal.records.empty() || !Refusal().ok()) return false;
+  return !proposal.id.has_value() || proposal.id->session != kDigestMarkSession;
 }
 
 void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
+  if (!NeedsValidation(proposal)) return ProposeValid(std::move(proposal), std::move(done), is_active);
+  if (context_.tenancy == nullptr) {
+    const absl::Status valid = ValidateRecords(context_.options, proposal);
+    return valid.ok() ? ProposeValid(std::move(proposal), std::move(done), is_active) : std::move(done)(valid);
+  }
+  validator_.Add(
+      std::move(proposal), [this, done = std::move(done), is_active](absl::StatusOr<Proposal> valid) mutable {
+        valid.ok() ? ProposeValid(*std::move(valid), std::move(done), is_active) : std::move(done)(valid.status());
+      });
+}
+
+void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_active) {
   auto waiter = std::make_shared<ProposalWaiter>();
   waiter->done = std::move(done);
   waiter->in_session = proposal.id.has_value();
-  absl::Status refusal = Validate(proposal);
-  if (refusal.ok() && waiter->in_session) refusal = EncodeForSession(&proposal, context_);
+  absl::Status refusal = waiter->in_session ? EncodeForSession(&proposal, context_) : absl::OkStatus();
   if (refusal.ok()) refusal = CheckProposal(proposal.records, &waiter->bytes);
   if (refusal.ok() && waiter->in_session) refusal = CheckSessionReaders(is_active);
   if (refusal.ok()) refusal = Refusal();
@@ -432,6 +438,7 @@ void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
                                          absl::StrCat(why, " before the outcome was known; it may still take effect"));
   voter_changes_.FailAll(unknown);
   transfers_.FailAll(unknown);
+  validator_.FailAll(refusal);
   reads_.FailAll(refusal);
   if (context_.stopped) reads_.FinishSome(SIZE_MAX);
 }

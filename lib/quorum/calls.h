@@ -28,6 +28,7 @@
 #include "quorate/environment.h"
 #include "quorum/apply_overload.h"
 #include "quorum/engine_context.h"
+#include "quorum/group_validator.h"
 #include "quorum/health.h"
 #include "quorum/log_driver.h"
 #include "quorum/peer_links.h"
@@ -111,11 +112,13 @@ class Calls {
   PendingProposals& proposals() { return proposals_; }
   ApplyOverload& overload() { return overload_; }
   PendingReads& reads() { return reads_; }
+  GroupValidator& validator() { return validator_; }
   void StampWith(const VoterClocks* clocks) { clocks_ = clocks; }
 
  private:
   [[nodiscard]] absl::Status CheckSessionReaders(bool is_active) const;
-  [[nodiscard]] absl::Status Validate(const Proposal& proposal) const;
+  [[nodiscard]] bool NeedsValidation(const Proposal& proposal) const;
+  void ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_active);
   void FinishRead(raft::ReadOutcome outcome);
   [[nodiscard]] absl::Status UnknownFate(Reason reason, absl::string_view why) const;
 
@@ -130,6 +133,7 @@ class Calls {
   PendingReads reads_;
   PendingCalls voter_changes_;
   PendingCalls transfers_;
+  GroupValidator validator_{context_};
 };
 
 }  // namespace quorate::quorum

@@ -24,8 +24,8 @@ bool CatchUp::HasReachedGoal() {
 }
 
 void CatchUp::MeasureLag() {
-  const Offset applied = feed_.reached();
-  if (applied < round_end_) return;
+  const Offset applied = feed_.finished();
+  if (applied < round_end_ && backlog_.Lacks(round_end_)) return;
   round_end_ = context_.core->high_watermark();
   backlog_.Note(applied < round_end_ ? context_.Now() : Instant(), applied, round_end_, round_end_);
 }

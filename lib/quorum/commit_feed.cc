@@ -80,7 +80,7 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
     }
   }
   handed_out_ = chunk.end();
-  if (!Applying()) apply_moved_at_ = now;
+  if (!Applying() && !reads_lag_) apply_moved_at_ = now;
   ++chunks_in_flight_;
   context_.sink->Commit(std::move(chunk));
 }
@@ -144,8 +144,13 @@ void CommitFeed::Reached(Offset end) {
 
 // ---- A stuck state machine (F-H02) -------------------------------------------------------------------
 
+void CommitFeed::SetReadsLag(bool lag) {
+  if (!SinkWorks()) Progressed();
+  reads_lag_ = lag;
+}
+
 bool CommitFeed::SinkWorks() const {
-  return chunks_in_flight_ > 0 || (loading_ && !context_.turns.Awaits(Work::kLoad));
+  return reads_lag_ || chunks_in_flight_ > 0 || (loading_ && !context_.turns.Awaits(Work::kLoad));
 }
 
 absl::Duration CommitFeed::ApplyAge() const {
@@ -170,7 +175,10 @@ void CommitFeed::WatchApply() {
     context_.Log(LogLevel::kError, "quorum",
                  absl::StrCat("event=apply_stalled applied_end=", applied_end_.value(), " role=",
                               ToString(context_.core->role()), " cause=\"the state machine has not returned from ",
-                              loading_ ? "LoadSnapshot" : "Apply", " for ", absl::FormatDuration(ApplyAge()),
+                              !Applying() ? "a read or a callback"
+                              : loading_  ? "LoadSnapshot"
+                                          : "Apply",
+                              " for ", absl::FormatDuration(ApplyAge()),
                               "\" next=\"lets another voter lead, if possible, until the call returns\""));
   } else {
     context_.Log(LogLevel::kInfo, "quorum", absl::StrCat("event=apply_goes_on applied_end=", applied_end_.value()));

@@ -34,6 +34,12 @@ class CommitFeed {
   // The sink has come to `end` within its chunks. That only measures its pace: reads and snapshots wait for Applied.
   void Reached(Offset end);
   [[nodiscard]] Offset reached() const { return std::max(reached_, applied_end_); }
+  // See read_watch.h.
+  void SetReadsLag(bool lag);
+  // For Core::NoteApplied. The core times only records, so reads or validations that lag pass for the last one.
+  [[nodiscard]] Offset finished() const {
+    return (reads_lag_ || calls_.validator().lags()) && !Applying() ? std::max(reached() - 1, Offset(0)) : reached();
+  }
   [[nodiscard]] absl::Duration ApplyAge() const;
   [[nodiscard]] Instant ApplyStallDeadline() const;
   void WatchApply();
@@ -82,6 +88,7 @@ class CommitFeed {
   int rewound_chunks_ = 0;      // those in flight that are from before Rewind
   Instant apply_moved_at_;      // when the sink last started or finished a piece of work
   bool apply_stalled_ = false;  // the value that was last reported to the core and the sink
+  bool reads_lag_ = false;
   bool reading_committed_ = false;
   uint64_t feed_generation_ = 0;  // incremented by Install, to discard the results of older log reads
   bool loading_ = false;          // the sink is loading a snapshot

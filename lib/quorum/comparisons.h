@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "quorate/replica_comparison.h"
 #include "quorum/digest_orders.h"
@@ -31,9 +32,13 @@ class Comparisons {
 
  private:
   enum class Question : uint8_t { kDigest = 0, kYouAgree = 1, kYouDiffer = 2 };
+  // What a majority of all voters has, compared with one member (M-160). Release 0.5 neither sends nor reads it.
+  enum class Majority : uint8_t { kNone = 0, kSame = 1, kOther = 2 };
   struct Member {
     bool has_order = false;
     std::optional<TakenDigest> taken = {};
+    bool votes = false;
+    std::optional<int32_t> version = {};  // the application's; release 0.5 doesn't tell it
   };
   struct Round {
     uint64_t token;
@@ -42,14 +47,21 @@ class Comparisons {
     ComparisonDone done;
     std::map<NodeId, Member> members = {};
     bool is_marked = false;
+    std::optional<ReplicaComparison> result = {};
+    std::set<NodeId> outvoted = {};  // those that haven't confirmed their verdict yet
   };
 
   [[nodiscard]] bool Runs(uint64_t token) const { return round_.has_value() && round_->token == token; }
   void Step();
   void Mark();
   void Finish();
-  void Ask(NodeId node, Question question, uint64_t token);
-  void NoteVerdict(Question verdict);
+  void StepLater();
+  [[nodiscard]] Majority MajorityFor(NodeId node) const;
+  void Tell(NodeId node, Question verdict, Majority majority);
+  void AwaitConfirmations();
+  void Ask(NodeId node, Question question, Majority majority = Majority::kNone);
+  // `confirm` runs on the strand, once the verdict is in force.
+  void NoteVerdict(uint64_t token, Question verdict, Majority majority, Task confirm);
 
   EngineContext& context_;
   SideLink& link_;

@@ -308,16 +308,10 @@ absl::Status Database::Sync() {
   return Call("Sync", [&] { return machine_->Sync(); });
 }
 
-void Database::Probe(ProblemList& problems) {
-  constexpr char kKind[] = "database_unsound";
-  const absl::Status sound = Call("ProbeDatabaseFiles", [&] { return machine_->ProbeDatabaseFiles(); });
-  if (sound.ok()) return problems.Clear(kKind);
-  problems.Raise({.kind = kKind,
-                  .message = std::string(sound.message()),
-                  .remedy = "Stop this member, move its database away, and start it. It gets a new one from its log "
-                            "or a peer. Without peers, restore a backup.",
-                  .severity = HealthSeverity::kError,
-                  .blocks = Blocks::kReadiness});
+absl::Status Database::Probe() {
+  absl::Status found;
+  const absl::Status sound = Call("ProbeDatabaseFiles", [&] { return found = machine_->ProbeDatabaseFiles(); });
+  return absl::IsDataLoss(found) ? MakeError(Reason::kCorruption, Outcome::kNotApplied, sound.message()) : sound;
 }
 
 // ---- Checkpoints ----

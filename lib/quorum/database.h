@@ -66,8 +66,8 @@ class Database {
   // Does nothing if the note would stay the same. `has_records`: the state machine got records since the last commit.
   absl::Status Commit(LogPosition position, int64_t append_time_ms, bool has_records, const SessionTable& sessions);
   absl::Status Sync();
-  // Raises or clears the problem `database_unsound`.
-  void Probe(ProblemList& problems);
+  // Fails with kCorruption if the application reports a loss of data.
+  absl::Status Probe();
   // The application makes one checkpoint at a time, so another one has to wait.
   [[nodiscard]] bool makes_checkpoint() const { return makes_checkpoint_; }
   void AfterCheckpoint(Task task) { after_checkpoint_.push_back(std::move(task)); }

@@ -128,7 +128,7 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.incarnation = IncarnationId(Uuid(incarnation_high, context_.dependencies.random->Next()));
   if (link_.identity().has_value()) config.incarnation = link_.identity()->incarnation;  // a repair came first
   config.may_vote = context_.options.may_vote;
-  config.priority = drained_ ? kPriorityNever : priority_;
+  config.priority = PriorityInForce();
   config.advertised_endpoints = context_.options.advertised_endpoints;
   config.auto_join = context_.options.auto_join;
   config.snapshot_bytes_per_second = context_.options.snapshots.send_bytes_per_second;
@@ -338,6 +338,7 @@ absl::Status Engine::StartCore(raft::RecoveredState recovered) {
   disk_watch_.Start();
   WatchDirectory(context_);
   if (started.ok()) context_.core->Start(Now());
+  any_member_.CoreStarted();
   return started;
 }
 
@@ -357,7 +358,7 @@ void Engine::Write(Proposal proposal, ProposalDone done) {
 
 void Engine::ReadBarrier(absl::Duration timeout, ReadDone done) {
   context_.strand.Run(
-      [this, timeout, done = std::move(done)]() mutable { calls_.ReadBarrier(timeout, std::move(done)); });
+      [this, timeout, done = std::move(done)]() mutable { any_member_.ReadBarrier(timeout, std::move(done)); });
 }
 
 void Engine::ChangeVoters(VoterChange change, VoterChangeOptions options, CallDone done) {
@@ -376,15 +377,20 @@ absl::Status Engine::SetPriority(int priority) {
   if (absl::Status valid = ValidatePriority(priority); !valid.ok()) return valid;
   context_.strand.Run([this, priority] {
     priority_ = static_cast<uint8_t>(priority);
-    if (context_.runs() && !drained_) context_.core->SetPriority(Now(), priority_);
+    if (context_.runs()) context_.core->SetPriority(Now(), PriorityInForce());
   });
   return absl::OkStatus();
+}
+
+void Engine::SetFlaw(StateFlaw flaw) {
+  if (context_.flaw.exchange(flaw) == flaw) return;
+  context_.RunUnlessStopped([this] { context_.core->SetPriority(Now(), PriorityInForce()); });
 }
 
 void Engine::SetDrained(bool drained) {
   context_.strand.Run([this, drained] {
     drained_ = drained;
-    if (context_.runs()) context_.core->SetPriority(Now(), drained ? kPriorityNever : priority_);
+    if (context_.runs()) context_.core->SetPriority(Now(), PriorityInForce());
   });
 }
 
@@ -503,7 +509,7 @@ void Engine::Flush() {
     healer_.AfterEvents();
     calls_.ExpireCalls();
     feed_.FeedSink();
-    context_.core->NoteApplied(feed_.reached());
+    context_.core->NoteApplied(feed_.finished());
     calls_.overload().NoteApplied(feed_.reached());
     UpdateLeadership();
     catch_up_.AfterEvents();
@@ -576,6 +582,7 @@ raft::Effects Engine::TakeEffects() {
 void Engine::PerformEffects(raft::Effects&& effects) {
   log_.Store(effects);
   snapshot_driver_.HoldEmptyOffers(effects);
+  if (context_.is_unsound()) WithholdOffers(effects);
   peers_.Send(effects);
   log_.ReadForFollowers(effects);
   snapshot_driver_.PerformSnapshotEffects(effects);
@@ -753,6 +760,7 @@ void Engine::Close() {
     });
     const std::lock_guard<std::mutex> starting(starting_);
     start_repair_.reset();
+    calls_.validator().Stop();
     context_.dependencies.transport->Stop();
     if (context_.snapshots != nullptr) context_.snapshots->Stop();  // no host's code runs there any more
     if (context_.checkpoints != nullptr) context_.checkpoints->Stop();

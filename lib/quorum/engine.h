@@ -42,11 +42,13 @@
 #include "quorum/log_healer.h"
 #include "quorum/member_survey.h"
 #include "quorum/peer_links.h"
+#include "quorum/read_watch.h"
 #include "quorum/recover.h"
 #include "quorum/repair_link.h"
 #include "quorum/scrubber.h"
 #include "quorum/snapshot_driver.h"
 #include "quorum/snapshot_schedule.h"
+#include "quorum/soundness.h"
 #include "quorum/start_repair.h"
 
 namespace quorate::quorum {
@@ -77,6 +79,8 @@ class Engine final {
   void ChangeVoters(VoterChange change, VoterChangeOptions options, CallDone done);
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
   absl::Status SetPriority(int priority);
+  void SetFlaw(StateFlaw flaw);
+  ReadWatch& read_watch() { return read_watch_; }
   void SurveyMembers() {
     context_.strand.Run([this] { survey_.Enable(); });
   }
@@ -142,6 +146,7 @@ class Engine final {
   }
   // ProposeOnStrand may use the disk's reserve. Its caller asks here first for records that shouldn't.
   [[nodiscard]] absl::Status CheckRoomOutsideReserve() const { return calls_.CheckRoom(0, /*frees_space=*/false); }
+  [[nodiscard]] absl::Status CheckServesReads() const { return quorum::CheckServesReads(context_); }
   void Applied(Offset end) { feed_.Applied(end); }
   void Progressed() { feed_.Progressed(); }
   void Reached(Offset end) { feed_.Reached(end); }
@@ -173,6 +178,9 @@ class Engine final {
   TransportIdentity IdentityOf(const raft::CoreConfig& config);
   absl::Status StartCore(raft::RecoveredState recovered);
   raft::CoreConfig MakeCoreConfig() const;
+  [[nodiscard]] uint8_t PriorityInForce() const {
+    return drained_ || context_.is_unsound() ? kPriorityNever : priority_;
+  }
   void AdvanceShutdown();
   void FinishShutdown(const absl::Status& result);
 
@@ -196,6 +204,7 @@ class Engine final {
   LogDriver log_{context_};
   Calls calls_{context_, peers_, health_, log_};
   CommitFeed feed_{context_, snapshot_schedule_, calls_};
+  ReadWatch read_watch_{context_, feed_};
   CatchUp catch_up_{context_, feed_};
   SnapshotDriver snapshot_driver_{context_, snapshot_schedule_, log_, feed_};
   DiskWatch disk_watch_{context_, log_, snapshot_driver_};

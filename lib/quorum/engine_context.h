@@ -8,6 +8,7 @@
 #ifndef QUORATE_QUORUM_ENGINE_CONTEXT_H_
 #define QUORATE_QUORUM_ENGINE_CONTEXT_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -118,6 +119,9 @@ class CommitSink {
   virtual void MembersChanged(const Members& /*members*/) {}
   // Reports that the node's place in the quorum's history may have changed.
   virtual void HistoryChanged(const raft::HistoryStatus& /*status*/) {}
+  // Reports whether a majority of the voters had another state at `offset`, or this one (soundness.h). `done` runs on
+  // any thread, once the verdict is in force.
+  virtual void Judged(Offset /*offset*/, bool /*differs*/, Task done) { std::move(done)(); }
   // Reports that the node has halted itself. The sink gets no further calls.
   virtual void Halted(const absl::Status& cause) = 0;
 };
@@ -141,6 +145,9 @@ struct QuorumMetrics {
 inline Endpoint DefaultEndpoint(const LeaderInfo& leader) {
   return leader.endpoints.empty() ? Endpoint{} : leader.endpoints.front();
 }
+
+// What is known to be wrong with the application's state (soundness.h).
+enum class StateFlaw : uint8_t { kNone, kDamaged, kDiffers };
 
 struct EngineContext {
   // The strand calls `flush` each time it has run a group of queued tasks.
@@ -196,6 +203,8 @@ struct EngineContext {
   absl::Status fault;
   std::string damage;  // in the log, or whatever keeps the core from starting; it awaits repair
   std::string snapshot_damage;
+  std::atomic<StateFlaw> flaw{StateFlaw::kNone};  // for any thread
+  [[nodiscard]] bool is_unsound() const { return flaw != StateFlaw::kNone; }
   // Reports a read of the log that met damage. Returns true if a repair is attempted, so that the read may be repeated.
   absl::AnyInvocable<bool(Offset)> heal;
   bool stopping = false;  // ShutdownAsync was called: no new calls are accepted

@@ -6,7 +6,9 @@
 #include <system_error>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "base/final_error.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 #include "quorum/guarded.h"
@@ -20,6 +22,7 @@ namespace {
 
 // How long Shutdown waits silently, beyond its deadline, for a call of the host's code to return.
 constexpr absl::Duration kSilentWait = absl::Milliseconds(100);
+constexpr absl::Duration kProbePeriod = absl::Seconds(1);
 constexpr size_t kDigestBytesMax = 1024;
 // A backup's timeout is sized for its copy, and is far too long to wait for a leader.
 constexpr absl::Duration kBackupBarrierMax = absl::Seconds(30);
@@ -56,7 +59,9 @@ HostNode::HostNode(QuorumOptions options, QuorumDependencies dependencies, Tenan
       completions_(apply_, dependencies.executors, clock_),
       backups_(options, dependencies),
       restore_(options.cluster_id, dependencies.snapshots.get(), dependencies.disk_state_machine != nullptr),
-      probe_period_(tenancy == nullptr ? absl::Seconds(1) : absl::Minutes(1)),
+      soundness_(restore_.files() != nullptr ? Soundness(restore_.files(), restore_.directory())
+                                             : Soundness(dependencies.files, dependencies.checkpoint_directory)),
+      probe_period_(tenancy == nullptr ? kProbePeriod : absl::Minutes(1)),
       database_(dependencies.disk_state_machine == nullptr
                     ? nullptr
                     : std::make_unique<Database>(options, dependencies, &host_, &abandoned_, apply_)),
@@ -98,18 +103,25 @@ HostNode::~HostNode() {
   apply_thread_.reset();  // runs what is left, also what that posts: completions
 }
 
-absl::Status HostNode::Start() { return engine_->Start(); }
+absl::Status HostNode::Start() {
+  absl::Status started = engine_->Start();
+  has_started_ = true;
+  return started;
+}
 
 absl::StatusOr<std::optional<Offset>> HostNode::OpenState() {
   if (absl::Status usable = restore_.Find(); !usable.ok()) return usable;
+  if (absl::Status known = soundness_.Open(engine_.get()); !known.ok()) return known;
   if (database_ == nullptr) return std::nullopt;
   absl::StatusOr<std::optional<Offset>> end = database_->Open();
+  if (end.ok() && *end == Offset(0)) soundness_.Replaced(Offset(0));
   // Stale reads see the database already, and a repair may delay Resume for long.
   ShowDatabase();
   return end;
 }
 
 absl::StatusOr<StartingState> HostNode::Resume(const RecoveredStores& stores) {
+  if (stores.state.snapshot.has_value()) own_snapshot_end_ = stores.state.snapshot->info.id.end;
   if (restore_.backup() != nullptr && !stores.state.snapshot.has_value())
     return ResumeFromBackup(*restore_.backup(), stores);
   if (database_ == nullptr) return StartingState();
@@ -148,7 +160,7 @@ void HostNode::ProbeDatabaseLater() {
   engine_->ScheduleOnStrand(clock_->Now() + probe_period_, [this] {
     PostInOrder([this] {
       if (!WhyNotApplied().ok()) return;
-      database_->Probe(engine_->problems());
+      ProbeDatabase();
       ProbeDatabaseLater();
     });
   });
@@ -162,6 +174,10 @@ absl::AnyInvocable<void(Result) &&> HostNode::Completing(absl::string_view what,
   const bool waits = timeout > absl::ZeroDuration() && timeout != absl::InfiniteDuration();
   const Instant deadline = waits ? clock_->Now() + timeout : clock_->Now();
   return [this, what, deadline, unheard, done = std::move(done)](Result result) mutable {
+    // Another member's kShuttingDown never ends a call. Before Start, this node's own says that it is too early.
+    if (!result.ok() && ReasonOf(StatusOf(result)) == Reason::kShuttingDown &&
+        (has_started_ || stop_applying_at_ != INT64_MAX))
+      result = FinalHere(StatusOf(result));
     completions_.Post(
         deadline, [this, what, unheard, done = std::move(done), result = std::move(result)](bool late) mutable {
           if (late && StatusOf(result).ok()) {
@@ -201,7 +217,21 @@ void HostNode::CompareReplicas(absl::Duration timeout,
 }
 
 void HostNode::ReadBarrier(absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<Offset>) &&> done) {
-  engine_->ReadBarrier(timeout, Completing("a read's completion", timeout, Outcome::kNotApplied, std::move(done)));
+  ReadDone read = [this, done = std::move(done)](absl::StatusOr<Offset> barrier) mutable {
+    const absl::Cleanup end = [this] { engine_->read_watch().End(); };
+    // Only a success is sure to run on the apply thread, where the state may have passed the barrier by now.
+    if (barrier.ok()) barrier = std::max(*barrier, applier_.position().end);
+    if (done) std::move(done)(barrier);
+    // A host probes seldom, and it is a read that meets damage.
+    if (barrier.ok() && database_ != nullptr && clock_->Now() >= probed_at_ + kProbePeriod) ProbeDatabase();
+  };
+  ReadDone complete = Completing("a read's completion", timeout, Outcome::kNotApplied, std::move(read));
+  engine_->ReadBarrier(timeout, [this, complete = std::move(complete)](absl::StatusOr<Offset> barrier) mutable {
+    if (absl::Status serves = barrier.ok() ? engine_->CheckServesReads() : absl::OkStatus(); !serves.ok())
+      barrier = serves;
+    engine_->read_watch().Begin(apply_);
+    std::move(complete)(std::move(barrier));
+  });
 }
 
 void HostNode::ReadStale(absl::AnyInvocable<void(LogPosition) &&> read) {
@@ -211,9 +241,11 @@ void HostNode::ReadStale(absl::AnyInvocable<void(LogPosition) &&> read) {
     CallHost("a stale read", [&] { std::exchange(read, nullptr)(LogPosition{Epoch(), kNoOffset}); });
     return;
   }
+  engine_->read_watch().Begin(apply_);
   apply_->Post([this, read = std::move(read)]() mutable {
     --stale_reads_;
     CallHost("a stale read", [&] { std::exchange(read, nullptr)(applier_.position()); });
+    engine_->read_watch().End();
   });
 }
 
@@ -388,7 +420,10 @@ void HostNode::Capture(CaptureDone done) {
 }
 
 void HostNode::CaptureForPeer(CaptureDone done) {
-  PostInOrder([this, done = std::move(done)]() mutable { applier_.CaptureForPeer(std::move(done)); });
+  PostInOrder([this, done = std::move(done)]() mutable {
+    if (absl::Status sound = soundness_.CheckGivesCopies(); !sound.ok()) return std::move(done)(std::move(sound));
+    applier_.CaptureForPeer(std::move(done));
+  });
 }
 
 void HostNode::SnapshotTaken(LogPosition position) {
@@ -419,6 +454,13 @@ void HostNode::MembersChanged(const Members& members) {
   if (watchers_.SetMembers(members)) apply_->Post([this] { CallWatchers(); });
 }
 
+void HostNode::Judged(Offset offset, bool differs, Task done) {
+  PostInOrder([this, offset, differs, done = std::move(done)]() mutable {
+    soundness_.Judged(offset, differs);
+    std::move(done)();
+  });
+}
+
 void HostNode::Halted(const absl::Status&) { halted_ = true; }
 
 // ---- On the apply thread -------------------------------------------------------------------------------
@@ -431,6 +473,11 @@ absl::Status HostNode::WhyNotApplied() const {
   if (stop_at == INT64_MAX || clock_->Now().nanos() < stop_at) return absl::OkStatus();
   return MakeError(Reason::kShuttingDown, Outcome::kUnknown,
                    "this node was shut down before it applied the proposal, which is committed");
+}
+
+void HostNode::ProbeDatabase() {
+  probed_at_ = clock_->Now();
+  if (WhyNotApplied().ok()) soundness_.Probed(database_->Probe());
 }
 
 void HostNode::ApplyNextGroup() {
@@ -462,7 +509,11 @@ void HostNode::ReportApplied(const ChunkGroup& group) {
 
 void HostNode::LoadNow(const SnapshotToLoad& snapshot) {
   if (!WhyNotApplied().ok()) return;
+  const Offset end = snapshot.position.end;
+  const bool is_from_peer = end > own_snapshot_end_ || snapshot.records->head().kind == SnapshotKind::kCheckpoint;
+  const bool replaces_state = is_from_peer && (database_ == nullptr || database_->stored().end < end);
   if (const absl::Status loaded = applier_.Load(snapshot); !loaded.ok()) return Fail(loaded);
+  if (replaces_state) soundness_.Replaced(end);
   restore_.Discard();
   engine_->RunOnStrand([this, position = snapshot.position] { engine_->Loaded(position); });
 }

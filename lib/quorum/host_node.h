@@ -170,6 +170,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void ApplyStalled(bool stalled) override { completions_.ApplyStalled(stalled); }
   void LeadershipChanged(const Leadership& leadership) override;
   void MembersChanged(const Members& members) override;
+  void Judged(Offset offset, bool differs, Task done) override;
   void Halted(const absl::Status& cause) override;
 
   absl::StatusOr<StartingState> ResumeFromBackup(const BackupInfo& backup, const RecoveredStores& stores);
@@ -189,6 +190,7 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   void Fail(const absl::Status& cause) override;
 
   // On the apply thread.
+  void ProbeDatabase();
   void ApplyNextGroup();
   void ReportApplied(const ChunkGroup& group);
   void LoadNow(const SnapshotToLoad& snapshot);
@@ -229,6 +231,10 @@ class HostNode final : public QuorumNode, private CommitSink, private Applier::O
   Completions completions_;
   BackupTaker backups_;
   PreparedRestore restore_;
+  Soundness soundness_;
+  Offset own_snapshot_end_;  // of the one that the start has found
+  Instant probed_at_;        // apply thread
+  std::atomic<bool> has_started_{false};
   HistoryId history_;  // on the strand
   const absl::Duration probe_period_;
   const std::unique_ptr<Database> database_;  // null for a plain StateMachine

@@ -36,6 +36,9 @@ class PreparedRestore {
   [[nodiscard]] const BackupInfo* backup() const { return backup_.digest == 0 ? nullptr : &backup_; }
   [[nodiscard]] absl::StatusOr<std::unique_ptr<SnapshotFileReader>> Open() const;
   void Discard();
+  // The snapshots' folder. `files` is null for an application's own store.
+  [[nodiscard]] FileSystem* files() const { return files_; }
+  [[nodiscard]] const std::string& directory() const { return directory_; }
 
  private:
   const ClusterId cluster_;

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/guarded_log_sink.h"
 #include "base/host_handle.h"
 #include "base/threads.h"
 #include "base/voter_check.h"
@@ -309,6 +310,7 @@ absl::StatusOr<std::unique_ptr<QuorumNode>> quorum::CreateNode(QuorumOptions opt
                      "a QuorumNode needs a log, an election state store, a transport and a state machine");
   }
   if (absl::Status foreign = quorum::CheckOwners(options, dependencies); !foreign.ok()) return foreign;
+  if (tenancy == nullptr) dependencies.log_sink = GuardSink(std::move(dependencies.log_sink));
   quorum::FillDefaults(&dependencies);
   if (tenancy != nullptr) options.disk_reserve_bytes = 0;  // the groups share one log, which their host bounds
   try {

@@ -281,6 +281,7 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
 }
 
 LogPosition SnapshotDriver::served() const {
+  if (context_.is_unsound()) return {};
   return context_.checkpoints == nullptr ? context_.core->snapshot() : offer_.id();
 }
 
@@ -290,6 +291,7 @@ void SnapshotDriver::WantForPeer() {
 
 void SnapshotDriver::ReadChunk(NodeId peer, LogPosition id, uint64_t position, uint32_t bytes_max,
                                SnapshotWorker::Done<absl::StatusOr<raft::SnapshotChunk>> done) {
+  if (context_.is_unsound()) return std::move(done)(absl::NotFoundError("this member's state is unsound"));
   if (context_.tenancy == nullptr) return ReadBookedChunk(peer, id, position, bytes_max, std::move(done));
   const raft::SnapshotTurn turn = context_.tenancy->resources().BookPiece(bytes_max);
   context_.RunLater(turn.at - context_.Now(), [this, peer, id, position, turn, done = std::move(done)]() mutable {

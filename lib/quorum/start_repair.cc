@@ -140,7 +140,7 @@ void StartRepair::Serve(const Message& message, const RepairRequest& request) {
                           .history = own.standing.history,
                           .epoch = own.epoch,
                           .voters = log.voter_sets().rbegin()->second,
-                          .snapshot = stores_.snapshot_for_peers().id};
+                          .snapshot = context_.is_unsound() ? LogPosition() : stores_.snapshot_for_peers().id};
   if (request.anchor.has_value()) response.anchor = log.Has(*request.anchor);
   if (!own.standing.blank && log.survey.lost_end <= log.end()) response.log_end = log.end();
   const auto hides = [&](const LogGap& gap) { return gap.begin <= request.from && request.from < gap.end; };

@@ -43,16 +43,17 @@ class Application {
   struct Settings {
     QuorumHostOptions host = {};
     std::function<void(const ClusterId&, Replica&)> prepare = {};
+    std::function<absl::Status(absl::string_view)> validate = {};
   };
 
   explicit Application(const Settings& settings) : host(QuorumHost::Open(settings.host).value()) {
-    host->WatchGroups([this, prepare = settings.prepare](const GroupEvent& event) {
+    host->WatchGroups([this, prepare = settings.prepare, validate = settings.validate](const GroupEvent& event) {
       if (event.kind == GroupEvent::Kind::kRemoved) return Delete(event.group).IgnoreError();
       const auto replica = std::make_shared<Replica>();
       if (prepare) prepare(event.group, *replica);
       GroupDependencies dependencies{.disk_state_machine = replica->database.get()};
       if (replica->database == nullptr) dependencies.state_machine = &replica->state;
-      auto node = host->OpenGroup({.cluster_id = event.group}, std::move(dependencies));
+      auto node = host->OpenGroup({.cluster_id = event.group, .validate = validate}, std::move(dependencies));
       if (!node.ok()) return;
       replica->node = *std::move(node);
       const std::lock_guard<std::mutex> lock(mutex_);
@@ -158,6 +159,26 @@ class Hosts {
  public:
   std::map<int, std::unique_ptr<Application>> running;
 };
+
+TEST_CASE("M-161: a group's validate that hangs holds neither its reads nor its caller") {
+  std::atomic<bool> returns = false;
+  const auto validate = [&](absl::string_view record) {
+    if (record == "write hang") Soon([&] { return returns.load(); });
+    return record == "bad" ? absl::InternalError("no write") : absl::OkStatus();
+  };
+  Hosts hosts(1, {.validate = validate});
+  const auto await_refusal = [&](const std::string& record, absl::string_view text) {
+    return hosts.AtLeader(0, [&](int, QuorumNode& node) {
+      const absl::Status error = ProposeAndWait(node, {.records = {record}, .timeout = absl::Seconds(1)}).status();
+      return absl::StrContains(error.message(), text) ? absl::OkStatus() : absl::UnknownError(error.ToString());
+    });
+  };
+  await_refusal("bad", "no write");
+  const int leader = await_refusal("write hang", "before validate had returned");
+  CHECK(ReadBarrierAndWait(*hosts.running.at(leader)->Find(Shard(0))->node, absl::Seconds(30)).ok());
+  returns = true;
+  hosts.Write(0, "after");
+}
 
 TEST_CASE("Hosts spread their leaders, let idle groups sleep, and need no descriptor per group", "[multiraft][slow]") {
   constexpr int kGroups = 150;
