@@ -121,7 +121,15 @@ absl::Status Disk::Rename(const std::string& from, const std::string& to) {
   return renamed;
 }
 
-absl::StatusOr<uint64_t> Disk::FreeBytes(const std::string& path) { return IsIn(full_, path) ? 0 : uint64_t{1} << 40; }
+absl::StatusOr<uint64_t> Disk::FreeBytes(const std::string& path) {
+  if (has_quota_) return files_.FreeBytes(path);
+  return IsIn(full_, path) ? 0 : uint64_t{1} << 40;
+}
+
+void Disk::LeaveFree(std::optional<uint64_t> bytes) {
+  has_quota_ = bytes.has_value();
+  files_.SetQuotaBytes(has_quota_ ? files_.TotalBytes() + *bytes : UINT64_MAX);
+}
 
 // WatchedFile finds a marker such as "<record 0000042>" only within a single write. A large buffer keeps markers from
 // being split between two writes.

@@ -60,6 +60,8 @@ class Disk final : public FileSystem {
   void Fill(std::optional<size_t> directory) { full_ |= MaskOf(directory); }
   void Fail(std::optional<size_t> directory) { failing_ |= MaskOf(directory); }
   void Heal() { full_ = failing_ = 0; }
+  // Another program takes all of the disk but that much, or gives it back.
+  void LeaveFree(std::optional<uint64_t> bytes);
 
   void ArmTrap(Trap trap) { trap_ = std::move(trap); }
   void DisarmTrap() { trap_.reset(); }
@@ -113,6 +115,7 @@ class Disk final : public FileSystem {
   testing::SimFileSystem files_;
   unsigned full_ = 0;  // one bit for each data directory
   unsigned failing_ = 0;
+  bool has_quota_ = false;
   std::optional<Trap> trap_;
   uint64_t writes_ = 0;
   uint64_t recycled_segments_ = 0;

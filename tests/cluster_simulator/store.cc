@@ -105,6 +105,8 @@ void Store::Heal() {
   for (StoreInstance& instance : instances_) {
     instance.Freeze(false);
     instance.SlowDisk({});
+    instance.SlowApply({});
+    instance.LeaveFree(std::nullopt);
     instance.Start();
   }
 }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster_simulator/admin.h"
 #include "cluster_simulator/store.h"
+#include "cluster_simulator/store_load.h"
 #include "metadata/raft_groups.h"
 #include "quorate/quorum_recovery.h"
 
@@ -20,6 +21,7 @@ class StoreEvents {
   explicit StoreEvents(Cluster& cluster) : cluster_(cluster), store_(&cluster), admin_(&cluster, nullptr) {}
 
   void Run() {
+    const uint64_t seed = cluster_.plan().seed;
     store_.set_traffic(false);
     const auto has_topic = [this] {
       store_.Observe();
@@ -33,6 +35,7 @@ class StoreEvents {
       report_.Trace("EVENT " + Describe(event));
       report_.Count(std::string(NameOf(event.kind)));
       random_ = Xoshiro(event.choice);
+      if (seed % 3 == 1) Strain(cluster_, store_, random_);
       Apply(event.kind, store_.At(event.node));
       cluster_.RunFor(event.after);
     }
@@ -44,6 +47,7 @@ class StoreEvents {
     store_.set_traffic(false);
     store_.Require("leaves-nothing", [this] { return store_.Leftover(); });
     for (const PartitionId& id : store_.Partitions()) store_.RequireService("writable", id, store_.At(AnyHosts(1)[0]));
+    if (!report_.failed() && seed % 6 == 4) CheckOverload(cluster_, store_, store_.At(AnyHosts(1)[0]), Pick(random_, {2, 10}));
     if (!report_.failed()) ServeWithoutControllers();
   }
 

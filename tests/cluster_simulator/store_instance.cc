@@ -47,7 +47,13 @@ bool StoreInstance::Check(const std::string& property, const absl::Status& statu
   return status.ok();
 }
 
+void StoreInstance::SlowApply(absl::Duration lag) {
+  apply_gate_.closed = lag == absl::InfiniteDuration();
+  apply_gate_.lag = apply_gate_.closed ? absl::ZeroDuration() : lag;
+}
+
 std::unique_ptr<Executor> StoreInstance::MakeSerial(absl::string_view name) {
+  if (name == "quorate-apply") return apply_.Wrap(std::make_unique<Lane>(&cluster_->scheduler(), &apply_gate_));
   return std::make_unique<Lane>(&cluster_->scheduler(), name == "quorate-log" ? &disk_gate_ : &gate_);
 }
 

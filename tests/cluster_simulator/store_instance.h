@@ -9,6 +9,7 @@
 #include "cluster_simulator/cluster.h"
 #include "cluster_simulator/store_ledger.h"
 #include "raft_topics/plane.h"
+#include "support/timed_apply.h"
 
 namespace quorate::cluster_simulator {
 
@@ -24,6 +25,10 @@ class StoreInstance final : private ExecutorFactory {
   void Leave();
   void Freeze(bool is_frozen) { gate_.closed = is_frozen; }
   void SlowDisk(absl::Duration lag) { disk_gate_.lag = lag; }
+  // Each task of a state machine takes `lag`. An infinite one hangs them.
+  void SlowApply(absl::Duration lag);
+  void LeaveFree(std::optional<uint64_t> bytes) { disk_.LeaveFree(bytes); }
+  testing::TimedApply& apply() { return apply_; }
   // The process must not be running for these three.
   void LoseGroups() { disk_.RemoveTree(groups_path_); }
   void LoseVolume();
@@ -58,6 +63,8 @@ class StoreInstance final : private ExecutorFactory {
   Disk disk_;
   Gate gate_;
   Gate disk_gate_{.delay_nanos_max = 2'000'000, .outer = &gate_};
+  Gate apply_gate_{.outer = &gate_};
+  testing::TimedApply apply_{[this](absl::Duration delay, Task task) { cluster_->scheduler().After(delay, std::move(task)); }};
   std::string groups_path_;
   DirectoryId groups_disk_;
   bool is_gone_ = false;

@@ -23,6 +23,7 @@ class StoreLedger::Counter final : public StateMachine {
   Counter(StoreLedger* ledger, Group* group) : ledger_(ledger), group_(group) {}
 
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
+    if (ledger_->on_apply) ledger_->on_apply(records.size());
     for (const CommittedRecord& record : records) {
       ledger_->OnApplied(*group_, ++count_, std::string(record.data));
       if (record.result != nullptr) *record.result = Query("");

@@ -6,6 +6,7 @@
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_STORE_LEDGER_H_
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -61,6 +62,8 @@ class StoreLedger {
   [[nodiscard]] bool IsLost(const ReplicaKey& replica) const { return lost_.contains(replica); }
   [[nodiscard]] const std::map<PartitionId, Group>& groups() const { return groups_; }
   Group& At(const PartitionId& id);
+
+  std::function<void(size_t records)> on_apply;
 
  private:
   class Counter;

@@ -4,7 +4,7 @@ quorate_test(multiraft SOURCES format_test.cc pace_test.cc shared_log_test.cc qu
 
 # The objects with hooks and seeded bugs come before the libraries, so the linker never uses their normal versions.
 quorate_simulated(quorate_multiraft_simulated PARTS_OF multiraft DEPENDS quorate::multiraft)
-add_executable(quorate-host-sim sim_checks.cc sim_faults.cc sim_main.cc sim_sickness.cc sim_world.cc
+add_executable(quorate-host-sim sim_checks.cc sim_faults.cc sim_load.cc sim_main.cc sim_sickness.cc sim_world.cc
   budget_scenes.cc budget_world.cc
   ${PROJECT_SOURCE_DIR}/lib/testing/simulator/hooks.cc
   $<TARGET_OBJECTS:quorate_simulated> $<TARGET_OBJECTS:quorate_multiraft_simulated>)
@@ -23,6 +23,9 @@ quorate_timeout("host_simulator;host_simulator_long;host_simulator_mutants" 600)
 
 add_test(NAME host_simulator_sick COMMAND quorate-host-sim --sick --first 1 --last 16)
 set_tests_properties(host_simulator_sick PROPERTIES LABELS simulator)
+add_test(NAME host_simulator_load COMMAND quorate-host-sim --load --first 0 --last 14)
+set_tests_properties(host_simulator_load PROPERTIES LABELS simulator)
+quorate_timeout(host_simulator_load 600)
 add_test(NAME host_simulator_budgets COMMAND quorate-host-sim --budgets --first 1 --last 18)
 set_tests_properties(host_simulator_budgets PROPERTIES LABELS simulator)
 quorate_timeout(host_simulator_budgets 600)

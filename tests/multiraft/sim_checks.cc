@@ -16,6 +16,7 @@ void Heal(World& world) {
   for (int host = 0; host < world.host_count(); ++host) {
     SimHost& sim = world.hosts[host];
     sim.machine->Heal();
+    sim.apply->Recover();
     sim.files->DisarmCrash();
     sim.failing_call = 0;
     world.network->Resumed(host);
@@ -129,6 +130,32 @@ void WriteToEach(World& world) {
     world.Write(group, [states, group](bool ok) { (*states)[group] = ok ? State::kWritten : State::kIdle; });
     return false;
   });
+}
+
+int64_t SumOfEpochs(const World& world) {
+  int64_t sum = 0;
+  for (int group = 0; group < world.group_count(); ++group) {
+    if (const std::optional<View> leader = world.LeaderOf(group)) sum += leader->description.epoch.value();
+  }
+  return sum;
+}
+
+bool AwaitCalm(World& world) {
+  world.clients_run = false;
+  world.options.balance_leaders = true;
+  world.options.log_bytes = QuorumHostOptions().log_bytes;
+  world.options.storage.segment_bytes = 256u << 10;
+  world.network->Heal();
+  for (SimHost& sim : world.hosts) sim.machine->Heal();
+  const auto is_calm = [&] {
+    const int64_t before = SumOfEpochs(world);
+    world.RunFor(absl::Seconds(2));
+    for (int group = 0; group < world.group_count(); ++group) {
+      if (!world.IsHealthy(group)) return false;
+    }
+    return SumOfEpochs(world) == before;
+  };
+  return world.RunUntil(is_calm, absl::Seconds(60)) && world.failure.empty();
 }
 
 void CheckCure(World& world) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "multiraft/sim_world.h"
+#include "quorate/status.h"
 #include "storage/layout.h"
 
 namespace quorate::multiraft::sim {
@@ -98,12 +99,45 @@ void NarrowLinks(World& world, int host, absl::Duration span) {
   world.After(span, [set] { set(0); });
 }
 
+void SlowApply(World& world, int host, absl::Duration per_record, absl::Duration span) {
+  if (world.applies_inline()) return;
+  world.hosts[host].apply->SlowDown(per_record, 2);
+  world.After(span, [&world, host] { world.hosts[host].apply->Recover(); });
+}
+
+// These records leave the register alone, so the check of linearizability needn't order them.
+void Flood(World& world, int host, size_t bytes, absl::Duration span) {
+  for (int left = 200; left > 0; --left) {
+    world.After(world.Draw(span), [&world, host, bytes] {
+      QuorumNode* const node = world.NodeOf(host, Pick(world, world.group_count()));
+      if (node == nullptr) return;
+      node->Write({.records = {"nothing " + std::string(bytes, '.')}}, [&world](const absl::StatusOr<Proposed>& done) {
+        if (ReasonOf(done.status()) == Reason::kOverloaded) world.Count("refused for overload");
+        if (ReasonOf(done.status()) == Reason::kDiskFull) world.Count("refused for a full disk");
+      });
+    });
+  }
+}
+
+void Overload(World& world, int host, absl::Duration span) {
+  for (int each = 0; each < world.host_count(); ++each) SlowApply(world, each, absl::Milliseconds(200), span);
+  Flood(world, host, 0, span);
+}
+
+// Another program leaves between half a reserve and one and a half.
+void FillDisk(World& world, int host, absl::Duration span) {
+  testing::SimFileSystem& files = *world.hosts[host].files;
+  const uint64_t reserve = *world.options.disk_reserve_bytes;
+  files.SetQuotaBytes(files.TotalBytes() + reserve / 2 + world.random.Below(reserve));
+  world.After(span, [&world, host] { world.hosts[host].files->SetQuotaBytes(UINT64_MAX); });
+}
+
 void InjectOne(World& world) {
   const int host = Pick(world, world.host_count());
   const int group = Pick(world, world.group_count());
   const absl::Duration span = world.Draw(world.random.Below(3) == 0 ? absl::Seconds(12) : absl::Seconds(2));
   SimHost& sim = world.hosts[host];
-  const int kind = Pick(world, 22);
+  const int kind = Pick(world, 25);
   world.Say(absl::StrCat("fault ", kind, " at host ", host, " or group ", group, " for ", absl::FormatDuration(span)));
   switch (kind) {
     case 0:
@@ -160,6 +194,13 @@ void InjectOne(World& world) {
       return world.After(span, [&sim] { sim.machine->SlowDisk(absl::Milliseconds(2)); });
     case 20:
       return NarrowLinks(world, host, span);
+    case 21:
+      return SlowApply(world, host, absl::Milliseconds(20 << Pick(world, 11)), span);
+    case 22:
+      return Overload(world, host, span);
+    case 23:
+      FillDisk(world, host, span);
+      return Flood(world, Pick(world, world.host_count()), 2000, span);
     default:
       if (world.Runs(host)) world.StopInOrder(host, span, [] {});
   }

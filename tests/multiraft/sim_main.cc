@@ -44,6 +44,15 @@ Verdict RunSickSeed(uint64_t seed, const std::string& bug, bool verbose, std::ma
   return {world.failure, world.scheduler.trace().value()};
 }
 
+template <bool kIsLarge>
+Verdict RunLoadSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<std::string, int64_t>* /*counts*/) {
+  const simulator::RunHooks hooks(seed, /*buggify=*/false, bug);
+  World world(seed, verbose, ShapeForLoad(seed, kIsLarge));
+  RunLoad(world, seed, kIsLarge);
+  if (!kIsLarge) CheckCure(world);
+  return {world.failure, world.scheduler.trace().value()};
+}
+
 Verdict RunBudgetSeed(uint64_t seed, const std::string& bug, bool verbose, std::map<std::string, int64_t>* counts) {
   const simulator::RunHooks hooks(seed, /*buggify=*/false, bug);
   BudgetWorld world(seed, verbose);
@@ -102,6 +111,8 @@ int main(int argc, char** argv) {
   bool mutants = false;
   bool sick = false;
   bool budgets = false;
+  bool load = false;
+  bool large_load = false;
   quorate::testing::FlagParser parser("Runs the groups of several QuorumHosts through faults, in virtual time");
   parser.Add("--first", &first, "the first seed");
   parser.Add("--last", &last, "the last seed; default: the first");
@@ -109,10 +120,14 @@ int main(int argc, char** argv) {
   parser.Add("--verbose", &verbose, "prints the faults and the hosts' logs");
   parser.Add("--sick", &sick, "runs one lasting ailment instead of random faults, and checks how the groups cope");
   parser.Add("--budgets", &budgets, "runs a scene with small disks and budgets instead, and checks each bound");
+  parser.Add("--load", &load, "runs an overload or a slow state machine instead, and checks which writes succeed");
+  parser.Add("--large-load", &large_load, "the same with 1,000 groups, for a minute");
   parser.Add("--mutants", &mutants, "checks that each seeded bug is found");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   namespace sim = quorate::multiraft::sim;
-  const auto run = budgets ? sim::RunBudgetSeed : sick ? sim::RunSickSeed : sim::RunSeed;
+  auto run = budgets ? sim::RunBudgetSeed : sick ? sim::RunSickSeed : sim::RunSeed;
+  if (load) run = sim::RunLoadSeed<false>;
+  if (large_load) run = sim::RunLoadSeed<true>;
   return (mutants ? sim::FindSeededBugs() : sim::RunSeeds(run, first, std::max(first, last), twice, verbose)) == 0 ? 0
                                                                                                                    : 1;
 }

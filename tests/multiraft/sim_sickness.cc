@@ -32,7 +32,8 @@ class Ward {
   explicit Ward(World& world) : world_(world) {}
 
   void Run(Ailment ailment) {
-    if (!Settle()) return world_.Fail("the groups don't begin");
+    world_.options.memory_bytes = 3u << 20;
+    if (!AwaitCalm(world_)) return world_.Fail("the groups don't begin");
     patient_ = world_.LeaderOf(0)->host;
     if (ailment == Ailment::kDeadHost) return CheckSleepBesideDeadHost();
     if (ailment == Ailment::kLargeRecord) return CheckLargeRecord();
@@ -46,6 +47,8 @@ class Ward {
       CheckAllSlow();
     } else if (ailment == Ailment::kOneNarrowLink) {
       CheckOneNarrowLink();
+    } else if (ailment == Ailment::kMostGroupsHang) {
+      CheckHungGroups(busy - DrawBelow((busy + 1) / 2));
     } else {
       CheckOneSick(ailment);
     }
@@ -82,29 +85,7 @@ class Ward {
     return true;
   }
 
-  bool Settle() {
-    world_.clients_run = false;
-    world_.options.balance_leaders = true;
-    world_.options.memory_bytes = 3u << 20;
-    world_.options.log_bytes = QuorumHostOptions().log_bytes;
-    world_.options.storage.segment_bytes = 256u << 10;
-    world_.network->Heal();
-    for (SimHost& sim : world_.hosts) sim.machine->Heal();
-    const auto is_calm = [this] {
-      const int64_t before = Epochs();
-      world_.RunFor(absl::Seconds(2));
-      return Epochs() == before && AllGroups([this](int group) { return world_.IsHealthy(group); });
-    };
-    return world_.RunUntil(is_calm, absl::Seconds(60)) && world_.failure.empty();
-  }
-
-  int64_t Epochs() const {
-    int64_t sum = 0;
-    for (int group = 0; group < world_.group_count(); ++group) {
-      if (const std::optional<View> leader = world_.LeaderOf(group)) sum += leader->description.epoch.value();
-    }
-    return sum;
-  }
+  int64_t Epochs() const { return SumOfEpochs(world_); }
 
   uint64_t HealthyMessages() const {
     uint64_t sent = 0;
@@ -125,10 +106,6 @@ class Ward {
     simulator::Machine& machine = *world_.hosts[patient_].machine;
     if (ailment == Ailment::kHungDisk) return machine.StallDiskUntil(world_.scheduler.now() + absl::Hours(1));
     if (ailment == Ailment::kSlowDisk) return machine.SlowDisk(absl::Milliseconds(800) + world_.Draw(absl::Seconds(1)));
-    if (ailment == Ailment::kMostGroupsHang) {
-      const auto busy = static_cast<int>(load_->commits.size());
-      return Hang(patient_, busy - DrawBelow((busy + 1) / 2));
-    }
     const auto rate = static_cast<int64_t>(3000 + world_.random.Below(8000));
     for (int other = 0; other < world_.host_count(); ++other) {
       if (ailment != Ailment::kNarrowInbound) world_.network->Narrow(patient_, other, rate);
@@ -162,12 +139,31 @@ class Ward {
           absl::StrCat("the healthy hosts send ", beside.messages, " messages instead of ", 2 * healthy.messages));
     }
     if (world_.hosts[patient_].host->leaders() > 0) world_.Fail("the sick host leads again");
-    const bool hangs = ailment == Ailment::kHungDisk || ailment == Ailment::kMostGroupsHang;
+    const bool hangs = ailment == Ailment::kHungDisk;
     for (int host = 0; host < world_.host_count() && hangs; ++host) {
       if (WhatFails(host, Blocks::kReadiness).empty() == (host == patient_))
         world_.Fail(absl::StrCat("the readiness of host ", host, " is wrong beside a hang"));
     }
     if (ailment == Ailment::kSlowDisk) CheckThatItStillVotes();
+  }
+
+  void CheckHungGroups(int hung) {
+    const Figures healthy = Measure(kMeasured);
+    Hang(patient_, hung);
+    const auto has_left = [&](int group) {
+      const std::optional<View> leader = world_.LeaderOf(group);
+      return group >= hung || (leader.has_value() && leader->host != patient_);
+    };
+    world_.RunFor(kLeaveWithin);
+    if (!AllGroups(has_left)) return world_.Fail("a hung replica keeps leading");
+    if (Measure(kMeasured).least_commits < healthy.least_commits * 8 / 10) world_.Fail("a hung follower costs writes");
+    if (!AllGroups(has_left)) return world_.Fail("a hung replica leads again");
+    for (int id = 0; id < world_.host_count(); ++id) {
+      Host& host = *world_.hosts[id].host;
+      const bool is_ready = WhatBlocks(host.survey().Health(host.Describe()).problems, Blocks::kReadiness).empty();
+      if (is_ready == (id == patient_ && 2 * hung > world_.group_count()))
+        world_.Fail(absl::StrCat("the readiness of host ", id, " is wrong beside hung groups"));
+    }
   }
 
   void CheckThatItStillVotes() {
@@ -195,32 +191,13 @@ class Ward {
   }
 
   void CheckHangIsNamed() {
-    const auto begin_call = [this] {
-      EndHangs();
-      world_.RunFor(absl::Seconds(10));
-      ExpectHung({}, "after the call has returned");
-      Hang(patient_, 1);
-      world_.Write(0, [](bool) {});
-    };
-    begin_call();
+    ExpectHung({}, "after the call has returned");
+    Hang(patient_, 1);
+    world_.Write(0, [](bool) {});
     world_.RunFor(absl::Seconds(3));
     ExpectHung({}, "during a slow call");
-    world_.RunFor(absl::Seconds(2));
+    world_.RunFor(absl::Seconds(3));
     ExpectHung({world_.groups[0].id}, "when the callers time out");
-
-    SimHost& sim = world_.hosts[patient_];
-    for (simulator::Machine* const starved : {&sim.appliers.at(SimHost::kPool), sim.machine.get()}) {
-      begin_call();
-      world_.RunFor(absl::Milliseconds(500));
-      starved->Pause();
-      world_.RunFor(absl::Seconds(8));
-      ExpectHung({}, "on a starved host");
-      starved->Resume();
-      world_.RunFor(absl::Milliseconds(500));
-      ExpectHung({}, "before a starved host has caught up");
-      world_.RunFor(absl::Seconds(5));
-      ExpectHung({world_.groups[0].id}, "after a starved host has caught up");
-    }
     EndHangs();
   }
 

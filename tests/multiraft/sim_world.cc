@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <functional>
 #include <numeric>
 #include <utility>
 
@@ -58,11 +59,13 @@ World::World(uint64_t seed, bool verbose, Shape shape)
   options.cluster_name = "simulated";
   options.storage.path = std::string(kPath);
   options.storage.segment_bytes = (16u << 10) << random.Below(3);
+  options.disk_reserve_bytes = 16 * options.storage.segment_bytes;
   options.storage.snapshot_sync_bytes = 64;
   options.balance_leaders = !one_in(4);
   if (one_in(3)) options.log_bytes = 16u << 10;
   takes_snapshots_ = !one_in(5);
-  applies_inline_ = one_in(3) && !has_appliers_;
+  applies_inline_ = one_in(3) && !has_appliers_ && !shape.has_pool;
+  writes_in_sessions = one_in(2);
   padding_max_ = one_in(4) ? 3000 : 100;
   group_options_.snapshots.log_bytes = 1000u << random.Below(6);
   group_options_.scrub_interval = one_in(2) ? absl::Seconds(20) : absl::ZeroDuration();
@@ -77,6 +80,9 @@ World::World(uint64_t seed, bool verbose, Shape shape)
     latencies.disk = absl::Microseconds(200) + Draw(absl::Milliseconds(4));
     latencies.apply_tail_permille = permille(50);
     hosts[host].machine = std::make_unique<simulator::Machine>(&scheduler, host, random.Next(), latencies);
+    hosts[host].apply = std::make_unique<testing::TimedApply>(std::bind_front(&World::After, this));
+    hosts[host].executors->timed = hosts[host].apply.get();
+    hosts[host].executors->times_watch = shape.has_pool;
     NewDisk(host);
     After(Draw(kSupervision), [this, host] { Supervise(host); });
   }
@@ -163,10 +169,6 @@ void World::Start(int host) {
   parts.options.log_sink = parts.options.storage.log_sink = std::make_shared<SimLog>(this, host);
   parts.options.storage.files = sim.files.get();
   sim.executors->others = sim.machine->executors();
-  if (has_appliers_) {
-    const auto pool = sim.appliers.try_emplace(SimHost::kPool, &scheduler, host, random.Next(), simulator::Latencies());
-    sim.executors->pool = pool.first->second.executors();
-  }
   parts.options.storage.executors = sim.executors.get();
   parts.options.storage.clock = sim.machine->clock();
   parts.transport = network->MakeTransport(host, MemberAt(host).endpoints.front());
@@ -194,6 +196,7 @@ void World::Kill(int host, testing::Survival survival, bool announced, absl::Dur
   if (sim.host != nullptr) {
     const simulator::HooksPause no_faults;
     const std::shared_ptr<Host> ended = std::move(sim.host);
+    sim.apply->Recover();
     sim.replicas.clear();
     ended->Stop();
   }
@@ -280,6 +283,7 @@ void World::Open(int host, int group, uint32_t generation) {
   replica.state->takes_snapshots = takes_snapshots_;
   replica.state->promises = applies_inline_;
   replica.state->on_applied = [this, story, host, group](Offset offset, uint64_t hash) {
+    hosts[host].apply->Spend(1);
     if (story().hashes.emplace(offset, hash).first->second == hash) return;
     Fail(absl::StrCat("host ", host, " has another state of group ", group, " at offset ", offset.value()));
   };
@@ -314,6 +318,7 @@ void World::Open(int host, int group, uint32_t generation) {
 void World::Close(int host, int group, absl::Duration closed_for) {
   Say(absl::StrCat("host ", host, " closes group ", group));
   hosts[host].closed_until[group] = scheduler.now() + closed_for;
+  hosts[host].apply->Recover();
   hosts[host].replicas.extract(group);  // its last callbacks no longer find it
 }
 
@@ -346,7 +351,7 @@ void World::Write(int group, absl::AnyInvocable<void(bool) &&> done, size_t padd
 void World::Call(int group, std::string input, absl::AnyInvocable<void(bool) &&> done, size_t padding) {
   SimGroup& target = groups[group];
   const auto any_host = [this] { return static_cast<int>(random.Below(hosts.size())); };
-  const int host = input == "read" ? any_host() : target.leader_hint;
+  const int host = input == "read" || (writes_in_sessions && clients_run) ? any_host() : target.leader_hint;
   const auto replica = hosts[host].replicas.find(group);
   if (!Runs(host) || replica == hosts[host].replicas.end()) {
     target.leader_hint = any_host();
@@ -374,10 +379,12 @@ void World::Call(int group, std::string input, absl::AnyInvocable<void(bool) &&>
                             [state = replica->second.state.get(), finish = std::move(finish)](
                                 const absl::StatusOr<Offset>& read) mutable { finish(read.status(), state->value); });
   }
-  node.Propose({.records = {absl::StrCat(input, " ", std::string(padding + random.Below(padding_max_), '.'))}},
-               [finish = std::move(finish)](const absl::StatusOr<Proposed>& done) mutable {
-                 finish(done.status(), done.ok() ? done->results.front() : "");
-               });
+  Proposal proposal{.records = {absl::StrCat(input, " ", std::string(padding + random.Below(padding_max_), '.'))}};
+  auto end = [finish = std::move(finish)](const absl::StatusOr<Proposed>& result) mutable {
+    finish(result.status(), result.ok() ? result->results.front() : "");
+  };
+  if (writes_in_sessions && clients_run) return node.Write(std::move(proposal), std::move(end));
+  node.Propose(std::move(proposal), std::move(end));
 }
 
 // ---- Looking ----

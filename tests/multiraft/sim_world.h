@@ -13,6 +13,7 @@
 #include "multiraft/host.h"
 #include "multiraft/register.h"
 #include "quorate/testing/linearizability.h"
+#include "support/timed_apply.h"
 #include "testing/sim_file_system.h"
 #include "testing/simulator/machine.h"
 #include "testing/simulator/network.h"
@@ -31,20 +32,21 @@ struct OpenReplica {
 // Gives the next group's apply thread to a machine of its own, which a run can pause.
 struct SplitExecutors final : ExecutorFactory {
   std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
-    if (name == "quorate-watch" && pool != nullptr) return pool->MakeSerial(name);
-    return (name == "quorate-apply" && apply != nullptr ? apply : others)->MakeSerial(name);
+    if (name == "quorate-apply" && apply != nullptr) return apply->MakeSerial(name);
+    const bool is_timed = name == "quorate-apply" || (name == "quorate-watch" && times_watch);
+    return is_timed ? timed->Wrap(others->MakeSerial(name)) : others->MakeSerial(name);
   }
   ExecutorFactory* apply = nullptr;
-  ExecutorFactory* pool = nullptr;  // for the host's own tasks that queue with the state machines
   ExecutorFactory* others = nullptr;
+  testing::TimedApply* timed = nullptr;
+  bool times_watch = false;
 };
 
 struct SimHost {
-  static constexpr int kPool = -1;  // in `appliers`
-
   std::unique_ptr<testing::SimFileSystem> files;
   std::unique_ptr<simulator::Machine> machine;
   std::map<int, simulator::Machine> appliers;  // by group, with Shape::has_appliers
+  std::unique_ptr<testing::TimedApply> apply;
   std::unique_ptr<SplitExecutors> executors = std::make_unique<SplitExecutors>();
   std::shared_ptr<Host> host;  // null while it is down
   std::map<int, OpenReplica> replicas;
@@ -87,6 +89,7 @@ struct Shape {
   size_t groups = 0;
   bool has_usual_groups = false;  // with the default credit, and fewer snapshots
   bool has_appliers = false;
+  bool has_pool = false;  // the host's own tasks queue in SimHost::apply too
 };
 
 class World {
@@ -121,6 +124,7 @@ class World {
   // It has a leader and at least three voters, each of which runs and is ready. So any one disk may be lost.
   [[nodiscard]] bool IsHealthy(int group) const;
   [[nodiscard]] std::string Report(int group) const;
+  [[nodiscard]] bool applies_inline() const { return applies_inline_; }
   [[nodiscard]] int host_count() const { return static_cast<int>(hosts.size()); }
   [[nodiscard]] int group_count() const { return static_cast<int>(groups.size()); }
 
@@ -131,6 +135,7 @@ class World {
   std::vector<SimGroup> groups;
   QuorumHostOptions options;
   bool clients_run = true;
+  bool writes_in_sessions = false;
   std::string failure;
   std::map<std::string, int64_t> counts;
 
@@ -161,6 +166,9 @@ void CheckRecovery(World& world);
 // A shorter form: the groups recover, take writes, and are linearizable.
 void CheckCure(World& world);
 void WriteToEach(World& world);
+// Stops a new world's clients and faults, and waits until its leaders are balanced.
+bool AwaitCalm(World& world);
+int64_t SumOfEpochs(const World& world);
 
 enum class Ailment {
   kHungDisk,
@@ -179,6 +187,9 @@ enum class Ailment {
 // Instead of RunFaults, in a new world of that shape (sim_sickness.cc).
 Shape ShapeFor(Ailment ailment);
 void RunAilment(World& world, Ailment ailment);
+// Likewise (sim_load.cc). A large run has 1,000 groups, and overloads them for a minute.
+Shape ShapeForLoad(uint64_t seed, bool is_large);
+void RunLoad(World& world, uint64_t seed, bool is_large);
 
 }  // namespace quorate::multiraft::sim
 

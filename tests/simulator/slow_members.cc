@@ -7,7 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/status.h"
 #include "simulator/supervised_quorum.h"
-#include "simulator/timed_apply.h"
+#include "support/overload_trial.h"
+#include "support/timed_apply.h"
 #include "testing/simulator/hooks.h"
 
 namespace quorate::testing::simulator {
@@ -21,6 +22,18 @@ Deployment DrawHealthyMembers(Random& random) {
   deployment.latencies.disk_tail_permille = 0;
   return deployment;
 }
+
+struct TimedThreads final : ExecutorFactory, TimedApply {
+  TimedThreads(Scheduler* scheduler, int node, ExecutorFactory* executors)
+      : TimedApply([scheduler, node](absl::Duration delay, Task task) {
+          scheduler->After(delay, EventKind::kTask, node, std::move(task));
+        }),
+        machine(executors) {}
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+    return name == "quorate-apply" ? Wrap(machine->MakeSerial(name)) : machine->MakeSerial(name);
+  }
+  ExecutorFactory* const machine;
+};
 
 class SlowMembers {
  public:
@@ -40,6 +53,7 @@ class SlowMembers {
     RunFor(absl::Seconds(3));
     FindLeader();
     const Epoch first_epoch = epoch_;
+    if (who_ == Who::kAll && !slows_disk_) CheckOverload();
     CheckWrites();
     CheckReads(leader_, 1);
     CheckReads((leader_ + 1) % deployment_.voters, 2);
@@ -75,7 +89,7 @@ class SlowMembers {
 
   void Start(int index) {
     SupervisedQuorum::Member& member = quorum_.At(index);
-    TimedApply& apply = applies_.emplace_back(&scheduler_, index, member.machine.executors());
+    TimedThreads& apply = applies_.emplace_back(&scheduler_, index, member.machine.executors());
     member.on_apply = [&apply](size_t records) { apply.Spend(records); };
     member.adjust = [&apply](QuorumOptions& options, QuorumDependencies& dependencies) {
       options.fetch_credit_bytes = QuorumOptions().fetch_credit_bytes;
@@ -100,12 +114,29 @@ class SlowMembers {
     }
   }
 
+  void CheckOverload() {
+    // Leading costs something, so the followers are a little faster.
+    for (TimedApply& apply : applies_) apply.SlowDown(per_record_ * (80 + random_.Below(21)) / 100);
+    applies_[static_cast<size_t>(leader_)].SlowDown(per_record_);
+    QuorumNode& node = *quorum_.At(leader_).node;
+    const OverloadTrial trial{
+        [&](const OverloadTrial::Ended& ended) {
+          node.Propose({.records = {absl::StrCat(++last_record_)}},
+                       [ended](const absl::StatusOr<Proposed>& write) { ended(write.status()); });
+        },
+        [this](absl::Duration span) { RunFor(span); },
+        [&] { return std::ranges::count(node.Describe().problems, std::string("overloaded"), &HealthProblem::kind) > 0; },
+        [this](const std::string& text) { quorum_.Trace(text); }};
+    const std::string fault = trial.Run(per_record_, random_.Below(2) == 0 ? 2 : 10, /*periods=*/3);
+    Expect(fault.empty(), fault);
+    for (TimedApply& apply : applies_) apply.Recover();
+  }
+
   void CheckWrites() {
     const Ends healthy = WriteFor(absl::Seconds(1));
     SlowDown();
-    // Under equal overload, the backlog from before the first refusal has to drain. The writes that a slow leader has
-    // accepted end with their timeout.
-    WriteFor(who_ == Who::kAll && !slows_disk_ ? absl::Seconds(18) : absl::Seconds(6) + timeout_);
+    // The writes that a slow leader has accepted end with their timeout.
+    WriteFor(absl::Seconds(6) + timeout_);
     const Epoch before = epoch_;
     Ends slow = WriteFor(kMeasured);
     // A disk near the threshold delays no commit, and may cause its hand-over at any time.
@@ -203,7 +234,7 @@ class SlowMembers {
   StateId last_record_ = 0;
   Ends ends_;
   RunResult result_;
-  std::deque<TimedApply> applies_;
+  std::deque<TimedThreads> applies_;
   SupervisedQuorum quorum_;  // last: its processes complete their proposals when they end
 };
 

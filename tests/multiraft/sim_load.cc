@@ -1,0 +1,128 @@
+// A run with too much load or a slow state machine, and no other fault. A host's groups share four apply threads.
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <string>
+
+#include "multiraft/sim_world.h"
+#include "support/overload_trial.h"
+
+namespace quorate::multiraft::sim {
+namespace {
+
+using testing::OverloadTrial;
+
+enum class Strain { kTwice, kTenTimes, kNarrowLinks, kSlowLeader, kHungLeader, kCount };
+constexpr auto kStrains = static_cast<uint64_t>(Strain::kCount);
+constexpr int kApplyThreads = 4;
+
+class LoadScene {
+ public:
+  LoadScene(World& world, int periods) : world_(world), periods_(periods) {}
+
+  void Run(Strain strain) {
+    if (!AwaitCalm(world_)) return world_.Fail("the groups don't begin");
+    // Half of the runs begin with windows that were measured on fast state machines.
+    if (world_.random.Below(2) == 0) Offer(absl::Milliseconds(10), absl::Seconds(1));
+    if (strain == Strain::kSlowLeader || strain == Strain::kHungLeader) {
+      CheckLeaving(strain == Strain::kHungLeader);
+    } else if (strain == Strain::kNarrowLinks) {
+      CheckNarrowLinks();
+    } else {
+      CheckSlowApply(strain == Strain::kTwice ? 2 : 10);
+    }
+  }
+
+ private:
+  int LastLeader(int group) const { return world_.groups[group].stories.back().leaders.rbegin()->second; }
+
+  void Write(const OverloadTrial::Ended& ended) {
+    const auto group = static_cast<int>(world_.random.Below(busy_groups_));
+    const Proposal proposal{.records = {"nothing " + std::string(padding_, '.')}};
+    const auto done = [ended](const absl::StatusOr<Proposed>& result) { ended(result.status()); };
+    if (callers_.empty()) return world_.NodeOf(LastLeader(group), group)->Propose(proposal, done);
+    world_.NodeOf(callers_[world_.random.Below(callers_.size())], group)->Write(proposal, done);
+  }
+
+  std::shared_ptr<OverloadTrial::Calls> Offer(absl::Duration every, absl::Duration span) {
+    auto calls = std::make_shared<OverloadTrial::Calls>();
+    trial_.Offer(every, span, calls);
+    return calls;
+  }
+
+  bool ReportsOverload() {
+    return std::ranges::any_of(world_.hosts, [](SimHost& sim) {
+      return sim.host->survey().Health(sim.host->Describe()).groups.contains("overloaded");
+    });
+  }
+
+  void CheckOverload(absl::Duration per_write, int factor) {
+    const int64_t before = SumOfEpochs(world_);
+    if (const std::string fault = trial_.Run(per_write, factor, periods_); !fault.empty()) world_.Fail(fault);
+    if (const int64_t elections = SumOfEpochs(world_) - before; elections != 0)
+      world_.Fail(absl::StrCat("overload alone causes ", elections, " elections"));
+  }
+
+  void CheckSlowApply(int factor) {
+    if (world_.writes_in_sessions) callers_ = {0, 1, 2};
+    const absl::Duration per_record = absl::Milliseconds(10 << world_.random.Below(3));
+    world_.Say(absl::StrCat("load: a record takes ", absl::FormatDuration(per_record), callers_.empty() ? "" : "; Write"));
+    // No two machines are equally fast.
+    for (SimHost& sim : world_.hosts) sim.apply->SlowDown(per_record - world_.Draw(per_record / 50), kApplyThreads);
+    CheckOverload(per_record / std::min(world_.group_count(), kApplyThreads), factor);
+  }
+
+  void CheckNarrowLinks() {
+    padding_ = 20'000;
+    busy_groups_ = 1;
+    for (int from = 0; from < world_.host_count(); ++from) {
+      for (int to = 0; to < world_.host_count(); ++to) world_.network->Narrow(from, to, 250'000);
+    }
+    periods_ = 2;  // after 30 s, a host gives up the leaders that only its own links are too narrow for
+    CheckOverload(absl::Milliseconds(80), 5);
+  }
+
+  // The other groups are idle, so the host has threads to spare, and doesn't count as sick.
+  void CheckLeaving(bool hangs) {
+    const int patient = LastLeader(0);
+    busy_groups_ = 1;
+    callers_ = {(patient + 1) % 3, (patient + 2) % 3};
+    const absl::Duration per_record = hangs ? absl::Hours(1) : absl::Milliseconds(40 << world_.random.Below(5));
+    world_.hosts[patient].apply->SlowDown(per_record, kApplyThreads);
+    // After a lone write, the group falls asleep.
+    const bool is_lone = hangs && world_.random.Below(2) == 0;
+    const auto calls = Offer(is_lone ? absl::Seconds(5) : absl::Milliseconds(20), absl::Seconds(5));
+    if (LastLeader(0) == patient) return world_.Fail("a slow leader stays");
+    world_.RunFor(absl::Milliseconds(500));
+    if (calls->succeeded < calls->begun) world_.Fail("beside a slow leader, " + calls->Text());
+    world_.hosts[patient].apply->Recover();
+    world_.RunFor(absl::Seconds(30));
+    if (LastLeader(0) == patient) world_.Fail("the balancer ignores a slow leader's backoff");
+  }
+
+  World& world_;
+  int periods_;
+  size_t busy_groups_ = world_.groups.size();
+  size_t padding_ = 0;
+  std::vector<int> callers_;  // the hosts that call Write; if there are none, the leaders call Propose
+  const OverloadTrial trial_{[this](const OverloadTrial::Ended& ended) { Write(ended); },
+                             [this](absl::Duration span) { world_.RunFor(span); },
+                             [this] { return ReportsOverload(); },
+                             [this](const std::string& text) { world_.Say("load: " + text); }};
+};
+
+}  // namespace
+
+Shape ShapeForLoad(uint64_t seed, bool is_large) {
+  constexpr std::array<size_t, 3> kGroups = {1, 12, 90};
+  return {.hosts = 3,
+          .groups = is_large ? 1000 : kGroups[seed / kStrains % kGroups.size()],
+          .has_usual_groups = true,
+          .has_pool = true};
+}
+
+void RunLoad(World& world, uint64_t seed, bool is_large) {
+  LoadScene(world, is_large ? 12 : 3).Run(static_cast<Strain>(seed % kStrains));
+}
+
+}  // namespace quorate::multiraft::sim
