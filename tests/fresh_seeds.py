@@ -35,7 +35,8 @@ SIMULATORS = {
         "--canary --commit --cover --failures --fresh --hashes --jobs --minutes --mutant --mutants --mutants-all "
         "--no-shrink --replay --report --seeds-per-mutant --trace",
         combinations=("--sessions --static",), search_flags=("--no-shrink",)),
-    "host": Simulator("tests/multiraft/quorate-host-sim", "--first", "--last --mutants --twice --verbose"),
+    "host": Simulator("tests/multiraft/quorate-host-sim", "--first",
+                      "--large-load --last --mutants --twice --verbose"),
     "cluster": Simulator(
         "tests/cluster_simulator/quorate-cluster-sim", "--seeds",
         "--counts --ignore --shrink --trace --twice --with --without",

@@ -5,26 +5,20 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "multiraft/hung_groups.h"
 
 namespace quorate::multiraft {
 
-Vitals Checkup::Beat(Instant now, int64_t upkeep_beats) {
+Vitals Checkup::Beat(int64_t upkeep_beats) {
   TimeWrites();
   TimeApplyThreads();
   const absl::Duration task_wait = std::max(upkeep_beats, apply_wait_.beats()) * beat_;
-  TimeStarvation(now, task_wait);
   const std::vector<Witness> peers = parts_.links->Witnesses();
-  sickness_.Beat({.write = write_wait_.beats() * beat_,
-                  .task = task_wait,
-                  .last_write = last_write_beats_ * beat_,
-                  .common_hang = TimeCommonHang()},
+  sickness_.Beat({.write = write_wait_.beats() * beat_, .task = task_wait, .last_write = last_write_beats_ * beat_},
                  peers, [this] { return LeadsReplaceably(); });
   Vitals vitals = sickness_.vitals();
   congestion_.Beat(vitals, peers);
   if (congestion_.wants_no_leaders()) vitals.condition = std::max(vitals.condition, Condition::kRecovering);
   oldest_work_ms_ = absl::ToInt64Milliseconds(vitals.oldest_work);
-  parts_.ports->overloaded = sickness_.is_overloaded();
   disk_hangs_ = sickness_.disk_hangs();
   if (is_sick_.exchange(vitals.is_sick()) != vitals.is_sick()) {
     vitals.is_sick() ? parts_.problems->Raise(sickness_.Problem()) : parts_.problems->Clear(Sickness::kProblem);
@@ -78,30 +72,6 @@ void Checkup::TimeApplyThreads() {
   apply_wait_.Beat(++probes_);
   is_probing_ = true;
   apply_.Post([this] { is_probing_ = false; });
-}
-
-void Checkup::TimeStarvation(Instant now, absl::Duration task_wait) {
-  const MutexLock lock(mutex_);
-  starvation_.Beat(beat_, task_wait + (now - std::exchange(beaten_at_, now).value_or(now)));
-}
-
-// A process that was frozen may be asked before its next heartbeat.
-absl::Duration Checkup::Starvation(Instant now) const {
-  const MutexLock lock(mutex_);
-  return std::max(starvation_.peak(), now - beaten_at_.value_or(now));
-}
-
-void Checkup::TimeStateMachines(Instant now) {
-  const absl::Duration age = AgeOfCommonHang(*parts_.ports, now);
-  const MutexLock lock(mutex_);
-  common_hang_ = age;
-}
-
-// The heartbeats bound the age, so that a frozen process doesn't count its pause.
-absl::Duration Checkup::TimeCommonHang() {
-  const MutexLock lock(mutex_);
-  hang_wait_.Beat(common_hang_ > absl::ZeroDuration() ? 1 : 0);
-  return std::min(common_hang_, 2 * kShortestHang + hang_wait_.beats() * beat_);
 }
 
 bool Checkup::LeadsReplaceably() const {

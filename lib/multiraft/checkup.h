@@ -8,7 +8,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "base/mutex.h"
@@ -37,9 +36,7 @@ class Checkup {
   explicit Checkup(const Parts& parts) : parts_(parts) {}
 
   // `upkeep_beats` is how long the host's own task has waited.
-  Vitals Beat(Instant now, int64_t upkeep_beats);
-  // It waits for groups, so the thread that calls Beat must not call it.
-  void TimeStateMachines(Instant now);
+  Vitals Beat(int64_t upkeep_beats);
   // Waits for a thread of the state machines.
   void Stop() { apply_.Stop(); }
 
@@ -47,13 +44,9 @@ class Checkup {
   [[nodiscard]] bool disk_hangs() const { return disk_hangs_; }
   [[nodiscard]] absl::Duration oldest_work() const { return absl::Milliseconds(oldest_work_ms_.load()); }
   [[nodiscard]] std::vector<NodeId> CongestedPeers() const;
-  // How long any state machine may lately have waited for a thread or a processor.
-  [[nodiscard]] absl::Duration Starvation(Instant now) const;
 
  private:
-  absl::Duration TimeCommonHang();
   void ReportCongestion();
-  void TimeStarvation(Instant now, absl::Duration task_wait);
   void TimeWrites();
   void TimeApplyThreads();
   void ReportDuplicate();
@@ -63,7 +56,6 @@ class Checkup {
   const absl::Duration beat_ = parts_.links->beat_period();
   Sickness sickness_{beat_, parts_.host_timeout};
   Congestion congestion_{beat_, sickness_.unit()};
-  WaitMeter hang_wait_;
   WaitMeter write_wait_;
   uint64_t timed_write_ = 0;
   int64_t last_write_beats_ = 0;
@@ -74,9 +66,6 @@ class Checkup {
 
   mutable Mutex mutex_;
   std::vector<NodeId> congested_ QUORATE_GUARDED_BY(mutex_);
-  absl::Duration common_hang_ QUORATE_GUARDED_BY(mutex_);
-  PeakMeter starvation_ QUORATE_GUARDED_BY(mutex_);
-  std::optional<Instant> beaten_at_ QUORATE_GUARDED_BY(mutex_);
 
   std::atomic<bool> is_probing_{false};
   std::atomic<bool> is_sick_{false};

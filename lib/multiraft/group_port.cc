@@ -22,17 +22,11 @@ std::shared_ptr<GroupPort> Ports::Find(const ClusterId& group) const {
 }
 
 std::vector<std::shared_ptr<GroupPort>> Ports::All() const {
-  return Where([](const GroupPort&) { return true; });
-}
-
-std::vector<std::shared_ptr<GroupPort>> Ports::Where(absl::FunctionRef<bool(const GroupPort&)> holds) const {
   std::vector<std::shared_ptr<GroupPort>> all;
   {
     const MutexLock lock(mutex_);
     all.reserve(ports_.size());
-    for (const auto& [group, port] : ports_) {
-      if (holds(*port)) all.push_back(port);
-    }
+    for (const auto& [group, port] : ports_) all.push_back(port);
   }
   std::ranges::sort(all, {}, &GroupPort::group);
   return all;
@@ -115,7 +109,7 @@ void GroupPort::Stop() {
     ports_.memory->Add(-static_cast<int64_t>(last.bytes));
     if (last.leads) --ports_.leaders;
     if (last.commits) --ports_.committing;
-    if (!owes_since_.exchange(Instant::Infinite()).is_infinite()) --ports_.applying;
+    if (last.applies) --ports_.applying;
     if (last.seeks_leader) --ports_.leaderless;
     for (const Peer& peer : peers) {
       if (peer.id > kNoNode) ReplicaOn(peer.id);
@@ -285,29 +279,15 @@ void GroupPort::Update(const Report& report) {
   asleep_.store(report.asleep, std::memory_order_relaxed);
   const MutexLock lock(mutex_);
   if (!is_open_) return;
-  TimeApply();
   const Report before = std::exchange(reported_, report);
   if (report.bytes != before.bytes) {
     ports_.memory->Add(static_cast<int64_t>(report.bytes) - static_cast<int64_t>(before.bytes));
   }
   if (report.leads != before.leads) ports_.leaders += report.leads ? 1 : -1;
   if (report.commits != before.commits) ports_.committing += report.commits ? 1 : -1;
+  if (report.applies != before.applies) ports_.applying += report.applies ? 1 : -1;
   if (report.seeks_leader != before.seeks_leader) ports_.leaderless += report.seeks_leader ? 1 : -1;
   if (report.removed && !before.removed) ports_.on_removed(group_, identity_.self.directory, report.displaced);
-}
-
-void GroupPort::TimeApply() {
-  const Offset end = engine_->applied_end();
-  const bool has_moved = std::exchange(applied_end_, end) != end;
-  const bool owed = !owes_since().is_infinite();
-  const bool owes = end < engine_->high_watermark();
-  if (!has_moved && owes == owed) return;
-  const Instant now = engine_->Now();
-  owes_since_.store(owes ? now : Instant::Infinite(), std::memory_order_relaxed);
-  if (owes != owed) ports_.applying += owes ? 1 : -1;
-  // A new leader's own record doesn't reach the state machine, and so proves nothing about it.
-  const Epoch epoch = engine_->epoch();
-  if (has_moved && std::exchange(applied_in_, epoch) == epoch) applied_at_.store(now, std::memory_order_relaxed);
 }
 
 bool GroupPort::is_crowded() const {
@@ -316,10 +296,6 @@ bool GroupPort::is_crowded() const {
 }
 
 absl::Status GroupPort::AdmitProposal(size_t bytes, size_t pending) {
-  if (pending > 0 && ports_.overloaded.load(std::memory_order_relaxed)) {
-    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                     "the host's disk, links or threads are far behind, so each group takes one proposal at a time");
-  }
   const MutexLock lock(mutex_);
   return ports_.memory->Admit(bytes, std::max(pending, reported_.bytes));
 }

@@ -38,8 +38,6 @@ class Ports {
  public:
   [[nodiscard]] std::shared_ptr<GroupPort> Find(const ClusterId& group) const;
   [[nodiscard]] std::vector<std::shared_ptr<GroupPort>> All() const;  // by group id
-  // Likewise. `holds` runs under a lock.
-  [[nodiscard]] std::vector<std::shared_ptr<GroupPort>> Where(absl::FunctionRef<bool(const GroupPort&)> holds) const;
   // Fails with the argument of Close.
   absl::Status Add(const std::shared_ptr<GroupPort>& port);
   void Remove(const GroupPort& port);
@@ -62,7 +60,6 @@ class Ports {
   std::atomic<int64_t> applying{0};
   std::atomic<int64_t> leaderless{0};
   std::atomic<bool> draining{false};
-  std::atomic<bool> overloaded{false};
   std::atomic<bool> yields{false};  // it is draining or sick, and another host could lead
   std::multiset<ClusterId> moving;  // only for the executor of the moves and the balancer
 
@@ -89,9 +86,6 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   [[nodiscard]] bool has_peer(NodeId host);
   // Whether this very replica has sent a message in its link's present session, and is still open.
   [[nodiscard]] bool Hears(const ReplicaKey& replica);
-  // Since when committed records have waited, with none being applied. Infinite if none waits.
-  [[nodiscard]] Instant owes_since() const { return owes_since_.load(std::memory_order_relaxed); }
-  [[nodiscard]] Instant applied_at() const { return applied_at_.load(std::memory_order_relaxed); }
   void Receive(const Envelope& envelope, Message message);
   void OnGone(NodeId host);
   void OnSessionChanged();
@@ -152,7 +146,6 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   void ForgetPeer(NodeId peer);
   void Send(Message message);
   void Stop();
-  void TimeApply() QUORATE_REQUIRES(mutex_);
   void OnRoom(NodeId host);
   void AwaitReadTurn(Turn room, absl::AnyInvocable<void(Turn) &&> go);
 
@@ -167,15 +160,11 @@ class GroupPort final : public quorum::Tenancy, public std::enable_shared_from_t
   std::atomic<bool> leads_{false};
   std::atomic<int16_t> level_{kQuorumLevelMin};
   std::atomic<bool> asleep_{false};
-  std::atomic<Instant> owes_since_{Instant::Infinite()};
-  std::atomic<Instant> applied_at_{Instant()};
 
   Mutex mutex_;
   std::vector<Peer> peers_ QUORATE_GUARDED_BY(mutex_);
   std::vector<HeldPush> held_ QUORATE_GUARDED_BY(mutex_);
   Report reported_ QUORATE_GUARDED_BY(mutex_);
-  Offset applied_end_ QUORATE_GUARDED_BY(mutex_);
-  Epoch applied_in_ QUORATE_GUARDED_BY(mutex_);
   bool is_open_ QUORATE_GUARDED_BY(mutex_) = false;
 
   Strand strand_;

@@ -445,7 +445,7 @@ void Host::ForEachGroup(absl::AnyInvocable<void(GroupPort&)> visit) {
 // The heartbeats have a thread of their own, so that no amount of other work delays them.
 void Host::Beat(uint64_t number) {
   room_.Beat();
-  const Vitals vitals = checkup_.Beat(clock_->Now(), upkeep_waits_);
+  const Vitals vitals = checkup_.Beat(upkeep_waits_);
   // A full host gives its leaders away as a draining one does. It keeps its priority, because all hosts may be full.
   links_.Beat(static_cast<uint32_t>(ports_.leaders), ports_.draining || budget_.is_full(), vitals);
   pace_.Beat(clock_->Now(), std::max(links_.lag(), upkeep_waits_.load()));
@@ -459,7 +459,6 @@ void Host::Beat(uint64_t number) {
     YieldIfDraining();
     if (ports_.yields || budget_.is_full()) balancer_.HandOverAll();
     balancer_.Bypass(checkup_.CongestedPeers());
-    checkup_.TimeStateMachines(clock_->Now());
     if (balances) balancer_.Round(checkup_.oldest_work());
     OfferLevel();
     search_.Round(clock_->Now(), budget_.is_full());

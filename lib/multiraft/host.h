@@ -126,7 +126,7 @@ class Host final : public std::enable_shared_from_this<Host>, private HostLinks:
   LeaderBalancer balancer_{&ports_};
   GroupMoves moves_{&ports_, &work_, clock_};
   LeaderSearch search_{&ports_};
-  HostSurvey survey_{{&options_, &ports_, &catalog_, &problems_, &checkup_}};
+  HostSurvey survey_{{&options_, &ports_, &catalog_, &problems_}};
 
   std::atomic<bool> is_round_due_{false};
   std::atomic<int64_t> upkeep_waits_{0};    // for so many heartbeats; 0: none is posted

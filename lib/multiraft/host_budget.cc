@@ -15,7 +15,8 @@ constexpr absl::Duration kTurnPatience = absl::Seconds(3);
 // An application's Checkpoint shows no progress, however large the database is.
 constexpr absl::Duration kCheckpointPatience = absl::Minutes(5);
 constexpr absl::Duration kScrubPatience = absl::Hours(1);
-constexpr uint64_t kReplayPart = 4;  // of the memory
+constexpr uint64_t kAppendsAtOnce = 4;  // so that a group with a busy strand holds nobody up
+constexpr uint64_t kReplayPart = 4;     // of the memory
 constexpr uint64_t kMemoryPerDownload = 8u << 20;
 
 }  // namespace
@@ -34,11 +35,15 @@ HostBudget::HostBudget(const Parts& parts)
                  {[this] { return std::max<uint64_t>(CopiesAtOnce(Work::kSnapshot), 1); }, nullptr, kTurnPatience}),
       checkpoints_(&work_, {[this] { return CopiesAtOnce(Work::kCheckpoint); }, nullptr, kCheckpointPatience}),
       downloads_(&work_, {[this] { return is_full() ? 0 : CopiesAtOnce(Work::kDownload); }}),
+      appends_(
+          &work_,
+          {[this] { return window_.Measure(options_.storage.clock->Now()).room().is_positive() ? kAppendsAtOnce : 0; },
+           nullptr, kBudgetTick}),
       scrubs_(&work_, {[] { return uint64_t{1}; }, nullptr, kScrubPatience}),
       throttle_(options_.snapshot_bytes_per_second) {}
 
-std::array<Turns*, 6> HostBudget::AllTurns() {
-  return {&records_, &replays_, &snapshots_, &checkpoints_, &downloads_, &scrubs_};
+std::array<Turns*, 7> HostBudget::AllTurns() {
+  return {&records_, &replays_, &snapshots_, &checkpoints_, &downloads_, &appends_, &scrubs_};
 }
 
 void HostBudget::Start() {

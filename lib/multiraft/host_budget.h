@@ -19,6 +19,7 @@
 #include "multiraft/log_shortener.h"
 #include "multiraft/turns.h"
 #include "quorum/host_resources.h"
+#include "quorum/shared_window.h"
 #include "raft/snapshots.h"
 
 namespace quorate::multiraft {
@@ -51,12 +52,13 @@ class HostBudget final : public quorum::HostResources {
   absl::Status TakeDisk(uint64_t bytes) override;
   void NoteCopy(quorum::Work work, uint64_t bytes) override;
   [[nodiscard]] bool IsAwaited(quorum::Work work) override { return TurnsOf(work).is_awaited(); }
+  [[nodiscard]] quorum::SharedWindow& window() override { return window_; }
   [[nodiscard]] size_t ReplayBytesMax() const override;
   raft::SnapshotTurn BookPiece(uint32_t bytes_max) override;
 
  private:
   Turns& TurnsOf(quorum::Work work) { return *by_work_[static_cast<size_t>(work)]; }
-  std::array<Turns*, 6> AllTurns();
+  std::array<Turns*, 7> AllTurns();
   [[nodiscard]] uint64_t CopiesAtOnce(quorum::Work work) const;
   void Tick();
   void CheckSoon();
@@ -69,15 +71,17 @@ class HostBudget final : public quorum::HostResources {
   HostDisk disk_;
   LogCleaner cleaner_;
   LogShortener shortener_;
+  quorum::SharedWindow window_{[this] { appends_.Offer(); }};
 
   Turns records_;
   Turns replays_;
   Turns snapshots_;
   Turns checkpoints_;
   Turns downloads_;
+  Turns appends_;
   Turns scrubs_;
-  const std::array<Turns*, quorum::kWorkKinds> by_work_ = {&records_,   &records_,     &replays_,   &replays_,
-                                                           &snapshots_, &checkpoints_, &downloads_, &scrubs_};
+  const std::array<Turns*, quorum::kWorkKinds> by_work_ = {
+      &records_, &records_, &replays_, &replays_, &snapshots_, &checkpoints_, &downloads_, &appends_, &scrubs_};
 
   std::atomic<bool> is_check_due_{false};
   std::atomic<uint64_t> check_at_{0};  // a value of SharedLog::Sizes::logged

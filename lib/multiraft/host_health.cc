@@ -9,7 +9,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/metrics_builder.h"
-#include "multiraft/hung_groups.h"
 #include "quorum/engine.h"
 
 namespace quorate::multiraft {
@@ -20,8 +19,6 @@ constexpr int kSurveyReuse = 9;
 constexpr absl::Duration kSurveyAgeMax = absl::Seconds(2);
 constexpr absl::Duration kSickWaitMax = absl::Seconds(3);
 constexpr absl::Duration kAnyWaitMax = absl::Seconds(10);
-// Just below the default timeout of a call.
-constexpr absl::Duration kApplyWaitMax = absl::Seconds(4);
 
 // A member's remedies name the commands of a single quorum.
 constexpr std::pair<absl::string_view, const char*> kRemediesOnHost[] = {
@@ -32,13 +29,6 @@ constexpr std::pair<absl::string_view, const char*> kRemediesOnHost[] = {
     {"voter_unreachable", "Start that host and open the group there, or replace the voter with MoveGroup"},
     {"history_conflict", "Decide which history to keep. Call DeleteGroup on the other hosts, and MoveGroup to them"},
 };
-
-// The age includes the wait for a thread, which is the host's problem and not the group's.
-bool HangsInApply(const QuorumDescription& group, const HostSurvey::Parts& parts) {
-  const absl::Duration age = AgeOfApply(group);
-  return age >= std::max(kApplyWaitMax, parts.options->host_timeout) &&
-         Sickness::IsMuchLonger(age, parts.checkup->Starvation(parts.options->storage.clock->Now()));
-}
 
 std::vector<HealthProblem> ProblemsOfGroup(GroupPort* port, const HostDescription& host,
                                            const HostSurvey::Parts& parts) {
@@ -58,13 +48,6 @@ std::vector<HealthProblem> ProblemsOfGroup(GroupPort* port, const HostDescriptio
   if (group->role == ReplicaRole::kFollower && std::ranges::none_of(group->voters, is_down)) {
     std::erase_if(problems, [](const HealthProblem& problem) { return problem.kind == "voter_unreachable"; });
   }
-  if (!group->apply_stalled && HangsInApply(*group, parts)) {
-    problems.push_back({"apply_hangs",
-                        absl::StrCat("its state machine has applied none of the waiting records for ",
-                                     absl::ToInt64Seconds(group->apply_age), "s"),
-                        "Find what the state machine or a callback waits for, or restart this process",
-                        HealthSeverity::kError, Blocks::kNextStop});
-  }
   const size_t voters_min = parts.options->voters_min;
   const size_t voters = group->voters.size();
   // A replica that catches up passes through voter sets that have ended long ago.
@@ -79,7 +62,7 @@ std::vector<HealthProblem> ProblemsOfGroup(GroupPort* port, const HostDescriptio
 // Returns why calls here time out although the replicas know their leaders, or null.
 const char* FindStall(const HostDescription& host, absl::Duration host_timeout) {
   const absl::Duration wait_max = std::max(host_timeout, host.sick ? kSickWaitMax : kAnyWaitMax);
-  if (host.oldest_work >= wait_max) return "its disk, links, threads or state machines are far behind";
+  if (host.oldest_work >= wait_max) return "its disk, links or threads are far behind";
   // Hosts that are all full still serve reads and deletions.
   const auto has_room = [](const PeerHostStatus& peer) { return peer.up && !peer.draining; };
   if (host.disk_free_bytes < host.disk_reserve_bytes / 2 && std::ranges::count_if(host.peers, has_room) >= 2)

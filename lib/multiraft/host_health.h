@@ -14,7 +14,6 @@
 
 #include "base/mutex.h"
 #include "base/problem_list.h"
-#include "multiraft/checkup.h"
 #include "multiraft/group_catalog.h"
 #include "multiraft/group_port.h"
 #include "quorate/quorum_host.h"
@@ -30,7 +29,6 @@ class HostSurvey {
     Ports* ports = nullptr;
     const GroupCatalog* catalog = nullptr;
     const ProblemList* raised = nullptr;
-    const Checkup* checkup = nullptr;
   };
   explicit HostSurvey(Parts parts) : parts_(parts) { parts_.ports->metrics = &metrics_; }
 

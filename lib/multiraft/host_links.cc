@@ -255,7 +255,6 @@ void HostLinks::Measure(Link& link) const {
   link.arrivals.Beat(period);
   link.oldest_write.Beat(period, link.pulse.vitals.oldest_write);
   link.oldest_work.Beat(period, link.pulse.vitals.oldest_work);
-  link.common_hang.Beat(period, link.pulse.vitals.common_hang);
 }
 
 absl::Duration HostLinks::WaitOn(const Link& link) const {
@@ -314,12 +313,11 @@ std::vector<Witness> HostLinks::Witnesses() const {
     const Pulse& pulse = link.pulse;
     if (link.session == kDown || pulse.number == 0) continue;
     const absl::Duration out = WaitOn(link);
-    witnesses.push_back(
-        {{pulse.vitals.condition, link.oldest_write.peak(), link.oldest_work.peak(), link.common_hang.peak()},
-         std::max(out, pulse.link_wait),
-         out >= pulse.link_wait ? pulse.arrival_rate : link.arrivals.rate(),
-         pulse.rate_elsewhere,
-         host});
+    witnesses.push_back({{pulse.vitals.condition, link.oldest_write.peak(), link.oldest_work.peak()},
+                         std::max(out, pulse.link_wait),
+                         out >= pulse.link_wait ? pulse.arrival_rate : link.arrivals.rate(),
+                         pulse.rate_elsewhere,
+                         host});
   }
   return witnesses;
 }

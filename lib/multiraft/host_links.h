@@ -122,7 +122,6 @@ class HostLinks final : private PeerHandler {
     Pulse pulse = {};
     PeakMeter oldest_write = {};
     PeakMeter oldest_work = {};
-    PeakMeter common_hang = {};
     ArrivalMeter arrivals = {};
     int silent_beats = kBeatsUntilForgotten;
     raft::ArrivingMessage arriving = {};

@@ -30,7 +30,7 @@ Message WrapPulse(const TransportIdentity& from, NodeId to, IncarnationId proces
   }
   AppendLittleEndian(pulse.arrival_rate, &bytes);
   AppendLittleEndian(pulse.rate_elsewhere, &bytes);
-  AppendAge(pulse.vitals.common_hang, &bytes);
+  AppendAge(absl::ZeroDuration(), &bytes);  // only release 0.5 uses this field
   ProbeResponse probe;
   probe.repair = Bytes::FromString(std::move(bytes));
   return {.cluster_id = from.cluster_id,
@@ -57,7 +57,6 @@ std::optional<Pulse> PulseIn(const Message& message) {
   }
   pulse.arrival_rate = in.Take<uint64_t>();
   pulse.rate_elsewhere = in.Take<uint64_t>();
-  if (!in.AtEnd()) pulse.vitals.common_hang = absl::Milliseconds(in.Take<uint32_t>());
   return in.ok() ? std::make_optional(pulse) : std::nullopt;
 }
 

@@ -32,7 +32,6 @@ struct Vitals {
   Condition condition = Condition::kWell;
   absl::Duration oldest_write = {};
   absl::Duration oldest_work = {};  // of writes, tasks, and the bundles on most of its links
-  absl::Duration common_hang = {};  // of its state machines (hung_groups.h)
   [[nodiscard]] bool is_sick() const { return condition >= Condition::kSick; }
 };
 

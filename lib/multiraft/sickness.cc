@@ -61,12 +61,8 @@ Sickness::Part Sickness::FindSlowPart(Waits own, absl::Span<const Witness> peers
   const auto has_faster_disk = [&](const Witness& peer) {
     return IsMuchLonger(own.write, peer.vitals.oldest_write) && !IsAsStrained(peer.vitals, own.write);
   };
-  const auto applies_faster = [&](const Witness& peer) {
-    return exceeds(own.common_hang, peer) && IsMuchLonger(own.common_hang, peer.vitals.common_hang);
-  };
   if (most(has_faster_disk)) return Part::kDisk;
   if (most([&](const Witness& peer) { return exceeds(own.task, peer); })) return Part::kThreads;
-  if (most(applies_faster)) return Part::kStateMachines;
   if (most(has_wider_link)) return Part::kLink;
   return most([&](const Witness& peer) { return exceeds(peer.link_wait, peer); }) ? Part::kBusyLink : Part::kNone;
 }
@@ -82,12 +78,7 @@ absl::Duration Sickness::Patience(absl::Span<const Witness> peers) const {
 void Sickness::Beat(Waits own, absl::Span<const Witness> peers, absl::FunctionRef<bool()> leads) {
   vitals_.oldest_write = own.write;
   vitals_.oldest_work = std::max({own.write, own.task, WaitOnMostLinks(peers)});
-  vitals_.common_hang = own.common_hang;
-  // Records that hang their groups on every host must neither throttle the other groups nor end all hosts' readiness.
-  if (vitals_.is_sick()) vitals_.oldest_work = std::max(vitals_.oldest_work, own.common_hang);
   in_condition_ += beat_;
-  overload_ += vitals_.oldest_work >= unit_ ? beat_ : -beat_ / 4;
-  overload_ = std::clamp(overload_, absl::ZeroDuration(), 6 * unit_);
   const Part slow = FindSlowPart(own, peers);
   if (vitals_.is_sick()) return StaySick(slow != Part::kNone, leads);
   if (slow == Part::kNone) {
@@ -132,9 +123,6 @@ HealthProblem Sickness::Problem() const {
   } else if (cause_ == Part::kThreads) {
     part = "threads are";
     remedy = "Check this host's processors, and what its state machines and callbacks wait for.";
-  } else if (cause_ == Part::kStateMachines) {
-    part = "state machines are";
-    remedy = "Check what this host's state machines and callbacks wait for, such as a database's disk.";
   }
   return {.kind = kProblem,
           .message = absl::StrCat("this host's ", part, " much slower than its peers', so it lets them lead"),

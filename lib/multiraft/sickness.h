@@ -46,7 +46,6 @@ class Sickness {
     absl::Duration write = {};
     absl::Duration task = {};
     absl::Duration last_write = {};  // the longest since the last quick one
-    absl::Duration common_hang = {};
   };
 
   Sickness(absl::Duration beat, absl::Duration host_timeout);
@@ -56,8 +55,6 @@ class Sickness {
   [[nodiscard]] const Vitals& vitals() const { return vitals_; }
   [[nodiscard]] absl::Duration unit() const { return unit_; }
   [[nodiscard]] bool disk_hangs() const { return vitals_.is_sick() && vitals_.oldest_write >= 2 * unit_; }
-  // M-175: whatever its peers do, its queues stay so long that more proposals would only time out in them.
-  [[nodiscard]] bool is_overloaded() const { return overload_ >= 3 * unit_ && vitals_.oldest_work >= unit_ / 2; }
   [[nodiscard]] HealthProblem Problem() const;  // while it is sick
 
   // Whether a host with that wait is much slower than one with the other.
@@ -71,7 +68,6 @@ class Sickness {
     kNone,
     kDisk,
     kThreads,
-    kStateMachines,
     kLink,
     kBusyLink,  // the peers' links may be just as narrow, and only less used
   };
@@ -87,7 +83,6 @@ class Sickness {
   Part cause_ = Part::kNone;
   absl::Duration in_condition_;
   absl::Duration balance_;  // the time that speaks for a change between sick and not sick
-  absl::Duration overload_;
   bool may_withdraw_ = false;
   int episodes_ = 0;  // that cost it leaderships
 };

@@ -209,7 +209,6 @@ void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_activ
                                      ", but this node leads epoch ", context_.core->epoch().value()));
   }
   if (refusal.ok()) refusal = CheckTimeout(proposal.timeout);
-  if (refusal.ok()) refusal = overload_.Admit(NextOffset(), proposal.timeout);
   if (refusal.ok()) {
     // A client may need a new session before it can free space.
     const bool frees_space = proposal.frees_space || (proposal.id.has_value() && proposal.id->opens_session());
@@ -227,6 +226,8 @@ void Calls::ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_activ
     waiter->proposed_at = context_.Now();
     waiter->deadline = waiter->proposed_at + proposal.timeout;
     waiter->epoch = context_.core->epoch();
+    waiter->opens_session = waiter->in_session && proposal.id->opens_session();
+    admission_.NoteTimeout(waiter->proposed_at, proposal.timeout);
     refusal = proposals_.Add(waiter, context_.options.pending_bytes_max);
   }
   if (!refusal.ok()) waiter->Complete(refusal);
@@ -303,8 +304,13 @@ bool Calls::MayAppend() const {
          !context_.core->holds_proposals();
 }
 
-bool Calls::IsBatchDue() const {
+bool Calls::IsBatchDue() {
   if (!proposals_.has_queued() || !MayAppend() || !context_.turns.MayAppend()) return false;
+  // A turn at the host's window would be lost by waiting.
+  return (context_.turns.Has(Work::kWindow) || IsLogReady()) && admission_.MayAppend();
+}
+
+bool Calls::IsLogReady() const {
   // Normally, proposals wait until the previous append is synced, or until they fill a batch. A new leader makes one
   // exception: it appends its first proposals without waiting for the sync of its LeaderChange record. The proposals
   // thus reach the log before the followers begin to fetch. Each follower then receives the LeaderChange record and the
@@ -321,7 +327,10 @@ bool Calls::AppendProposals() {
   if (!IsBatchDue()) return false;
 
   const Offset base = context_.core->log_end().end;
-  std::vector<ProposalWaiterPtr> taken = proposals_.TakeQueued(context_.options.batch_bytes_max);
+  const Workload room = admission_.room();
+  std::vector<ProposalWaiterPtr> taken =
+      proposals_.TakeQueued(std::min<size_t>(context_.options.batch_bytes_max, static_cast<size_t>(room.bytes)),
+                            static_cast<size_t>(room.records));
   std::vector<ProposalWaiterPtr> batch;
   std::vector<absl::string_view> records;
   batch.reserve(taken.size());
@@ -348,8 +357,10 @@ bool Calls::AppendProposals() {
   if (batch.empty()) return false;
   const int64_t wall_ms =
       clocks_ != nullptr ? clocks_->StampMs() : absl::ToUnixMillis(context_.dependencies.clock->WallNow());
-  absl::StatusOr<Offset> appended = in_sessions ? context_.core->ProposeInSessions(context_.Now(), records, wall_ms)
-                                                : context_.core->Propose(context_.Now(), records, wall_ms);
+  const Instant now = context_.Now();
+  absl::StatusOr<Offset> appended = in_sessions ? context_.core->ProposeInSessions(now, records, wall_ms)
+                                                : context_.core->Propose(now, records, wall_ms);
+  if (appended.ok()) admission_.NoteAppended(now, batch);
   for (ProposalWaiterPtr& waiter : batch) {
     if (appended.ok()) {
       proposals_.AddAppended(std::move(waiter));
@@ -432,6 +443,7 @@ void Calls::LeadershipLost() {
 
 void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
   const Reason reason = ReasonOf(refusal);
+  admission_.Reset();
   proposals_.Fail(refusal, UnknownFate(reason, why));
   if (context_.stopped) proposals_.FinishSome(SIZE_MAX);  // EndCalls won't run again, so finish them all now.
   const absl::Status unknown = MakeError(reason, Outcome::kUnknown,
@@ -444,14 +456,13 @@ void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
 }
 
 void Calls::OnTime(Instant now) {
-  if (proposals_.NextDeadline() <= now) overload_.NoteMissedDeadline(now, proposals_.NextTimeout());
   proposals_.Expire(now, kEndsPerTurn);
   reads_.Expire(now, kEndsPerTurn);
 }
 
 Instant Calls::NextDeadline() const {
-  return std::min(
-      {proposals_.NextDeadline(), reads_.NextDeadline(), voter_changes_.NextDeadline(), transfers_.NextDeadline()});
+  return std::min({proposals_.NextDeadline(), admission_.NextDeadline(), reads_.NextDeadline(),
+                   voter_changes_.NextDeadline(), transfers_.NextDeadline()});
 }
 
 }  // namespace quorate::quorum

@@ -5,7 +5,7 @@
 //
 // Group commit: a proposal is appended at once if no write to the log is in flight. Otherwise the proposal waits for
 // that write to finish, or for the other voters to commit it. All waiting proposals then go into the next batch
-// together. There is no linger timer.
+// together, as far as admission.h allows. There is no linger timer.
 //
 // Use these classes only on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_CALLS_H_
@@ -26,7 +26,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "quorate/environment.h"
-#include "quorum/apply_overload.h"
+#include "quorum/admission.h"
 #include "quorum/engine_context.h"
 #include "quorum/group_validator.h"
 #include "quorum/health.h"
@@ -95,7 +95,7 @@ class Calls {
   void ChangeVoters(const VoterChange& change, VoterChangeOptions options, CallDone done);
   void TransferLeadership(std::optional<NodeId> to, absl::Duration timeout, CallDone done);
   [[nodiscard]] bool MayAppend() const;
-  [[nodiscard]] bool IsBatchDue() const;
+  [[nodiscard]] bool IsBatchDue();
   bool AppendProposals();
   bool AskForReads();  // returns true if there are effects to perform now
   // Completes the calls whose outcomes the Raft core reports in `effects`.
@@ -110,7 +110,7 @@ class Calls {
   void OnTime(Instant now);
   [[nodiscard]] Instant NextDeadline() const;
   PendingProposals& proposals() { return proposals_; }
-  ApplyOverload& overload() { return overload_; }
+  Admission& admission() { return admission_; }
   PendingReads& reads() { return reads_; }
   GroupValidator& validator() { return validator_; }
   void StampWith(const VoterClocks* clocks) { clocks_ = clocks; }
@@ -119,6 +119,7 @@ class Calls {
   [[nodiscard]] absl::Status CheckSessionReaders(bool is_active) const;
   [[nodiscard]] bool NeedsValidation(const Proposal& proposal) const;
   void ProposeValid(Proposal&& proposal, ProposalDone&& done, bool is_active);
+  [[nodiscard]] bool IsLogReady() const;
   void FinishRead(raft::ReadOutcome outcome);
   [[nodiscard]] absl::Status UnknownFate(Reason reason, absl::string_view why) const;
 
@@ -129,7 +130,7 @@ class Calls {
   const VoterClocks* clocks_ = nullptr;  // null: batches get this node's wall clock
 
   PendingProposals proposals_;
-  ApplyOverload overload_{context_};
+  Admission admission_{context_, proposals_};
   PendingReads reads_;
   PendingCalls voter_changes_;
   PendingCalls transfers_;

@@ -44,6 +44,13 @@ bool CheckpointOffer::IsAwaitedByFollower() const {
   });
 }
 
+Offset CheckpointOffer::OwedFrom() const {
+  // The first failure may be a passing one, and an attempt that follows it may succeed.
+  const bool owes = failures_ > 1 && !making_ && context_.core->role() == ReplicaRole::kLeader &&
+                    context_.Now() - needed_at_ < kQuietFetchTimeouts * context_.options.timeouts.fetch;
+  return owes ? context_.core->epoch_start() : Offset(INT64_MAX);
+}
+
 void CheckpointOffer::Advance(bool may_capture) {
   if (is_offered() && offered_.id.end < context_.core->log_start().end) Drop("the log begins after it");
   if (pinned_from_.has_value()) {

@@ -47,6 +47,9 @@ class CheckpointOffer {
   // Verifies the file, and drops it if it is damaged.
   void Check(LogPosition id);
 
+  // A checkpoint that fails while a follower waits is unfinished work, for which a leader hands over (M-72). The core
+  // times it like an unapplied record at this offset. The highest offset if there is no such work.
+  [[nodiscard]] Offset OwedFrom() const;
   // {0, 0} if nothing is offered.
   [[nodiscard]] LogPosition id() const { return offered_.id; }
   // Whether the log must not be trimmed to `start`.

@@ -509,8 +509,8 @@ void Engine::Flush() {
     healer_.AfterEvents();
     calls_.ExpireCalls();
     feed_.FeedSink();
-    context_.core->NoteApplied(feed_.finished());
-    calls_.overload().NoteApplied(feed_.reached());
+    context_.core->NoteApplied(std::min(feed_.finished(), snapshot_driver_.owes_checkpoint_from()));
+    calls_.admission().AfterEvents(feed_.reached());
     UpdateLeadership();
     catch_up_.AfterEvents();
     health_.AfterEvents();
@@ -538,6 +538,7 @@ void Engine::ReportToHost() {
                          .level = level_gate_.level()};
   report.seeks_leader = core.leader().id == kNoNode;
   report.commits = report.leads && core.high_watermark() < core.log_end().end;
+  report.applies = feed_.applied_end() < core.high_watermark();
   if (report.commits) core.DelayCommitNotices(context_.tenancy->is_crowded());
   if (!report.leads) report.bytes += any_member_.write_bytes();  // a leader counts them as proposals
   if (!core.is_voter() && core.committed_voters() == nullptr) {

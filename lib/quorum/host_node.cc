@@ -494,7 +494,8 @@ void HostNode::ApplyNextGroup() {
   const bool has_next = !groups_.empty();
   lock.unlock();
   ReportApplied(group);
-  if (has_next) completions_.RunPosted();  // M-71: their own turn may be queued behind the next group
+  // M-71: their own turn may be queued behind the next group, or behind all the other state machines of a host.
+  if (has_next || inline_ == nullptr) completions_.RunPosted();
 }
 
 void HostNode::ReportApplied(const ChunkGroup& group) {

@@ -16,6 +16,8 @@
 
 namespace quorate::quorum {
 
+class SharedWindow;
+
 // The kinds of work for which a host's groups take turns.
 enum class Work : uint8_t {
   kAppend,      // a leader waits until the log takes records again
@@ -25,6 +27,7 @@ enum class Work : uint8_t {
   kSnapshot,    // from the capture until the file is verified
   kCheckpoint,  // from the capture until the copy is removed
   kDownload,    // of a whole snapshot or checkpoint
+  kWindow,      // a leader waits for room in the shared window
   kScrub,       // one pass
 };
 inline constexpr size_t kWorkKinds = static_cast<size_t>(Work::kScrub) + 1;
@@ -52,6 +55,7 @@ class HostResources {
   // counts as progress too.
   virtual void NoteCopy(Work work, uint64_t bytes) = 0;
   [[nodiscard]] virtual bool IsAwaited(Work work) = 0;
+  [[nodiscard]] virtual SharedWindow& window() = 0;
 
   // The most that one turn of kReplay should read.
   [[nodiscard]] virtual size_t ReplayBytesMax() const = 0;

@@ -10,7 +10,10 @@
 namespace quorate::quorum {
 namespace {
 
-// For this long, a voter may trail the leader, and a state machine its log.
+// A call with the default timeout fails on a member whose state machine lags by more.
+constexpr absl::Duration kApplyLagMax = absl::Seconds(5);
+
+// For this long, a voter may trail the leader.
 absl::Duration OrdinaryLagMax(const EngineContext& context) {
   return std::max(absl::Seconds(5), 4 * context.options.timeouts.fetch);
 }
@@ -47,10 +50,17 @@ void ObserveOwnParts(const ObservedMember& member, std::vector<HealthProblem>* p
     problems->push_back({"apply_stalled", "the state machine has been in one call for " + text(quorum.apply_age),
                          "Find what the call waits for, or restart this member", HealthSeverity::kError,
                          Blocks::kReadiness});
-  } else if (const absl::Duration lag = member.catch_up.Lag(); lag > OrdinaryLagMax(member.context)) {
-    problems->push_back({"apply_behind", "committed records wait " + text(lag) + " for the state machine",
-                         "Read and write at other members, and speed this one up or lower the load",
-                         HealthSeverity::kWarning, Blocks::kNextStop});
+  } else if (const absl::Duration lag = member.catch_up.Lag(); lag > kApplyLagMax) {
+    if (member.context.tenancy != nullptr && quorum.apply_age > kApplyLagMax) {
+      problems->push_back({"apply_hangs",
+                           "its state machine has applied none of the waiting records for " + text(quorum.apply_age),
+                           "Find what the state machine or a callback waits for, or restart this process",
+                           HealthSeverity::kError, Blocks::kReadiness});
+    } else {
+      problems->push_back({"apply_behind", "committed records wait " + text(lag) + " for the state machine",
+                           "Read and write at other members, and speed this one up or lower the load",
+                           HealthSeverity::kWarning, Blocks::kReadiness});
+    }
   }
   const absl::Duration disk_stall = member.context.options.timeouts.disk_stall;
   if (disk_stall > absl::ZeroDuration() && quorum.disk_age >= disk_stall) {

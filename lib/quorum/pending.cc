@@ -1,5 +1,7 @@
 #include "quorum/pending.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "quorate/limits.h"
@@ -7,6 +9,15 @@
 #include "quorum/session_table.h"
 
 namespace quorate::quorum {
+namespace {
+
+std::pair<Instant, uint64_t> KeyOfHeld(const ProposalWaiter& waiter) {
+  constexpr int64_t kWayBackNanos = 100'000'000;
+  const int64_t margin = std::min(kWayBackNanos, (waiter.deadline.nanos() - waiter.proposed_at.nanos()) / 10);
+  return {Instant::FromNanos(waiter.deadline.nanos() - margin), waiter.sequence};
+}
+
+}  // namespace
 
 bool ProposalWaiter::Complete(absl::StatusOr<Proposed> result) {
   if (completed_.exchange(true) || !done) return false;
@@ -34,9 +45,10 @@ absl::Status PendingProposals::Add(ProposalWaiterPtr waiter, size_t bytes_max) {
   return absl::OkStatus();
 }
 
-std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max) {
+std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max, size_t records_max) {
+  records_max = std::min<size_t>(records_max, limits::kBatchRecordsMax);
   std::vector<ProposalWaiterPtr> taken;
-  if (queued_bytes_ <= bytes_max) taken.reserve(queued_.size());
+  if (queued_bytes_ <= bytes_max) taken.reserve(std::min(queued_.size(), records_max));
   size_t bytes = 0;
   size_t records = 0;
   bool in_session = false;
@@ -46,7 +58,7 @@ std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max) {
       queued_.pop_front();
       continue;
     }
-    if (!taken.empty() && (bytes + next.bytes > bytes_max || records + next.record_count > limits::kBatchRecordsMax)) {
+    if (!taken.empty() && (bytes + next.bytes > bytes_max || records + next.record_count > records_max)) {
       break;
     }
     // All records of a batch get a prefix if one of them has one.
@@ -57,10 +69,31 @@ std::vector<ProposalWaiterPtr> PendingProposals::TakeQueued(size_t bytes_max) {
     records += next.record_count;
     queued_bytes_ -= next.bytes;
     queued_records_ -= static_cast<int64_t>(next.record_count);
+    if (has_held()) held_.erase(KeyOfHeld(next));
     taken.push_back(std::move(queued_.front()));
     queued_.pop_front();
   }
   return taken;
+}
+
+void PendingProposals::HoldQueued() {
+  for (auto at = queued_.rbegin(); at != queued_.rend() && (*at)->sequence > held_through_; ++at) {
+    if (!(*at)->left) held_.emplace(KeyOfHeld(**at), *at);
+  }
+  held_through_ = last_sequence_;
+}
+
+Instant PendingProposals::NextHeldDeadline() const {
+  return held_.empty() ? Instant::Infinite() : held_.begin()->first.first;
+}
+
+void PendingProposals::RefuseHeld(Instant until, size_t most, const absl::Status& why) {
+  for (; most > 0 && has_held() && NextHeldDeadline() <= until; --most) {
+    const ProposalWaiterPtr waiter = held_.begin()->second;
+    by_deadline_.erase({waiter->deadline, waiter->sequence});
+    LeaveQueue(*waiter);
+    waiter->Complete(why);
+  }
 }
 
 void PendingProposals::AddAppended(ProposalWaiterPtr waiter) {
@@ -92,6 +125,7 @@ void PendingProposals::Fail(const absl::Status& queued, const absl::Status& appe
   if (!appended_.empty()) failed_.push_back({std::exchange(appended_, {}), appended});
   if (!queued_.empty()) failed_.push_back({std::exchange(queued_, {}), queued});
   failed_through_ = last_sequence_;
+  held_.clear();
   queued_bytes_ = total_bytes_ = 0;
   queued_records_ = 0;
   if (promises_) FinishSome(SIZE_MAX);
@@ -115,11 +149,6 @@ Instant PendingProposals::NextDeadline() const {
   return by_deadline_.empty() ? Instant::Infinite() : by_deadline_.begin()->first.first;
 }
 
-absl::Duration PendingProposals::NextTimeout() const {
-  const ProposalWaiter& next = *by_deadline_.begin()->second;
-  return next.deadline - next.proposed_at;
-}
-
 void PendingProposals::Untrack(const ProposalWaiter& waiter) {
   // An underflow would look like a full queue for ever (I-25).
   if (!QUORATE_INVARIANT(waiter.bytes <= total_bytes_, "bytes=", waiter.bytes, " of=", total_bytes_)) return;
@@ -131,6 +160,7 @@ void PendingProposals::LeaveQueue(ProposalWaiter& waiter) {
   // For good, so that "not applied" stays true. The others keep their places; it keeps its own, empty, until it is the
   // first: to look for it would cost what all others do together.
   waiter.left = true;
+  held_.erase(KeyOfHeld(waiter));
   waiter.records = {};
   queued_bytes_ -= waiter.bytes;
   queued_records_ -= static_cast<int64_t>(waiter.record_count);

@@ -39,6 +39,7 @@ struct ProposalWaiter {
   bool offset_promised = false;
   Epoch epoch;
   bool in_session = false;  // its records have their prefixes (session_table.h)
+  bool opens_session = false;
   bool committed = false;
   bool left = false;  // the queue, because its time was up
   ProposalDone done;
@@ -64,8 +65,15 @@ class PendingProposals {
   [[nodiscard]] size_t queued_bytes() const { return queued_bytes_; }
   [[nodiscard]] int64_t queued_records() const { return queued_records_; }
 
-  // Takes queued proposals from the front, at least one, as many as fit into `bytes_max` in one batch.
-  std::vector<ProposalWaiterPtr> TakeQueued(size_t bytes_max);
+  // Takes queued proposals from the front, at least one, as many as fit into the limits and one batch.
+  std::vector<ProposalWaiterPtr> TakeQueued(size_t bytes_max, size_t records_max = SIZE_MAX);
+  // For admission.h. A held proposal's deadline is a little early, so that its refusal reaches a remote caller in time.
+  void HoldQueued();
+  [[nodiscard]] bool has_held() const { return !held_.empty(); }
+  [[nodiscard]] Instant queued_since() const { return queued_.front()->proposed_at; }
+  [[nodiscard]] Instant NextHeldDeadline() const;
+  // Fails at most `most` of those whose deadline is no later than `until`.
+  void RefuseHeld(Instant until, size_t most, const absl::Status& why);
   // It is in the log now.
   void AddAppended(ProposalWaiterPtr waiter);
   // It isn't, and won't be.
@@ -82,7 +90,6 @@ class PendingProposals {
   bool FinishSome(size_t most);
 
   [[nodiscard]] Instant NextDeadline() const;
-  [[nodiscard]] absl::Duration NextTimeout() const;  // of the proposal with that deadline, which must exist
   // Completes what is overdue, at most `most`, with kDeadlineExceeded: not applied while queued, unknown afterwards. A
   // committed one will be applied, here as well, unless this node fails first; the caller only doesn't wait for it any
   // more.
@@ -103,6 +110,8 @@ class PendingProposals {
   uint64_t failed_through_ = 0;  // sequences up to here failed, or were committed
   bool promises_ = false;        // places in the log were promised
   std::map<std::pair<Instant, uint64_t>, ProposalWaiterPtr> by_deadline_;  // those not yet completed
+  std::map<std::pair<Instant, uint64_t>, ProposalWaiterPtr> held_;         // of queued_
+  uint64_t held_through_ = 0;                                              // a sequence
   uint64_t last_sequence_ = 0;
   size_t queued_bytes_ = 0;
   int64_t queued_records_ = 0;

@@ -52,6 +52,7 @@ class SnapshotDriver {
   void HoldEmptyOffers(raft::Effects& effects) {
     if (context_.tenancy != nullptr && context_.checkpoints != nullptr) offer_.HoldEmptyOffers(effects);
   }
+  [[nodiscard]] Offset owes_checkpoint_from() const { return offer_.OwedFrom(); }
   void PerformSnapshotEffects(raft::Effects& effects);
 
   // Peers get this node's newest snapshot or, with a DiskStateMachine, a checkpoint. {0, 0}: none is ready.

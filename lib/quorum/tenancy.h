@@ -34,6 +34,7 @@ class Tenancy {
     int16_t level = 0;
     bool seeks_leader = false;
     bool commits = false;  // it leads, and has uncommitted records
+    bool applies = false;  // committed records wait for its state machine
   };
   // The right to read data for a peer. It ends with its last copy.
   using Turn = std::shared_ptr<void>;

@@ -4,11 +4,14 @@
 
 namespace quorate::raft {
 
-uint8_t Candidacy::Priority() const { return apply_stalled_ || state_.disk_is_full ? kPriorityNever : own_priority_; }
+uint8_t Candidacy::Priority() const {
+  if (apply_stalled_ || state_.disk_is_full) return kPriorityNever;
+  return rests_until_.is_infinite() ? own_priority_ : std::min<uint8_t>(own_priority_, 1);
+}
 
 bool Candidacy::IsBusy() const {
   const bool loads = backlog_.Lacks(state_.log.start().end);
-  return loads || backlog_.Replays() || backlog_.Lag(state_.now) >= state_.timing.ApplyLag();
+  return loads || backlog_.Replays() || backlog_.Lag(state_.now) >= kBusyLag;
 }
 
 // A replica that knows of no committed record to apply doesn't wait. After a restart of the whole quorum, every voter
@@ -48,8 +51,14 @@ bool Candidacy::IsLastResort() const {
 
 void Candidacy::CampaignAtLatest(int timeouts) {
   if (!IsLastResort()) return;
+  // A host's election timeout is long for the sake of busy links. Its voters campaign as soon as a link breaks.
+  const auto round = [this] {
+    const absl::Duration election = state_.timing.Election();
+    if (!state_.config.links_are_monitored) return election;
+    return std::max(election / 4, std::min(election, absl::Milliseconds(750)));
+  };
   const absl::Duration wait =
-      timeouts == kInAMoment ? state_.timing.Stagger(past_rounds_.round_trip) : timeouts * state_.timing.Election();
+      timeouts == kInAMoment ? state_.timing.Stagger(past_rounds_.round_trip) : timeouts * round();
   last_resort_at_ = std::min(last_resort_at_, state_.now + wait);
 }
 

@@ -10,14 +10,8 @@
 // chooses it as a successor. The replica regains its priority only when its state machine makes progress. This keeps
 // leadership from flapping.
 //
-// A stuck leader transfers its leadership to a voter that isn't stuck (transfer.cc). The successor must have all
-// committed records, or get them soon. A transfer lets the successor catch up first. After a plain resignation, the
-// successor could lack records and lose the election. If there is no suitable successor, the stuck leader keeps
-// leading, since it can still commit. So the quorum keeps a leader even if one record blocks every state machine.
-//
-// Before the transfer, a stuck leader gives the followers time to report that they are stuck too. The same record
-// probably blocks their state machines, but they reach it later than the leader. Without the wait, the successor could
-// get stuck right after the transfer.
+// A stuck leader is a slow one, and hands over by that rule (slow_leader.h). If there is no suitable successor, it
+// keeps leading, since it can still commit. So the quorum keeps a leader even if one record blocks every state machine.
 //
 // A replica is *busy* while its state machine works, but is far behind the log: it loads a snapshot, replays the log
 // after a start, or lags (apply_backlog.h). A new leader serves nobody until it has applied its log. So a busy voter
@@ -99,13 +93,14 @@ class Candidacy {
 
   void NoteApplied(Offset end) { backlog_.Note(state_.now, end, state_.high_watermark, state_.log.end_offset()); }
   bool IsBusy() const;
-  // Twice the lag that makes a replica busy: followers that are slow at the same records have said so by then.
-  bool IsFarBehind() const { return backlog_.Lag(state_.now) >= 2 * state_.timing.ApplyLag(); }
+  bool IsFarBehind() const { return backlog_.Lag(state_.now) >= kSlowLag; }
+  // A replica that has handed over for slowness rests: its priority is at most 1, which a host's balancer respects.
+  void RestUntil(Instant when) { rests_until_ = when; }
+  Instant rests_until() const { return rests_until_; }  // infinite if it doesn't rest
   // The priority by which this replica waits after its pre-vote. A busy replica's is below every ready one's.
   int ElectionRank() const;
   const ApplyBacklog& backlog() const { return backlog_; }
 
-  uint8_t own_priority() const { return own_priority_; }  // as the application set it
   void set_own_priority(uint8_t priority) { own_priority_ = priority; }
   bool apply_stalled() const { return apply_stalled_; }
   void set_apply_stalled(bool stalled) { apply_stalled_ = stalled; }
@@ -119,6 +114,7 @@ class Candidacy {
 
   uint8_t own_priority_;
   bool apply_stalled_ = false;
+  Instant rests_until_ = Instant::Infinite();
   ApplyBacklog backlog_;
   PastRounds past_rounds_;
   // The time at which this replica will campaign as a last resort. The timer applies only in the Unattached and

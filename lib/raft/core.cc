@@ -146,6 +146,7 @@ class CoreImpl final : public Core {
   Instant OwnTime(Instant now);
   std::optional<Instant> ForDriver(std::optional<Instant> own) const;
   Instant OwnDeadline() const;
+  Instant FitnessDeadline() const;
   // Begins an event: time moves, and timers that are due run before the event does (F-P06). False: halted.
   bool Begin(Instant now);
   void RunTimers();
@@ -254,6 +255,10 @@ bool CoreImpl::Begin(Instant now) {
 }
 
 void CoreImpl::RunTimers() {
+  if (state_.now >= protocol_.candidacy.rests_until()) {
+    protocol_.candidacy.RestUntil(Instant::Infinite());
+    PriorityChanged(absl::ZeroDuration());
+  }
   if (state_.now >= protocol_.founding.deadline()) protocol_.founding.Step();
   if (state_.now >= protocol_.history.deadline()) {
     protocol_.history.RunTimers();
@@ -278,13 +283,24 @@ std::optional<Instant> CoreImpl::ForDriver(std::optional<Instant> own) const {
   return own.has_value() && !own->is_infinite() && lost_ != absl::ZeroDuration() ? *own + lost_ : own;
 }
 
+// A state machine goes on working, or hanging, while its group sleeps.
+Instant CoreImpl::FitnessDeadline() const {
+  Instant next = Instant::Infinite();
+  if (const auto* const role = std::get_if<Follower>(&state_.role)) {
+    next = protocol_.link.BusyNoticeAt(*role);
+  } else if (std::holds_alternative<Leader>(state_.role) && !state_.voters_in_force().IsSoleVoter(state_.config.self)) {
+    next = protocol_.transfers.ComparisonDeadline();
+  }
+  return std::min(std::max(next, state_.now + absl::Milliseconds(1)), protocol_.candidacy.rests_until());
+}
+
 Instant CoreImpl::OwnDeadline() const {
   if (state_.life == Life::kHalted) return Instant::Infinite();
   if (protocol_.sleeping.asleep())
-    return std::min(protocol_.transfers.TransferDeadline(), protocol_.history.deadline());
+    return std::min({protocol_.transfers.TransferDeadline(), protocol_.history.deadline(), FitnessDeadline()});
   return std::min({std::visit([this](const auto& role) { return protocol_.DeadlineOf(role); }, state_.role),
-                   protocol_.transfers.TransferDeadline(), protocol_.founding.deadline(),
-                   protocol_.history.deadline()});
+                   protocol_.transfers.TransferDeadline(), protocol_.founding.deadline(), protocol_.history.deadline(),
+                   FitnessDeadline()});
 }
 
 bool CoreImpl::IsForUs(const Message& message) const {
@@ -430,7 +446,7 @@ void CoreImpl::AnnounceLongWork(Instant now) {
 void CoreImpl::ApplyStalled(Instant now, bool stalled) {
   if (!Begin(now) || stalled == protocol_.candidacy.apply_stalled()) return;
   protocol_.candidacy.set_apply_stalled(stalled);
-  if (protocol_.candidacy.own_priority() != kPriorityNever) PriorityChanged(state_.timing.Relief());
+  PriorityChanged(absl::ZeroDuration());
 }
 
 void CoreImpl::SetPriority(Instant now, uint8_t priority) {

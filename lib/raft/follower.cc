@@ -63,6 +63,8 @@ void Following::RunTimersOf(Follower& role) {
   } else if (state_.now - role.session->last_sent >= state_.timing.KeepAlive() || QUORATE_BUGGIFY("needless-fetch")) {
     // Nothing new to acknowledge: this asks for a sign of life, and repeats what may have been lost.
     link_.SendFetch(role);
+  } else if (state_.now >= link_.BusyNoticeAt(role)) {
+    link_.SendFetch(role);
   }
 }
 

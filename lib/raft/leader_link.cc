@@ -40,6 +40,11 @@ void LeaderLink::SendFetch(Follower& role) {
   state_.AskLeader(role.session->id, request);
 }
 
+Instant LeaderLink::BusyNoticeAt(const Follower& role) const {
+  const bool may_tell = role.session.has_value() && !role.session->reopen_at.has_value() && !role.session->said_busy;
+  return may_tell ? candidacy_.backlog().Reaches(kBusyLag) : Instant::Infinite();
+}
+
 void LeaderLink::HeardLeader(Follower& role) {
   candidacy_.CancelLastResort();
   state_.leader.Heard(state_.now, /*connected=*/!state_.peers.unreachable().contains(state_.leader.id()));

@@ -35,6 +35,8 @@ class LeaderLink {
   void LeaderIsGone();
   // Sends a fetch now, unless the session is closed or is scheduled to be reopened.
   void FetchIfOpen(Follower& role);
+  // When this follower has to tell its leader that it is busy.
+  Instant BusyNoticeAt(const Follower& role) const;
 
  private:
   CoreState& state_;

@@ -1,8 +1,9 @@
 // File: raft/slow_leader.h
 //
-// Detects a leader whose disk or state machine works, but stays much slower than that of a ready voter (M-72).
+// Detects a leader whose disk or state machine stays much slower than that of a ready voter (M-72). A hang is a lag
+// that grows.
 //
-// The leader compares itself several times per fetch timeout, and keeps a balance. Time in which it is slow adds to the
+// The leader compares itself ten times a second, and keeps a balance. Time in which it is slow adds to the
 // balance, and other time is deducted. It hands over when the balance reaches its patience. A stall of the process
 // counts as one comparison, so a hiccup deposes nobody.
 //
@@ -25,11 +26,13 @@ namespace quorate::raft {
 
 class SlowLeader {
  public:
-  SlowLeader(const CoreState& state, const Candidacy& candidacy) : state_(state), candidacy_(candidacy) {}
+  SlowLeader(const CoreState& state, Candidacy& candidacy) : state_(state), candidacy_(candidacy) {}
 
   // Call it at each event of a leader. A result means that the leader should hand over to one of faster_voters().
   std::optional<SlowPart> Compare(const Leader& role);
   [[nodiscard]] const std::vector<ReplicaKey>& faster_voters() const { return faster_voters_; }
+  // When a comparison may next find this leader slow. It applies in a group's sleep too.
+  [[nodiscard]] Instant Deadline() const;
 
  private:
   [[nodiscard]] std::optional<SlowPart> FindSlowPart(const Leader& role) const;
@@ -37,13 +40,12 @@ class SlowLeader {
   [[nodiscard]] absl::Duration Patience() const;
 
   const CoreState& state_;
-  const Candidacy& candidacy_;
+  Candidacy& candidacy_;
 
-  Instant compare_at_;
-  Epoch epoch_;     // at the last comparison
-  Offset applied_;  // likewise
+  const absl::Duration slow_write_ = state_.timing.DiskStall() / 6;
+  Instant compared_at_;
+  Epoch epoch_;  // at the last comparison
   absl::Duration balance_;
-  absl::Duration in_call_;  // slow time that counts once the state machine has returned from its call
   std::vector<ReplicaKey> faster_voters_;
   int attempts_ = 0;
   Instant attempted_at_;

@@ -191,14 +191,15 @@ Instant Transfers::TransferDeadline() const {
 }
 
 void Transfers::SeekRelief(Leader& role) {
-  const bool willing = candidacy_.Priority() != kPriorityNever;
+  // A stuck state machine is left to HandOverIfSlow.
+  const bool willing = candidacy_.Priority() != kPriorityNever || candidacy_.apply_stalled();
   // Only records of earlier epochs count. Otherwise an application that is slow to take up each new leadership could
   // pass it around for ever.
   if (willing && !candidacy_.backlog().Lacks(role.epoch_start)) {
     role.relief_at = Instant::Infinite();
     return;
   }
-  role.relief_at = state_.now + (candidacy_.apply_stalled() ? state_.timing.Relief() : state_.timing.Resend());
+  role.relief_at = state_.now + state_.timing.Resend();
   if (transfer_.has_value()) return;  // somebody asked for one
   const std::vector<ReplicaKey> targets =
       RankSuccessors(Successors(role, /*only_fetching=*/true), Handover::kOnceCommitted, state_.high_watermark);
@@ -210,7 +211,7 @@ void Transfers::SeekRelief(Leader& role) {
 }
 
 void Transfers::HandOverIfSlow(const Leader& role) {
-  if (transfer_.has_value() || role.change.has_value()) return;
+  if (transfer_.has_value() || (role.change.has_value() && !candidacy_.apply_stalled())) return;
   const std::optional<SlowPart> slow = slow_leader_.Compare(role);
   if (!slow.has_value()) return;
   const std::vector<ReplicaKey> ranked =

@@ -91,11 +91,12 @@ class Transfers {
   bool transferring() const;  // whether this leader is holding back proposals for a transfer
   void StepTransfer();
   Instant TransferDeadline() const;
-  // Starts a transfer that no caller requested. The leader does so if its priority is 0, if its state machine is
-  // stuck, or if it was elected long before it can serve (candidacy.h).
+  // Starts a transfer that no caller requested. The leader does so if its priority is 0, or if it
+  // was elected long before it can serve (candidacy.h).
   void SeekRelief(Leader& role);
   // Starts a transfer if this leader stays much slower than a ready voter (slow_leader.h).
   void HandOverIfSlow(const Leader& role);
+  Instant ComparisonDeadline() const { return slow_leader_.Deadline(); }
   // Returns the other voters, as possible successors. With `only_fetching`, omits voters that haven't fetched recently.
   std::vector<Successor> Successors(const Leader& role, bool only_fetching) const;
   void FailTransfer(Reason reason, absl::string_view why);

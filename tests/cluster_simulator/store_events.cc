@@ -47,7 +47,8 @@ class StoreEvents {
     store_.set_traffic(false);
     store_.Require("leaves-nothing", [this] { return store_.Leftover(); });
     for (const PartitionId& id : store_.Partitions()) store_.RequireService("writable", id, store_.At(AnyHosts(1)[0]));
-    if (!report_.failed() && seed % 6 == 4) CheckOverload(cluster_, store_, store_.At(AnyHosts(1)[0]), Pick(random_, {2, 10}));
+    if (!report_.failed() && seed % 6 == 4)
+      CheckOverload(cluster_, store_, store_.At(AnyHosts(1)[0]), Pick(random_, {2, 10}));
     if (!report_.failed()) ServeWithoutControllers();
   }
 

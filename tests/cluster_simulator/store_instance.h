@@ -64,7 +64,8 @@ class StoreInstance final : private ExecutorFactory {
   Gate gate_;
   Gate disk_gate_{.delay_nanos_max = 2'000'000, .outer = &gate_};
   Gate apply_gate_{.outer = &gate_};
-  testing::TimedApply apply_{[this](absl::Duration delay, Task task) { cluster_->scheduler().After(delay, std::move(task)); }};
+  testing::TimedApply apply_{
+      [this](absl::Duration delay, Task task) { cluster_->scheduler().After(delay, std::move(task)); }};
   std::string groups_path_;
   DirectoryId groups_disk_;
   bool is_gone_ = false;

@@ -23,7 +23,7 @@ quorate_timeout("host_simulator;host_simulator_long;host_simulator_mutants" 600)
 
 add_test(NAME host_simulator_sick COMMAND quorate-host-sim --sick --first 1 --last 16)
 set_tests_properties(host_simulator_sick PROPERTIES LABELS simulator)
-add_test(NAME host_simulator_load COMMAND quorate-host-sim --load --first 0 --last 14)
+add_test(NAME host_simulator_load COMMAND quorate-host-sim --load --first 0 --last 13)
 set_tests_properties(host_simulator_load PROPERTIES LABELS simulator)
 quorate_timeout(host_simulator_load 600)
 add_test(NAME host_simulator_budgets COMMAND quorate-host-sim --budgets --first 1 --last 18)

@@ -22,7 +22,6 @@ from hosts import IDS, Hosts, Unfinished  # noqa: E402
 SICK = 3
 FOREVER_MS = 10**9
 Report = namedtuple("Report", "leaders commits messages elections hosts_down asleep blocks")
-BLOCKS_READINESS = 2
 LEAVE_SECONDS, RATE_SHARE = 5, 0.8  # the targets
 
 
@@ -188,11 +187,11 @@ def hung_apply(ward):
     ward.load()
     ward.tell_all("busy", 100)
     ward.rates()
+    led = ward.reports()[SICK].leaders
     ward.hosts.send(SICK, "apply", FOREVER_MS)
-    left = ward.await_leaving()
-    ward.until("the host stays ready", lambda: ward.reports()[SICK].blocks == BLOCKS_READINESS)
+    took = ward.until("no hung group leaves", lambda: ward.reports()[SICK].leaders < led)
     ward.tell_all("busy", ward.hosts.groups)
-    return f"{left}; {ward.compare_with_death()}"
+    return f"the first groups left in {took:.1f} s; once all were busy, {ward.await_leaving()}"
 
 
 def narrow_link(ward):

@@ -113,18 +113,6 @@ TEST_CASE("M-176: a slow link is congested only between well hosts, which rest l
   }
 }
 
-TEST_CASE("M-175: a host is overloaded by lasting waits, and not by one stall", "[multiraft][sick]") {
-  Patient host;
-  host.waits.task = absl::Seconds(2);
-  host.Live(2);
-  CHECK_FALSE(host.sickness.is_overloaded());
-  host.Live(2);
-  CHECK(host.sickness.is_overloaded());
-  host.waits = {};
-  host.Live(0.1);
-  CHECK_FALSE(host.sickness.is_overloaded());
-}
-
 TEST_CASE("M-173: a log sink that blocks or throws holds nobody up", "[multiraft][sick]") {
   struct BlockedSink final : LogSink {
     [[nodiscard]] bool Enabled(LogLevel) const override { return true; }

@@ -2,7 +2,9 @@
 #include <algorithm>
 #include <array>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "multiraft/sim_world.h"
 #include "support/overload_trial.h"
@@ -12,7 +14,7 @@ namespace {
 
 using testing::OverloadTrial;
 
-enum class Strain { kTwice, kTenTimes, kNarrowLinks, kSlowLeader, kHungLeader, kCount };
+enum class Strain { kTwice, kTenTimes, kNarrowLinks, kSlowLeader, kHungLeader, kUnfitFollowers, kCount };
 constexpr auto kStrains = static_cast<uint64_t>(Strain::kCount);
 constexpr int kApplyThreads = 4;
 
@@ -26,6 +28,8 @@ class LoadScene {
     if (world_.random.Below(2) == 0) Offer(absl::Milliseconds(10), absl::Seconds(1));
     if (strain == Strain::kSlowLeader || strain == Strain::kHungLeader) {
       CheckLeaving(strain == Strain::kHungLeader);
+    } else if (strain == Strain::kUnfitFollowers) {
+      CheckUnfitFollowers();
     } else if (strain == Strain::kNarrowLinks) {
       CheckNarrowLinks();
     } else {
@@ -65,8 +69,9 @@ class LoadScene {
 
   void CheckSlowApply(int factor) {
     if (world_.writes_in_sessions) callers_ = {0, 1, 2};
-    const absl::Duration per_record = absl::Milliseconds(10 << world_.random.Below(3));
-    world_.Say(absl::StrCat("load: a record takes ", absl::FormatDuration(per_record), callers_.empty() ? "" : "; Write"));
+    const absl::Duration per_record = absl::Milliseconds(20 << world_.random.Below(2));
+    world_.Say(
+        absl::StrCat("load: a record takes ", absl::FormatDuration(per_record), callers_.empty() ? "" : "; Write"));
     // No two machines are equally fast.
     for (SimHost& sim : world_.hosts) sim.apply->SlowDown(per_record - world_.Draw(per_record / 50), kApplyThreads);
     CheckOverload(per_record / std::min(world_.group_count(), kApplyThreads), factor);
@@ -100,14 +105,32 @@ class LoadScene {
     if (LastLeader(0) == patient) world_.Fail("the balancer ignores a slow leader's backoff");
   }
 
+  void CheckUnfitFollowers() {
+    const int first = LastLeader(0);
+    const int hung = first == 0 ? 1 : 0;  // of equal successors, the first is chosen
+    const int well = 3 - first - hung;
+    busy_groups_ = 1;
+    world_.hosts[hung].apply->SlowDown(absl::Hours(1), kApplyThreads);
+    Offer(absl::Seconds(1), absl::Seconds(1));
+    world_.NodeOf(first, 0)->TransferLeadership(std::nullopt, absl::Seconds(1), nullptr);
+    world_.NodeOf(first, 0)->SetPriority(kPriorityNever).IgnoreError();
+    world_.RunFor(absl::Seconds(1));
+    if (LastLeader(0) != well) return world_.Fail("a leader hands over to a sleeping follower that hangs");
+
+    world_.hosts[hung].apply->Recover();
+    world_.NodeOf(hung, 0)->SetPriority(kPriorityNever).IgnoreError();
+    world_.Kill(well, testing::Survival::kAll, true, absl::Seconds(11));
+    if (!world_.RunUntil([&] { return LastLeader(0) != well; }, absl::Seconds(10)))
+      world_.Fail("voters without priority are slow to elect");
+  }
+
   World& world_;
   int periods_;
   size_t busy_groups_ = world_.groups.size();
   size_t padding_ = 0;
   std::vector<int> callers_;  // the hosts that call Write; if there are none, the leaders call Propose
   const OverloadTrial trial_{[this](const OverloadTrial::Ended& ended) { Write(ended); },
-                             [this](absl::Duration span) { world_.RunFor(span); },
-                             [this] { return ReportsOverload(); },
+                             [this](absl::Duration span) { world_.RunFor(span); }, [this] { return ReportsOverload(); },
                              [this](const std::string& text) { world_.Say("load: " + text); }};
 };
 

@@ -8,6 +8,7 @@
 #include "quorum/apply_call_size.h"
 #include "quorum/quorum_cluster.h"
 #include "quorum/session_support.h"
+#include "quorum/shared_window.h"
 #include "quorum/snapshot_support.h"
 #include "quorum/sole_voter.h"
 #include "support/catch.h"
@@ -35,7 +36,7 @@ TEST_CASE("Records that wait share a call of Apply, also in sessions", "[quorum]
   REQUIRE(cluster.AwaitLeader() == 1);
   const bool in_session = GENERATE(false, true);
   const SessionId session = OpenSessionAt(cluster, 1).value();
-  std::vector<Proposal> proposals(100, Proposal{.records = {"1"}});
+  std::vector<Proposal> proposals(32, Proposal{.records = {"1"}});  // what a new leader's window holds
   for (size_t i = 0; in_session && i < proposals.size(); ++i) proposals[i].id = ProposalId{session, i + 1, 0};
   int calls = 0;
   cluster.At(1).machine->on_apply = [&](size_t /*records*/) { ++calls; };
@@ -102,6 +103,7 @@ TEST_CASE("M-71: callers hear of results between batches, and only of deadlines 
     cluster.clock().Advance(absl::Milliseconds(10) * static_cast<int64_t>(records));
   };
   REQUIRE(cluster.Propose(1, {"0"}).ok());
+  cluster.executor().RunUntilIdle();
   const bool has_batch_before = GENERATE(false, true);
   std::vector<int64_t> sums;  // that the callbacks see
   const auto note = [&](const auto&) { sums.push_back(member.machine->sum); };
@@ -137,6 +139,61 @@ TEST_CASE("M-73: a state machine that keeps up refuses nothing after a hasty cal
     node.ApplyUpTo(std::exchange(next_call_end, node.engine().high_watermark()));
   }
   CHECK(failed == 0);
+}
+
+TEST_CASE("M-73: behind a slow record, proposals wait outside the log until their deadline", "[quorum][applying]") {
+  SoleVoter node(/*pending_bytes_max=*/1 << 20);
+  const bool ends_in_time = GENERATE(false, true);
+  const Offset start = node.engine().high_watermark();
+  int succeeded = 0;
+  int refused = 0;
+  node.HoldApplying(true);
+  for (int record = 0; record < 450; ++record) {
+    node.engine().Propose({.records = {"a"}}, [&](const absl::StatusOr<Proposed>& result) {
+      succeeded += result.ok() ? 1 : 0;
+      const absl::Status& status = result.status();
+      refused += ReasonOf(status) == Reason::kOverloaded && OutcomeOf(status) == Outcome::kNotApplied ? 1 : 0;
+    });
+    node.Sync();
+    node.Wait(absl::Milliseconds(10));
+  }
+  CHECK(node.engine().high_watermark() - start == 32);
+  if (!ends_in_time) node.Wait(absl::Seconds(5));
+  node.HoldApplying(false);
+  node.Sync();
+  CHECK(refused == (ends_in_time ? 0 : 450 - 32));
+  CHECK(node.engine().high_watermark() - start == 450 - refused);
+  if (ends_in_time) CHECK(succeeded == 450);
+}
+
+TEST_CASE("M-73: the window opens within a few rounds on a long link, or for a slow commit", "[quorum][applying]") {
+  const absl::Duration round = absl::Milliseconds(GENERATE(100, 1000));
+  const bool is_link = GENERATE(false, true);
+  Window window(1);
+  Instant now;
+  for (int i = 0; i < 9; ++i) {
+    window.NoteTimeout(now, absl::Seconds(5));
+    const Workload limit = window.Limit(/*fits_timeouts=*/true);
+    const int64_t records = i == 0 ? 1 : std::min({limit.records, limit.bytes / 1000, int64_t{1000}});
+    Window::Trip trip = window.Append(now, {records, 1000 * records});
+    window.Commit(is_link ? now + round : now, trip);
+    now = now + round;
+    window.Finish(now, trip);
+    if (i >= (is_link ? 4 : 8)) CHECK(records == 1000);
+  }
+}
+
+TEST_CASE("M-175: the batches of stuck groups leave a host's window to the others", "[quorum][applying]") {
+  SharedWindow window([] {});
+  const Instant start;
+  SharedWindow::Ticket stuck = window.Append(start, {1000, 1000}, absl::Seconds(5));
+  CHECK_FALSE(window.Measure(start).room().is_positive());
+  const Instant later = start + absl::Milliseconds(300);
+  CHECK(window.Measure(later).room().is_positive());
+  window.Append(later, {1, 1}, absl::Seconds(5));
+  window.Commit(later, stuck);
+  window.Finish(later, stuck);
+  CHECK(window.Measure(later).open.records == 1);
 }
 
 TEST_CASE("No snapshot is captured before the log of the start is replayed", "[quorum][applying]") {

@@ -148,6 +148,15 @@ TEST_CASE("A member behind the log gets a checkpoint, which is then removed on b
     sum += 3;
     cluster.At(behind).threads.LetGo();
   }
+  SECTION("from the next leader, if this one's attempts keep failing") {
+    database.instead_of_checkpoint = [](const std::string& /*directory*/, DiskStateMachine::Done done) {
+      std::move(done)(absl::InternalError("asked to fail"));
+    };
+    REQUIRE(cluster.Start(behind).ok());
+    CHECK(cluster.Reaches(behind, sum));
+    CHECK(cluster.Leader() != leader);
+    return;
+  }
   SECTION("after failed attempts") {
     const int how = GENERATE(0, 1, 2, 3);
     database.instead_of_checkpoint = [how](const std::string& /*directory*/, DiskStateMachine::Done done) {

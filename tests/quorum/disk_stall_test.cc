@@ -93,7 +93,7 @@ TEST_CASE("M-72: a leader hands over for a disk that stays slow, and says so, bu
     cluster.At(leader).threads.LetGo();
     cluster.executor().RunUntilIdle();
   };
-  stall("quorate-apply", absl::Seconds(10));
+  stall("quorate-apply", absl::Seconds(2));
   for (int i = 0; i < 20; ++i) {
     stall("quorate-log", absl::Milliseconds(500));
     cluster.executor().RunFor(absl::Milliseconds(500));

@@ -72,14 +72,14 @@ TEST_CASE("A running member that falls behind the log isn't ready before it has 
   CHECK(cluster.At(id).machine->sum == 10);
 }
 
-TEST_CASE("Lag doesn't end readiness, but a stuck state machine does", "[quorum][slow]") {
+TEST_CASE("A short lag doesn't end readiness, but one beyond a call's timeout does", "[quorum][slow]") {
   ProbedCluster cluster;
   const int id = cluster.follower;
   cluster.At(id).threads.Keep("quorate-apply");
   REQUIRE(cluster.Propose(cluster.leader, {"1"}).ok());
-  CHECK_FALSE(cluster.Await([&] { return !cluster.IsReady(id); }, absl::Seconds(10)));
-  CHECK(cluster.Await([&] { return !cluster.IsReady(id); }));
-  CHECK(cluster.Kinds(id) == "apply_stalled;");
+  CHECK_FALSE(cluster.Await([&] { return !cluster.IsReady(id); }, absl::Seconds(4)));
+  CHECK(cluster.Await([&] { return !cluster.IsReady(id); }, absl::Seconds(2)));
+  CHECK(cluster.Await([&] { return cluster.Kinds(id) == "apply_stalled;"; }));
 }
 
 TEST_CASE("A member reports that its state machine is far behind, until it has caught up", "[quorum]") {

@@ -173,7 +173,7 @@ TEST_CASE("M-72: a slow leader hands over to a ready voter, and waits longer the
     c.Do(leader, [](Core& core, Instant) { core.NoteApplied(core.high_watermark()); });
     c.Transfer(ready, leader);
     REQUIRE(c.Elects(leader, absl::Seconds(1)));
-    c.RunFor(absl::Milliseconds(100));
+    c.RunFor(absl::Milliseconds(300));  // after a shorter pause, the old lag would still count
   }
 }
 

@@ -119,14 +119,16 @@ class SlowMembers {
     for (TimedApply& apply : applies_) apply.SlowDown(per_record_ * (80 + random_.Below(21)) / 100);
     applies_[static_cast<size_t>(leader_)].SlowDown(per_record_);
     QuorumNode& node = *quorum_.At(leader_).node;
-    const OverloadTrial trial{
-        [&](const OverloadTrial::Ended& ended) {
-          node.Propose({.records = {absl::StrCat(++last_record_)}},
-                       [ended](const absl::StatusOr<Proposed>& write) { ended(write.status()); });
-        },
-        [this](absl::Duration span) { RunFor(span); },
-        [&] { return std::ranges::count(node.Describe().problems, std::string("overloaded"), &HealthProblem::kind) > 0; },
-        [this](const std::string& text) { quorum_.Trace(text); }};
+    const OverloadTrial trial{[&](const OverloadTrial::Ended& ended) {
+                                node.Propose({.records = {absl::StrCat(++last_record_)}},
+                                             [ended](const absl::StatusOr<Proposed>& write) { ended(write.status()); });
+                              },
+                              [this](absl::Duration span) { RunFor(span); },
+                              [&] {
+                                return std::ranges::count(node.Describe().problems, std::string("overloaded"),
+                                                          &HealthProblem::kind) > 0;
+                              },
+                              [this](const std::string& text) { quorum_.Trace(text); }};
     const std::string fault = trial.Run(per_record_, random_.Below(2) == 0 ? 2 : 10, /*periods=*/3);
     Expect(fault.empty(), fault);
     for (TimedApply& apply : applies_) apply.Recover();

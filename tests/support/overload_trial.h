@@ -60,11 +60,12 @@ struct OverloadTrial {
     }
     if (10 * calls->succeeded < 8 * capacity * periods) return "under 80 % of the capacity: " + calls->Text();
     Offer(4 * per_write, kPeriod, calls);
-    if (reports_overload()) return "the problem outlasts the overload";
     const auto later = std::make_shared<Calls>();
     Offer(4 * per_write, absl::Seconds(1), later);
     run_for(absl::Milliseconds(500));
     trace(calls->Text());
+    // The problem stays for a second after its cause.
+    if (reports_overload()) return "the problem outlasts the overload";
     if (later->succeeded < later->begun) return "after the overload, " + later->Text();
     return 100 * calls->unknown < calls->begun ? "" : calls->Text();
   }

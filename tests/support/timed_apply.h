@@ -63,7 +63,8 @@ class TimedApply {
 
  private:
   struct Serial final : Executor {
-    Serial(TimedApply* pool, std::unique_ptr<Executor> inner) : owner(pool), lane(inner.get()), owned(std::move(inner)) {}
+    Serial(TimedApply* pool, std::unique_ptr<Executor> inner)
+        : owner(pool), lane(inner.get()), owned(std::move(inner)) {}
     ~Serial() override { owned.reset(); }  // its last tasks may still post
 
     void Post(Task task) override { lane->Post(Divert(std::move(task))); }
