@@ -10,12 +10,17 @@
 // The new quorum has one voter, and grows through AddVoter or auto_join. A member that still has the old log halts when
 // the new quorum contacts it, but keeps its files. Call RejoinQuorum on its directory to let it join.
 //
+// On a ClusterMember's directory, the last two also mark the Raft partitions. Each then waits for all instances, and
+// continues from its best log (docs/manual/sharded-operations.md).
+//
 // Link quorate::quorum. The functions block, and do all work on the calling thread. Each function fails with kInUse
 // while a node is running on the directory. Each function also repairs a torn write at the end of the log, as a
 // starting node does.
 #ifndef QUORATE_QUORUM_RECOVERY_H_
 #define QUORATE_QUORUM_RECOVERY_H_
 
+#include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -67,6 +72,14 @@ absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage, Random& random);
 // Leave the member's database in place. Before a checkpoint replaces it, the member keeps a backup of it in its
 // checkpoint directory.
 absl::StatusOr<std::string> RejoinQuorum(FileStorageOptions storage, Epoch epoch);
+
+// The functions above refuse a directory whose log is in the application's own store. These take that store's factory,
+// such as QuorumMemberOptions::make_log_store. `is_new` is false, and the store must complete each call within a minute
+// without the calling thread. RejoinQuorum saves the old log in quorate's format.
+using OwnLogFactory = std::function<absl::StatusOr<std::unique_ptr<LogStore>>(const StoreOwner& owner, bool is_new)>;
+absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage, const OwnLogFactory& make_log_store);
+absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage, const OwnLogFactory& make_log_store);
+absl::StatusOr<std::string> RejoinQuorum(FileStorageOptions storage, Epoch epoch, const OwnLogFactory& make_log_store);
 
 }  // namespace quorate
 

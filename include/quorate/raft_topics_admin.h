@@ -30,6 +30,7 @@ struct RaftReplicaDescription {
   bool leads = false;
   std::vector<ReplicaKey> voters = {};  // by its own log; empty if it isn't open
   std::string problem = {};             // why it doesn't serve
+  bool awaits_best_log = false;         // it hasn't campaigned since a recovery of the controllers
 };
 
 struct RaftPartitionDescription {
@@ -47,12 +48,14 @@ struct RaftPartitionDescription {
   bool survivor_has_left = false;                     // the partition has moved off it, so its state can be of any age
 };
 
-// Asks every instance that isn't fenced for its replicas, assigned or not. Fails if one doesn't respond.
+// Asks every instance that isn't fenced for its replicas, assigned or not. Workers have none. Fails if an instance
+// neither responds nor is fenced within the timeout.
 absl::StatusOr<std::vector<RaftPartitionDescription>> DescribeRaftPartitions(AdminClient& admin,
                                                                              const std::string& topic);
 
 // Makes the replica with the best log the only voter. The partition loses the writes that only absent voters have,
-// and grows back by itself. The state must be kNoMajority. Refused if that replica has got records or a leader since.
+// and grows back by itself. The state must be kNoMajority. Refused if that replica has got records or a leader since,
+// or if another instance is recovering the partition.
 // `force` allows kElecting, gives up damaged records, and lets a partition in kNoRecords begin empty.
 absl::Status RecoverPartition(AdminClient& admin, const RaftPartitionDescription& partition, bool force = false);
 
@@ -65,8 +68,8 @@ struct TopicBackupInfo {
 };
 
 struct TopicBackupOptions {
-  // Partitions that have lost all their replicas. The backup gets them from the earlier backup `lost_from`.
-  // A partition that has a leader is refused.
+  // Partitions that have lost all their replicas, or keep failing. The backup gets them from the earlier backup
+  // `lost_from`. A partition that can be copied is refused.
   std::vector<int32_t> lost = {};
   std::string lost_from = {};
   FileSystem* files = nullptr;  // null: PosixFileSystem()
@@ -74,16 +77,18 @@ struct TopicBackupOptions {
 
 // Copies one partition after the other into `directory`, which must be missing or empty. Each copy is the partition's
 // state at one moment, and has all writes that were acknowledged before the call. An interrupted backup is none.
+// If only some partitions can be copied, the error names the others, and the directory has a partial backup.
 absl::StatusOr<TopicBackupInfo> BackUpTopic(AdminClient& admin, const std::string& topic, const std::string& directory,
                                             const TopicBackupOptions& options = {});
 
-// Reads the whole backup. Fails with kCorruption if it is incomplete or damaged.
+// Reads the whole backup. Fails with kCorruption if it is partial, interrupted or damaged.
 absl::StatusOr<TopicBackupInfo> VerifyTopicBackup(const std::string& directory, FileSystem* files = nullptr);
 
 struct TopicRestoreOptions {
   int16_t replicas = 0;                        // 0: as many as the backup's topic had
   absl::Duration timeout = absl::Minutes(10);  // after the upload, for each further partition to take writes
   FileSystem* files = nullptr;
+  bool partial = false;  // allows a partial backup; the partitions that it lacks begin empty
 };
 
 // Creates `topic` with the backup's state, in any cluster whose instances declare that name. A partition takes no write

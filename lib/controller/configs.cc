@@ -27,6 +27,7 @@
 #include "controller/imports.h"
 #include "metadata/hosting.h"
 #include "metadata/image_state.h"
+#include "metadata/raft_groups.h"
 #include "metadata/version_gate.h"
 #include "quorate/limits.h"
 #include "quorate/migration.h"
@@ -303,6 +304,7 @@ absl::StatusOr<ConfigMap> ConfigsOfNewTopic(const CreateTopicsRequest::Topic& to
   std::vector<absl::string_view> without_value;
   for (const CreateTopicsRequest::Config& config : topic.configs) {
     if (config.key == kImportLeaderEpochKey) continue;  // see ImportEpochOf
+    if (config.key == metadata::kRaftFormerIdKey) continue;
     if (!config.value.has_value()) without_value.push_back(config.key);
     values.insert_or_assign(config.key, config.value.value_or(""));
   }

@@ -40,6 +40,25 @@ metadata::RaftGroupRecord NewRaftGroup(const PartitionId& id, const ReplicaList&
   return group;
 }
 
+absl::StatusOr<std::optional<TopicId>> FormerIdOf(const CreateTopicsRequest::Topic& topic, TopicKind kind,
+                                                  const MetadataImage& image) {
+  const auto given =
+      std::ranges::find_if(topic.configs, [](const auto& one) { return one.key == metadata::kRaftFormerIdKey; });
+  if (given == topic.configs.end()) return std::nullopt;
+  const absl::StatusOr<Uuid> id = Uuid::Parse(given->value.value_or(""));
+  bool is_free = kind == TopicKind::kRaft && id.ok() && !id->is_reserved();
+  // The ids of a topic's groups differ only in their lower halves.
+  if (is_free)
+    image.ForEachTopic([&](const TopicInfo& other) { return is_free = other.id.value().high() != id->high(); });
+  if (is_free) return TopicId(*id);
+  return MakeKafkaError(wire::kInvalidConfig,
+                        absl::StrCat(metadata::kRaftFormerIdKey, " needs a Raft topic, and an id that isn't in use."));
+}
+
+metadata::RaftGroupRecord FormerRaftGroup(const PartitionId& id, const ReplicaList& replicas) {
+  return {.id = id, .founders = {{replicas.front(), DirectoryId()}}, .recovery_epoch = -1};
+}
+
 // No other replica takes the place of a leader that goes (M-210).
 std::optional<metadata::PartitionChangeRecord> WithdrawHints(const PartitionId& id, const PartitionInfo& current,
                                                              Acceptable acceptable) {

@@ -14,6 +14,7 @@
 #include "controller/config.h"
 #include "controller/draft.h"
 #include "controller/election.h"
+#include "controller/topics.h"
 #include "wire/messages/quorate.h"
 
 namespace quorate::controller {
@@ -25,6 +26,12 @@ absl::Status CheckGroupSize(size_t replicas);
 absl::StatusOr<PartitionInfo> NewRaftPartition(ReplicaList replicas, const MetadataImage& image);
 // The replicas must be on nodes that can host Raft groups.
 metadata::RaftGroupRecord NewRaftGroup(const PartitionId& id, const ReplicaList& replicas, const MetadataImage& image);
+
+// The value of kRaftFormerIdKey, or nullopt for a new topic.
+absl::StatusOr<std::optional<TopicId>> FormerIdOf(const CreateTopicsRequest::Topic& topic, TopicKind kind,
+                                                  const MetadataImage& image);
+// No disk is a founder of such a topic's group, and the first report replaces its assignment (M-212).
+metadata::RaftGroupRecord FormerRaftGroup(const PartitionId& id, const ReplicaList& replicas);
 
 // BuildPartitionChange for a Raft group: takes the nodes that aren't acceptable out of the reported leader and ISR.
 std::optional<metadata::PartitionChangeRecord> WithdrawHints(const PartitionId& id, const PartitionInfo& current,

@@ -152,7 +152,12 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
       asked.assignments.empty() ? Place(asked, config, random, draft, kind) : TakeAssignments(asked, image, kind);
   if (!placed.ok()) return placed.status();
 
-  const TopicId id = NewTopicId(image, random);
+  const absl::StatusOr<std::optional<TopicId>> former = FormerIdOf(asked, kind, image);
+  if (!former.ok()) return former.status();
+  // The image lacks the earlier topics of this request, which may have the same id.
+  if (former->has_value() && draft.size() > 0)
+    return MakeKafkaError(kInvalidRequest, "A topic with a former id must be the first of its request.");
+  const TopicId id = former->has_value() ? **former : NewTopicId(image, random);
   const std::vector<ReplicaList> assigned = asked.assignments.empty() ? std::vector<ReplicaList>() : *placed;
   const bool is_raft = kind == TopicKind::kRaft;
   std::vector<PartitionInfo> partitions;
@@ -179,7 +184,8 @@ absl::StatusOr<CreateTopicsResponse::Topic> CreateOne(const AskedTopic& asked, c
     const PartitionId partition{id, static_cast<int32_t>(p)};
     const ReplicaList founders = is_raft ? partitions[p].replicas : ReplicaList();
     draft.Add(metadata::PartitionRecord{partition, std::move(partitions[p])});
-    if (is_raft) draft.Add(NewRaftGroup(partition, founders, image));
+    if (is_raft)
+      draft.Add(former->has_value() ? FormerRaftGroup(partition, founders) : NewRaftGroup(partition, founders, image));
   }
   PinAssignments({id, 0}, kind, assigned, draft);
   if (std::string key = metadata::CollisionKey(asked.name); !key.empty()) taken.emplace(std::move(key), asked.name);

@@ -64,6 +64,8 @@ inline constexpr ProblemKind kProblemKinds[] = {
     {"raft_replica_unwell", HealthSeverity::kWarning},  // these two have the severity of their cause
     {"raft_host_unwell", HealthSeverity::kWarning},
     {"raft_replica_stray", HealthSeverity::kWarning},
+    {"raft_recovery_waits", HealthSeverity::kError},
+    {"raft_topic_hidden", HealthSeverity::kError},
     {"data_plane_hangs", HealthSeverity::kWarning},
     {"shard_failed", HealthSeverity::kWarning},
     {"broker_fenced", HealthSeverity::kWarning},

@@ -83,7 +83,12 @@ std::optional<ReportedChange> ChangeByReport(const MetadataImage& image, NodeId 
     if (before.leader != reporter) return std::nullopt;
     return ReportedChange{{report.id, ReplicaList(), kNoNode, {}, {}}, std::nullopt};
   }
-  if (report.epoch < known->epoch || !IsActiveNode(image, reporter)) return std::nullopt;
+  // After a recovery, all that is left of the group may be older than its last report. But not older than its own
+  // recovery, which skips more epochs than this (M-203).
+  constexpr int32_t kLostEpochsMax = 1 << 17;
+  const int32_t lost_epochs = known->recovery_epoch == LastRecovery(image).leader_epoch ? 0 : kLostEpochsMax;
+  if (report.epoch.value() < std::max(known->epoch.value() - lost_epochs, 0) || !IsActiveNode(image, reporter))
+    return std::nullopt;
   if (report.voters.size() > limits::kVotersMax || !ListsNode(report.voters, reporter)) return std::nullopt;
 
   RaftGroupRecord group{report.id, known->founders, report.epoch, report.voters, LastRecovery(image).leader_epoch};

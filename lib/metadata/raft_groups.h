@@ -26,6 +26,10 @@ inline constexpr auto kRaftReplicasMax = static_cast<int32_t>(limits::kVotersMax
 // The records that create one partition.
 inline constexpr int32_t kRecordsPerRaftPartition = 2;
 
+// M-206. In a request to create a topic, this setting names the id that the topic had in lost metadata. Its groups
+// exist, so they get no founders. The setting isn't stored, and a controller of release 0.5 refuses it.
+inline constexpr absl::string_view kRaftFormerIdKey = "quorate.raft.former.id";
+
 // Null unless the partition exists, and is a Raft group.
 const RaftGroupRecord* FindRaftGroup(const MetadataImage& image, const PartitionId& id);
 

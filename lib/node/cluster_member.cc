@@ -181,7 +181,7 @@ class RunningMember final : public ClusterMember {
   // Takes the executor as an argument, because a task may run while `creator_` is being destroyed.
   void CreateTopicsSoon(Executor* executor) {
     executor->PostAt(clock_->Now() + kMemberPoll, [this, executor] {
-      if (topics_->CreateMissing(*node_, clock_->Now())) CreateTopicsSoon(executor);
+      if (topics_->CreateMissing(*node_, parts_->raft.get(), clock_->Now())) CreateTopicsSoon(executor);
     });
   }
 

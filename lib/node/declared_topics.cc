@@ -145,21 +145,32 @@ void DeclaredTopics::NoteSeen(const MetadataImage& image) {
   std::erase_if(unseen_, [&](const auto& topic) { return image.FindTopic(topic.first).has_value(); });
 }
 
-bool DeclaredTopics::CreateMissing(Node& node, Instant now) {
+bool DeclaredTopics::CreateMissing(Node& node, const raft_topics::Plane* plane, Instant now) {
   const NodeStatus status = node.status();
   if (!status.running || !status.fault.ok()) return false;
   if (status.broker != BrokerState::kRunning) return true;
-  std::vector<NewTopic> missing;
+  using raft_topics::KnownTopic;
+  const auto forgotten = plane == nullptr ? std::vector<KnownTopic>() : plane->ForgottenTopics();
+  if (!forgotten.has_value()) return true;
+  std::vector<NewTopic> missing, returning;
   {
     const MutexLock lock(mutex_);
     registration_ = status.broker_epoch;
     NoteSeen(*node.image());
-    if (unseen_.empty()) return false;
+    if (unseen_.empty() && forgotten->empty()) return false;
     if (is_asking_ || now < ask_again_at_) return true;
     ask_again_at_ = now + kDeclarationPause;
     // The controller refuses a request as a whole if it takes too many records. The rest follows in later rounds.
     int64_t records = 0;
     for (const NewTopic& topic : wanted_) {
+      if (const auto former = std::ranges::find(*forgotten, topic.name, &KnownTopic::name);
+          former != forgotten->end()) {
+        if (!former->serves()) continue;
+        NewTopic& again = returning.emplace_back(topic);
+        again.partitions = former->partitions;
+        again.configs[std::string(metadata::kRaftFormerIdKey)] = former->id.ToString();
+        continue;
+      }
       if (!unseen_.contains(topic.name)) continue;
       if (absl::Status early = CheckTimeToCreate(topic, *node.image()); !early.ok()) {
         unseen_[topic.name] = std::move(early);
@@ -169,13 +180,16 @@ bool DeclaredTopics::CreateMissing(Node& node, Instant now) {
           int64_t{topic.partitions} * RecordsPerPartition(topic) + std::ssize(topic.configs) + kOtherRecordsPerTopic;
       if (missing.empty() || records <= kDeclaredPartitionsMax) missing.push_back(topic);
     }
-    if (missing.empty()) return true;
+    if (missing.empty() && returning.empty()) return true;
     is_asking_ = true;
   }
-  node.CreateTopics(std::move(missing), /*validate_only=*/false, kDeclarationTimeout,
-                    [self = shared_from_this()](const absl::StatusOr<std::vector<TopicResult>>& results) {
-                      self->OnAnswer(results);
-                    });
+  const auto answered = [self = shared_from_this()](const absl::StatusOr<std::vector<TopicResult>>& results) {
+    self->OnAnswer(results);
+  };
+  // M-206. The controller takes one former id in a request.
+  for (const NewTopic& topic : returning)
+    node.CreateTopics({topic}, /*validate_only=*/false, kDeclarationTimeout, answered);
+  if (!missing.empty()) node.CreateTopics(std::move(missing), /*validate_only=*/false, kDeclarationTimeout, answered);
   return true;
 }
 

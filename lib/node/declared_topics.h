@@ -33,8 +33,8 @@ class DeclaredTopics : public std::enable_shared_from_this<DeclaredTopics> {
   DeclaredTopics(NodeId self, const std::vector<DeclaredTopic>& topics);
 
   // Asks for the topics that haven't been seen yet, unless a request is under way or has just been made. Returns false
-  // once nothing is left to do.
-  bool CreateMissing(Node& node, Instant now);
+  // once nothing is left to do. A topic that only `plane` remembers comes back under its id. `plane` may be null.
+  bool CreateMissing(Node& node, const raft_topics::Plane* plane, Instant now);
   [[nodiscard]] std::vector<HealthProblem> Problems(const MetadataImage& image);
 
  private:

@@ -2,11 +2,33 @@
 
 #include <utility>
 
+#include "auth/access_control.h"
 #include "config/listener_security.h"
 #include "quorate/status.h"
 #include "raft_topics/plane.h"
+#include "raft_topics/recovery_marks.h"
 
 namespace quorate::node {
+namespace {
+
+// The plane outlives the node's listeners.
+void ServeLogEnds(RpcServer* server, const raft_topics::Plane* plane, const DirectoryIdentity& self,
+                  AccessControl& access) {
+  server->Handle(raft_topics::kLogEndsMethod, [plane, self, authorizer = access.authorizer()](const RpcRequest& request,
+                                                                                              RpcReply reply) {
+    if (authorizer != nullptr) {
+      CallContext context;
+      context.principal = request.principal;
+      context.client_address = request.peer;
+      const absl::Status allowed =
+          authorizer->AccessOf(context, "LogEnds").Check(AclOperation::kClusterAction, security::Resource::Cluster());
+      if (!allowed.ok()) return std::move(reply)(allowed);
+    }
+    std::move(reply)(raft_topics::AnswerLogEnds(plane->host().get(), self.cluster_id, self.node_id, request.payload));
+  });
+}
+
+}  // namespace
 
 raft_topics::Plane* RaftPlaneIn(const NodeDependencies& dependencies) {
   return dependencies.member == nullptr ? nullptr : dependencies.member->raft.get();
@@ -48,6 +70,7 @@ absl::Status OpenInstancePort(const NodeOptions& options, const NodeDependencies
   }
   const std::shared_ptr<NodeNetwork>& network = parts.ports->between_instances;
   const MemberParts& member = *dependencies.member;
+  port.make_client = [network] { return network->MakeRpcClient(); };
   if (member.raft != nullptr) {
     if (own == nullptr)
       return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "Raft groups need an inter-broker listener");
@@ -65,10 +88,11 @@ absl::Status OpenInstancePort(const NodeOptions& options, const NodeDependencies
                                              .random = dependencies.random,
                                              .transport = network->MakeTransport(own, port.address),
                                              .requests = parts.requests,
-                                             .halt = std::move(parts.halt)});
+                                             .halt = std::move(parts.halt),
+                                             .make_client = port.make_client});
     if (!opened.ok()) return opened;
+    ServeLogEnds(own->server(), member.raft.get(), dependencies.directory->identity(), *port.access);
   }
-  port.make_client = [network] { return network->MakeRpcClient(); };
   if (member.serve_calls != nullptr) member.serve_calls(std::move(port));
   return absl::OkStatus();
 }

@@ -21,7 +21,10 @@
 #include "node/open_node.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorum/directory_role.h"
 #include "quorum/engine.h"
+#include "storage/directory_hold.h"
+#include "storage/directory_marks.h"
 #include "storage/layout.h"
 
 namespace quorate {
@@ -214,6 +217,10 @@ absl::StatusOr<std::unique_ptr<Node>> node::OpenNode(NodeOptions options, NodeDe
       dependencies.directory == nullptr ||
       dependencies.files->Exists(storage::JoinPath(options.metadata_dir(), storage::kMetaPropertiesName))
           .value_or(false);
+  constexpr auto kRole = quorum::DirectoryRole::kCluster;
+  if (has_files) {
+    if (absl::Status own = quorum::CheckRole(dependencies.files, guess_metadata(), kRole); !own.ok()) return own;
+  }
   absl::Status has_metadata;
   if (dependencies.directory == nullptr) {
     const absl::StatusOr<std::string> found = find_metadata();
@@ -231,6 +238,13 @@ absl::StatusOr<std::unique_ptr<Node>> node::OpenNode(NodeOptions options, NodeDe
                                               "\" effect=\"this node waits for the other voters' log\""));
   }
   if (absl::Status opened = OpenDirectory(options, &dependencies); !opened.ok()) return opened;
+  if (has_files) quorum::MarkRole(dependencies.files, options.metadata_dir(), kRole);
+  // M-206: replicas that have outlived the metadata log beside them may belong to topics that the next one lacks.
+  if (has_files && dependencies.member != nullptr &&
+      !storage::HoldsLog(dependencies.files, options.metadata_dir()).value_or(true)) {
+    if (absl::Status marked = storage::MarkRaftPartitions(dependencies.files, options.metadata_dir()); !marked.ok())
+      return marked;
+  }
   absl::StatusOr<QuorumOptions> quorum = MakeQuorumOptions(options, dependencies.directory->identity());
   if (!quorum.ok()) return quorum.status();
   absl::StatusOr<std::shared_ptr<node::ScramUsers>> users =

@@ -217,6 +217,7 @@ void NodeImpl::MakeEngine(NodeNetwork* network) {
   engine->versions().set_own(kQuorateVersionMax);
   engine->versions().KeepToLevel();
   if (lacks_metadata_) engine->HearOfHistory();
+  if (dependencies_.member != nullptr) engine->HeedObservers();
   // A bound that somebody chose is kept to the letter.
   if (options_.snapshots.log_bytes == SnapshotPolicy().log_bytes) engine->ScaleSnapshotsWithState();
   active_controller_.Attach(engine.get());

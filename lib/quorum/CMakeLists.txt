@@ -10,4 +10,5 @@ quorate_room(quorum
           voter_plan.cc wanted_voters.cc writes.cc
           checkpoint_offer.cc checkpoint_stream.cc database.cc database_note.cc inline_executor.cc
   COLD_SOURCES quorum_recovery.cc new_quorum.cc backup_files.cc backup_taker.cc prepared_restore.cc covered_damage.cc
+          directory_role.cc
   DEPENDS quorate::raft quorate::storage quorate::transport quorate::system)

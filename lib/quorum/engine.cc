@@ -140,6 +140,9 @@ raft::CoreConfig Engine::MakeCoreConfig() const {
   config.keeps_history =
       context_.dependencies.election_state->keeps_standing() && context_.dependencies.transport->carries_standing();
   config.founding = context_.options.founding;
+  // A host lets a majority found exactly if the replica is named by its disk (M-200).
+  config.has_one_life = context_.tenancy != nullptr && config.founding == Founding::kMajority;
+  config.observers_keep_data = observers_keep_data_;
   config.offers_on_demand = context_.checkpoints != nullptr;
   config.state_precedes_log = context_.starting_state.precedes_log;
   config.state_epoch = context_.starting_state.position.epoch;

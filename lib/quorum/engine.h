@@ -104,6 +104,8 @@ class Engine final {
 
   // Before Start: the quorum exists, so an empty replica must not found one.
   void HearOfHistory() { has_heard_of_history_ = true; }
+  // Before Start: see CoreConfig::observers_keep_data.
+  void HeedObservers() { observers_keep_data_ = true; }
 
   // Before Start: see inline_executor.h.
   void ApplyInline() { context_.applies_inline = true; }
@@ -218,6 +220,7 @@ class Engine final {
   uint8_t priority_ = context_.options.priority;
   bool drained_ = false;
   bool has_heard_of_history_ = false;
+  bool observers_keep_data_ = false;
   Leadership leadership_;  // as last told to the sink
   Epoch counted_epoch_;    // the last one whose leader the metrics have counted
   Instant timer_armed_for_ = Instant::Infinite();

@@ -204,7 +204,8 @@ void LogHealer::Serve(const Message& message, const RepairRequest& request) {
   }
   // The peer asks all members, and one checkpoint is enough.
   const bool others_serve = core.role() == ReplicaRole::kFollower;
-  if (request.from < core.log_start().end && !others_serve) snapshots_.WantForPeer();
+  const bool wants_no_batch = request.anchor.has_value() && request.until == request.from;
+  if ((request.from < core.log_start().end || wants_no_batch) && !others_serve) snapshots_.WantForPeer();
   std::vector<Batch> cached = core.ReadTail(request.from, kRepairBytesMax);
   if (!cached.empty() || request.from < core.log_start().end || request.from >= core.log_end().end) {
     return Answer(message, {.request = request, .batches = std::move(cached)});

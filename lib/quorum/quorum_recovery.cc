@@ -12,6 +12,8 @@
 #include "quorate/quorum_recovery.h"
 
 #include <algorithm>
+#include <chrono>
+#include <future>
 #include <memory>
 #include <utility>
 
@@ -19,10 +21,12 @@
 #include "quorate/status.h"
 #include "quorate/system.h"
 #include "quorum/calling_thread.h"
+#include "quorum/guarded.h"
 #include "quorum/new_quorum.h"
 #include "quorum/recover.h"
 #include "raft/epoch_gaps.h"
 #include "raft/voter_set.h"
+#include "storage/directory_marks.h"
 #include "storage/identity_files.h"
 #include "storage/layout.h"
 #include "storage/lost_tail.h"
@@ -40,7 +44,7 @@ absl::Status RefuseRecovery(const Parts&... parts) {
 // Opens the data directory of a stopped replica in the same way as a starting node does.
 class StoppedReplica {
  public:
-  absl::Status Open(FileStorageOptions options) {
+  absl::Status Open(FileStorageOptions options, const OwnLogFactory& own_log) {
     if (options.files == nullptr) options.files = PosixFileSystem();
     if (options.log_sink == nullptr) options.log_sink = NullLogSink();
     options.executors = &executors_;
@@ -48,7 +52,7 @@ class StoppedReplica {
     absl::StatusOr<std::unique_ptr<DataDirectory>> directory = DataDirectory::Open(std::move(options));
     if (!directory.ok()) return directory.status();
     directory_ = *std::move(directory);
-    log_ = directory_->MakeLogStore();
+    if (absl::Status made = MakeLog(own_log); !made.ok()) return made;
     election_ = directory_->MakeElectionStateStore();
     const std::unique_ptr<SnapshotStore> snapshots = directory_->MakeSnapshotStore();
     const DirectoryIdentity& identity = directory_->identity();
@@ -68,21 +72,19 @@ class StoppedReplica {
     stored_.epoch = survivor_.epoch;
     stored_.voters = survivor_.voters.voters;
     stored_.history = raft::VoterSet(survivor_.voters).notes().history;
-    log_start_ = state.log.start.end;
+    log_start_ = state.log.start;
     return stores->reset_log_to.has_value() ? ResetLog(*stores->reset_log_to) : absl::OkStatus();
   }
 
   absl::StatusOr<StoredQuorum> Inspect() {
-    for (Offset next = log_start_; next < stored_.log_end.end;) {
-      const auto batches = executors_.Await<absl::StatusOr<std::vector<Batch>>>(
-          [&](auto done) { log_->Read(next, kRecoveryReadBytes, std::move(done)); });
-      if (!batches.ok()) return batches.status();
-      for (const Batch& batch : *batches) {
+    const absl::Status read = VisitLog([this](const std::vector<Batch>& batches) {
+      for (const Batch& batch : batches) {
         const int64_t time_ms = batch.header().append_time_ms;
         if (time_ms != 0) stored_.last_append = absl::FromUnixMillis(time_ms);
       }
-      next = batches->back().end_offset();
-    }
+      return absl::OkStatus();
+    });
+    if (!read.ok()) return read;
     return stored_;
   }
 
@@ -94,8 +96,8 @@ class StoppedReplica {
     }
     const absl::StatusOr<Batch> batch = quorum::MakeNewQuorumBatch(survivor_, random);
     if (!batch.ok()) return batch.status();
-    const auto appended =
-        executors_.Await<absl::StatusOr<Offset>>([&](auto done) { log_->Append({*batch}, std::move(done)); });
+    if (absl::Status marked = storage::MarkRaftPartitions(options_.files, options_.path); !marked.ok()) return marked;
+    const auto appended = AwaitLog<absl::StatusOr<Offset>>([&](auto done) { log_->Append({*batch}, std::move(done)); });
     if (!appended.ok()) return appended.status();
     if (absl::Status forgotten = ForgetAcceptedLoss(); !forgotten.ok()) return forgotten;
     return batch->epoch();
@@ -121,12 +123,15 @@ class StoppedReplica {
     for (int n = 2; std::count(names->begin(), names->end(), kept) > 0; ++n) kept = absl::StrCat("before-recovery-", n);
     kept = storage::JoinPath(options_.path, kept);
     absl::Status status = CopyLog(*names, kept);
+    if (status.ok() && has_own_log_) status = CopyOwnLog(kept);
+    if (status.ok()) status = storage::MarkRaftPartitions(files, options_.path);
     // The replica is about to drop records that it has acknowledged. It keeps its directory id, so the old quorum would
     // still count its vote. That vote could help to elect a leader that lacks committed records.
     //
     // To prevent the vote, pretend that the replica has lost a record of the new epoch. A replica refuses candidates
     // that lack its lost records (raft/lost_records.h), and no candidate of the old quorum has a record of that epoch.
-    if (status.ok()) {
+    // An application's store doesn't read that file, and relies on the blank standing below (M-43).
+    if (status.ok() && !has_own_log_) {
       status = storage::RememberLostEnd(files, options_.path, stored_.replica.directory, {epoch, Offset(1)});
     }
     DirectoryIdentity identity = directory_->identity();
@@ -151,6 +156,64 @@ class StoppedReplica {
   }
 
  private:
+  absl::Status MakeLog(const OwnLogFactory& own_log) {
+    has_own_log_ = own_log != nullptr;
+    if (!has_own_log_) log_ = directory_->MakeLogStore();
+    const std::unique_ptr<ElectionStateStore> votes = directory_->MakeElectionStateStore();
+    const absl::StatusOr<std::optional<ElectionState>> vote = votes->Load();
+    if (!vote.ok()) return vote.status();
+    absl::Status fits =
+        storage::CheckKindOfLog(options_.files, options_.path, has_own_log_, vote->value_or(ElectionState()).standing);
+    if (!fits.ok() || !has_own_log_) return fits;
+    const StoreOwner owner = *votes->owner();
+    absl::StatusOr<std::unique_ptr<LogStore>> made = own_log(owner, /*is_new=*/false);
+    if (!made.ok()) return made.status();
+    log_ = *std::move(made);
+    if (log_ != nullptr && log_->owner().value_or(owner) == owner) return absl::OkStatus();
+    return RefuseRecovery("the log store isn't that of replica ", owner.replica.ToString(), " in ", options_.path);
+  }
+
+  // An application's store completes its calls on threads of its own.
+  template <typename Result, typename Call>
+  Result AwaitLog(Call call) {
+    if (!has_own_log_) return executors_.Await<Result>(call);
+    const auto promise = std::make_shared<std::promise<Result>>();
+    std::future<Result> result = promise->get_future();
+    call([promise](Result given) { promise->set_value(std::move(given)); });
+    if (result.wait_for(std::chrono::minutes(1)) == std::future_status::ready) return result.get();
+    return MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
+                     "the log store hasn't completed a call for a minute");
+  }
+
+  absl::Status VisitLog(absl::FunctionRef<absl::Status(const std::vector<Batch>&)> visit) {
+    for (Offset next = log_start_.end; next < stored_.log_end.end;) {
+      const auto batches = AwaitLog<absl::StatusOr<std::vector<Batch>>>(
+          [&](auto done) { log_->Read(next, kRecoveryReadBytes, std::move(done)); });
+      if (!batches.ok()) return batches.status();
+      if (batches->empty()) return RefuseRecovery("the log store has no batch at offset ", next.value());
+      if (absl::Status visited = visit(*batches); !visited.ok()) return visited;
+      next = batches->back().end_offset();
+    }
+    return absl::OkStatus();
+  }
+
+  // `to` has the directory's other files already, and an unused log.
+  absl::Status CopyOwnLog(const std::string& to) {
+    FileStorageOptions options = options_;
+    options.path = to;
+    const absl::StatusOr<std::unique_ptr<DataDirectory>> directory = DataDirectory::Open(std::move(options));
+    if (!directory.ok()) return directory.status();
+    const std::unique_ptr<LogStore> copy = (*directory)->MakeLogStore();
+    absl::Status status = copy->Open([](const Batch& /*batch*/) { return absl::OkStatus(); }).status();
+    if (status.ok())
+      status = executors_.Await<absl::Status>([&](auto done) { copy->ResetTo(log_start_, std::move(done)); });
+    if (!status.ok()) return status;
+    return VisitLog([&](const std::vector<Batch>& batches) {
+      return executors_.Await<absl::StatusOr<Offset>>([&](auto done) { copy->Append(batches, std::move(done)); })
+          .status();
+    });
+  }
+
   std::string AcceptLossPath() const { return storage::JoinPath(options_.path, storage::kAcceptLossName); }
 
   // The operator's decision must not apply to later damage.
@@ -161,7 +224,7 @@ class StoppedReplica {
   }
 
   absl::Status ResetLog(LogPosition start) {
-    return executors_.Await<absl::Status>([&](auto done) { log_->ResetTo(start, std::move(done)); });
+    return AwaitLog<absl::Status>([&](auto done) { log_->ResetTo(start, std::move(done)); });
   }
 
   // Copies the metadata log and its companion files, so that `to` is a usable data directory. A broker's partitions
@@ -201,15 +264,32 @@ class StoppedReplica {
   ElectionState vote_;
   StoredQuorum stored_;
   quorum::Survivor survivor_;
-  Offset log_start_;
+  LogPosition log_start_;
+  bool has_own_log_ = false;
 };
+
+template <typename Result, typename Work>
+absl::StatusOr<Result> WithStoppedReplica(FileStorageOptions storage, const OwnLogFactory& own_log, Work work) {
+  absl::StatusOr<Result> result;
+  const auto run = [&] {
+    StoppedReplica replica;
+    const absl::Status opened = replica.Open(std::move(storage), own_log);
+    result = opened.ok() ? work(replica) : opened;
+    return absl::OkStatus();
+  };
+  if (absl::Status threw = quorum::Guarded("the log store", run, Reason::kRefused); !threw.ok()) return threw;
+  return result;
+}
 
 }  // namespace
 
 absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage) {
-  StoppedReplica replica;
-  if (absl::Status opened = replica.Open(std::move(storage)); !opened.ok()) return opened;
-  return replica.Inspect();
+  return InspectQuorumDirectory(std::move(storage), nullptr);
+}
+
+absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage, const OwnLogFactory& make_log_store) {
+  return WithStoppedReplica<StoredQuorum>(std::move(storage), make_log_store,
+                                          [](StoppedReplica& replica) { return replica.Inspect(); });
 }
 
 bool AreFoundedApart(const StoredQuorum& a, const StoredQuorum& b) {
@@ -225,15 +305,22 @@ absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage) {
 }
 
 absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage, Random& random) {
-  StoppedReplica replica;
-  if (absl::Status opened = replica.Open(std::move(storage)); !opened.ok()) return opened;
-  return replica.FormNewQuorum(random);
+  return WithStoppedReplica<Epoch>(std::move(storage), nullptr,
+                                   [&](StoppedReplica& replica) { return replica.FormNewQuorum(random); });
+}
+
+absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage, const OwnLogFactory& make_log_store) {
+  return WithStoppedReplica<Epoch>(std::move(storage), make_log_store,
+                                   [](StoppedReplica& replica) { return replica.FormNewQuorum(*SystemRandom()); });
 }
 
 absl::StatusOr<std::string> RejoinQuorum(FileStorageOptions storage, Epoch epoch) {
-  StoppedReplica replica;
-  if (absl::Status opened = replica.Open(std::move(storage)); !opened.ok()) return opened;
-  return replica.Rejoin(epoch);
+  return RejoinQuorum(std::move(storage), epoch, nullptr);
+}
+
+absl::StatusOr<std::string> RejoinQuorum(FileStorageOptions storage, Epoch epoch, const OwnLogFactory& make_log_store) {
+  return WithStoppedReplica<std::string>(std::move(storage), make_log_store,
+                                         [epoch](StoppedReplica& replica) { return replica.Rejoin(epoch); });
 }
 
 }  // namespace quorate

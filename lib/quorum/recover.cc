@@ -118,11 +118,13 @@ absl::Status StoreRecovery::AddSnapshot(LogPosition id) {
 // M-90. A founder with existing state trims its log at once, but its first segment keeps the batches. They look like a
 // whole log, and would rebuild the state without the existing data.
 bool StoreRecovery::MayExtendLog() const {
+  if (parts_.log->repair() == nullptr) return false;
   return lacks_prefix() && (snapshot_.has_value() || !parts_.state_may_precede_log);
 }
 
 absl::StatusOr<bool> StoreRecovery::Fill(const RepairResponse& response) {
   LogRepair* const repair = parts_.log->repair();
+  if (repair == nullptr) return false;
   if (!lacks_prefix()) return repair->Fill(damaged_.Proven(response));
   // A peer whose log begins at offset 0 shows that nothing precedes it, unless it is a founder that hasn't trimmed yet.
   if (response.batches.empty() || response.batches.front().base_offset() != Offset(0)) return false;
@@ -137,12 +139,12 @@ std::optional<absl::StatusOr<RecoveredStores>> StoreRecovery::Open() {
     if (absl::Status loaded = Load(); !loaded.ok()) return loaded;
   }
   LogRepair* const repair = parts_.log->repair();
-  if (repair == nullptr) return OpenLog();
+  if (repair == nullptr) return OpenUnrepairable();
   const LogPosition covered = snapshot().id;
   while (true) {
     repair->OpenOnlyIfWhole(covered.end);
     absl::StatusOr<RecoveredStores> opened = OpenLog();
-    if (log_is_open_ || ReasonOf(opened.status()) != Reason::kCorruption) return opened;
+    if (opened_.has_value() || ReasonOf(opened.status()) != Reason::kCorruption) return opened;
     if (absl::Status surveyed = Survey(); !surveyed.ok()) {
       return ReasonOf(surveyed) == Reason::kCorruption ? opened.status() : surveyed;
     }
@@ -155,8 +157,7 @@ std::optional<absl::StatusOr<RecoveredStores>> StoreRecovery::Open() {
           "quorate storage recover-quorum with --execute or --rejoin, or call FormNewQuorum or RejoinQuorum");
     }
     if (lacks_prefix()) {
-      damaged_.survey.gaps.insert(survey.gaps.begin(),
-                                  LogGap{covered.end, survey.begin, LogPosition{survey.start_epoch, survey.begin}});
+      AddPrefixGap();
       return std::nullopt;
     }
     if (survey.gaps.empty()) return OpenLog();
@@ -173,6 +174,27 @@ std::optional<absl::StatusOr<RecoveredStores>> StoreRecovery::Open() {
     }
     if (!changed.ok()) return changed;
   }
+}
+
+// Such a store can take no batch before its start. But a peer's snapshot closes that gap without touching the log.
+std::optional<absl::StatusOr<RecoveredStores>> StoreRecovery::OpenUnrepairable() {
+  damaged_.NoteVoters({kNoOffset, parts_.initial_voters, {}});
+  for (const DamagedLog::VotersAt& voters : snapshot_voters_) damaged_.NoteVoters(voters);
+  if (absl::Status read = ReadLog(); !read.ok()) return read;
+  const LogBounds& bounds = opened_->bounds;
+  damaged_.survey = {.begin = bounds.start.end,
+                     .end = bounds.end.end,
+                     .start_epoch = bounds.start.epoch,
+                     .lost_end = parts_.log->lost_end()};
+  if (!lacks_prefix()) return OpenLog();
+  AddPrefixGap();
+  return std::nullopt;
+}
+
+void StoreRecovery::AddPrefixGap() {
+  LogSurvey& survey = damaged_.survey;
+  survey.gaps.insert(survey.gaps.begin(),
+                     LogGap{snapshot().id.end, survey.begin, LogPosition{survey.start_epoch, survey.begin}});
 }
 
 absl::Status StoreRecovery::Survey() {
@@ -255,20 +277,29 @@ absl::StatusOr<RecoveredStores> StoreRecovery::OpenWithoutCopies() {
                    absl::StrCat(Damage(), ", and no snapshot covers them. ", Remedy()));
 }
 
+absl::Status StoreRecovery::ReadLog() {
+  if (opened_.has_value()) return absl::OkStatus();
+  OpenedLog opened;
+  const bool is_only_pass = parts_.log->repair() == nullptr;
+  const absl::StatusOr<LogBounds> bounds = parts_.log->Open([&, covered = snapshot().id.end](const Batch& batch) {
+    if (batch.end_offset() <= covered) opened.sizes.Add({batch.epoch(), batch.end_offset()}, batch.size());
+    const absl::Status visited = IsSet(parts_.give_up) ? GivenUp() : opened.recovery.Visit(batch);
+    return visited.ok() && is_only_pass ? damaged_.Visit(batch) : visited;
+  });
+  if (!bounds.ok()) return bounds.status();
+  opened.bounds = *bounds;
+  opened_ = std::move(opened);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<RecoveredStores> StoreRecovery::OpenLog() {
   LogStore* const log = parts_.log;
   SnapshotStore* const snapshots = parts_.snapshots;
   const SnapshotStore::Contents& contents = contents_;
-  raft::Recovery recovery;
-  LogSizes sizes;
-  absl::StatusOr<LogBounds> bounds = log->Open([&, covered = snapshot().id.end](const Batch& batch) {
-    if (batch.end_offset() <= covered) sizes.Add({batch.epoch(), batch.end_offset()}, batch.size());
-    return IsSet(parts_.give_up) ? GivenUp() : recovery.Visit(batch);
-  });
-  if (!bounds.ok()) return bounds.status();
-  log_is_open_ = true;
+  if (absl::Status read = ReadLog(); !read.ok()) return read;
+  auto& [bounds, recovery, sizes] = *opened_;
   RecoveredStores out;
-  out.state = recovery.Finish(*bounds, election_, snapshot_);
+  out.state = recovery.Finish(bounds, election_, snapshot_);
   out.snapshots = contents.snapshots;
   out.log_sizes = std::move(sizes);
   out.snapshot_kind = kind_;
@@ -282,7 +313,7 @@ absl::StatusOr<RecoveredStores> StoreRecovery::OpenLog() {
     if (parts_.repairs != nullptr) parts_.repairs->Add();
   }
 
-  const absl::StatusOr<bool> reset = recovery.MustReset(*bounds, snapshot);
+  const absl::StatusOr<bool> reset = recovery.MustReset(bounds, snapshot);
   if (!reset.ok()) return reset.status();
   if (*reset) {
     const Snapshot kept = *out.state.snapshot;

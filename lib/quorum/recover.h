@@ -19,6 +19,7 @@
 #include "base/metrics.h"
 #include "quorate/log_sink.h"
 #include "quorate/raft/core.h"
+#include "quorate/raft/recovery.h"
 #include "quorate/storage.h"
 #include "quorum/damaged_log.h"
 #include "quorum/log_sizes.h"
@@ -85,6 +86,11 @@ class StoreRecovery {
   [[nodiscard]] std::string Remedy() const;
 
  private:
+  struct OpenedLog {
+    LogBounds bounds;
+    raft::Recovery recovery;
+    LogSizes sizes;
+  };
   struct BadSnapshot {
     LogPosition id;
     absl::Status why;
@@ -93,6 +99,9 @@ class StoreRecovery {
   absl::Status Load();
   absl::Status FindSnapshot();
   absl::Status Survey();
+  std::optional<absl::StatusOr<RecoveredStores>> OpenUnrepairable();
+  void AddPrefixGap();
+  absl::Status ReadLog();
   absl::StatusOr<RecoveredStores> OpenLog();
   [[nodiscard]] std::string BadSnapshots() const;
   [[nodiscard]] absl::Status Hole(Offset start) const;
@@ -106,7 +115,7 @@ class StoreRecovery {
   std::string database_behind_;  // a sentence, if that has made a snapshot unusable
   std::vector<BadSnapshot> bad_;
   std::vector<DamagedLog::VotersAt> snapshot_voters_;  // also from the intact head of a bad snapshot
-  bool log_is_open_ = false;
+  std::optional<OpenedLog> opened_;
   DamagedLog damaged_;
 };
 

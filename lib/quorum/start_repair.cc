@@ -87,6 +87,7 @@ void StartRepair::Proceed(const absl::Status& changed) {
 RepairRequest StartRepair::Request() const {
   RepairRequest request = stores_.log().Request();
   request.position = poll_;
+  if (context_.dependencies.log->repair() == nullptr) request.until = request.from;  // batches are of no use
   return request;
 }
 
@@ -148,7 +149,8 @@ void StartRepair::Serve(const Message& message, const RepairRequest& request) {
     if (request.snapshot == response.snapshot && request.position < stores_.snapshot_for_peers().bytes) {
       return ServePiece(message, std::move(response));
     }
-  } else if (request.from < log.survey.end && std::none_of(log.survey.gaps.begin(), log.survey.gaps.end(), hides)) {
+  } else if (context_.dependencies.log->repair() != nullptr && request.from < log.survey.end &&
+             std::none_of(log.survey.gaps.begin(), log.survey.gaps.end(), hides)) {
     const auto batches = context_.dependencies.log->repair()->ReadIntact(request.from, kRepairBytesMax);
     if (batches.ok()) response.batches = *batches;
   }

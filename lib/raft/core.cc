@@ -321,6 +321,7 @@ void CoreImpl::Receive(Instant now, const Message& message) {
   const bool answers_us = message.IsResponse() && message.request_incarnation == state_.config.incarnation;
   if (answers_us && round_trips_.Answered(state_.now, message)) FitTimeouts();
   if (state_.config.keeps_history) {
+    if (protocol_.founding.Disregards(message)) return;
     const bool counts = protocol_.history.Screen(message);
     if (state_.stored.blank) protocol_.founding.Step();
     if (!counts) return;

@@ -96,7 +96,19 @@ void FoundingSurvey::ChooseFounders() {
   state_.peers.Recheck();
 }
 
+// Nothing can be recovered from an observer without a disk. It halts at the new history, and its next process joins.
+bool FoundingSurvey::Disregards(const Message& message) const {
+  return state_.config.observers_keep_data && message.from.id >= CoreConfig::kDisklessIdMin && Runs() &&
+         std::ranges::all_of(questions_, [](const auto& each) { return each.second.answer == Answer::kEmpty; });
+}
+
 bool FoundingSurvey::Decide() {
+  if (state_.config.observers_keep_data) {
+    // M-208: nobody lists the observers, so nobody can ask them. One that runs dials and asks within this time.
+    constexpr absl::Duration kRedialMax = absl::Milliseconds(700);
+    listen_until_ = std::min(listen_until_, state_.now + kRedialMax + state_.timing.Discovery(UINT64_MAX));
+    if (state_.now < listen_until_) return false;
+  }
   size_t voters = 1;
   bool all_empty = true;
   bool all_answered = true;

@@ -27,6 +27,8 @@ class FoundingSurvey {
   void Step();
   void PeerConnected(NodeId peer);
   void On(const Message& message, const ProbeResponse& response);
+  // Whether the message would forbid a founding that waits only for the observers with data.
+  bool Disregards(const Message& message) const;
   Instant deadline() const { return ask_at_; }
   std::string Describe() const;  // what the founding waits for; empty if it doesn't wait
 
@@ -58,6 +60,7 @@ class FoundingSurvey {
   std::map<NodeId, Question> questions_;  // by peer; ids below -1 are bootstrap servers
   Instant ask_at_ = Instant::Infinite();  // infinite while no survey runs
   Instant wait_until_ = Instant::Infinite();
+  Instant listen_until_ = Instant::Infinite();
 };
 
 }  // namespace quorate::raft

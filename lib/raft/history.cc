@@ -187,6 +187,15 @@ void History::WitnessFounding(const Message& message) {
   if (was_witnessed && !next.founding.is_zero() && state_.As<Candidate>() == nullptr) Store(next);
 }
 
+// M-204. The standing says so in the one way that peers of every release understand: as a part in their founding.
+void History::ClaimOneLife(const Standing& peer) {
+  const bool has_had_records = !state_.stored.history.is_zero() || state_.lost_records.lost_end().has_value();
+  if (has_had_records || peer.history.is_zero() || state_.is_restoring() || state_.As<Candidate>() != nullptr) return;
+  StoredStanding next = state_.stored;
+  next.founding = peer.history;
+  Store(next);
+}
+
 void History::VotedFor(const Message& message, const LogPosition& candidate_end) {
   if (!state_.stored.blank || candidate_end.end > Offset(0) || !message.standing.has_value()) return;
   state_.stored.founding = message.standing->founding;
@@ -228,6 +237,7 @@ bool History::Screen(const Message& message) {
   if (RefusesRestore(message)) return false;
   if (state_.stored.blank && HasHistory(peer)) HearOfHistory();
   if (state_.stored.blank && state_.log_is_empty()) WitnessFounding(message);
+  if (state_.stored.blank && state_.log_is_empty() && state_.config.has_one_life) ClaimOneLife(peer);
   NoteDisk(message);
   const bool conflicts = differs && AreInConflict(state_.standing(), peer);
   if (conflicts) NoteConflict(message);
@@ -295,7 +305,7 @@ void History::NoteConflict(const Message& message) {
   // A replica that has missed a recovery halts at this replica's answer, and names the remedy itself.
   const HistoryId& parent = state_.voters_in_force().notes().parent;
   if (!parent.is_zero() && message.standing->history == parent) return;
-  if (!state_.stored.blank && roles_.HaltIfFormattedAgain(message.from)) return;
+  if (!state_.stored.blank && !state_.config.observers_keep_data && roles_.HaltIfFormattedAgain(message.from)) return;
   if (!state_.stored.superseded && IsReachedByOldQuorum(message)) {
     Store({.history = state_.stored.history, .superseded = true});
     roles_.BecomeUnattached(state_.epoch);

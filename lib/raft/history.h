@@ -70,6 +70,7 @@ class History {
   bool RefusesRestore(const Message& message);
   void HearOfHistory();
   void WitnessFounding(const Message& message);
+  void ClaimOneLife(const Standing& peer);
   void NoteDisk(const Message& message);
   bool NeedsCheck(NodeId peer, const Endpoint& address) const;
   bool IsReachedByOldQuorum(const Message& message) const;

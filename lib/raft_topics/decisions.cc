@@ -54,11 +54,13 @@ std::optional<Step> NextStep(const GroupView& group, const ReplicaList& wanted, 
   return node.has_value() ? std::optional(Step{Step::Kind::kAdd, {*node}}) : std::nullopt;
 }
 
-KnownTopic::State StateOf(const MetadataImage& image, const KnownTopic& topic, bool saw_deletion) {
+KnownTopic::State StateOf(const MetadataImage& image, const KnownTopic& topic, bool saw_deletion, bool was_recovered) {
   if (image.FindTopic(topic.id).has_value()) return KnownTopic::State::kLive;
   if (saw_deletion || topic.state == KnownTopic::State::kDeleted) return KnownTopic::State::kDeleted;
-  // The metadata may be older than the topic. It stays open while the operator looks at them.
-  return image.has_unconfirmed_recovery() ? topic.state : KnownTopic::State::kStray;
+  const bool may_be_newer =
+      topic.state != KnownTopic::State::kLive || was_recovered || image.has_unconfirmed_recovery();
+  if (topic.state == KnownTopic::State::kStray || !may_be_newer) return KnownTopic::State::kStray;
+  return image.FindTopic(topic.name).has_value() ? KnownTopic::State::kHidden : KnownTopic::State::kForgotten;
 }
 
 Fate FateOf(const MetadataImage& image, bool is_current, const StoredReplica& replica) {
@@ -68,7 +70,8 @@ Fate FateOf(const MetadataImage& image, bool is_current, const StoredReplica& re
     if (replica.reach != LogPosition()) return Fate::kStray;
     return replica.age < kTopicPatience ? Fate::kWait : Fate::kDelete;
   }
-  if (replica.topic->state != KnownTopic::State::kLive) {
+  if (replica.topic->state == KnownTopic::State::kHidden && is_current) return Fate::kStray;
+  if (!replica.topic->serves()) {
     if (!may_delete) return Fate::kWait;
     return replica.topic->state == KnownTopic::State::kDeleted ? Fate::kDelete : Fate::kStray;
   }

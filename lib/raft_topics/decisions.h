@@ -42,7 +42,9 @@ struct Step {
 std::optional<Step> NextStep(const GroupView& group, const ReplicaList& wanted, size_t failures = 0);
 
 // M-202. `image` is current. `saw_deletion`: this process has seen the topic leave the metadata.
-KnownTopic::State StateOf(const MetadataImage& image, const KnownTopic& topic, bool saw_deletion);
+// M-206. `was_recovered`: these are the first metadata since this directory's recovery.
+KnownTopic::State StateOf(const MetadataImage& image, const KnownTopic& topic, bool saw_deletion,
+                          bool was_recovered = false);
 
 struct StoredReplica {
   NodeId node = kNoNode;

@@ -18,12 +18,12 @@
 #include "raft_topics/decisions.h"
 #include "raft_topics/reconciler.h"
 #include "raft_topics/replica_table.h"
+#include "storage/directory_marks.h"
 #include "storage/layout.h"
 
 namespace quorate::raft_topics {
 namespace {
 
-constexpr absl::string_view kHostFolder = "quorate-raft";
 constexpr int16_t kFirstLevelOfTopics = 3;  // the quorum level of the first release with such topics
 constexpr size_t kWorkerThreads = 2;
 constexpr absl::Duration kPlaneTick = absl::Milliseconds(100);
@@ -47,7 +47,7 @@ class HostedPlane final : public Plane {
   [[nodiscard]] std::optional<KnownTopic> FindTopic(absl::string_view name) const override {
     const MutexLock lock(mutex_);
     for (const KnownTopic& topic : shown_.topics) {
-      if (topic.name == name && topic.state == KnownTopic::State::kLive) return topic;
+      if (topic.name == name && topic.serves()) return topic;
     }
     return std::nullopt;
   }
@@ -64,6 +64,17 @@ class HostedPlane final : public Plane {
     const MutexLock lock(mutex_);
     return is_running_ ? host_ : nullptr;
   }
+
+  [[nodiscard]] std::optional<std::vector<KnownTopic>> ForgottenTopics() const override {
+    const MutexLock lock(mutex_);
+    if (!has_learned_) return std::nullopt;
+    std::vector<KnownTopic> topics = shown_.topics;
+    std::erase_if(topics, [](const KnownTopic& topic) {
+      return topic.state != KnownTopic::State::kForgotten && topic.state != KnownTopic::State::kHidden;
+    });
+    return topics;
+  }
+  [[nodiscard]] bool IsMarked(const PartitionId& id) const override { return replicas_.marks().Has(GroupOf(id)); }
 
   void Recover(const PartitionId& id, bool accept_loss, Done done) override {
     PostCall(std::move(done),
@@ -178,6 +189,7 @@ class HostedPlane final : public Plane {
 
   mutable Mutex mutex_;
   bool is_running_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool has_learned_ QUORATE_GUARDED_BY(mutex_) = false;
   Known shown_ QUORATE_GUARDED_BY(mutex_);
 };
 
@@ -197,7 +209,7 @@ absl::Status HostedPlane::PrepareHost(const Parts& parts, multiraft::Host::Parts
   };
   if (absl::Status bad = quorum::Guarded("configure_host", configure, Reason::kInvalidArgument); !bad.ok()) return bad;
   const absl::StatusOr<std::string> path =
-      parts.storage.files->AbsolutePath(storage::JoinPath(parts.storage.path, kHostFolder));
+      parts.storage.files->AbsolutePath(storage::JoinPath(parts.storage.path, storage::kRaftFolderName));
   if (!path.ok()) return path.status();
   options.cluster_name = parts.cluster_name;
   options.id = parts.self;
@@ -247,6 +259,7 @@ absl::Status HostedPlane::Open(Parts parts) {
   host_ = *std::move(opened);
   context_.host = host_.get();
   disk_ = host_->disk();
+  replicas_.marks().Open(parts.cluster, std::move(parts.make_client));
 
   const absl::StatusOr<Known> stored = ReadKnown(context_.files, context_.path);
   if (!stored.ok()) {
@@ -277,6 +290,10 @@ void HostedPlane::Tick(uint64_t number) {
   if (number % kTicksPerUpkeep != 0) return;
   Save();
   replicas_.Tick();
+  const auto is_given_up = [this](const KnownTopic& topic) {
+    return topic.state == KnownTopic::State::kHidden && !replicas_.Stores(topic);
+  };
+  if (context_.is_current() && std::ranges::any_of(context_.known.topics, is_given_up)) Learn();
   for (const PartitionId& id : std::exchange(unfounded_, {})) Found(id);
 }
 
@@ -330,7 +347,9 @@ bool HostedPlane::Learn() {
       next.topics.push_back({topic->id, name, topic->partition_count});
   }
   for (KnownTopic topic : context_.known.topics) {
-    topic.state = StateOf(image, topic, deleted_.erase(topic.id) > 0);
+    topic.state = StateOf(image, topic, deleted_.erase(topic.id) > 0, replicas_.marks().covers_all());
+    if (topic.state == KnownTopic::State::kForgotten && !context_.options.topics.contains(topic.name))
+      topic.state = KnownTopic::State::kHidden;
     if (std::ranges::count(next.topics, topic.id, &KnownTopic::id) == 0 && replicas_.Stores(topic))
       next.topics.push_back(std::move(topic));
   }
@@ -358,6 +377,7 @@ void HostedPlane::Adopt(Known known) {
   {
     const MutexLock lock(mutex_);
     shown_ = context_.known;
+    has_learned_ = context_.is_current();
   }
   Save();
 }
@@ -371,7 +391,7 @@ void HostedPlane::Save() {
 // ---- Founding ----
 
 void HostedPlane::Found(const PartitionId& id) {
-  if (!context_.is_current()) return;
+  if (!context_.is_current() || replicas_.IsRecovering(id)) return;
   const ClusterId group = GroupOf(id);
   multiraft::GroupCatalog& catalog = host_->catalog();
   std::optional<multiraft::Definition> first =
@@ -382,6 +402,12 @@ void HostedPlane::Found(const PartitionId& id) {
   const auto restore = configs.find(kRaftRestoreKey);
   if (!first->voters.empty() && restore != configs.end() && !restore->second.empty() && !catalog.HasRestore(group))
     return;
+  // M-206: an empty namesake must not serve in the place of replicas that this node has.
+  const auto is_hidden = [&](const KnownTopic& topic) {
+    return topic.state == KnownTopic::State::kHidden && topic.name == context_.image->FindTopic(id.topic)->name &&
+           replicas_.Stores(topic);
+  };
+  if (!first->voters.empty() && std::ranges::any_of(context_.known.topics, is_hidden)) return;
   AddAddresses(&first->voters);
   // The watcher hears of the replica once it is durable.
   catalog.Create({group}, *first, [](const absl::Status& /*result*/) {});
@@ -427,7 +453,7 @@ void HostedPlane::CheckDrains() {
 std::shared_ptr<Plane> Plane::Make(PlaneOptions options) { return std::make_shared<HostedPlane>(std::move(options)); }
 
 uint16_t Plane::LastPort(FileSystem* files, const std::string& directory) {
-  return ReadKnown(files, storage::JoinPath(directory, kHostFolder)).value_or(Known()).port;
+  return ReadKnown(files, storage::JoinPath(directory, storage::kRaftFolderName)).value_or(Known()).port;
 }
 
 }  // namespace quorate::raft_topics

@@ -45,11 +45,18 @@ struct PlaneOptions {
 
 // A topic as this node has stored it, so that it needs no controller after a restart.
 struct KnownTopic {
-  enum class State : uint8_t { kLive = 1, kStray = 2, kDeleted = 3 };
+  enum class State : uint8_t {
+    kLive = 1,
+    kStray = 2,
+    kDeleted = 3,
+    kForgotten = 4,  // recovered metadata lack it. It serves, and this node brings it back (M-206)
+    kHidden = 5,     // likewise, but it is closed while another topic has its name, or this node doesn't declare it
+  };
   TopicId id = {};
   std::string name = {};
   int32_t partitions = 0;
   State state = State::kLive;
+  [[nodiscard]] bool serves() const { return state == State::kLive || state == State::kForgotten; }
   friend bool operator==(const KnownTopic&, const KnownTopic&) = default;
 };
 
@@ -66,6 +73,7 @@ class Plane {
     std::unique_ptr<Transport> transport = {};
     requests::Requests* requests = nullptr;
     std::function<void(absl::Status)> halt = {};
+    std::function<std::unique_ptr<RpcClient>()> make_client = {};  // reaches the other hosts' ports; may return null
   };
 
   static std::shared_ptr<Plane> Make(PlaneOptions options);
@@ -86,6 +94,7 @@ class Plane {
   [[nodiscard]] virtual std::vector<HealthProblem> Problems() const = 0;
   // Closes the replica, makes it its group's only voter (QuorumHost::RecoverGroup), and opens it again.
   // With `accept_loss`, an empty or missing replica begins the partition anew.
+  // Refused while the metadata name another leader, which a concurrent recovery is too.
   virtual void Recover(const PartitionId& id, bool accept_loss, Done done) = 0;
   // Lets other hosts lead until this node's metadata are current.
   virtual void YieldUntilCurrent() = 0;
@@ -107,6 +116,11 @@ class Plane {
   virtual absl::Status AwaitClosed(Instant deadline) = 0;
   // Stops, waits for the application's code, and releases the directory.
   virtual void End() = 0;
+
+  // ---- After a recovery of the controllers ----
+  // The topics in kForgotten and kHidden. Nullopt until the metadata are current.
+  [[nodiscard]] virtual std::optional<std::vector<KnownTopic>> ForgottenTopics() const = 0;
+  [[nodiscard]] virtual bool IsMarked(const PartitionId& id) const = 0;  // see recovery_marks.h
 };
 
 }  // namespace quorate::raft_topics

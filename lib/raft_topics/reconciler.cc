@@ -7,13 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
 #include "quorum/engine.h"
-#include "requests/requests.h"
-#include "wire/messages/quorate.h"
-
-namespace quorate::requests {
-template <>
-struct ResponseTypeOf<wire::ReportGroupsRequest> : Is<wire::ReportGroupsResponse> {};
-}  // namespace quorate::requests
+#include "raft_topics/controller_calls.h"
 
 namespace quorate::raft_topics {
 namespace {
@@ -27,18 +21,10 @@ constexpr ptrdiff_t kStepsPerHostMax = 16;
 // A copy goes on when its step times out, so this only bounds the age of the decision.
 constexpr absl::Duration kAddTimeout = absl::Seconds(10);
 constexpr absl::Duration kRemoveTimeout = absl::Seconds(2);
-constexpr absl::Duration kControllerTimeout = absl::Seconds(5);
 constexpr absl::Duration kReconcilePause = absl::Milliseconds(250);
 // An election takes less, and then costs one record instead of three.
 constexpr absl::Duration kElectionGrace = absl::Seconds(1);
 constexpr absl::Duration kVoterLagMax = absl::Seconds(10);
-
-CallContext CallAsNode(Clock& clock) {
-  CallContext call;
-  call.as_node = true;
-  call.deadline = clock.Now() + kControllerTimeout;
-  return call;
-}
 
 }  // namespace
 
@@ -78,6 +64,7 @@ void Reconciler::Tick() {
 }
 
 bool Reconciler::Look(const PartitionId& id, Round* round) {
+  if (replicas_.IsRecovering(id)) return false;  // a report would withdraw its claim
   const MetadataImage& image = *context_.image;
   const metadata::RaftGroupRecord* const record = metadata::FindRaftGroup(image, id);
   const std::optional<PartitionInfo> partition = image.FindPartition(id.topic, id.partition);
@@ -157,23 +144,8 @@ std::optional<Step> Reconciler::StepFor(const MetadataImage& image, const Partit
 // ---- Reports ----
 
 void Reconciler::Report(const std::vector<metadata::GroupReport>& reports) {
-  wire::ReportGroupsRequest request;
-  request.broker_id = context_.self.value();
-  request.broker_epoch = context_.epoch.value();
-  for (const metadata::GroupReport& report : reports) {
-    wire::ReportGroupsRequest::Group& group = request.groups.emplace_back();
-    group.topic_id = report.id.topic.value();
-    group.partition = report.id.partition;
-    group.partition_epoch = context_.image->FindPartition(report.id.topic, report.id.partition)->partition_epoch;
-    group.epoch = report.epoch.value();
-    for (const NodeId voter : report.voters) group.voters.push_back(voter.value());
-    for (const NodeId voter : report.in_sync) group.in_sync.push_back(voter.value());
-  }
   ++calls_;
-  context_.requests->Call(std::move(request), CallAsNode(*context_.clock),
-                          [this, lane = context_.lane](const absl::StatusOr<wire::ReportGroupsResponse>& answer) {
-                            lane->Post([this, ok = answer.ok()] { OnAnswer(ok); });
-                          });
+  SendReports(context_, *context_.image, reports, [this](bool ok) { OnAnswer(ok); });
 }
 
 void Reconciler::OnAnswer(bool ok) {

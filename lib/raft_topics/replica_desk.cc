@@ -72,6 +72,7 @@ ReplicaDesk::Response ReplicaDesk::List(multiraft::Host& host, const TopicInfo& 
     listed.directory_id = host.catalog().Find(group).value_or(multiraft::Definition()).directory.value();
     listed.last_epoch = end.epoch.value();
     listed.log_end = end.end.value();
+    listed.marked = plane_->IsMarked(*id);
     listed.problem = "it isn't open";
     const ReplicaPtr replica = plane_->Find(*id);
     const std::optional<QuorumDescription> own = replica == nullptr ? std::nullopt : replica->Describe();
@@ -79,6 +80,7 @@ ReplicaDesk::Response ReplicaDesk::List(multiraft::Host& host, const TopicInfo& 
     listed.leads = own->fault.ok() && own->role == ReplicaRole::kLeader;
     // Without a leader, the replica's own text names the commands of a single quorum.
     listed.problem = own->leader == kNoNode ? "it knows no leader" : own->not_ready;
+    if (listed.marked) listed.problem = "it awaits the best log after a recovery; see quorate health";
     if (!own->damage.empty()) listed.problem = own->damage;
     if (!own->fault.ok()) listed.problem = std::string(own->fault.message());
     for (const ReplicaStatus& voter : own->voters)

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
 #include "metadata/raft_groups.h"
 #include "quorate/log_repair.h"
 #include "quorum/disk_state_machine_cast.h"
 #include "quorum/guarded.h"
+#include "raft_topics/controller_calls.h"
 #include "storage/layout.h"
 
 namespace quorate::raft_topics {
@@ -23,6 +25,19 @@ constexpr int kFailuresOfStray = 3;
 
 std::string NameOf(const ReplicaInfo& info) {
   return info.topic.empty() ? "an unknown topic" : absl::StrCat(info.topic, "-", info.id.partition);
+}
+
+bool IsOfHiddenTopic(const Known& known, const ClusterId& group) {
+  const KnownTopic* const topic = known.TopicOf(group);
+  return topic != nullptr && topic->state == KnownTopic::State::kHidden;
+}
+
+// A replica that halts at a leader from older copies (M-47) is the good one.
+std::string RemedyOfFailure(const absl::Status& failure) {
+  return absl::StrContains(failure.message(), "older copies")
+             ? "Keep this replica, which has writes that its leader lacks. See \"Older copies\" in "
+               "docs/manual/sharded-operations.md"
+             : "Remove the cause, and the replica opens again. Or move the partition to another instance";
 }
 
 std::string ParentOf(const std::string& path) { return path.substr(0, path.rfind('/')); }
@@ -120,7 +135,8 @@ void ReplicaTable::Review(const ClusterId& group) {
   }
   const Fate before = std::exchange(slot.fate, Judge(group, slot, stored->directory));
   if (slot.is_open) {
-    if (slot.fate == Fate::kOpen && !slot.has_halted && !slot.recovery.has_value()) return;
+    const bool must_reopen = slot.has_halted || slot.recovery.has_value() || slot.was_marked != marks_.Has(group);
+    if (slot.fate == Fate::kOpen && !must_reopen) return;
     return Run(group, slot, [this, id = slot.info.id](Done done) {
       Close(id);
       std::move(done)(absl::OkStatus());
@@ -131,7 +147,10 @@ void ReplicaTable::Review(const ClusterId& group) {
   if (slot.fate == Fate::kOpen) {
     const std::string folder = catalog.FolderOf(group, stored->directory);
     slot.has_halted = false;
-    return Run(group, slot, [this, info = slot.info, folder](Done done) { std::move(done)(Open(info, folder)); });
+    slot.was_marked = marks_.Has(group);
+    return Run(group, slot, [this, info = slot.info, folder, is_marked = slot.was_marked](Done done) {
+      std::move(done)(Open(info, folder, is_marked));
+    });
   }
   const bool keeps = slot.fate == Fate::kSetAside;
   context_.Log(keeps ? LogLevel::kWarning : LogLevel::kInfo,
@@ -149,10 +168,13 @@ void ReplicaTable::ReviewAll() {
 
 void ReplicaTable::Tick() {
   HeedConsent();
+  marks_.Tick();
   const Instant now = context_.clock->Now();
   for (auto next = slots_.begin(); next != slots_.end();) {
     const ClusterId group = next->first;
     Slot& slot = next++->second;
+    if (slot.awaits_lead && !slot.is_busy)
+      slot.awaits_lead = slot.is_open && Find(slot.info.id)->leader().id == kNoNode;
     if (!slot.is_open) {
       Review(group);
     } else if (!slot.is_busy) {
@@ -178,6 +200,7 @@ void ReplicaTable::RenewProblems() {
   };
   const Instant now = context_.clock->Now();
   size_t unopened = 0;
+  if (marks_.problem().has_value()) add(*marks_.problem());
   for (const auto& [group, slot] : slots_) {
     if (slot.fate == Fate::kOpen && !slot.is_open) ++unopened;
     const auto about = [&info = slot.info](absl::string_view what) {
@@ -187,14 +210,20 @@ void ReplicaTable::RenewProblems() {
       add({"raft_replica_hangs", about(" has been opening or closing for over a minute"),
            "Look for a factory or a state machine that hangs, and restart the instance", HealthSeverity::kError,
            Blocks::kNextStop});
+    } else if (slot.fate == Fate::kStray && IsOfHiddenTopic(context_.known, group)) {
+      add({"raft_topic_hidden",
+           about(" is closed and kept: recovered metadata lack its topic, whose name is taken or isn't declared here"),
+           absl::StrCat("To bring it back, declare it, and back up and delete the topic that has its name. If this "
+                        "replica is the outdated one, create the file ",
+                        storage::JoinPath(context_.path, kConsentName)),
+           HealthSeverity::kError});
     } else if (slot.fate == Fate::kStray) {
       add({"raft_replica_stray", about(" is closed and kept, because the metadata have no place for it"),
            absl::StrCat("If its data aren't needed, create the file ", storage::JoinPath(context_.path, kConsentName)),
            HealthSeverity::kWarning});
     } else if (!slot.failure.ok() && slot.fate != Fate::kWait) {
       add({"raft_replica_failed", about(absl::StrCat(" has failed: ", slot.failure.message())),
-           "Remove the cause, and the replica opens again. Or move the partition to another instance",
-           HealthSeverity::kError, Blocks::kNextStop});
+           RemedyOfFailure(slot.failure), HealthSeverity::kError, Blocks::kNextStop});
     }
   }
   const MutexLock lock(mutex_);
@@ -258,7 +287,7 @@ void ReplicaTable::Fail(Slot& slot, const absl::Status& cause) {
                                               cause.message(), "\""));
 }
 
-absl::Status ReplicaTable::Open(ReplicaInfo info, const std::string& folder) {
+absl::Status ReplicaTable::Open(ReplicaInfo info, const std::string& folder, bool is_marked) {
   if (const MutexLock lock(mutex_); is_closing_) return TableStopped();
   const auto declared = context_.options.topics.find(info.topic);
   if (declared == context_.options.topics.end())
@@ -278,6 +307,7 @@ absl::Status ReplicaTable::Open(ReplicaInfo info, const std::string& folder) {
   });
   if (!status.ok()) return status;
 
+  options.may_vote = !is_marked;  // it still grants votes (M-06), but doesn't campaign
   const ClusterId group = options.cluster_id = GroupOf(info.id);
   GroupDependencies dependencies{.disk_state_machine = DiskStateMachineCast::From(*made.machine)};
   if (dependencies.disk_state_machine == nullptr) {
@@ -344,10 +374,23 @@ void ReplicaTable::Recover(const PartitionId& id, bool accept_loss, Done done) {
   if (record == nullptr || context_.known.TopicOf(group) == nullptr)
     return refuse(" doesn't serve that partition's topic");
   if (!accept_loss && !slots_.contains(group)) return refuse(" has no replica of that partition");
-  Slot& slot = SlotOf(group);
-  if (slot.recovery.has_value()) return refuse(" is recovering that partition already");
-  slot.recovery = Recovery{accept_loss, record->epoch, std::move(done)};
-  Review(group);
+  if (IsRecovering(id)) return refuse(" is recovering that partition already");
+  claims_.emplace(id, Recovery{accept_loss, Epoch(), std::move(done)});
+  ClaimRecovery(context_, id, [this, id](const absl::StatusOr<Epoch>& reached) { OnClaimed(id, reached); });
+}
+
+bool ReplicaTable::IsRecovering(const PartitionId& id) const {
+  const auto slot = slots_.find(GroupOf(id));
+  return claims_.contains(id) ||
+         (slot != slots_.end() && (slot->second.recovery.has_value() || slot->second.awaits_lead));
+}
+
+void ReplicaTable::OnClaimed(const PartitionId& id, const absl::StatusOr<Epoch>& reached) {
+  Recovery recovery = std::move(claims_.extract(id).mapped());
+  if (!reached.ok()) return std::move(recovery.done)(reached.status());
+  recovery.reached = *reached;
+  SlotOf(GroupOf(id)).recovery = std::move(recovery);
+  Review(GroupOf(id));
 }
 
 void ReplicaTable::BeginRecovery(const ClusterId& group, Slot& slot) {
@@ -367,8 +410,15 @@ void ReplicaTable::FinishRecovery(const ClusterId& group) {
   slot.retry_at = {};
   slot.failures = 0;
   slot.removed = {};
+  slot.awaits_lead = true;
   Run(group, slot, [this, group, recovery = *std::exchange(slot.recovery, std::nullopt)](Done done) mutable {
-    auto answer = [caller = std::move(recovery.done), done = std::move(done)](const absl::Status& result) mutable {
+    auto answer = [this, group, lane = context_.lane, caller = std::move(recovery.done),
+                   done = std::move(done)](const absl::Status& result) mutable {
+      lane->Post([this, group, ok = result.ok()] {
+        if (context_.is_stopped) return;
+        slots_.at(group).awaits_lead = ok;
+        if (ok) marks_.Clear(group);
+      });
       std::move(done)(absl::OkStatus());
       std::move(caller)(result);
     };
@@ -383,6 +433,8 @@ void ReplicaTable::CloseAll() {
     const MutexLock lock(mutex_);
     is_closing_ = true;
   }
+  marks_.Close();
+  for (auto& [id, claim] : claims_) std::move(claim.done)(TableStopped());
   for (auto& [group, slot] : slots_) {
     if (slot.recovery.has_value()) std::move(slot.recovery->done)(TableStopped());
     PostJob(slot, [this, id = slot.info.id] { Close(id); });

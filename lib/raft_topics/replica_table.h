@@ -20,6 +20,7 @@
 #include "base/mutex.h"
 #include "raft_topics/context.h"
 #include "raft_topics/decisions.h"
+#include "raft_topics/recovery_marks.h"
 
 namespace quorate::raft_topics {
 
@@ -42,6 +43,9 @@ class ReplicaTable {
   void Tick();
   bool Stores(const KnownTopic& topic);
   void Recover(const PartitionId& id, bool accept_loss, Done done);
+  bool IsRecovering(const PartitionId& id) const;  // until the replica leads or fails; only on the lane
+  RecoveryMarks& marks() { return marks_; }
+  [[nodiscard]] const RecoveryMarks& marks() const { return marks_; }
   void CloseAll();
 
   // These two block. Call them after CloseAll, when the lane has stopped.
@@ -63,6 +67,8 @@ class ReplicaTable {
     Instant changed_at = {};  // a job began or ended
     bool is_open = false;
     bool has_halted = false;
+    bool was_marked = false;   // when it was opened
+    bool awaits_lead = false;  // after its recovery
     DirectoryId removed = {};  // the life of the replica that its group has removed
     bool is_given_up = false;  // the operator lets this stray go
     std::optional<Recovery> recovery = {};
@@ -80,13 +86,14 @@ class ReplicaTable {
   void OnJobDone(const ClusterId& group, const absl::Status& result);
   void OnHalted(const ClusterId& group, const absl::Status& cause);
   void Fail(Slot& slot, const absl::Status& cause);
+  void OnClaimed(const PartitionId& id, const absl::StatusOr<Epoch>& reached);
   void BeginRecovery(const ClusterId& group, Slot& slot);
   void FinishRecovery(const ClusterId& group);
   void HeedConsent();
   void RenewProblems();
 
   // On a worker.
-  absl::Status Open(ReplicaInfo info, const std::string& folder);
+  absl::Status Open(ReplicaInfo info, const std::string& folder, bool is_marked);
   void Close(const PartitionId& id);
   absl::Status SetAside(const ClusterId& group) const;
 
@@ -101,6 +108,8 @@ class ReplicaTable {
   size_t jobs_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool is_closing_ QUORATE_GUARDED_BY(mutex_) = false;
 
+  RecoveryMarks marks_{&context_, [this](const ClusterId& group) { Review(group); }};
+  std::map<PartitionId, Recovery> claims_;  // these wait for the controller
   std::map<ClusterId, Slot> slots_;
 };
 

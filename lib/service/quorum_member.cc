@@ -15,6 +15,7 @@
 #include "base/problem_list.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
+#include "quorum/directory_role.h"
 #include "service/call_errors.h"
 #include "service/certificate_watch.h"
 #include "service/member_impl.h"
@@ -61,10 +62,13 @@ class QuorumMemberImpl final : public QuorumMember {
     if (options.validate != nullptr) options.quorum.validate = std::move(options.validate);
     if (options.digest != nullptr) options.quorum.digest = std::move(options.digest);
     if (absl::Status secured = service::PrepareSecurity(&options); !secured.ok()) return secured;
+    FileSystem* const files = options.storage.files == nullptr ? PosixFileSystem() : options.storage.files;
+    constexpr auto kRole = quorum::DirectoryRole::kMember;
+    if (absl::Status own = quorum::CheckRole(files, options.storage.path, kRole); !own.ok()) return own;
     if (absl::Status prepared = service::PrepareSafeStart(&options); !prepared.ok()) return prepared;
     if (options.checkpoint_directory.empty()) options.checkpoint_directory = options.storage.path + "/checkpoints";
-    FileSystem* const files = options.storage.files;
     if (absl::Status opened = OpenDirectory(&options); !opened.ok()) return opened;
+    quorum::MarkRole(files, options.storage.path, kRole);
     // The port is bound before the node is created, so that a second process on the same port fails before it starts a
     // node.
     if (options.make_transport == nullptr || options.clients.has_value() || options.admin != nullptr ||
@@ -168,7 +172,7 @@ class QuorumMemberImpl final : public QuorumMember {
     dependencies.state_machine = options->state_machine;
     dependencies.disk_state_machine = options->disk_state_machine;
     dependencies.checkpoint_directory = options->checkpoint_directory;
-    dependencies.files = files == nullptr ? PosixFileSystem() : files;
+    dependencies.files = files;
     dependencies.executors = options->executors;
     dependencies.on_fault = std::move(options->on_fault);
     dependencies.log_sink = options->log_sink;

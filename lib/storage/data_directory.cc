@@ -185,6 +185,7 @@ class FileDataDirectory final : public DataDirectory {
   [[nodiscard]] int32_t unclean_starts() const override { return hold_->ledger().unclean_starts(); }
 
   std::unique_ptr<LogStore> MakeLogStore() override {
+    hold_->NoteFileLog();
     LogPlace place{
         options_.files,    options_.path, identity_.cluster_id, identity_.directory_id, options_.segment_bytes,
         options_.log_sink, hold_};

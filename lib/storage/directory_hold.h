@@ -4,10 +4,11 @@
 // released when the last of these objects is destroyed, so the application may destroy them in any order. No other
 // process can open the directory while a store can still write.
 //
-// DirectoryHold is thread-safe, because its only mutable member is a thread-safe StartLedger.
+// DirectoryHold is thread-safe, because its mutable members are.
 #ifndef QUORATE_STORAGE_DIRECTORY_HOLD_H_
 #define QUORATE_STORAGE_DIRECTORY_HOLD_H_
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <utility>
@@ -29,11 +30,14 @@ class DirectoryHold {
 
   [[nodiscard]] const StoreOwner& owner() const { return owner_; }
   [[nodiscard]] StartLedger& ledger() { return ledger_; }
+  void NoteFileLog() { has_file_log_ = true; }
+  [[nodiscard]] bool has_file_log() const { return has_file_log_; }
 
  private:
   const std::unique_ptr<File> lock_;  // destroyed last, so the lock is held during the last write of `ledger_`
   const StoreOwner owner_;
   StartLedger ledger_;
+  std::atomic<bool> has_file_log_ = false;
 };
 
 // ---- Directory use --------------------------------------------------------------------------------------------------

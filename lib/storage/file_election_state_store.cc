@@ -6,6 +6,7 @@
 #include "base/little_endian.h"
 #include "base/simulation.h"
 #include "quorate/status.h"
+#include "storage/directory_marks.h"
 #include "storage/layout.h"
 
 namespace quorate::storage {
@@ -131,6 +132,13 @@ absl::StatusOr<std::optional<ElectionState>> FileElectionStateStore::Load() {
   absl::StatusOr<std::optional<ElectionState>> state = ParseElectionState(file->value(), path_);
   dead_ = state.status();
   if (state.ok() && state->has_value()) (*state)->standing = ParseStanding(file->annex());
+  // A Node can't see which log an application's DataDirectory hands out. Here that is known, and nothing is written
+  // yet.
+  const std::string directory = path_.substr(0, path_.rfind('/'));
+  if (state.ok() && HasMark(files_, directory, kClusterRoleName)) {
+    dead_ = CheckKindOfLog(files_, directory, !hold_->has_file_log(), state->value_or(ElectionState()).standing);
+    if (!dead_.ok()) return dead_;
+  }
   if (state.ok()) file_.emplace(*std::move(file));
   return state;
 }

@@ -14,6 +14,7 @@
 //   scram-listed              the configured users' credentials, if any    auth/listed_users.h
 //   log-dirs                  the data directories of the last start       node/former_log_dirs.h
 //   pending-restore/          a backup, until the first snapshot has it    quorum/prepared_restore.h
+//   role-*, own-log           who has written the directory                directory_marks.h
 //   .lock                     held while the directory is in use
 //   *.tmp                     files under construction: worthless after a crash, removed at the next start
 //   quorate-*                 not ours: records of partitions may lie in the same directory, and are in use already

@@ -174,7 +174,7 @@ void AddPartitionsCommand(CLI::App* app, Context* context) {
 
   CLI::App* backup = add("backup", "Copy each partition's state to this machine", RunPartitionsBackup);
   backup->add_option("--to", args->directory, "A new directory")->type_name("DIR")->required();
-  CLI::Option* lost = backup->add_option("--lost", args->backup.lost, "Partitions without any replica")
+  CLI::Option* lost = backup->add_option("--lost", args->backup.lost, "Partitions without a working replica")
                           ->type_name("N,N")
                           ->delimiter(',');
   CLI::Option* earlier =
@@ -185,6 +185,7 @@ void AddPartitionsCommand(CLI::App* app, Context* context) {
 
   CLI::App* restore = add("restore", "Create the topic from a backup", RunPartitionsRestore);
   restore->add_option("--from", args->directory, "The backup")->type_name("DIR")->required();
+  restore->add_flag("--partial", args->restore.partial, "Let the partitions that the backup lacks begin empty");
   restore->add_option("--replication-factor", args->restore.replicas, "Instead of the backup's")
       ->type_name("N")
       ->transform(WholeNumber(1, INT16_MAX));

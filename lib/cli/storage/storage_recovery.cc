@@ -341,6 +341,13 @@ int RunMemberRecovery(const std::vector<std::string>& paths, const RecoveryArgs&
     if (!kept.ok()) return Fail(context, kept.status().message());
     out << "Node " << each.options.id.value() << " will join the new quorum. Its old log is in " << *kept << ".\n";
   }
+  const auto has_partitions = [&](const std::string& path) {
+    return context.files->Exists(path + "/quorate-raft").value_or(false);
+  };
+  if (std::ranges::any_of(paths, has_partitions)) {
+    out << "Each Raft partition waits for all instances, and then its best log leads. Writes that no survivor has are "
+           "lost.\nFor an instance that won't return, run: quorate cluster unregister --id N\n";
+  }
   return kExitOk;
 }
 

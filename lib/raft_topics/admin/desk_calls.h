@@ -6,7 +6,9 @@
 #ifndef QUORATE_RAFT_TOPICS_ADMIN_DESK_CALLS_H_
 #define QUORATE_RAFT_TOPICS_ADMIN_DESK_CALLS_H_
 
+#include <map>
 #include <string>
+#include <vector>
 
 #include "quorate/raft_topics_admin.h"
 #include "wire/messages/raft_replicas.h"
@@ -18,6 +20,9 @@ absl::StatusOr<TopicDescription> DescribeRaftTopic(AdminClient& admin, const std
 wire::RaftReplicasRequest DeskRequest(int8_t action, const Uuid& topic, int32_t partition);
 absl::StatusOr<wire::RaftReplicasResponse> CallDesk(AdminClient& admin, NodeId instance,
                                                     const wire::RaftReplicasRequest& request);
+// The pure part of DescribeRaftPartitions. `lists` has the running instances' answers to kListReplicas.
+absl::StatusOr<std::vector<RaftPartitionDescription>> JudgePartitions(
+    const TopicDescription& topic, const std::map<NodeId, wire::RaftReplicasResponse>& lists);
 
 }  // namespace quorate::raft_topics
 

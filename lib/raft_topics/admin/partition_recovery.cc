@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/errors.h"
+#include "metadata/hosting.h"
 #include "raft_topics/admin/desk_calls.h"
 
 namespace quorate {
@@ -15,7 +16,8 @@ RaftReplicaDescription FromListedReplica(NodeId instance, const wire::RaftReplic
   RaftReplicaDescription replica{.key = {instance, DirectoryId(listed.directory_id)},
                                  .log_end = {Epoch(listed.last_epoch), Offset(listed.log_end)},
                                  .leads = listed.leads,
-                                 .problem = listed.problem};
+                                 .problem = listed.problem,
+                                 .awaits_best_log = listed.marked};
   for (const auto& seat : listed.voters)
     replica.voters.push_back({NodeId(seat.broker_id), DirectoryId(seat.directory_id)});
   return replica;
@@ -35,7 +37,20 @@ RaftPartitionDescription::State StateOfReplicas(const std::vector<RaftReplicaDes
     return replica.log_end.end > Offset(0) &&
            std::ranges::any_of(voters, [&](const ReplicaKey& voter) { return voter.Matches(replica.key); });
   });
+  // M-205: if only an observer has the best log, no voter loses its mark.
+  const bool one_may_campaign = std::ranges::any_of(replicas, [&](const RaftReplicaDescription& replica) {
+    const bool has_seat =
+        std::ranges::any_of(voters, [&](const ReplicaKey& voter) { return voter.Matches(replica.key); });
+    return has_seat && (!replica.awaits_best_log || replica.log_end == replicas.front().log_end);
+  });
+  if (!one_may_campaign) return State::kNoMajority;
   return 2 * present > std::ssize(voters) ? State::kElecting : State::kNoMajority;
+}
+
+bool IsFencedByNow(AdminClient& admin, NodeId instance) {
+  const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
+  const auto runs = [instance](const BrokerDescription& broker) { return broker.id == instance && !broker.fenced; };
+  return cluster.ok() && std::ranges::none_of(cluster->brokers, runs);
 }
 
 }  // namespace
@@ -50,24 +65,34 @@ absl::StatusOr<std::vector<RaftPartitionDescription>> DescribeRaftPartitions(Adm
     return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
                      "the controllers have no majority, so the running instances are unknown");
   }
-  std::vector<RaftPartitionDescription> partitions(described->partitions.size());
-  std::vector<NodeId> hosts;
+  std::map<NodeId, wire::RaftReplicasResponse> lists;
   for (const BrokerDescription& broker : cluster->brokers) {
-    if (broker.fenced) continue;
-    const auto response =
+    // No ClusterMember with a disk has such an id.
+    if (broker.fenced || broker.id >= metadata::kWorkerIdMin) continue;
+    auto response =
         raft_topics::CallDesk(admin, broker.id, raft_topics::DeskRequest(wire::kListReplicas, described->topic_id, 0));
-    if (!response.ok()) return response.status();
-    if (response->serves_topic) hosts.push_back(broker.id);
-    for (const auto& listed : response->replicas) {
+    if (!response.ok() && !IsFencedByNow(admin, broker.id)) return response.status();
+    if (response.ok()) lists[broker.id] = *std::move(response);
+  }
+  return raft_topics::JudgePartitions(*described, lists);
+}
+
+absl::StatusOr<std::vector<RaftPartitionDescription>> raft_topics::JudgePartitions(
+    const TopicDescription& topic, const std::map<NodeId, wire::RaftReplicasResponse>& lists) {
+  std::vector<RaftPartitionDescription> partitions(topic.partitions.size());
+  std::vector<NodeId> hosts;
+  for (const auto& [instance, response] : lists) {
+    if (response.serves_topic) hosts.push_back(instance);
+    for (const auto& listed : response.replicas) {
       const auto index = static_cast<size_t>(listed.partition);
       if (index >= partitions.size()) return client::MismatchedResponse();
-      partitions[index].replicas.push_back(FromListedReplica(broker.id, listed));
+      partitions[index].replicas.push_back(FromListedReplica(instance, listed));
     }
   }
   for (size_t i = 0; i < partitions.size(); ++i) {
     RaftPartitionDescription& partition = partitions[i];
-    const PartitionDescription& assigned = described->partitions[i];
-    partition.topic_id = described->topic_id;
+    const PartitionDescription& assigned = topic.partitions[i];
+    partition.topic_id = topic.topic_id;
     partition.partition = assigned.partition;
     std::ranges::stable_sort(partition.replicas, std::greater(), &RaftReplicaDescription::log_end);
     partition.state = StateOfReplicas(partition.replicas, assigned);

@@ -1,12 +1,14 @@
 // A topic's backup: one ordinary backup for each partition, and an index (docs/internals/formats/backup.md).
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "base/crc32c.h"
@@ -34,11 +36,17 @@ struct BackupIndex {
   TopicBackupInfo info;
   std::vector<BackupInfo> partitions;
   std::string mark;  // tells this backup from others
+  std::set<int32_t> missing = {};
 };
 
 template <typename... Parts>
 absl::Status TopicBackupError(Reason reason, const Parts&... parts) {
   return MakeError(reason, Outcome::kNotApplied, absl::StrCat(parts...));
+}
+
+std::string DescribePartialBackup(const std::string& directory, const std::set<int32_t>& missing) {
+  return absl::StrCat("the backup ", directory, " lacks partition", missing.size() > 1 ? "s " : " ",
+                      absl::StrJoin(missing, ","), ". It has the others, which a restore with --partial brings back");
 }
 
 std::string BackupOfPartition(const std::string& directory, int32_t partition) {
@@ -55,7 +63,7 @@ absl::StatusOr<BackupIndex> ReadVerifiedIndex(FileSystem* files, const std::stri
   const std::string lines = text->substr(0, text->rfind('#'));
   if (quorum::SealedManifest(lines) != *text) return unusable("its index is damaged or truncated");
   std::map<std::string, std::string> values = absl::StrSplit(lines, absl::ByAnyChar("=\n"));
-  if (values["version"] != "1")
+  if (values["version"] != "1" && values["version"] != "2")
     return TopicBackupError(Reason::kUnsupportedVersion, "a later version of quorate wrote the backup ", directory);
   int32_t partitions = 0, replicas = 0;
   int64_t created_ms = 0;
@@ -67,6 +75,11 @@ absl::StatusOr<BackupIndex> ReadVerifiedIndex(FileSystem* files, const std::stri
                     {},
                     absl::StrCat(created_ms, "-", absl::Hex(Crc32c(lines)))};
   for (int32_t i = 0; i < partitions; ++i) {
+    if (values.contains(absl::StrCat("missing.", i))) {
+      index.missing.insert(i);
+      index.partitions.emplace_back();
+      continue;
+    }
     const absl::StatusOr<BackupInfo> backup = VerifyBackup(BackupOfPartition(directory, i), files);
     if (!backup.ok()) return backup.status();
     if (values[absl::StrCat("digest.", i)] != absl::StrCat(backup->digest))
@@ -107,27 +120,49 @@ absl::Status DownloadFrom(AdminClient& admin, NodeId instance, wire::RaftReplica
   return status;
 }
 
-// Renews `topic` after a failure. An outdated leader does no harm, because a backup begins with a read barrier.
-absl::Status DownloadPartition(AdminClient& admin, TopicDescription* topic, int32_t index, FileSystem* files,
-                               const std::string& folder) {
-  for (int attempt = 1;; ++attempt) {
-    const NodeId leader = topic->partitions[static_cast<size_t>(index)].leader;
-    absl::Status status =
-        leader == kNoNode
-            ? TopicBackupError(Reason::kNoLeader, "it has no leader")
-            : DownloadFrom(admin, leader, DeskRequest(wire::kDownloadBackup, topic->topic_id, index), files, folder);
-    if (status.ok() || attempt == kDownloadAttempts) return status;
-    absl::SleepFor(kDownloadBackoff);
-    absl::StatusOr<TopicDescription> renewed = DescribeRaftTopic(admin, topic->name);
-    if (!renewed.ok()) return renewed.status();
-    if (renewed->topic_id != topic->topic_id || renewed->partitions.size() != topic->partitions.size())
-      return TopicBackupError(Reason::kRefused, "the topic was deleted during the backup");
-    *topic = *std::move(renewed);
-  }
+// An outdated leader does no harm, because a backup begins with a read barrier.
+absl::Status DownloadPartition(AdminClient& admin, const TopicDescription& topic, int32_t index, FileSystem* files,
+                               const std::string& directory) {
+  const NodeId leader = topic.partitions[static_cast<size_t>(index)].leader;
+  if (leader == kNoNode) return TopicBackupError(Reason::kNoLeader, "it has no leader");
+  const std::string folder = BackupOfPartition(directory, index);
+  absl::Status status =
+      DownloadFrom(admin, leader, DeskRequest(wire::kDownloadBackup, topic.topic_id, index), files, folder);
+  if (!status.ok()) quorum::RemoveTree(files, folder).IgnoreError();
+  return status;
 }
 
-absl::Status CopyLostPartitions(const TopicDescription& topic, const TopicBackupOptions& options, FileSystem* files,
-                                const std::string& directory) {
+absl::Status RenewTopic(AdminClient& admin, TopicDescription* topic) {
+  absl::StatusOr<TopicDescription> renewed = DescribeRaftTopic(admin, topic->name);
+  if (!renewed.ok()) return renewed.status();
+  if (renewed->topic_id != topic->topic_id || renewed->partitions.size() != topic->partitions.size())
+    return TopicBackupError(Reason::kRefused, "the topic was deleted during the backup");
+  *topic = *std::move(renewed);
+  return absl::OkStatus();
+}
+
+// Takes each partition that it has copied out of `missing`. Those that fail wait for the next round, and so hold up no
+// other. `cause` gets the last such failure.
+absl::Status DownloadPartitions(AdminClient& admin, TopicDescription topic, FileSystem* files,
+                                const std::string& directory, std::set<int32_t>* missing, absl::Status* cause) {
+  bool is_outdated = false;
+  for (int round = 0; round < kDownloadAttempts && !missing->empty(); ++round) {
+    if (round > 0) absl::SleepFor(kDownloadBackoff);
+    for (const int32_t index : std::set(*missing)) {
+      if (absl::Status renewed = is_outdated ? RenewTopic(admin, &topic) : absl::OkStatus(); !renewed.ok())
+        return renewed;
+      const absl::Status copied = DownloadPartition(admin, topic, index, files, directory);
+      is_outdated = !copied.ok() && topic.partitions[static_cast<size_t>(index)].leader != kNoNode;
+      if (copied.ok()) missing->erase(index);
+      if (!copied.ok()) *cause = client::WithContext(absl::StrCat(topic.name, "-", index), copied);
+    }
+    is_outdated = true;
+  }
+  return missing->size() == topic.partitions.size() ? *cause : absl::OkStatus();
+}
+
+absl::Status CopyLostPartitions(AdminClient& admin, const TopicDescription& topic, const TopicBackupOptions& options,
+                                FileSystem* files, const std::string& directory) {
   if (options.lost.empty()) return absl::OkStatus();
   const absl::StatusOr<BackupIndex> earlier = ReadVerifiedIndex(files, options.lost_from);
   if (!earlier.ok()) return earlier.status();
@@ -135,8 +170,11 @@ absl::Status CopyLostPartitions(const TopicDescription& topic, const TopicBackup
     return TopicBackupError(Reason::kRefused, options.lost_from, " is the backup of another topic");
   for (const int32_t lost : options.lost) {
     const auto i = static_cast<size_t>(lost);
-    if (i >= topic.partitions.size() || topic.partitions[i].leader != kNoNode)
-      return TopicBackupError(Reason::kRefused, "partition ", lost, " has a leader, or doesn't exist");
+    if (i >= topic.partitions.size() || earlier->missing.contains(lost))
+      return TopicBackupError(Reason::kRefused, options.lost_from, " has no partition ", lost);
+    // A partition that halts at a bad record has a leader now and then.
+    if (DownloadPartition(admin, topic, lost, files, directory).ok())
+      return TopicBackupError(Reason::kRefused, "partition ", lost, " has a leader, and isn't lost");
     absl::Status copied = quorum::CopyBackup(files, BackupOfPartition(options.lost_from, lost), earlier->partitions[i],
                                              BackupOfPartition(directory, lost));
     if (!copied.ok()) return copied;
@@ -195,6 +233,17 @@ absl::Status UploadTo(AdminClient& admin, NodeId instance, wire::RaftReplicasReq
   }
 }
 
+// The founders wait for a backup, so a partition without one begins as if it had lost its replicas.
+absl::Status BeginEmpty(AdminClient& admin, const TopicDescription& created, const std::set<int32_t>& missing) {
+  for (const PartitionDescription& partition : created.partitions) {
+    if (!missing.contains(partition.partition) || partition.leader_epoch > 0) continue;
+    const RaftPartitionDescription empty{
+        .topic_id = created.topic_id, .partition = partition.partition, .survivor = partition.replicas.front()};
+    if (absl::Status begun = RecoverPartition(admin, empty, /*force=*/true); !begun.ok()) return begun;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status AwaitRestored(AdminClient& admin, const TopicDescription& created, absl::Duration timeout) {
   size_t fewest = SIZE_MAX;
   for (Instant progressed_at;; absl::SleepFor(kBackupPollMax)) {
@@ -226,30 +275,43 @@ absl::StatusOr<TopicBackupInfo> BackUpTopic(AdminClient& admin, const std::strin
   absl::StatusOr<TopicDescription> described = raft_topics::DescribeRaftTopic(admin, topic);
   absl::Status status = described.status();
   if (status.ok()) status = raft_topics::MakeBackupDirectory(files, directory);
-  if (status.ok()) status = raft_topics::CopyLostPartitions(*described, options, files, directory);
+  if (status.ok()) status = raft_topics::CopyLostPartitions(admin, *described, options, files, directory);
   if (!status.ok()) return status;
   TopicBackupInfo info{topic, static_cast<int32_t>(described->partitions.size()),
                        raft_topics::ReplicasOutsideMoves(admin, *described), 0, absl::FromUnixMillis(created_ms)};
-  std::string lines = absl::StrCat("version=1\ntopic=", topic, "\npartitions=", info.partitions,
-                                   "\nreplicas=", info.replicas, "\ncreated.ms=", created_ms, "\n");
+  std::set<int32_t> missing;
   for (int32_t i = 0; i < info.partitions; ++i) {
-    const std::string folder = raft_topics::BackupOfPartition(directory, i);
-    if (std::ranges::count(options.lost, i) == 0)
-      status = raft_topics::DownloadPartition(admin, &*described, i, files, folder);
-    const absl::StatusOr<BackupInfo> backup = status.ok() ? VerifyBackup(folder, files) : status;
+    if (std::ranges::count(options.lost, i) == 0) missing.insert(i);
+  }
+  absl::Status cause;
+  status = raft_topics::DownloadPartitions(admin, *described, files, directory, &missing, &cause);
+  if (!status.ok()) return status;
+  std::string lines =
+      absl::StrCat("version=", missing.empty() ? 1 : 2, "\ntopic=", topic, "\npartitions=", info.partitions,
+                   "\nreplicas=", info.replicas, "\ncreated.ms=", created_ms, "\n");
+  for (int32_t i = 0; i < info.partitions; ++i) {
+    if (missing.contains(i)) {
+      absl::StrAppend(&lines, "missing.", i, "=true\n");
+      continue;
+    }
+    const absl::StatusOr<BackupInfo> backup = VerifyBackup(raft_topics::BackupOfPartition(directory, i), files);
     if (!backup.ok()) return client::WithContext(absl::StrCat(topic, "-", i), backup.status());
     info.bytes += backup->bytes;
     absl::StrAppend(&lines, "digest.", i, "=", backup->digest, "\n");
   }
   status = storage::ReplaceFile(files, directory, raft_topics::kBackupIndexName, quorum::SealedManifest(lines));
   if (!status.ok()) return status;
-  return info;
+  if (missing.empty()) return info;
+  return raft_topics::TopicBackupError(ReasonOf(cause), cause.message(), ". So ",
+                                       raft_topics::DescribePartialBackup(directory, missing));
 }
 
 absl::StatusOr<TopicBackupInfo> VerifyTopicBackup(const std::string& directory, FileSystem* files) {
   const auto index = raft_topics::ReadVerifiedIndex(files == nullptr ? PosixFileSystem() : files, directory);
   if (!index.ok()) return index.status();
-  return index->info;
+  if (index->missing.empty()) return index->info;
+  return raft_topics::TopicBackupError(Reason::kCorruption,
+                                       raft_topics::DescribePartialBackup(directory, index->missing));
 }
 
 absl::StatusOr<TopicBackupInfo> RestoreTopic(AdminClient& admin, const std::string& topic, const std::string& directory,
@@ -257,18 +319,22 @@ absl::StatusOr<TopicBackupInfo> RestoreTopic(AdminClient& admin, const std::stri
   FileSystem* const files = options.files == nullptr ? PosixFileSystem() : options.files;
   const auto index = raft_topics::ReadVerifiedIndex(files, directory);
   if (!index.ok()) return index.status();
+  if (!index->missing.empty() && !options.partial)
+    return raft_topics::TopicBackupError(Reason::kRefused,
+                                         raft_topics::DescribePartialBackup(directory, index->missing));
   const absl::StatusOr<TopicDescription> created = raft_topics::CreateOrResume(
       admin, topic, *index, options.replicas == 0 ? index->info.replicas : options.replicas);
   if (!created.ok()) return created.status();
   absl::Status status;
   for (const PartitionDescription& partition : created->partitions) {
     for (const NodeId founder : partition.replicas) {
-      if (!status.ok() || partition.leader_epoch > 0) break;
+      if (!status.ok() || partition.leader_epoch > 0 || index->missing.contains(partition.partition)) break;
       status = raft_topics::UploadTo(
           admin, founder, raft_topics::DeskRequest(wire::kUploadBackup, created->topic_id, partition.partition), files,
           raft_topics::BackupOfPartition(directory, partition.partition));
     }
   }
+  if (status.ok() && !index->missing.empty()) status = raft_topics::BeginEmpty(admin, *created, index->missing);
   if (status.ok()) status = raft_topics::AwaitRestored(admin, *created, options.timeout);
   if (status.ok()) return index->info;
   return MakeError(
