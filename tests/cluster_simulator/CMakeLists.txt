@@ -3,7 +3,7 @@ add_library(quorate_cluster_simulator STATIC
   far_cluster.cc flawed_application.cc fleet.cc fleet_checks.cc group_member.cc hanging_calls.cc health.cc instance.cc
   key_ledger.cc ledger.cc machine.cc metadata_files.cc metadata_ledger.cc network.cc plan.cc producer.cc
   repairs.cc scheduler.cc settings.cc shard_ledger.cc shard_topics.cc share_ledger.cc share_workers.cc simulation.cc
-  store.cc store_events.cc store_instance.cc store_ledger.cc store_load.cc
+  store.cc store_events.cc store_instance.cc store_ledger.cc store_load.cc store_recoveries.cc
   transaction_ledger.cc transaction_loops.cc unmarked_batches.cc volume_faults.cc workload.cc)
 target_include_directories(quorate_cluster_simulator PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(quorate_cluster_simulator PUBLIC quorate::node quorate::testing quorate_build_flags)
@@ -37,6 +37,7 @@ cluster_simulator_test(_moves 1 2,3 --moves --twice)
 cluster_simulator_test(_far 1..12 13..50 --far --twice)
 cluster_simulator_test(_workers 3..22 23..100,150,406,1005 --workers)
 cluster_simulator_test(_workers_determinism 1,2 3..10 --workers --twice)
+cluster_simulator_test(_recoveries 1..6 7..30 --recoveries)
 cluster_simulator_test(_raft 2..9 10..40,143,362,527,576 --raft)
 cluster_simulator_test(_raft_determinism 1 2..4 --raft --twice)
 

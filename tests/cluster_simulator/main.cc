@@ -13,6 +13,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "cluster_simulator/simulation.h"
+#include "cluster_simulator/store_recoveries.h"
 
 namespace quorate::cluster_simulator {
 namespace {
@@ -25,6 +26,7 @@ constexpr char kUsage[] = R"(usage: quorate-cluster-sim --seeds FIRST[..LAST][,.
   --moves             move replicas between their brokers' directories, and interrupt the moves
   --far               instead of faults: long and narrow links, with large writes or one slow part
   --workers           instead: ClusterMembers with flawed applications; odd seeds have Kafka's clients too
+  --recoveries        instead: the cluster of --raft is recovered from intact, older and empty disks
   --raft              instead: ClusterMembers with a topic of Raft groups
   --trace             print events, client results and the nodes' log lines
   --shrink            remove the events that a failure doesn't need
@@ -45,6 +47,7 @@ struct Arguments {
   bool shares = false;
   bool shares_only = false;
   bool moves = false;
+  bool recoveries = false;
   bool far = false;
   bool workers = false;
   bool raft = false;
@@ -70,6 +73,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
                                                  {"--shares", &arguments.shares},
                                                  {"--shares-only", &arguments.shares_only},
                                                  {"--moves", &arguments.moves},
+                                                 {"--recoveries", &arguments.recoveries},
                                                  {"--far", &arguments.far},
                                                  {"--workers", &arguments.workers},
                                                  {"--raft", &arguments.raft},
@@ -95,6 +99,7 @@ std::optional<Arguments> ParseArguments(const std::vector<std::string>& words) {
 }
 
 Plan PlanOf(uint64_t seed, const Arguments& arguments) {
+  if (arguments.recoveries) return DrawRecoveriesPlan(seed);
   if (arguments.far) return DrawFarPlan(seed);
   if (arguments.workers) return DrawWorkersPlan(seed);
   if (arguments.raft) return DrawRaftPlan(seed);

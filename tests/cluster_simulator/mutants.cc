@@ -218,6 +218,7 @@ std::vector<Mutant> AllMutants() {
       {"X-03", "a node deletes a replica as soon as the assignment drops it", {"keeps-replicas"}, group_moves},
       {"X-04", "a topic that the metadata lack counts as deleted", {"keeps-replicas"}, grouped({{kRecoverFromBehind}})},
       {"X-05", "a move removes a voter before it adds one", {"keeps-voters"}, group_moves},
+      {"X-70", "a recovery skips the partitions", {"linearizable"}, grouped({{kRestoreBackups}})},
   };
   return mutants;
 }

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster_simulator/mutants.h"
 #include "cluster_simulator/simulation.h"
+#include "cluster_simulator/store_recoveries.h"
 #include "support/one_mutant.h"
 
 namespace quorate::cluster_simulator {
@@ -75,7 +76,8 @@ bool Find(const Mutant& mutant, const Search& search) {
   // A seed that DrawFocusedPlan rejects doesn't count as a run. `last` ends the loop even if every seed is rejected.
   const uint64_t last = search.first + search.limit * 1000;
   for (uint64_t seed = search.first; runs < search.limit && finds < search.finds && seed <= last; ++seed) {
-    const auto draw = mutant.focus.raft ? DrawRaftPlan : DrawPlan;
+    auto draw = mutant.focus.raft ? DrawRaftPlan : DrawPlan;
+    if (mutant.focus.raft && mutant.focus.events.back().kind == EventKind::kRestoreBackups) draw = DrawRecoveriesPlan;
     const std::optional<Plan> plan =
         search.focused || mutant.focus.far ? DrawFocusedPlan(seed, mutant.focus) : draw(seed);
     if (!plan.has_value()) continue;

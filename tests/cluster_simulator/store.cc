@@ -168,21 +168,25 @@ bool Store::HasLostMajority(const PartitionId& id) {
   const StoreLedger::Group& group = ledger_.At(id);
   if (group.is_recovered) return false;
   const QuorumDescription* const best = BestView(id);
+  const std::vector<metadata::Founder>& named = metadata::FindRaftGroup(*image_, id)->founders;
+  // A topic that has come back into the metadata has lost the founders that hadn't begun (guarantees.md).
+  const bool has_come_back = named.front().directory.is_zero() && !group.is_rolled_back;
   const auto lacks_majority = [&](const std::vector<ReplicaKey>& voters) {
-    const auto is_lost = [&](const ReplicaKey& voter) { return ledger_.IsLost(voter); };
-    // A founder that has missed the founding can't complete a majority before it has caught up (guarantees.md).
-    const auto is_missing = [&](const ReplicaKey& voter) {
-      const auto view = views_[id].find(voter.id);
-      return is_lost(voter) || (best != nullptr && view != views_[id].end() && view->second.log_end == Offset(0) &&
-                                voter.directory == At(voter.id.value()).groups_disk());
+    const auto is_lost = [&](const ReplicaKey& voter) {
+      return ledger_.IsLost(voter) || (has_come_back && !group.stored.contains(voter));
     };
-    return std::ranges::any_of(voters, is_lost) && 2 * std::ranges::count_if(voters, is_missing) >= std::ssize(voters);
+    return !voters.empty() && 2 * std::ranges::count_if(voters, is_lost) >= std::ssize(voters);
   };
+  // After a recovery, no voter campaigns if an observer has the best log (guarantees.md).
+  const auto defers = [&](const auto& view) {
+    const raft_topics::Plane* const plane = At(view.first.value()).plane();
+    return !view.second.is_voter || (view.second.log_end < best->log_end && plane != nullptr && plane->IsMarked(id));
+  };
+  if (best != nullptr && !group.is_rolled_back && std::ranges::all_of(views_[id], defers)) return true;
   if (lacks_majority(VoterKeysIn(group.last_led))) return true;
   if (best != nullptr) return lacks_majority(VoterKeysIn(*best));
   std::vector<ReplicaKey> founders;
-  for (const metadata::Founder& founder : metadata::FindRaftGroup(*image_, id)->founders)
-    founders.push_back({founder.node, founder.directory});
+  for (const metadata::Founder& founder : named) founders.push_back({founder.node, founder.directory});
   return lacks_majority(founders);
 }
 

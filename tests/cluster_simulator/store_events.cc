@@ -10,6 +10,7 @@
 #include "cluster_simulator/admin.h"
 #include "cluster_simulator/store.h"
 #include "cluster_simulator/store_load.h"
+#include "cluster_simulator/store_recoveries.h"
 #include "metadata/raft_groups.h"
 #include "quorate/quorum_recovery.h"
 
@@ -106,6 +107,8 @@ class StoreEvents {
         return RecreateTopic();
       case kRecoverFromBehind:
         return RecoverControllers(store_.At(1 + instance.host() % kLastControllerHost));
+      case kRestoreBackups:
+        return RecoverFromCopies(cluster_, store_, random_);
       case kSnapshot:
         for (const StoreInstance& each : store_.instances()) {
           if (each.member() != nullptr) each.member()->node()->TakeSnapshot([](const absl::StatusOr<LogPosition>&) {});
@@ -219,6 +222,7 @@ class StoreEvents {
     store_.OnRecovery(*epoch);
     StartAll();
     store_.AwaitControllers();
+    UnregisterLostInstances(cluster_, store_);
     if (random_.Below(2) == 0) Apply(Pick(random_, {kCrash, kPause, kIsolate}), store_.At(AnyHosts(1)[0]));
     Pause({0, 1000, 5000});
     store_.ledger().OnConfirming();
@@ -227,6 +231,7 @@ class StoreEvents {
       admin_.ConfirmRecovery();
       return "the recovery can't be confirmed";
     });
+    ChooseAmongNamesakes(cluster_, store_);
   }
 
   void RecoverPartitions() {

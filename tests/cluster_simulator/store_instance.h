@@ -46,6 +46,10 @@ class StoreInstance final : private ExecutorFactory {
   [[nodiscard]] raft_topics::Plane* plane() const;
   // The replica's directory id, whether it is open or not. The process must be running.
   [[nodiscard]] std::optional<DirectoryId> Stored(const PartitionId& id) const;
+  void GiveUpStrays() {
+    Check("recovers", disk_.Open(groups_path_ + "/delete-strays", OpenMode::kOpenOrCreate).status());
+  }
+  Disk& disk() { return disk_; }
   FileStorageOptions MetadataStorage();
   bool Check(const std::string& property, const absl::Status& status);
 

@@ -25,7 +25,7 @@ class StoreLedger::Counter final : public StateMachine {
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
     if (ledger_->on_apply) ledger_->on_apply(records.size());
     for (const CommittedRecord& record : records) {
-      ledger_->OnApplied(*group_, ++count_, std::string(record.data));
+      ledger_->OnApplied(*group_, ++count_, std::string(record.data), record.offset);
       if (record.result != nullptr) *record.result = Query("");
     }
     return absl::OkStatus();
@@ -40,7 +40,12 @@ class StoreLedger::Counter final : public StateMachine {
     ledger_->report_->Count("snapshots of groups loaded");
     const absl::StatusOr<std::optional<absl::string_view>> record = records.Next();
     if (!record.ok()) return record.status();
-    return absl::SimpleAtoi(record->value_or(""), &count_) ? absl::OkStatus() : absl::DataLossError("no count");
+    if (!absl::SimpleAtoi(record->value_or(""), &count_)) return absl::DataLossError("no count");
+    for (const auto& [number, write] : group_->in_doubt) {
+      if (number > group_->writes.size() && number <= count_)
+        ledger_->OnApplied(*group_, number, write.first, write.second);
+    }
+    return absl::OkStatus();
   }
 
  private:
@@ -71,10 +76,11 @@ ReplicaMachine StoreLedger::MakeMachine(const ReplicaInfo& replica) {
   return std::make_unique<Counter>(this, &At(replica.id));
 }
 
-void StoreLedger::OnApplied(Group& group, size_t number, const std::string& record) {
+void StoreLedger::OnApplied(Group& group, size_t number, const std::string& record, Offset offset) {
   if (group.is_recovered) return;
   if (number == group.writes.size() + 1) {
     group.writes.push_back(record);
+    group.offsets.push_back(offset);
     if (!applied_.insert(record).second) report_->Violate("exactly-once", record + " is applied twice");
     if (refused_.contains(record)) report_->Violate("exactly-once", record + " is applied after its refusal");
   } else if (number > group.writes.size() || group.writes[number - 1] != record) {
@@ -133,10 +139,11 @@ void StoreLedger::OnReplica(const PartitionId& id, const QuorumDescription& view
     group.last_led = view;
     group.is_led = true;
     // A new disk gets its seat only after the old one's removal.
-    if (lost_.empty() && view.voters.size() < *factors_.begin())
+    if (lost_.empty() && !group.is_rolled_back && view.voters.size() < *factors_.begin())
       report_->Violate("keeps-voters", absl::StrCat(group.name, " has only ", view.voters.size(), " voters"));
   }
-  if (view.history.is_zero() || view.history == group.history) return;
+  // The operator may recover a group that was rolled back. A fork then shows in its writes.
+  if (group.is_rolled_back || view.history.is_zero() || view.history == group.history) return;
   if (!group.history.is_zero())
     report_->Violate("founded-once", absl::StrCat(group.name, " has a second history on ", view.self.ToString()));
   report_->Count("groups founded");
@@ -160,6 +167,25 @@ void StoreLedger::CheckDeletions(absl::FunctionRef<bool(const PartitionId&, cons
       if (group.deleted.contains(voter))
         report_->Violate("keeps-replicas", absl::StrCat("voter ", voter.ToString(), " of ", group.name, " is deleted"));
     }
+  }
+}
+
+void StoreLedger::OnRollback(const std::map<PartitionId, Offset>& committed) {
+  for (auto& [id, group] : groups_) {
+    const Offset end = committed.contains(id) ? committed.at(id) : Offset(0);
+    group.in_doubt.clear();
+    for (; !group.offsets.empty() && group.offsets.back() >= end; group.offsets.pop_back(), group.writes.pop_back()) {
+      group.in_doubt[group.writes.size()] = {group.writes.back(), group.offsets.back()};
+      applied_.erase(group.writes.back());
+    }
+    report_->Count("writes that survivors have", group.writes.size());
+    group.answered = group.writes.size();
+    group.epoch = {};
+    group.last_led = {};
+    group.stored.clear();
+    group.deleted.clear();
+    group.is_rolled_back = group.has_lost_replica = true;
+    group.is_recovered = group.is_topic_deleted;
   }
 }
 

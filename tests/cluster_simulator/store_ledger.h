@@ -25,6 +25,10 @@ class StoreLedger {
   struct Group {
     std::string name;
     std::vector<std::string> writes;
+    std::vector<Offset> offsets;  // of the writes
+    // What a rollback has cut off, by number. A survivor may still have some of it.
+    std::map<size_t, std::pair<std::string, Offset>> in_doubt;
+    bool is_rolled_back = false;
     size_t answered = 0;  // the highest number in an answer
     HistoryId history;
     Epoch epoch;                   // the highest that any replica has had
@@ -50,6 +54,9 @@ class StoreLedger {
     ++recoveries_;
     is_paused_ = true;
   }
+  // All instances have stopped, and each partition's surviving replicas have only the writes below that offset for
+  // sure.
+  void OnRollback(const std::map<PartitionId, Offset>& committed);
   void OnConfirming() { is_paused_ = false; }
   void OnAssigned(size_t replicas) { factors_.insert(replicas); }
   void OnReplica(const PartitionId& id, const QuorumDescription& view);
@@ -68,7 +75,7 @@ class StoreLedger {
  private:
   class Counter;
 
-  void OnApplied(Group& group, size_t number, const std::string& record);
+  void OnApplied(Group& group, size_t number, const std::string& record, Offset offset);
   void OnAnswer(const std::string& record, const std::string& answer, const std::map<PartitionId, size_t>& floors);
 
   Report* const report_;
