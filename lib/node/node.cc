@@ -19,9 +19,9 @@
 #include "node/networks.h"
 #include "node/node_impl.h"
 #include "node/open_node.h"
+#include "quorate/directory_role.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/directory_role.h"
 #include "quorum/engine.h"
 #include "storage/directory_hold.h"
 #include "storage/directory_marks.h"
@@ -217,9 +217,9 @@ absl::StatusOr<std::unique_ptr<Node>> node::OpenNode(NodeOptions options, NodeDe
       dependencies.directory == nullptr ||
       dependencies.files->Exists(storage::JoinPath(options.metadata_dir(), storage::kMetaPropertiesName))
           .value_or(false);
-  constexpr auto kRole = quorum::DirectoryRole::kCluster;
+  constexpr auto kRole = DirectoryRole::kCluster;
   if (has_files) {
-    if (absl::Status own = quorum::CheckRole(dependencies.files, guess_metadata(), kRole); !own.ok()) return own;
+    if (absl::Status own = CheckDirectoryRole(dependencies.files, guess_metadata(), kRole); !own.ok()) return own;
   }
   absl::Status has_metadata;
   if (dependencies.directory == nullptr) {
@@ -238,7 +238,7 @@ absl::StatusOr<std::unique_ptr<Node>> node::OpenNode(NodeOptions options, NodeDe
                                               "\" effect=\"this node waits for the other voters' log\""));
   }
   if (absl::Status opened = OpenDirectory(options, &dependencies); !opened.ok()) return opened;
-  if (has_files) quorum::MarkRole(dependencies.files, options.metadata_dir(), kRole);
+  if (has_files) MarkDirectoryRole(dependencies.files, options.metadata_dir(), kRole);
   // M-206: replicas that have outlived the metadata log beside them may belong to topics that the next one lacks.
   if (has_files && dependencies.member != nullptr &&
       !storage::HoldsLog(dependencies.files, options.metadata_dir()).value_or(true)) {

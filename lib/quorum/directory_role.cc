@@ -1,4 +1,4 @@
-#include "quorum/directory_role.h"
+#include "quorate/directory_role.h"
 
 #include <optional>
 
@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/log_sinks.h"
 #include "quorate/storage_adapters.h"
+#include "quorate/system.h"
 #include "quorum/prepared_restore.h"
 #include "quorum/snapshot_file.h"
 #include "raft/control_records.h"
@@ -14,7 +15,7 @@
 #include "storage/layout.h"
 #include "storage/refusal.h"
 
-namespace quorate::quorum {
+namespace quorate {
 namespace {
 
 absl::string_view MarkOfRole(DirectoryRole role) {
@@ -32,10 +33,10 @@ std::optional<DirectoryRole> RoleOfSnapshot(FileSystem* files, const std::string
   storage::FileSnapshotStore store({files, path, FileStorageOptions().snapshot_sync_bytes, NullLogSink(), nullptr});
   absl::StatusOr<std::unique_ptr<SnapshotReader>> bytes = store.OpenReader(id);
   if (!identity.has_value() || !bytes.ok()) return std::nullopt;
-  const auto file = SnapshotFileReader::Open(*std::move(bytes), id, identity->cluster_id, store.NameOf(id),
-                                             std::make_shared<std::atomic<bool>>(false));
+  const auto file = quorum::SnapshotFileReader::Open(*std::move(bytes), id, identity->cluster_id, store.NameOf(id),
+                                                     std::make_shared<std::atomic<bool>>(false));
   if (!file.ok()) return std::nullopt;
-  if ((*file)->head().kind != SnapshotKind::kWhole || (*file)->head().session_records > 0)
+  if ((*file)->head().kind != quorum::SnapshotKind::kWhole || (*file)->head().session_records > 0)
     return DirectoryRole::kMember;
   const std::optional<absl::string_view> first = (*file)->Next().value_or(std::nullopt);
   return first.has_value() ? RoleOfRecord(*first) : std::nullopt;
@@ -55,7 +56,7 @@ std::optional<DirectoryRole> FindRole(FileSystem* files, const std::string& path
   }
   for (const std::string& name : files->List(path).value_or(std::vector<std::string>())) {
     if (name == storage::kRaftFolderName) return DirectoryRole::kCluster;
-    if (name == kRestoreFolder) return DirectoryRole::kMember;
+    if (name == quorum::kRestoreFolder) return DirectoryRole::kMember;
     const std::optional<LogPosition> snapshot = storage::ParseSnapshotName(name);
     if (const auto role = snapshot.has_value() ? RoleOfSnapshot(files, path, *snapshot) : std::nullopt) return role;
   }
@@ -64,7 +65,8 @@ std::optional<DirectoryRole> FindRole(FileSystem* files, const std::string& path
 
 }  // namespace
 
-absl::Status CheckRole(FileSystem* files, const std::string& path, DirectoryRole role) {
+absl::Status CheckDirectoryRole(FileSystem* files, const std::string& path, DirectoryRole role) {
+  if (files == nullptr) files = PosixFileSystem();
   if (path.empty() || storage::HasMark(files, path, MarkOfRole(role))) return absl::OkStatus();
   absl::string_view owner = role == DirectoryRole::kMember ? "a ClusterMember or a Node" : "a QuorumMember";
   if (storage::HasMark(files, path, "groups") && storage::HasMark(files, path, "log/meta.properties")) {
@@ -76,8 +78,9 @@ absl::Status CheckRole(FileSystem* files, const std::string& path, DirectoryRole
       absl::StrCat(path, " belongs to ", owner, ": give each kind of member a directory of its own"));
 }
 
-void MarkRole(FileSystem* files, const std::string& path, DirectoryRole role) {
-  storage::LeaveMark(files, path, MarkOfRole(role)).IgnoreError();
+void MarkDirectoryRole(FileSystem* files, const std::string& path, DirectoryRole role) {
+  if (files == nullptr) files = PosixFileSystem();
+  if (!path.empty()) storage::LeaveMark(files, path, MarkOfRole(role)).IgnoreError();
 }
 
-}  // namespace quorate::quorum
+}  // namespace quorate

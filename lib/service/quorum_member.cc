@@ -13,9 +13,9 @@
 #include "base/guarded_log_sink.h"
 #include "base/mutex.h"
 #include "base/problem_list.h"
+#include "quorate/directory_role.h"
 #include "quorate/status.h"
 #include "quorate/system.h"
-#include "quorum/directory_role.h"
 #include "service/call_errors.h"
 #include "service/certificate_watch.h"
 #include "service/member_impl.h"
@@ -63,12 +63,12 @@ class QuorumMemberImpl final : public QuorumMember {
     if (options.digest != nullptr) options.quorum.digest = std::move(options.digest);
     if (absl::Status secured = service::PrepareSecurity(&options); !secured.ok()) return secured;
     FileSystem* const files = options.storage.files == nullptr ? PosixFileSystem() : options.storage.files;
-    constexpr auto kRole = quorum::DirectoryRole::kMember;
-    if (absl::Status own = quorum::CheckRole(files, options.storage.path, kRole); !own.ok()) return own;
+    constexpr auto kRole = DirectoryRole::kMember;
+    if (absl::Status own = CheckDirectoryRole(files, options.storage.path, kRole); !own.ok()) return own;
     if (absl::Status prepared = service::PrepareSafeStart(&options); !prepared.ok()) return prepared;
     if (options.checkpoint_directory.empty()) options.checkpoint_directory = options.storage.path + "/checkpoints";
     if (absl::Status opened = OpenDirectory(&options); !opened.ok()) return opened;
-    quorum::MarkRole(files, options.storage.path, kRole);
+    MarkDirectoryRole(files, options.storage.path, kRole);
     // The port is bound before the node is created, so that a second process on the same port fails before it starts a
     // node.
     if (options.make_transport == nullptr || options.clients.has_value() || options.admin != nullptr ||

@@ -293,7 +293,8 @@ TEST_CASE("Empty controllers found nothing beside a running instance", "[shard_r
   CHECK(site.Count(4) == "1");
   for (int id = 1; id <= site.controllers; ++id) site.running.erase(id);
   for (int id = 1; id <= site.controllers; ++id) fs::remove_all(site.Files(id).path);
-  absl::SleepFor(absl::Milliseconds(700));  // the instance now dials at its slowest
+  // The instance keeps running, and then dials at its slowest.
+  CHECK_FALSE(testing::WaitUntil([&] { return !site.node(4).status().fault.ok(); }, absl::Milliseconds(700)));
   for (int id = 1; id <= site.controllers; ++id) site.Start({id});
   REQUIRE(Soon([&] {
     const QuorumDescription quorum = site.node(1).DescribeQuorum();
