@@ -255,6 +255,7 @@ absl::Status FileLogStore::FlushStaged() {
                     " durable_end=", durable_end_.value());
   durable_end_ = log_->end.position.end;
   ArmCheckpointTimer();
+  preparer_.NoteSync(active().end_position() - staged_position_);
   PrepareNextSegment();
   return absl::OkStatus();
 }

@@ -150,6 +150,9 @@ namespace {
 
 // Small enough that a stop is noticed soon and the disk's queue stays short for the log.
 constexpr uint64_t kFillStepBytes = 512u << 10;
+// Zeros spare each sync a change of the file's metadata, and double the bytes written. From here on the bytes cost
+// more.
+constexpr uint64_t kBytesPerSyncWithoutZeros = 256u << 10;
 
 // Removes a half-made file and returns `error`. The file may hold the disk's last free blocks, which the log needs to
 // go on in its old segment, and a snapshot needs to shorten the log.
@@ -206,6 +209,18 @@ void SegmentPreparer::Start() {
   executor_->Post([this] { Prepare(); });
 }
 
+void SegmentPreparer::NoteSync(uint64_t bytes) {
+  bytes_per_sync_.store((7 * bytes_per_sync_.load(std::memory_order_relaxed) + bytes) / 8, std::memory_order_relaxed);
+}
+
+// Gives the empty file its blocks, which read as zeros, without writing them. Returns false where that doesn't work.
+bool SegmentPreparer::Allocate(File* file) {
+  if (direct_io_ == nullptr) direct_io_ = files_->NewDirectIo().value_or(nullptr);
+  if (direct_io_ == nullptr || !direct_io_->Attach(file).ok()) return false;
+  const bool is_allocated = direct_io_->Allocate(file, 0, bytes_).ok();
+  return direct_io_->Detach(file).ok() && is_allocated;
+}
+
 std::unique_ptr<File> SegmentPreparer::Take() {
   std::lock_guard<std::mutex> lock(mutex_);
   return std::move(ready_);
@@ -237,6 +252,10 @@ absl::StatusOr<std::unique_ptr<File>> SegmentPreparer::MakeFile() {
   absl::StatusOr<std::unique_ptr<File>> file = OpenUnshared(files_, path, OpenMode::kOpenOrCreate);
   if (!file.ok()) return file.status();
   if (absl::Status status = (*file)->Truncate(0); !status.ok()) return status;
+  if (bytes_per_sync_ >= kBytesPerSyncWithoutZeros && Allocate(file->get())) {
+    if (absl::Status status = (*file)->Sync(); !status.ok()) return AbandonSegmentFile(files_, path, std::move(status));
+    return file;
+  }
   for (uint64_t at = 0; at < bytes_; at += kFillStepBytes) {
     if (stopping_) return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the log is being closed");
     absl::Status status = (*file)->ZeroFill(at, std::min(kFillStepBytes, bytes_ - at));

@@ -137,6 +137,8 @@ class SegmentPreparer {
 
   // Begins to prepare a file, unless one is ready or under way. Cheap to call often.
   void Start();
+  // The log has synced so many bytes at once. Their average decides whether the next file is worth its zeros.
+  void NoteSync(uint64_t bytes);
   // The prepared file, or null when there is none yet (or it failed: then a Start tries again). Its name
   // must be free (renamed) before the next Start.
   std::unique_ptr<File> Take();
@@ -146,6 +148,7 @@ class SegmentPreparer {
  private:
   void Prepare();
   absl::StatusOr<std::unique_ptr<File>> MakeFile();
+  bool Allocate(File* file);
 
   FileSystem* const files_;
   const std::string directory_;
@@ -153,7 +156,9 @@ class SegmentPreparer {
   const std::shared_ptr<LogSink> log_sink_;
   Executor* const executor_;
   std::atomic<bool> stopping_{false};
-  bool failed_ = false;  // the last attempt failed; only Prepare uses it
+  std::atomic<uint64_t> bytes_per_sync_{0};
+  std::unique_ptr<DirectIo> direct_io_;  // only Allocate uses it
+  bool failed_ = false;                  // the last attempt failed; only Prepare uses it
   std::mutex mutex_;
   bool working_ = false;         // guarded by mutex_
   std::unique_ptr<File> ready_;  // guarded by mutex_

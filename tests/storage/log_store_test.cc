@@ -84,6 +84,21 @@ TEST_CASE("an append in a prepared segment never grows the file") {
   CHECK(segments == 2);
 }
 
+TEST_CASE("the segment ahead of large appends is allocated in one step, and not filled") {
+  Running machine(4u << 20);
+  int syncs = 0;
+  machine.files.SetHook([&](const FileCallInfo& info) {
+    if (info.call == FileCall::kSync && absl::EndsWith(info.path, kPreparedSegmentName)) ++syncs;
+    return absl::OkStatus();
+  });
+  const bool are_large = GENERATE(false, true);
+  const int each = are_large ? 48 : 1;
+  for (int next = 0; next < 48; next += each) REQUIRE(machine.Append(Batches(each, 64u << 10, Offset(next))).ok());
+  machine.files.SetHook(nullptr);
+  CHECK(machine.files.Contents(JoinPath(kPath, kPreparedSegmentName)).size() == 4u << 20);
+  CHECK((syncs == 1) == are_large);
+}
+
 TEST_CASE("a new segment is whole and named durably before it is used (R-01)") {
   Running machine;
   REQUIRE(machine.Append(Batches(2, 5000)).ok());  // more than half full: the next is prepared
